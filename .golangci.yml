@@ -95,7 +95,7 @@ linters:
         - all
         - -ST1000 # revive's package-comments says the same
         - -QF1008 # an embedded field that is named says where a field comes from
-    # Direct imports, for the editor. internal/imports checks the indirect ones too.
+    # Direct imports, for the editor. internal/suites/imports checks the indirect ones too.
     depguard:
       rules:
         topology:
@@ -115,7 +115,7 @@ linters:
             - pkg: github.com/aws
               desc: topology knows no broker client
         tlsconfig:
-          files: ["${config-path}/internal/tlsconfig/**", "!$test"]
+          files: ["${config-path}/internal/broker/tlsconfig/**", "!$test"]
           list-mode: lax
           allow:
             - github.com/redeliver/terraform-provider-redeliver/internal/topology
@@ -123,16 +123,16 @@ linters:
             - pkg: github.com/redeliver/terraform-provider-redeliver
               desc: every client may load certificates, so what loads them imports no client
         brokertest:
-          files: ["${config-path}/internal/brokertest/*.go"]
+          files: ["${config-path}/internal/testkit/rmqtest/*.go"]
           deny:
             - pkg: github.com/redeliver/terraform-provider-redeliver/internal/topology
               desc: brokertest is what the others are tested with
-            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin
               desc: brokertest is what the others are tested with
             - pkg: github.com/redeliver/terraform-provider-redeliver/redeliver
               desc: brokertest is what the others are tested with
         admin:
-          files: ["${config-path}/internal/rabbitmq/admin/**", "${config-path}/internal/rabbitmq/config/**", "${config-path}/internal/sqs/admin/**", "${config-path}/internal/rabbitmq/transfer/**", "${config-path}/internal/rabbitmq/migration/**", "${config-path}/internal/verify/**", "${config-path}/internal/rabbitmq/verify/**", "${config-path}/internal/sqs/verify/**", "!$test"]
+          files: ["${config-path}/internal/broker/rabbitmq/rmqadmin/**", "${config-path}/internal/broker/rabbitmq/config/**", "${config-path}/internal/broker/sqs/sqsadmin/**", "${config-path}/internal/broker/rabbitmq/rmqtransfer/**", "${config-path}/internal/broker/rabbitmq/migration/**", "${config-path}/internal/broker/verify/**", "${config-path}/internal/broker/rabbitmq/rmqverify/**", "${config-path}/internal/broker/sqs/sqsverify/**", "!$test"]
           deny:
             - pkg: github.com/hashicorp/terraform-plugin
               desc: Terraform is for internal/provider alone
@@ -169,38 +169,38 @@ linters:
               desc: a consumer declares nothing and uses no management client
             - pkg: github.com/redeliver/terraform-provider-redeliver/internal/provider
               desc: a consumer does not link the provider
-            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin
               desc: a consumer declares nothing and uses no management client
         amqp:
-          files: ["${config-path}/internal/rabbitmq/amqp/**", "!$test"]
+          files: ["${config-path}/internal/broker/rabbitmq/amqp/**", "!$test"]
           deny:
             - pkg: github.com/redeliver/terraform-provider-redeliver/internal/consumer
               desc: what is shared over AMQP knows none of those who share it
-            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer
               desc: what is shared over AMQP knows none of those who share it
-            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin
               desc: what is shared over AMQP knows none of those who share it
             - pkg: github.com/redeliver/terraform-provider-redeliver/redeliver
               desc: what is shared over AMQP knows none of those who share it
         sqsapi:
-          files: ["${config-path}/internal/sqs/api/**", "!$test"]
+          files: ["${config-path}/internal/broker/sqs/sqsapi/**", "!$test"]
           deny:
             - pkg: github.com/redeliver/terraform-provider-redeliver
               desc: what is shared over SQS knows none of those who share it
         sdk:
-          files: ["${config-path}/redeliver/*.go", "${config-path}/redeliver/rabbitmq/**", "${config-path}/redeliver/redelivertest/**", "${config-path}/redeliver/redeliverotel/**", "${config-path}/internal/consumer/*.go", "${config-path}/internal/consumer/rabbitmq/**", "${config-path}/internal/consumer/memory/**", "${config-path}/internal/rabbitmq/transfer/*.go", "!$test"]
+          files: ["${config-path}/redeliver/*.go", "${config-path}/redeliver/rabbitmq/**", "${config-path}/redeliver/redelivertest/**", "${config-path}/redeliver/redeliverotel/**", "${config-path}/internal/consumer/*.go", "${config-path}/internal/consumer/rmqtransport/**", "${config-path}/internal/consumer/memory/**", "${config-path}/internal/broker/rabbitmq/rmqtransfer/*.go", "!$test"]
           deny:
             - pkg: github.com/aws
               desc: an application that does not use SQS does not link its SDK
         sqs:
-          files: ["${config-path}/redeliver/sqs/**", "${config-path}/internal/consumer/sqs/**", "${config-path}/internal/sqs/transfer/**", "!$test"]
+          files: ["${config-path}/redeliver/sqs/**", "${config-path}/internal/consumer/sqstransport/**", "${config-path}/internal/broker/sqs/sqstransfer/**", "!$test"]
           deny:
             - pkg: github.com/rabbitmq/amqp091-go
               desc: an application that does not use RabbitMQ does not link its client
         engine:
           files: ["${config-path}/internal/consumer/**", "!$test"]
           deny:
-            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer
+            - pkg: github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer
               desc: replay is none of the engine's or of its transports'
         telemetry:
           files: ["$all", "!${config-path}/redeliver/redeliverotel/**", "!${config-path}/bench/**", "!**/examples/**", "!$test"]
@@ -208,7 +208,7 @@ linters:
             - pkg: go.opentelemetry.io
               desc: an application that does not want OpenTelemetry does not link it
         reflection:
-          files: ["$all", "!$test", "!${config-path}/internal/topology/topologytest/**"]
+          files: ["$all", "!$test", "!${config-path}/internal/testkit/topologytest/**"]
           deny:
             - pkg: reflect
               desc: a switch over types will do
@@ -220,7 +220,7 @@ linters:
       - std-error-handling
     rules:
       # A node outlives the context of its start, and so does what stops it.
-      - path: internal/brokertest/
+      - path: internal/testkit/rmqtest/
         linters: [noctx]
       # A comment is wanted; its first word is the writer's.
       - text: should be of the form

@@ -1,7 +1,7 @@
 # How this repository is built, tested and checked. CI runs the same targets: see .ci/run.
 #
 # Tests that need a broker get a private RabbitMQ from bin/withbroker, which finds or installs what it
-# needs, and an Amazon SQS from emulators that npm installs into internal/sqstest/npm. Nothing here touches
+# needs, and an Amazon SQS from emulators that npm installs into internal/testkit/sqstest/npm. Nothing here touches
 # a RabbitMQ that runs as a service, or an AWS account.
 
 SHELL := bash
@@ -73,7 +73,7 @@ emulators:
 # Built, not run with "go run", which neither passes TERM on nor returns the exit status.
 .PHONY: withbroker
 withbroker:
-	@go build -o bin/withbroker ./internal/brokertest/withbroker
+	@go build -o bin/withbroker ./internal/testkit/rmqtest/withbroker
 
 .PHONY: broker
 broker: withbroker ## run a private RabbitMQ until Ctrl-C, and print the variables to export
@@ -81,7 +81,7 @@ broker: withbroker ## run a private RabbitMQ until Ctrl-C, and print the variabl
 
 .PHONY: kafka
 kafka: ## run a private Kafka until Ctrl-C, and print the variables that make tests use it
-	@go build -o bin/withkafka ./internal/kafka/kafkatest/withkafka
+	@go build -o bin/withkafka ./internal/testkit/kafkatest/withkafka
 	@bin/withkafka
 
 # What cannot be had is to be known before anything takes long: npm first, then the broker. Then test.sh gets terraform.
@@ -94,9 +94,9 @@ test: need-npm withbroker ## unit and acceptance tests on private brokers, witho
 	bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
 
 # The first series runs everything. The others repeat what depends on RabbitMQ's version.
-RABBITMQ_PACKAGES := ./bench/... ./internal/brokertest/... ./internal/command ./internal/compat ./internal/consumer/rabbitmq \
+RABBITMQ_PACKAGES := ./bench/... ./internal/testkit/rmqtest/... ./internal/command ./internal/suites/compat ./internal/consumer/rmqtransport \
 	./internal/command/dev \
-	./internal/ops/... ./internal/provider ./internal/rabbitmq/... ./internal/topology/rabbitmq/... ./redeliver/rabbitmq
+	./internal/ops/... ./internal/provider ./internal/broker/rabbitmq/... ./internal/topology/rmqtopology/... ./redeliver/rabbitmq
 .PHONY: test-full
 test-full: need-npm withbroker ## all tests, also the long ones, on each supported RabbitMQ series and on the oldest Kafka
 	@elasticmq=$$(scripts/elasticmq.sh); \
@@ -119,7 +119,7 @@ NEWEST = bin/withbroker -version $(lastword $(VERSIONS)) -- scripts/test.sh $(TE
 test-newest: need-npm withbroker ## the consumer and the life of a topic, on the newest supported RabbitMQ
 	PACKAGES=./redeliver/rabbitmq $(NEWEST)
 	PACKAGES=./internal/provider $(NEWEST) -run '^Test(Topic|EndToEnd|BrokerDelayed)'
-	PACKAGES=./internal/compat $(NEWEST) -run '^TestStateOfBrokerDelayed'
+	PACKAGES=./internal/suites/compat $(NEWEST) -run '^TestStateOfBrokerDelayed'
 
 .PHONY: test-kafka
 test-kafka: ## the Kafka packages on three nodes, and on the oldest supported Kafka
@@ -132,11 +132,11 @@ test-kafka: ## the Kafka packages on three nodes, and on the oldest supported Ka
 
 .PHONY: test-interop
 test-interop: need-npm withbroker ## other libraries, web frameworks and the image; needs Python, Cargo and Maven
-	REDELIVER_TEST_INTEROP=1 PACKAGES=./internal/interop $(NEWEST) -count 1 -timeout 60m
+	REDELIVER_TEST_INTEROP=1 PACKAGES=./internal/suites/interop $(NEWEST) -count 1 -timeout 60m
 
 .PHONY: test-image
 test-image: ## build and unpack the image, and consume a message with it (Linux); test-interop includes it
-	REDELIVER_TEST_INTEROP=1 go test -count 1 -timeout 30m -run '^TestImage$$' $(TESTFLAGS) ./internal/interop
+	REDELIVER_TEST_INTEROP=1 go test -count 1 -timeout 30m -run '^TestImage$$' $(TESTFLAGS) ./internal/suites/interop
 
 .PHONY: test-tofu
 test-tofu: need-npm withbroker ## the provider's acceptance tests on OpenTofu, which it builds first
@@ -156,19 +156,19 @@ test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the ol
 		cp go.mod go.sum "$$work"; \
 		go get -modfile="$$work/go.mod" github.com/rabbitmq/amqp091-go@$$version; \
 		echo "=== $$(go list -modfile="$$work/go.mod" -m github.com/rabbitmq/amqp091-go)"; \
-		GOFLAGS="$$(go env GOFLAGS) -modfile=$$work/go.mod" PACKAGES='./internal/rabbitmq/amqp ./redeliver/rabbitmq' \
+		GOFLAGS="$$(go env GOFLAGS) -modfile=$$work/go.mod" PACKAGES='./internal/broker/rabbitmq/amqp ./redeliver/rabbitmq' \
 			bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS) || failed="$$failed $$version"; \
 	done; \
 	test -z "$$failed" || { echo "make: failed with amqp091-go$$failed" >&2; exit 1; }
 
-# The search for an edit that breaks a promise about applies: see internal/provider/applysearch.
+# The search for an edit that breaks a promise about applies: see internal/suites/applysearch.
 BROKER ?= rabbitmq
 RABBITMQ ?= $(lastword $(VERSIONS))
 .PHONY: explore
 explore: ## apply generated edits with new seeds: BROKER=nats, RABBITMQ=3.10, EDITS=100 or TIME=10m, SHRINK=2m, SEED, WORKERS
 	@REDELIVER_SEARCH_EDITS=$(or $(EDITS),$(if $(TIME),,100)) REDELIVER_SEARCH_TIME=$(TIME) REDELIVER_SEARCH_SEED=$(SEED) \
 	REDELIVER_SEARCH_SHRINK=$(SHRINK) REDELIVER_SEARCH_WORKERS=$(WORKERS) \
-	REDELIVER_SEARCH_OUT=$${REDELIVER_SEARCH_OUT:-$(CURDIR)/bin/counterexamples} PACKAGES=./internal/provider/applysearch/$(BROKER) \
+	REDELIVER_SEARCH_OUT=$${REDELIVER_SEARCH_OUT:-$(CURDIR)/bin/counterexamples} PACKAGES=./internal/suites/applysearch/$(BROKER) \
 	REDELIVER_TEST_BROKER_VERSION=$(RABBITMQ) \
 		scripts/test.sh -count 1 -timeout 0 -v -run '^TestApply$$/^search$$' $(TESTFLAGS)
 
@@ -177,12 +177,12 @@ explore-consumer: withbroker emulators ## run consumers through new scenarios: S
 	@REDELIVER_SEARCH_SCENARIOS=$(or $(SCENARIOS),$(if $(REAL),30,10000)) REDELIVER_SEARCH_SEED=$(SEED) \
 		$(if $(filter rabbitmq,$(REAL)),bin/withbroker $(if $(RABBITMQ),-version $(RABBITMQ)) --) \
 		go test -count 1 -timeout 0 -parallel $(if $(REAL),10,2) -run '^Test(Simulation|Search)$$' \
-		$(if $(REAL),./redeliver/$(REAL),./internal/consumer/search) $(TESTFLAGS)
+		$(if $(REAL),./redeliver/$(REAL),./internal/testkit/consumersearch) $(TESTFLAGS)
 
 .PHONY: explore-commands
 explore-commands: withbroker ## run dead-letter commands through new scenarios on each broker: SCENARIOS=100, SEED, RABBITMQ
 	@REDELIVER_SEARCH_SCENARIOS=$(or $(SCENARIOS),100) REDELIVER_SEARCH_SEED=$(SEED) bin/withbroker -version $(RABBITMQ) -- \
-		go test -count 1 -timeout 0 -parallel 8 -run '^TestSearch$$' ./internal/command/search $(TESTFLAGS)
+		go test -count 1 -timeout 0 -parallel 8 -run '^TestSearch$$' ./internal/suites/commandsearch $(TESTFLAGS)
 
 # Figures mean something on a machine that does nothing else. docs/performance.md has the commands of the committed
 # results. Flags come last: make bench BENCHFLAGS='-only republish'
@@ -290,7 +290,7 @@ fmt-check: ## fail when fmt would change something
 generate: ## generated code, and docs/ from schemas, templates/ and examples/
 	go generate ./...
 	mkdir -p bin
-	go run ./internal/schemajson/dumpschema >bin/schema.json
+	go run ./internal/gen/schemajson/dumpschema >bin/schema.json
 	$(TOOL) tfplugindocs generate --provider-name redeliver --providers-schema bin/schema.json
 
 .PHONY: generate-check
@@ -335,4 +335,4 @@ demo-ui: ## redeliver ui with live traffic on a private broker, until Ctrl-C
 
 .PHONY: clean
 clean: ## remove build output and the emulators; the user's cache directory is kept
-	rm -rf bin dist internal/sqstest/npm/node_modules
+	rm -rf bin dist internal/testkit/sqstest/npm/node_modules

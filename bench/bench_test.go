@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestSmoke measures everything once, with so few messages that the figures mean
@@ -19,9 +19,9 @@ import (
 func TestSmoke(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	b := brokertest.Shared(t)
+	b := rmqtest.Shared(t)
 	o := options{
-		url: b.AMQPURL(brokertest.VHost(t, b)), messages: 200, held: 1000, runs: 1,
+		url: b.AMQPURL(rmqtest.VHost(t, b)), messages: 200, held: 1000, runs: 1,
 		output: filepath.Join(t.TempDir(), "results.json"),
 	}
 	var table, messages strings.Builder

@@ -33,7 +33,7 @@ import (
 	"syscall"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 const exitUsage = 64
@@ -67,7 +67,7 @@ func main() {
 		os.Exit(exitUsage)
 	}
 	if o.url == "" { // not a default of the flag, which would print the password
-		o.url = os.Getenv(brokertest.EnvAMQPURL)
+		o.url = os.Getenv(rmqtest.EnvAMQPURL)
 	}
 	if err := o.validate(); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -88,7 +88,7 @@ func main() {
 func (o options) validate() error {
 	switch {
 	case o.url == "":
-		return fmt.Errorf("no broker: run it with bin/withbroker, or name one with -url or in %s", brokertest.EnvAMQPURL)
+		return fmt.Errorf("no broker: run it with bin/withbroker, or name one with -url or in %s", rmqtest.EnvAMQPURL)
 	case o.messages < 1 || o.held < 1 || o.runs < 1:
 		return errors.New("-messages and -runs are at least 1")
 	default:

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/batching"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/batching"
 )
 
 // DefaultBatchWait is the default of [BatchConfig].Wait.

@@ -21,7 +21,7 @@ has_java() { java -version 2>&1 | grep -qE 'version "(1[7-9]|[2-9][0-9])'; }
 has_tools() { has_java && { [ -d "$dir" ] || command -v mvn >/dev/null; }; }
 if ! has_tools && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
 	echo "installing Debian's Java and Maven" >&2
-	sh internal/brokertest/scripts/apt-install.sh default-jre-headless maven >&2
+	sh internal/testkit/rmqtest/scripts/apt-install.sh default-jre-headless maven >&2
 fi
 if ! has_tools; then
 	echo "Kafka needs Java 17 or later and Maven on PATH." \

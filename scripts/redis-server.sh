@@ -26,5 +26,5 @@ if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
 	exit 1
 fi
 echo "installing Debian's redis-server, without starting a service" >&2
-sh internal/brokertest/scripts/apt-install.sh redis-server >&2
+sh internal/testkit/rmqtest/scripts/apt-install.sh redis-server >&2
 command -v redis-server

@@ -16,7 +16,7 @@ scripts/nats-server.sh >/dev/null
 # Kafka is slow to start, so the selected packages share one cluster, if any of them needs it.
 read -ra patterns <<<"${PACKAGES:-./...}"
 if [ -z "${REDELIVER_TEST_KAFKA_BROKERS-}" ] && go list -test -deps "${patterns[@]}" | grep /kafkatest$ >/dev/null; then
-	go build -o bin/withkafka ./internal/kafka/kafkatest/withkafka
+	go build -o bin/withkafka ./internal/testkit/kafkatest/withkafka
 	exec bin/withkafka -nodes "${REDELIVER_TEST_KAFKA_NODES:-1}" scripts/test.sh "$@"
 fi
 

@@ -32,7 +32,7 @@ jobs:
       - name: Prepare the container
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          sh internal/brokertest/scripts/apt-install.sh unzip gnupg rabbitmq-server redis-server nginx nodejs npm \
+          sh internal/testkit/rmqtest/scripts/apt-install.sh unzip gnupg rabbitmq-server redis-server nginx nodejs npm \
             default-jre-headless maven
       - uses: hashicorp/setup-terraform@v3
         with:

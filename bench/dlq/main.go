@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 func main() {
@@ -71,7 +71,7 @@ func run(ctx context.Context, program string, largest int) (err error) {
 func measure(ctx context.Context, program string, args []string, n int) error {
 	cmd := exec.CommandContext(ctx, program, append([]string{"dlq", "--output", "json"}, args...)...)
 	cmd.Stderr = os.Stderr
-	cmd.Env = append(os.Environ(), "AMQP_URL="+os.Getenv(brokertest.EnvAMQPURL), "REDELIVER_RABBITMQ_AMQP_ENDPOINTS=")
+	cmd.Env = append(os.Environ(), "AMQP_URL="+os.Getenv(rmqtest.EnvAMQPURL), "REDELIVER_RABBITMQ_AMQP_ENDPOINTS=")
 	begun := time.Now()
 	out, err := cmd.Output()
 	took := time.Since(begun)

@@ -12,10 +12,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 const (
@@ -32,9 +32,9 @@ type queue struct {
 
 // openQueue declares the queue, and writes its topic's manifest to a file.
 func openQueue(manifest string) (*queue, error) {
-	url := os.Getenv(brokertest.EnvAMQPURL)
+	url := os.Getenv(rmqtest.EnvAMQPURL)
 	if url == "" {
-		return nil, fmt.Errorf("no broker: run it with bin/withbroker, which sets %s", brokertest.EnvAMQPURL)
+		return nil, fmt.Errorf("no broker: run it with bin/withbroker, which sets %s", rmqtest.EnvAMQPURL)
 	}
 	m, err := rmqtopology.Spec{
 		Identity: rmqtopology.Identity{Topic: topic, VHost: "/"}, DeadLetterQueue: queueName,

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 )
 
 const bodySize = 256

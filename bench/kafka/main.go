@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestMain serves the idle provider where terraform started this program.
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 func TestSmoke(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	brokertest.Shared(t)
+	rmqtest.Shared(t)
 	if os.Getenv("TF_ACC") == "" {
 		t.Skip("no TF_ACC: run make test")
 	}

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // vhostPrefix starts the names of the vhosts that are made and deleted again.
@@ -35,11 +35,11 @@ type broker struct {
 }
 
 func openBroker() (*broker, error) {
-	management, err := url.Parse(os.Getenv(brokertest.EnvManagementURL))
+	management, err := url.Parse(os.Getenv(rmqtest.EnvManagementURL))
 	if err != nil || management.User == nil {
-		return nil, fmt.Errorf("no broker: run it with bin/withbroker, which sets %s", brokertest.EnvManagementURL)
+		return nil, fmt.Errorf("no broker: run it with bin/withbroker, which sets %s", rmqtest.EnvManagementURL)
 	}
-	amqp, err := url.Parse(os.Getenv(brokertest.EnvAMQPURL))
+	amqp, err := url.Parse(os.Getenv(rmqtest.EnvAMQPURL))
 	if err != nil {
 		return nil, errors.New("the broker's AMQP URL cannot be read") // without the text, which has a password
 	}

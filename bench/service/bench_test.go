@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestSmoke plays every scene so fast that the figures mean nothing.
@@ -18,7 +18,7 @@ func TestSmoke(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
 	o := options{
-		brokers: allBrokers(), rabbitMQ: os.Getenv(brokertest.EnvVersion), second: 20 * time.Millisecond,
+		brokers: allBrokers(), rabbitMQ: os.Getenv(rmqtest.EnvVersion), second: 20 * time.Millisecond,
 		output: filepath.Join(t.TempDir(), "service.json"),
 	}
 	var table strings.Builder

@@ -9,17 +9,17 @@ import (
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
@@ -52,7 +52,7 @@ var retry = topology.RetryPolicy{
 var quiet = redeliver.Config{Logger: slog.New(slog.DiscardHandler)}
 
 func startRabbitMQ(ctx context.Context, o options) (broker, error) {
-	s, err := brokertest.Start(ctx, brokertest.Options{Version: o.rabbitMQ, DefaultStatistics: true})
+	s, err := rmqtest.Start(ctx, rmqtest.Options{Version: o.rabbitMQ, DefaultStatistics: true})
 	if err != nil {
 		return broker{}, err
 	}

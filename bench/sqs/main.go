@@ -22,7 +22,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 )
 
 const exitUsage = 64

@@ -16,10 +16,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // estate is a vhost whose topics have five classic queues and one dead letter each.
@@ -63,7 +63,7 @@ func (e *estate) remove(ctx context.Context) error {
 
 // grow adds topics until there are n, and gives the broker time to collect their statistics.
 func (e *estate) grow(ctx context.Context, n int) error {
-	conn, err := amqp091.DialConfig(os.Getenv(brokertest.EnvAMQPURL), amqp091.Config{Vhost: e.vhost})
+	conn, err := amqp091.DialConfig(os.Getenv(rmqtest.EnvAMQPURL), amqp091.Config{Vhost: e.vhost})
 	if err != nil {
 		return err
 	}

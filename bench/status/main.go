@@ -16,7 +16,7 @@ import (
 	"syscall"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 func main() {
@@ -34,7 +34,7 @@ func main() {
 
 func run(ctx context.Context, program string, topics int) (err error) {
 	e := &estate{}
-	if e.management, err = url.Parse(os.Getenv(brokertest.EnvManagementURL)); err != nil || e.management.User == nil {
+	if e.management, err = url.Parse(os.Getenv(rmqtest.EnvManagementURL)); err != nil || e.management.User == nil {
 		return errors.New("no broker is set: run make bench-status")
 	}
 	if e.dir, err = os.MkdirTemp("", "bench-status-"); err != nil {

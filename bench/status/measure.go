@@ -16,9 +16,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
 // polls is how many polls the peak memory covers.

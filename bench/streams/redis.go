@@ -8,9 +8,9 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 )

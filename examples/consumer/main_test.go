@@ -11,7 +11,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/exampletest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/exampletest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -29,13 +29,13 @@ func TestBuilds(t *testing.T) {
 	const module = "github.com/redeliver/terraform-provider-redeliver/"
 	mayLink := map[string]bool{
 		module + "examples/consumer": true, module + "redeliver": true, module + "redeliver/rabbitmq": true,
-		module + "internal/consumer": true, module + "internal/consumer/rabbitmq": true, module + "internal/topology": true,
-		module + "internal/topology/brokers": true, module + "internal/topology/rabbitmq": true, module + "internal/topology/sqs": true,
-		module + "internal/topology/nats": true, module + "internal/topology/redis": true,
-		module + "internal/topology/kafka": true,
-		module + "internal/rabbitmq/amqp":  true, module + "internal/rabbitmq/transfer": true, module + "internal/transfer": true,
-		module + "internal/publisher": true, module + "internal/sleep": true, module + "internal/tlsconfig": true,
-		module + "internal/topology/rabbitmq/routes": true, module + "internal/shared": true,
+		module + "internal/consumer": true, module + "internal/consumer/rmqtransport": true, module + "internal/topology": true,
+		module + "internal/topology/brokers": true, module + "internal/topology/rmqtopology": true, module + "internal/topology/sqstopology": true,
+		module + "internal/topology/natstopology": true, module + "internal/topology/redistopology": true,
+		module + "internal/topology/kafkatopology": true,
+		module + "internal/broker/rabbitmq/amqp":   true, module + "internal/broker/rabbitmq/rmqtransfer": true, module + "internal/broker/transfer": true,
+		module + "internal/publisher": true, module + "internal/sleep": true, module + "internal/broker/tlsconfig": true,
+		module + "internal/topology/rmqtopology/routes": true, module + "internal/broker/shared": true,
 
 		"github.com/rabbitmq/amqp091-go": true, "github.com/hashicorp/go-version": true, "golang.org/x/time/rate": true,
 	}

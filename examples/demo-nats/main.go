@@ -6,11 +6,11 @@ import (
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/examples/internal/demo"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 )
@@ -42,12 +42,12 @@ func run(ctx context.Context) error {
 
 func drift(ctx context.Context, url string) error {
 	fmt.Println("consumer orders-consumer: max_deliver -1 -> 2")
-	conn, err := api.Dial(ctx, api.Config{URL: url})
+	conn, err := natsapi.Dial(ctx, natsapi.Config{URL: url})
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	queue := natstopology.Spec{Names: topology.Names{Topic: "orders"}}.Queue()
 	queue.ConsumerSettings[natstopology.MaxDeliver] = "2"
-	return admin.Apply(ctx, conn, queue)
+	return natsadmin.Apply(ctx, conn, queue)
 }

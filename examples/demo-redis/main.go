@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/examples/internal/demo"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 )

@@ -2,7 +2,7 @@
 // dead-letter queue, a consumer handles messages without permission to send, a plan detects an attribute that was changed
 // by hand, and an operator handles the dead letters. The demo cleans up even if it fails or is interrupted.
 //
-// The service is an emulator (fauxqs) on loopback: see internal/sqstest.
+// The service is an emulator (fauxqs) on loopback: see internal/testkit/sqstest.
 package main
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/examples/internal/demo"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

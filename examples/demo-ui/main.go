@@ -13,15 +13,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/examples/internal/demo"
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 func main() { demo.Main(run) }
 
 func run(ctx context.Context) (err error) {
 	fmt.Println("starting a private RabbitMQ on loopback ...")
-	broker, err := brokertest.Start(ctx, brokertest.Options{Install: true, Progress: os.Stdout})
+	broker, err := rmqtest.Start(ctx, rmqtest.Options{Install: true, Progress: os.Stdout})
 	if err != nil {
 		return err
 	}

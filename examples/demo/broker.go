@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // broker is the broker the demo runs on and the vhost it created there.
@@ -22,7 +22,7 @@ type broker struct {
 	endpoint, username, password string
 	amqp                         *url.URL
 	vhost, version, consumer     string
-	private                      *brokertest.Broker
+	private                      *rmqtest.Broker
 }
 
 // openBroker takes the configured broker or starts a private one.
@@ -91,7 +91,7 @@ func configuredBroker() (*broker, error) {
 // privateBroker starts one on loopback.
 func privateBroker(ctx context.Context) (*broker, error) {
 	fmt.Println("starting a private RabbitMQ on loopback ...")
-	private, err := brokertest.Start(ctx, brokertest.Options{Install: true, Progress: os.Stdout})
+	private, err := rmqtest.Start(ctx, rmqtest.Options{Install: true, Progress: os.Stdout})
 	if err != nil {
 		return nil, err
 	}

@@ -6,12 +6,12 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	natsadmin "github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
-	redisadmin "github.com/redeliver/terraform-provider-redeliver/internal/redis/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
 func TestAdviceOnNATS(t *testing.T) {

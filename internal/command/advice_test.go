@@ -10,10 +10,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // follow has a shell run the command that ends the line with this text. target replaces its placeholder.
@@ -55,7 +55,7 @@ func springLetter(id, exchange, key string) amqp091.Publishing {
 
 func (b *bundle) bind(exchange string, keys map[string]string) {
 	b.t.Helper()
-	ch := brokertest.Channel(b.t, b.broker, b.vhost)
+	ch := rmqtest.Channel(b.t, b.broker, b.vhost)
 	for queue, key := range keys {
 		if err := ch.QueueBind(queue, key, exchange, false, nil); err != nil {
 			b.t.Fatal(err)
@@ -87,7 +87,7 @@ func TestAdviceForAQueueInUse(t *testing.T) {
 	b := byName(t, map[string]amqp091.Table{"video-dl": {"x-queue-type": "quorum"}, "jobs": nil})
 	b.bind("amq.topic", map[string]string{"video-dl": "video.#"})
 	b.publish("video-dl", "a", "b")
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	if err := ch.Qos(1, 0, false); err != nil {
 		t.Fatal(err)
 	}

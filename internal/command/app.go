@@ -16,8 +16,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rmqops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -53,8 +53,8 @@ type app struct {
 	scope    scope
 	// flag returns the value of a flag. It and the brokers are nil until the command line is understood.
 	flag     func(name string) string
-	brokers  brokers.Brokers
-	rabbitMQ *rabbitmq.Broker
+	brokers  opsbrokers.Brokers
+	rabbitMQ *rmqops.Broker
 }
 
 func newApp(version string, std Streams) *app {

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rmqops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -23,7 +23,7 @@ type auditFlags struct {
 func (a *app) auditCommand() *cobra.Command {
 	var f auditFlags
 	var rules []string
-	for _, rule := range brokers.AuditRules() {
+	for _, rule := range opsbrokers.AuditRules() {
 		rules = append(rules, string(rule))
 	}
 	cmd := &cobra.Command{
@@ -94,7 +94,7 @@ func (a *app) audit(ctx context.Context, f auditFlags) (ops.Audit, error) {
 	if err != nil {
 		return ops.Audit{}, err
 	}
-	return rabbitmq.AuditSnapshots(vhosts), nil
+	return rmqops.AuditSnapshots(vhosts), nil
 }
 
 func (a *app) printAudit(result ops.Audit) error {

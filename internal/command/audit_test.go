@@ -11,11 +11,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 func auditFile(t *testing.T) *bundle {
@@ -72,9 +72,9 @@ func TestAuditPrintsNamesAsText(t *testing.T) {
 func TestAuditLive(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec())
-	b.as(brokertest.User(t, b.broker, b.vhost, "^$", "^$", "^$", "management"))
+	b.as(rmqtest.User(t, b.broker, b.vhost, "^$", "^$", "^$", "management"))
 	b.run("audit", "--vhost", b.vhost).exits(0).says("Checked 6 queues: 0 errors, 0 warnings.").lacks("note:")
-	must(brokertest.Channel(t, b.broker, b.vhost).QueueDelete("orders-dlq", false, false, false))(t)
+	must(rmqtest.Channel(t, b.broker, b.vhost).QueueDelete("orders-dlq", false, false, false))(t)
 	b.run("audit", "--all-vhosts").exits(1).says("dead-letter-unroutable:orders@"+b.vhost, "are stuck")
 	b.run("audit", "--vhost", "missing").exits(2).says(`"missing"`)
 }
@@ -119,7 +119,7 @@ func denying(t *testing.T, endpoint, text string) string {
 func TestAuditGuideListsEveryRule(t *testing.T) {
 	t.Parallel()
 	guide := string(must(os.ReadFile("../../templates/guides/audit.md"))(t))
-	for _, rule := range brokers.AuditRules() {
+	for _, rule := range opsbrokers.AuditRules() {
 		if !strings.Contains(guide, "| `"+string(rule)+"` |") {
 			t.Errorf("the guide lacks rule %s", rule)
 		}

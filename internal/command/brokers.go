@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rmqops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // useBrokers prepares the brokers from a command's flags. None reads its settings or connects before it is used.
@@ -23,13 +23,13 @@ func (a *app) useBrokers(cmd *cobra.Command) {
 		return ""
 	}
 	a.defaultSource(cmd)
-	a.rabbitMQ = rabbitmq.New(func(ctx context.Context) (rabbitmq.Access, error) {
+	a.rabbitMQ = rmqops.New(func(ctx context.Context) (rmqops.Access, error) {
 		cfg, amqpURL, err := a.config(ctx)
-		return rabbitmq.Access{Config: cfg, AMQP: func(vhost string) (*amqp.Broker, error) { return amqpBroker(cfg, amqpURL, vhost) }}, err
+		return rmqops.Access{Config: cfg, AMQP: func(vhost string) (*amqp.Broker, error) { return amqpBroker(cfg, amqpURL, vhost) }}, err
 	})
-	a.brokers = brokers.Brokers{rmqtopology.Name: a.rabbitMQ}
-	for _, k := range brokers.Kinds {
-		a.brokers[k.Name] = k.New(brokers.Settings{
+	a.brokers = opsbrokers.Brokers{rmqtopology.Name: a.rabbitMQ}
+	for _, k := range opsbrokers.Kinds {
+		a.brokers[k.Name] = k.New(opsbrokers.Settings{
 			Flag: a.flag, Prefix: a.scope.prefix, Version: a.version, StatusOnly: cmd.Name() == "status",
 		})
 	}
@@ -46,15 +46,15 @@ func (a *app) defaultSource(cmd *cobra.Command) {
 
 // addSelectors adds the flag that selects each broker, and --name-prefix. verb starts their help.
 func (a *app) addSelectors(cmd *cobra.Command, verb string) {
-	for _, k := range brokers.Kinds {
+	for _, k := range opsbrokers.Kinds {
 		cmd.Flags().Bool(k.Name, false, verb+" the queues of "+k.Place)
 	}
 	cmd.Flags().StringVar(&a.scope.prefix, "name-prefix", "", "with "+selectors()+", "+verb+" only queues with this name prefix, and their DLQs")
 }
 
 // selectedKinds returns the brokers whose selecting flags are set.
-func (a *app) selectedKinds() (kinds []brokers.Kind) {
-	for _, k := range brokers.Kinds {
+func (a *app) selectedKinds() (kinds []opsbrokers.Kind) {
+	for _, k := range opsbrokers.Kinds {
 		if a.flag(k.Name) == "true" {
 			kinds = append(kinds, k)
 		}
@@ -63,7 +63,7 @@ func (a *app) selectedKinds() (kinds []brokers.Kind) {
 }
 
 func selectorFlags() (flags []string) {
-	for _, k := range brokers.Kinds {
+	for _, k := range opsbrokers.Kinds {
 		flags = append(flags, "--"+k.Name)
 	}
 	return flags

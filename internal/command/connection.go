@@ -15,11 +15,11 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
-	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
 )
 
 // envAMQPURL names the AMQP URL that applications have, with credentials in it.
@@ -42,7 +42,7 @@ type connection struct {
 
 // connects adds the flags of a command that talks to a manifest's broker.
 func (a *app) connects(cmd *cobra.Command) *cobra.Command {
-	for _, k := range brokers.Kinds {
+	for _, k := range opsbrokers.Kinds {
 		for _, f := range k.Flags {
 			cmd.Flags().String(f.Name, "", f.Usage)
 		}
@@ -113,7 +113,7 @@ func (c *connection) settings() config.Settings {
 }
 
 // config is how to reach the broker and as whom. amqpURL is the whole URL of an application, where that says where AMQP is.
-func (a *app) config(ctx context.Context) (cfg rabbitmqadmin.Config, amqpURL string, err error) {
+func (a *app) config(ctx context.Context) (cfg rmqadmin.Config, amqpURL string, err error) {
 	c := &a.conn
 	if err := cmp.Or(checkAddresses("management-url", c.management, "http", "https"), checkAddresses("amqp-url", c.amqp, "amqp", "amqps")); err != nil {
 		return cfg, "", err
@@ -191,7 +191,7 @@ func (a *app) password(ctx context.Context, user string, external bool) (string,
 }
 
 // amqpBroker is how to reach the broker over AMQP.
-func amqpBroker(cfg rabbitmqadmin.Config, amqpURL, vhost string) (*amqp.Broker, error) {
+func amqpBroker(cfg rmqadmin.Config, amqpURL, vhost string) (*amqp.Broker, error) {
 	made := amqp.Config{URL: amqpURL, VHost: vhost, Name: "redeliver command"}
 	if cfg.Username != "" || cfg.Token != nil || cfg.External {
 		made.SASL = cfg.SASL

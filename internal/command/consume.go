@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar/sidecarbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -132,7 +132,7 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 	if err != nil {
 		return usagef("%w", err)
 	}
-	openers, err := brokers.Openers(ctx, a.brokers, manifests)
+	openers, err := sidecarbrokers.Openers(ctx, a.brokers, manifests)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 )
 
 // readDefinitions reads one vhost of a definitions file, or all if vhost is "". A file that names no vhost describes the

@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	contract "github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 var namesHelp = `NAME is a queue or a topic, and its topology is discovered from the broker. It is looked up in the
@@ -46,7 +46,7 @@ func (a *app) discovers(cmd *cobra.Command) *cobra.Command {
 		f.StringVar(&a.scope.vhost, "vhost", "",
 			"the RabbitMQ vhost to discover (default: "+envVHost+", the vhost of "+envAMQPURL+", or /)")
 		a.addSelectors(cmd, "discover")
-		for _, k := range brokers.Kinds {
+		for _, k := range opsbrokers.Kinds {
 			f.Lookup(k.Name).Usage += "; --" + k.Flags[0].Name + " implies it"
 		}
 	}
@@ -60,7 +60,7 @@ func (a *app) namesPlace() bool { return a.scope.vhost != "" || len(a.selectedKi
 func (a *app) place() (ops.Place, error) {
 	kinds := a.selectedKinds()
 	if !a.namesPlace() {
-		kinds = slices.DeleteFunc(slices.Clone(brokers.Kinds), func(k brokers.Kind) bool { return a.flag(k.Flags[0].Name) == "" })
+		kinds = slices.DeleteFunc(slices.Clone(opsbrokers.Kinds), func(k opsbrokers.Kind) bool { return a.flag(k.Flags[0].Name) == "" })
 	}
 	switch {
 	case len(kinds) > 0 && a.scope.vhost != "":
@@ -89,7 +89,7 @@ func (a *app) isFile(arg string) bool {
 // confirmName keeps a script whose manifest file is missing from changing the messages of a topic with the file's name.
 // The argument counts as a name only if a flag, its own form or the user says so.
 func (a *app) confirmName(ctx context.Context, arg string) error {
-	if _, located := brokers.Locate(arg); located || a.namesPlace() || a.isFile(arg) {
+	if _, located := opsbrokers.Locate(arg); located || a.namesPlace() || a.isFile(arg) {
 		return nil
 	}
 	if isTerminal(a.std.In) {
@@ -108,7 +108,7 @@ func (a *app) confirmName(ctx context.Context, arg string) error {
 
 // lookup finds the topics that a name belongs to, and all others of their place.
 func (a *app) lookup(ctx context.Context, arg string) (name ops.Name, topics []topology.Manifest, err error) {
-	name, located := brokers.Locate(arg)
+	name, located := opsbrokers.Locate(arg)
 	if !located || a.scope.vhost != "" {
 		name = ops.Name{Text: arg}
 		if name.Place, err = a.place(); err != nil {
@@ -174,7 +174,7 @@ func (a *app) topics(ctx context.Context, args []string) (out []topology.Manifes
 // checkPlace refuses a manifest that contradicts --vhost or a flag that selects a broker.
 func (a *app) checkPlace(manifests ...topology.Manifest) error {
 	for _, m := range manifests {
-		other := func(k brokers.Kind) bool { return contract.All.Require(m, k.Name) != nil }
+		other := func(k opsbrokers.Kind) bool { return brokers.All.Require(m, k.Name) != nil }
 		if a.scope.vhost != "" && m.VHost != a.scope.vhost || slices.ContainsFunc(a.selectedKinds(), other) {
 			return usagef("the manifest of topic %q is not for the place that %s selects: remove the flag, or pass a name that is not a file", m.Topic, selectors("--vhost"))
 		}

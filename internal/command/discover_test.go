@@ -9,11 +9,11 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 // byName has a vhost that the command finds through AMQP_URL, and hand-written queues there.
@@ -21,7 +21,7 @@ func byName(t *testing.T, queues map[string]amqp091.Table) *bundle {
 	t.Helper()
 	b := setup(t)
 	b.env = append(b.env, "AMQP_URL=amqp://"+b.broker.Address()+"/"+url.PathEscape(b.vhost))
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	for name, arguments := range queues {
 		must(ch.QueueDeclare(name, true, false, false, false, arguments))(t)
 	}
@@ -74,7 +74,7 @@ func TestDiscoverNames(t *testing.T) {
 
 func TestDiscoverSharedQueue(t *testing.T) {
 	b := byName(t, map[string]amqp091.Table{"dead": nil, "mail": deadLettersTo("dead"), "sms": deadLettersTo("dead"), "old": deadLettersTo("dead")})
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	for _, queue := range []string{"mail", "sms", "old"} {
 		b.publish(queue, queue+"1", queue+"2")
 		for range 2 {
@@ -188,7 +188,7 @@ func TestDiscoverAmbiguousRoutes(t *testing.T) {
 		"jobs": {"x-dead-letter-exchange": "amq.fanout"}, "jobs-audit": nil, "bin": nil,
 		"mail": {"x-dead-letter-exchange": "amq.direct"}, "mail-dlq": nil,
 	})
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	for _, bind := range [][3]string{{"jobs-audit", "", "amq.fanout"}, {"bin", "", "amq.fanout"}, {"mail-dlq", "sent", "amq.direct"}, {"mail", "sent", "amq.topic"}} {
 		if err := ch.QueueBind(bind[0], bind[1], bind[2], false, nil); err != nil {
 			t.Fatal(err)

@@ -20,17 +20,17 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 func (b *bundle) queue(name string, arguments amqp091.Table) {
 	b.t.Helper()
-	must(brokertest.Channel(b.t, b.broker, b.vhost).QueueDeclare(name, true, false, false, false, arguments))(b.t)
+	must(rmqtest.Channel(b.t, b.broker, b.vhost).QueueDeclare(name, true, false, false, false, arguments))(b.t)
 }
 
 func (b *bundle) files(pattern string) []string {
@@ -86,11 +86,11 @@ func TestExportRoundTrip(t *testing.T) {
 		b.run("dlq", "purge", "orders.json", "--yes", "--exported", bad).exits(2).says("--exported")
 	}
 	b.run("dlq", "purge", "orders.json", "--yes", "--exported", "backup.jsonl").exits(0)
-	if left := brokertest.Drain(t, b.broker, b.vhost, "orders-dlq"); len(left) != 1 || left[0].MessageId != "late" {
+	if left := rmqtest.Drain(t, b.broker, b.vhost, "orders-dlq"); len(left) != 1 || left[0].MessageId != "late" {
 		t.Fatalf("%d messages are left, want only the late one", len(left))
 	}
 	b.run("dlq", "import", "orders-dlq", "backup.jsonl", "--vhost", b.vhost).exits(0).says(ops.Count(len(want)) + " imported")
-	got := brokertest.Drain(t, b.broker, b.vhost, "orders-dlq")
+	got := rmqtest.Drain(t, b.broker, b.vhost, "orders-dlq")
 	if len(got) != len(want) {
 		t.Fatalf("%d messages, want %d", len(got), len(want))
 	}
@@ -124,7 +124,7 @@ func TestImportEditedMessages(t *testing.T) {
 	b.run("dlq", "export", "orders.json", "-", "--group", "000000000000").exits(1).says("no message matches")
 	b.run("dlq", "summarz", "orders", "--vhost", b.vhost).exits(2).says("did you mean summary")
 	b.runWith(file, "dlq", "import", "orders", "-", "--vhost", b.vhost, "--replay").exits(0)
-	got := brokertest.Drain(t, b.broker, b.vhost, "orders")
+	got := rmqtest.Drain(t, b.broker, b.vhost, "orders")
 	if len(got) != 1 || !bytes.Contains(got[0].Body, []byte(`"us"`)) || got[0].Headers["x-redeliver-retry-count"] != nil || got[0].Headers["x-death"] != nil {
 		t.Errorf("replayed: %+v", got)
 	}
@@ -182,8 +182,8 @@ func TestInterruptedExportAndImport(t *testing.T) {
 	if err := restore.Start(); err != nil {
 		t.Fatal(err)
 	}
-	brokertest.WaitFor(t, func() (bool, string) {
-		return brokertest.Depth(t, b.broker, b.vhost, "orders-parked") > 0, "nothing is imported"
+	rmqtest.WaitFor(t, func() (bool, string) {
+		return rmqtest.Depth(t, b.broker, b.vhost, "orders-parked") > 0, "nothing is imported"
 	})
 	_ = restore.Process.Signal(os.Interrupt)
 	if restore.Wait() != nil { // otherwise it finished first

@@ -10,10 +10,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 func contains(text, part string) bool { return strings.Contains(text, part) }
@@ -122,7 +122,7 @@ func TestInspectKeepsTheOrder(t *testing.T) {
 			b.publish("orders-dlq", ids...)
 			for _, limit := range []string{"20", "5", "0", "100", "1"} {
 				r := b.run("dlq", "inspect", "orders.json", "--limit", limit).exits(0).says("300 messages", "m00000")
-				if name == "quorum" && !brokertest.HasVersion(b.broker, "4.3") {
+				if name == "quorum" && !rmqtest.HasVersion(b.broker, "4.3") {
 					r.says("counts a scan as a delivery")
 				} else {
 					r.lacks("note:")
@@ -143,7 +143,7 @@ func TestInspectADeepQueue(t *testing.T) {
 	b.publish("orders-dlq", numbered("m", 10_001)...)
 	b.run("dlq", "inspect", "orders.json", "--limit", "3").exits(0).says("10,001 messages, 3 scanned, 3 shown", "only part of the quorum queue was scanned")
 	b.waitDepth("orders-dlq", 10_001)
-	brokertest.Get(t, b.broker, b.vhost, "orders-dlq")
+	rmqtest.Get(t, b.broker, b.vhost, "orders-dlq")
 	b.run("dlq", "inspect", "orders.json", "--limit", "3").exits(0).says("10,000 messages, 10000 scanned, 3 shown").lacks("only part")
 }
 
@@ -155,17 +155,17 @@ func TestInspectRefuses(t *testing.T) {
 		s.Retry = topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}, LastDelayRepeats: true}
 	}))
 	b.publish("orders.dlq", "one")
-	if !brokertest.HasVersion(b.broker, "4.0") { // it has none
+	if !rmqtest.HasVersion(b.broker, "4.0") { // it has none
 		b.run("dlq", "inspect", "orders.json").exits(0).says("the queue has no delivery limit")
 		return
 	}
 	b.run("dlq", "inspect", "orders.json").exits(0).says("one")
-	b.as(brokertest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management"))
+	b.as(rmqtest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management"))
 	b.run("dlq", "inspect", "orders.json").exits(2).says("may lose messages", "after 20 deliveries", "--accept-loss")
 	b.run("dlq", "replay", "orders.json", "--dry-run").exits(2).says("may lose messages").lacks("found", "left")
 	b.run("dlq", "inspect", "orders.json", "--accept-loss").exits(0).says("one")
 	b.request("PUT", "policies", "keep", map[string]any{"pattern": `^orders\.dlq$`, "apply-to": "queues", "definition": map[string]any{"delivery-limit": 1000000}})
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		r := b.run("dlq", "inspect", "orders.json")
 		return r.code == 0, r.err
 	})
@@ -179,11 +179,11 @@ func TestInspectUnasked(t *testing.T) {
 	b.provision(b.spec()) // allows a million
 	b.request("PUT", "policies", "strict", map[string]any{"pattern": "^orders-dlq$", "apply-to": "queues", "definition": map[string]any{"delivery-limit": 0}})
 	b.publish("orders-dlq", "one")
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		r := b.run("dlq", "inspect", "orders.json")
 		return r.code == 2 && contains(r.err, "after 0 deliveries"), r.out + r.err
 	})
-	outsider, secret := brokertest.User(t, b.broker, b.vhost, "^$", ".*", ".*") // without the tag management
+	outsider, secret := rmqtest.User(t, b.broker, b.vhost, "^$", ".*", ".*") // without the tag management
 	for name, c := range map[string]struct {
 		change func(*bundle)
 		want   []string
@@ -207,7 +207,7 @@ func TestInspectUnasked(t *testing.T) {
 	b.request("DELETE", "policies", "strict", nil)
 	b.setenv("endpoints", "")
 	r := b.run("dlq", "inspect", "orders.json", "--accept-loss").exits(0).says("one")
-	if !brokertest.HasVersion(b.broker, "4.3") {
+	if !rmqtest.HasVersion(b.broker, "4.3") {
 		r.says("1000000", "the manifest's delivery limit is")
 	}
 	if ids := b.drained("orders-dlq"); !slices.Equal(ids, []string{"one"}) {
@@ -223,7 +223,7 @@ func TestFilterNotes(t *testing.T) {
 	counts := "counts a scan as a delivery: "
 	for args, looked := range map[string]string{"replay orders.json --dry-run": "3 messages", "move orders.json --to orders --filter a=b": "3 messages", "replay orders.json --where id!='m00000' --dry-run": "3 messages"} {
 		r := b.run(append([]string{"dlq"}, strings.Fields(args)...)...).exits(0)
-		if brokertest.HasVersion(b.broker, "4.3") {
+		if rmqtest.HasVersion(b.broker, "4.3") {
 			r.lacks(counts)
 		} else {
 			r.says(counts + looked)
@@ -253,7 +253,7 @@ func TestReplay(t *testing.T) {
 	b.deadOrders()
 	b.run("dlq", "replay", "orders.json", "--dry-run").exits(0).says("4 found, 4 would be replayed, 4 left")
 	b.run("dlq", "replay", "orders.json", "--filter", "tenant=acme").exits(0).says("4 found, 1 replayed, 3 skipped by the filter, 3 left")
-	got := brokertest.Drain(t, b.broker, b.vhost, "orders")
+	got := rmqtest.Drain(t, b.broker, b.vhost, "orders")
 	if len(got) != 1 || got[0].MessageId != "json" || got[0].Headers["x-redeliver-retry-count"] != nil || got[0].Headers["tenant"] != "acme" {
 		t.Errorf("%+v", got)
 	}
@@ -271,7 +271,7 @@ func TestReplayKeepsTheCount(t *testing.T) {
 	b.provision(b.spec())
 	b.deadOrders()
 	b.run("dlq", "replay", "orders.json", "--keep-count", "--limit", "1").exits(0)
-	got := brokertest.Drain(t, b.broker, b.vhost, "orders")
+	got := rmqtest.Drain(t, b.broker, b.vhost, "orders")
 	if len(got) != 1 || got[0].Headers["x-redeliver-retry-count"] != int64(5) {
 		t.Errorf("%+v", got)
 	}
@@ -337,19 +337,19 @@ func TestHandedOut(t *testing.T) {
 			b := setup(t)
 			b.provision(b.spec())
 			b.publish("orders-dlq", "one", "two", "three")
-			ch := brokertest.Channel(t, b.broker, b.vhost)
+			ch := rmqtest.Channel(t, b.broker, b.vhost)
 			if err := ch.Qos(2, 0, false); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := ch.Consume("orders-dlq", "busy", false, false, false, false, nil); err != nil {
 				t.Fatal(err)
 			}
-			brokertest.WaitFor(t, func() (bool, string) {
-				_, queue := brokertest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(b.vhost)+"/orders-dlq", nil)
+			rmqtest.WaitFor(t, func() (bool, string) {
+				_, queue := rmqtest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(b.vhost)+"/orders-dlq", nil)
 				return contains(string(queue), `"messages_unacknowledged":2`), string(queue)
 			})
 			b.run(strings.Fields("dlq " + command + " orders.json")...).exits(want.code).says(want.says...)
-			brokertest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", want.left)
+			rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", want.left)
 		})
 	}
 }
@@ -372,7 +372,7 @@ func TestAMQPRefusals(t *testing.T) {
 			other := *b
 			other.t = t
 			if c.user == "" {
-				c.user, c.password = brokertest.User(t, b.broker, b.vhost, "^$", ".*", "^$")
+				c.user, c.password = rmqtest.User(t, b.broker, b.vhost, "^$", ".*", "^$")
 			}
 			other.as(c.user, c.password)
 			other.setenv("endpoints", "")
@@ -418,7 +418,7 @@ func TestMoveKeepsTheHistory(t *testing.T) {
 	b.run("parked", "move", "orders.json", "--to", "orders-dlq").exits(0)
 	b.run("dlq", "inspect", "orders.json", "-o", "json").exits(0).says(`"reason": "rejected"`, `"original_routing_key": "orders"`, "set_aside_at")
 	b.run("dlq", "replay", "orders.json").exits(0)
-	if d, ok := brokertest.Get(t, b.broker, b.vhost, "orders"); !ok || d.Headers["x-redeliver-death"] != nil {
+	if d, ok := rmqtest.Get(t, b.broker, b.vhost, "orders"); !ok || d.Headers["x-redeliver-death"] != nil {
 		t.Errorf("%+v", d)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // TestGraphsSayTheSame: the three languages say the same words, the Mermaid form is what Mermaid can read, and in the SVG

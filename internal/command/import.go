@@ -9,7 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/importconfig"
-	rabbitmqops "github.com/redeliver/terraform-provider-redeliver/internal/ops/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rmqops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -67,13 +67,13 @@ The exit code is 1 if no queue can be imported.`,
 			case f.Prefix != "":
 				return errPrefixAlone()
 			case f.file == "":
-				return a.printConfig(rabbitmqops.WriteConfig(cmd.Context(), a.rabbitMQ, f.vhost, f.Options))
+				return a.printConfig(rmqops.WriteConfig(cmd.Context(), a.rabbitMQ, f.vhost, f.Options))
 			}
 			vhosts, err := a.readDefinitions(cmd.Context(), f.file, f.vhost)
 			if err != nil {
 				return err
 			}
-			return a.printConfig(rabbitmqops.WriteSnapshotConfig(vhosts, f.Options))
+			return a.printConfig(rmqops.WriteSnapshotConfig(vhosts, f.Options))
 		},
 	}
 	cmd.Flags().StringVar(&f.vhost, "vhost", "", "the RabbitMQ vhost (default with --definitions: all)")

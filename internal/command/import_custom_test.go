@@ -13,12 +13,12 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/adopt"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 )
 
 // estate copies a definitions file with many shapes of topology into the test's directory.
@@ -35,7 +35,7 @@ func (b *bundle) estate() json.RawMessage {
 // define loads definitions into the test's vhost.
 func (b *bundle) define(definitions json.RawMessage) {
 	b.t.Helper()
-	if status, answer := brokertest.Request(b.t, b.broker, http.MethodPost, "/api/definitions/"+url.PathEscape(b.vhost), definitions); status >= http.StatusMultipleChoices {
+	if status, answer := rmqtest.Request(b.t, b.broker, http.MethodPost, "/api/definitions/"+url.PathEscape(b.vhost), definitions); status >= http.StatusMultipleChoices {
 		b.t.Fatalf("loading definitions: %d %s", status, answer)
 	}
 }
@@ -91,7 +91,7 @@ func TestReplayKeepsTheRoute(t *testing.T) {
 			{"source": "amq.topic", "destination": "jobs", "destination_type": "queue", "routing_key": "run", "arguments": {}},
 			{"source": "amq.direct", "destination": "failed", "destination_type": "queue", "routing_key": "run", "arguments": {}}]}`))
 	b.manifest(adopt.New(b.snapshot()).Topic("jobs").Spec)
-	brokertest.Publish(t, b.broker, b.vhost, "amq.topic", "run", amqp091.Publishing{MessageId: "m"})
+	rmqtest.Publish(t, b.broker, b.vhost, "amq.topic", "run", amqp091.Publishing{MessageId: "m"})
 	b.reject("jobs", "failed", 1)
 	b.run("verify", "jobs.json").exits(0).says("may not reach")
 	b.run("dlq", "inspect", "jobs.json").exits(0).says("rejected")
@@ -105,7 +105,7 @@ func TestReplayKeepsTheRoute(t *testing.T) {
 
 func (b *bundle) snapshot() definitions.Snapshot {
 	b.t.Helper()
-	status, answer := brokertest.Request(b.t, b.broker, http.MethodGet, "/api/definitions/"+url.PathEscape(b.vhost), nil)
+	status, answer := rmqtest.Request(b.t, b.broker, http.MethodGet, "/api/definitions/"+url.PathEscape(b.vhost), nil)
 	vhosts, err := definitions.Read(bytes.NewReader(answer))
 	if err != nil {
 		b.t.Fatalf("exporting definitions: %d %v", status, err)

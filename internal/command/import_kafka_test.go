@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
 // TestImportConfigKafka is here because this package builds the provider. Package kafka has the other tests on Kafka.
@@ -21,7 +21,7 @@ func TestImportConfigKafka(t *testing.T) {
 	cluster := kafkatest.Shared(t)
 	prefix := cluster.Name(t)
 	client, adm := cluster.Admin(t)
-	b.env = append(b.env, admin.EnvName("brokers")+"="+cluster.Address())
+	b.env = append(b.env, kafkaadmin.EnvName("brokers")+"="+cluster.Address())
 
 	delays := []time.Duration{time.Second, time.Hour}
 	orders := kafkatopology.Spec{
@@ -55,7 +55,7 @@ func TestImportConfigKafka(t *testing.T) {
 		}
 	}
 	read := func() kafkatopology.Cluster {
-		c := must(admin.ReadCluster(t.Context(), client))(t)
+		c := must(kafkaadmin.ReadCluster(t.Context(), client))(t)
 		maps.DeleteFunc(c.Topics, func(name string, _ kafkatopology.Topic) bool { return !strings.HasPrefix(name, prefix) })
 		maps.DeleteFunc(c.Groups, func(name string, _ kafkatopology.Group) bool { return !strings.HasPrefix(name, prefix) })
 		return c

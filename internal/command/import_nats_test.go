@@ -8,10 +8,10 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
 // TestImportConfigNATS is here because this package builds the provider. Package nats has the other tests on NATS.
@@ -19,7 +19,7 @@ func TestImportConfigNATS(t *testing.T) {
 	b := offline(t)
 	server := natstest.New(t, natstest.Options{})
 	_, js := server.Connect(t)
-	b.env = append(b.env, admin.EnvName("url")+"="+server.URL())
+	b.env = append(b.env, natsadmin.EnvName("url")+"="+server.URL())
 	must(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "EVENTS", Subjects: []string{"events.>"}}))(t)
 	for topic, s := range map[string]natstopology.Spec{
 		"orders": {DeadLetterQueue: "orders-dlq", ParkedQueue: "orders-parked"},
@@ -47,7 +47,7 @@ func TestImportConfigNATSHandMadeConsumers(t *testing.T) {
 	b := offline(t)
 	server := natstest.New(t, natstest.Options{})
 	_, js := server.Connect(t)
-	b.env = append(b.env, admin.EnvName("url")+"="+server.URL())
+	b.env = append(b.env, natsadmin.EnvName("url")+"="+server.URL())
 	for _, s := range []jetstream.StreamConfig{
 		{Name: "EVENTS", Subjects: []string{"eu.>"}, MaxAge: time.Minute},
 		{Name: "IDLE", ConsumerLimits: jetstream.StreamConsumerLimits{InactiveThreshold: time.Hour}},

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 )
 
 // TestImportConfigRedis is here because this package builds the provider. Package redis has the other tests on Redis.
@@ -14,7 +14,7 @@ func TestImportConfigRedis(t *testing.T) {
 	b := offline(t)
 	server := redistest.New(t, redistest.Options{})
 	conn := server.Connect(t)
-	b.env = append(b.env, admin.EnvName("url")+"="+server.URL())
+	b.env = append(b.env, redisadmin.EnvName("url")+"="+server.URL())
 	for stream, groups := range map[string]string{
 		"orders": "redeliver", "{orders}-dlq": "redeliver", "{orders}-parked": "redeliver", "{gone}-dlq": "redeliver",
 		"events": "archive billing", "{events}-billing-dlq": "redeliver", "logs": "archive", "jobs": "shove", "jobs-dlq": "redeliver",

@@ -13,10 +13,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // provider is the provider's binary, built once for the tests that plan.
@@ -180,7 +180,7 @@ func TestImportConfigOfDrift(t *testing.T) {
 		s.Topic, s.Convention, s.QueueType, s.DeadLetterQueue, s.ParkedQueue = "mails", topology.RabbitKit, rmqtopology.Classic, "mails.dlq", ""
 		s.HoldDelays, s.Retry = []time.Duration{time.Second}, topology.RetryPolicy{Strategy: topology.Republish, MaxRetries: 1, Jitter: topology.DefaultJitter}
 	}))
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	for name, arguments := range map[string]amqp091.Table{
 		"orders-hold-30s": hold("quorum", amqp091.Table{"x-message-ttl": int32(45000)}),
 		"orders-hold-60s": hold("quorum", amqp091.Table{"x-message-ttl": int32(60000), "x-dead-letter-routing-key": "elsewhere", "x-max-length": int32(9)}),
@@ -213,7 +213,7 @@ func TestImportConfigOfDrift(t *testing.T) {
 
 func TestImportConfigOfNothing(t *testing.T) {
 	b := setup(t)
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	if _, err := ch.QueueDeclare("alone", true, false, false, false, nil); err != nil {
 		t.Fatal(err)
 	}

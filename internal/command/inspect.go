@@ -16,7 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -101,7 +101,7 @@ func (a *app) printMessages(m topology.Manifest, v ops.PeekView, got ops.Peeked,
 	}
 	a.printf("%s: %s, %d scanned, %d shown\n", a.queueTitle(m, v.Queue), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
 	for i := range v.Messages {
-		a.printMessage(i+1, &v.Messages[i], &got.Messages[i], full, brokers.KindOf(m.Broker).RoutesByKey)
+		a.printMessage(i+1, &v.Messages[i], &got.Messages[i], full, opsbrokers.KindOf(m.Broker).RoutesByKey)
 	}
 	for _, note := range v.Notes {
 		a.printf("\n%s %s\n", a.styled(warned, "note:"), note)

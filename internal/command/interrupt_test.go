@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestInterruptedInspect ends looks by Ctrl-C and by SIGKILL: every message is still there, once.
@@ -24,7 +24,7 @@ func TestInterruptedInspect(t *testing.T) {
 	b.provision(b.spec())
 	ids := numbered("m", n)
 	b.publish("orders-dlq", ids...)
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	ready := func() int {
 		q, err := ch.QueueDeclarePassive("orders-dlq", true, false, false, false, nil)
 		if err != nil {
@@ -68,7 +68,7 @@ func TestInterruptedReplay(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec())
 	b.publish("orders-dlq", numbered("m", n)...)
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	// replay runs until the topic's queue has so many messages, and then sends the signal.
 	replay := func(until int, signal os.Signal) (*exec.Cmd, string) {
 		t.Helper()
@@ -104,11 +104,11 @@ func TestInterruptedReplay(t *testing.T) {
 		t.Errorf("after Ctrl-C: exit code %d, %s", code, out)
 	}
 	// Nothing was on its way any more: what is not here is there.
-	back := brokertest.Depth(t, b.broker, b.vhost, "orders")
+	back := rmqtest.Depth(t, b.broker, b.vhost, "orders")
 	b.waitDepth("orders-dlq", n-back)
 	_, _ = replay(back+1000, syscall.SIGKILL)
 	// The broker requeues the unacked messages when it notices the kill.
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		q, err := ch.QueueDeclarePassive("orders-dlq", true, false, false, false, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -119,7 +119,7 @@ func TestInterruptedReplay(t *testing.T) {
 	b.waitDepth("orders-dlq", 0)
 
 	times := map[string]int{}
-	total := brokertest.Depth(t, b.broker, b.vhost, "orders")
+	total := rmqtest.Depth(t, b.broker, b.vhost, "orders")
 	deliveries, err := ch.Consume("orders", "", true, false, false, false, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -133,7 +133,7 @@ func TestInterruptedReplay(t *testing.T) {
 		duplicates += k - 1
 	}
 	t.Logf("%d messages, %d of them twice", len(times), duplicates)
-	if len(times) != n || duplicates > rabbitmqtransfer.DefaultPrefetch {
+	if len(times) != n || duplicates > rmqtransfer.DefaultPrefetch {
 		t.Errorf("%d of %d messages are there, %d of them twice", len(times), n, duplicates)
 	}
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // exhausted has quorum queue "jobs" dead-letter messages to a default quorum queue, at the delivery limit.
@@ -23,7 +23,7 @@ func exhausted(t *testing.T, ids ...string) *bundle {
 	jobs["x-queue-type"], jobs["x-delivery-limit"] = "quorum", 20
 	b := byName(t, map[string]amqp091.Table{"jobs": jobs, "jobs.dlq": {"x-queue-type": "quorum"}})
 	b.publish("jobs", ids...)
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	deliveries := must(ch.Consume("jobs", "", false, false, false, false, nil))(t)
 	for range 21 * len(ids) {
 		if err := (<-deliveries).Reject(true); err != nil {
@@ -55,11 +55,11 @@ func TestDefaultQuorumQueueIsReadable(t *testing.T) {
 
 func TestAcceptedLossIsReported(t *testing.T) {
 	b := exhausted(t, "a")
-	if !brokertest.HasVersion(b.broker, "4.0") {
+	if !rmqtest.HasVersion(b.broker, "4.0") {
 		t.Skip("there is no default delivery limit")
 	}
 	b.publish("jobs.dlq", "new")
-	b.as(brokertest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management"))
+	b.as(rmqtest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management"))
 	b.change("summary", "jobs.dlq").exits(2).says("lacks write permission", "--accept-loss")
 	b.change("summary", "jobs.dlq", "--accept-loss", "-o", "json").exits(1).says(`"lost": 1`, "1 message was lost")
 	sameIDs(t, "jobs.dlq", b.drained("jobs.dlq"), "new")
@@ -84,8 +84,8 @@ func TestAdvisedPolicyWorks(t *testing.T) {
 	b.request("PUT", "policies", url.PathEscape(args[7]), map[string]any{
 		"apply-to": args[4], "priority": must(strconv.Atoi(args[6]))(t), "pattern": args[8], "definition": json.RawMessage(args[9]),
 	})
-	brokertest.WaitFor(t, func() (bool, string) {
-		status, answer := brokertest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(b.vhost)+"/jobs.dlq", nil)
+	rmqtest.WaitFor(t, func() (bool, string) {
+		status, answer := rmqtest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(b.vhost)+"/jobs.dlq", nil)
 		return status == 200 && strings.Contains(string(answer), args[7]), string(answer)
 	})
 	b.change("inspect", "jobs.dlq").exits(0).lacks("copied")

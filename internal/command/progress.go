@@ -6,8 +6,8 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // tellEvery is how often a run says how far it is where there is no terminal to draw a bar on.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar/sidecarbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -93,7 +93,7 @@ func (a *app) publish(ctx context.Context, m topology.Manifest, template redeliv
 	if err != nil {
 		return err
 	}
-	openers, err := brokers.Openers(ctx, a.brokers, []redeliver.Manifest{manifest})
+	openers, err := sidecarbrokers.Openers(ctx, a.brokers, []redeliver.Manifest{manifest})
 	if err != nil {
 		return err
 	}

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // held is how many messages a queue has that is to be purged, as exactly as its broker says.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -151,7 +151,7 @@ func (a *app) move(cmd *cobra.Command, s failedQueue, f *moveFlags, manifest, do
 		return err
 	}
 	m, q, topic, err := a.openToChange(cmd.Context(), s, manifest, f.o.DryRun)
-	if f.o.RoutingKey != "" && f.o.Exchange == "" && m.Topic != "" && !brokers.KindOf(m.Broker).RoutesByKey {
+	if f.o.RoutingKey != "" && f.o.Exchange == "" && m.Topic != "" && !opsbrokers.KindOf(m.Broker).RoutesByKey {
 		return usagef("--routing-key needs --to-exchange: to move messages to a queue, use --to")
 	}
 	if err != nil {

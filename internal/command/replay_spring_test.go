@@ -5,7 +5,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // Spring AMQP republishes a failed message with "error." before its routing key. A replay by name changes that key.
@@ -32,7 +32,7 @@ func TestReplayKeepsSpringsErrorRoute(t *testing.T) {
 			}
 			fail := func(id string) {
 				failed := springLetter(id, "amq.direct", "placed")
-				brokertest.Publish(t, b.broker, b.vhost, c.exchange, "error.placed", failed)
+				rmqtest.Publish(t, b.broker, b.vhost, c.exchange, "error.placed", failed)
 			}
 			fail("a")
 			if c.safe {

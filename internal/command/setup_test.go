@@ -16,10 +16,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 var update = flag.Bool("update", false, "rewrite golden files")
@@ -28,7 +28,7 @@ var update = flag.Bool("update", false, "rewrite golden files")
 var binary string
 
 func TestMain(m *testing.M) {
-	brokertest.AtOnce(6) // most of their time they wait for the broker's statistics
+	rmqtest.AtOnce(6) // most of their time they wait for the broker's statistics
 	os.Exit(run(m))
 }
 
@@ -54,7 +54,7 @@ type bundle struct {
 	t      *testing.T
 	dir    string
 	env    []string
-	broker *brokertest.Broker
+	broker *rmqtest.Broker
 	vhost  string
 }
 
@@ -75,9 +75,9 @@ func offline(t *testing.T) *bundle {
 // setup has a broker, and the environment that names it.
 func setup(t *testing.T) *bundle {
 	t.Helper()
-	broker := brokertest.Shared(t)
+	broker := rmqtest.Shared(t)
 	b := offline(t)
-	b.broker, b.vhost = broker, brokertest.VHost(t, broker)
+	b.broker, b.vhost = broker, rmqtest.VHost(t, broker)
 	b.as(broker.Username(), broker.Password())
 	return b
 }
@@ -235,7 +235,7 @@ func (b *bundle) provision(s rmqtopology.Spec) topology.Manifest {
 
 func (b *bundle) declare(objects rmqtopology.Objects) {
 	b.t.Helper()
-	ch := brokertest.Channel(b.t, b.broker, b.vhost)
+	ch := rmqtest.Channel(b.t, b.broker, b.vhost)
 	for _, e := range objects.Exchanges {
 		if err := ch.ExchangeDeclare(e.Name, e.Type, true, false, false, false, nil); err != nil {
 			b.t.Fatal(err)
@@ -265,13 +265,13 @@ func (b *bundle) publish(queue string, ids ...string) {
 
 func (b *bundle) send(queue string, msgs ...amqp091.Publishing) {
 	b.t.Helper()
-	brokertest.Publish(b.t, b.broker, b.vhost, "", queue, msgs...)
+	rmqtest.Publish(b.t, b.broker, b.vhost, "", queue, msgs...)
 }
 
 // reject has the topic's queue dead-letter what it holds.
 func (b *bundle) reject(queue, dlq string, n int) {
 	b.t.Helper()
-	ch := brokertest.Channel(b.t, b.broker, b.vhost)
+	ch := rmqtest.Channel(b.t, b.broker, b.vhost)
 	for range n {
 		d, ok, err := ch.Get(queue, false)
 		if err != nil || !ok {
@@ -281,19 +281,19 @@ func (b *bundle) reject(queue, dlq string, n int) {
 			b.t.Fatal(err)
 		}
 	}
-	brokertest.WaitDepth(b.t, b.broker, b.vhost, dlq, n)
+	rmqtest.WaitDepth(b.t, b.broker, b.vhost, dlq, n)
 }
 
 func (b *bundle) waitDepth(queue string, want int) {
 	b.t.Helper()
-	brokertest.WaitDepth(b.t, b.broker, b.vhost, queue, want)
+	rmqtest.WaitDepth(b.t, b.broker, b.vhost, queue, want)
 }
 
 // ids are those of all messages of a queue, in order, which it then has no more.
 func (b *bundle) drained(queue string) []string {
 	b.t.Helper()
 	var ids []string
-	for _, d := range brokertest.Drain(b.t, b.broker, b.vhost, queue) {
+	for _, d := range rmqtest.Drain(b.t, b.broker, b.vhost, queue) {
 		ids = append(ids, d.MessageId)
 	}
 	return ids

@@ -19,11 +19,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 // onSQS is a topic of the test's own on an emulator of Amazon SQS.
@@ -278,7 +278,7 @@ func TestSQSReplayByTask(t *testing.T) {
 	redrive := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":1}`, b.m.DeadLetter.ARN)
 	b.set(b.m.WorkQueue.URL, sqstopology.Attributes{sqstopology.AttrVisibilityTimeout: "1", sqstopology.AttrRedrivePolicy: redrive})
 	b.put(b.m.WorkQueue.URL, numbered("d", 20)...)
-	brokertest.WaitFor(t, func() (bool, string) { // SQS moves them here
+	rmqtest.WaitFor(t, func() (bool, string) { // SQS moves them here
 		must(b.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &b.m.WorkQueue.URL, MaxNumberOfMessages: 10}))(t)
 		n := b.visible(b.m.DeadLetter.URL)
 		return n == 20, fmt.Sprint(n)
@@ -340,7 +340,7 @@ func TestSQSInterrupted(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		brokertest.WaitFor(t, func() (bool, string) { return so(), strings.Join(args, " ") })
+		rmqtest.WaitFor(t, func() (bool, string) { return so(), strings.Join(args, " ") })
 		if err := cmd.Process.Signal(os.Interrupt); err != nil {
 			t.Fatal(err)
 		}

@@ -8,10 +8,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestStatusOfRabbitMQFlow has a plain client handle 40 messages in several ways.
@@ -48,7 +48,7 @@ func TestStatusOfRabbitMQFlow(t *testing.T) {
 			}
 			b := setup(t)
 			m := b.provision(b.spec())
-			ch := brokertest.Channel(t, b.broker, b.vhost)
+			ch := rmqtest.Channel(t, b.broker, b.vhost)
 			send := func(queue string) {
 				_ = ch.PublishWithContext(t.Context(), "", queue, false, false, amqp091.Publishing{})
 			}
@@ -89,13 +89,13 @@ func TestStatusOfAllVHosts(t *testing.T) {
 	b.provision(b.spec())
 	b.publish("orders-dlq", "one")
 	first := b.vhost
-	user, password := brokertest.User(t, b.broker, first, "^$", "^$", "^$", "management")
-	b.vhost = brokertest.VHost(t, b.broker)
+	user, password := rmqtest.User(t, b.broker, first, "^$", "^$", "^$", "management")
+	b.vhost = rmqtest.VHost(t, b.broker)
 	b.provision(b.spec())
 	b.request("PUT", "permissions", user, map[string]any{"configure": "^$", "write": "^$", "read": "^$"})
 	b.as(user, password)
 	b.setenv("vhost", first)
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		r := b.run("status", "--all-vhosts").says("2 topics in 2 vhosts", "orders@"+first, "orders@"+b.vhost)
 		return r.code == 1 && contains(r.out, "dlq summary orders-dlq --vhost "+ops.ShellQuote(first)), r.out
 	})

@@ -4,20 +4,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/command/commandtest"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 func TestBacklogHasRunningMessagesAndNoHeldOnes(t *testing.T) {
 	b := setup(t)
 	m := b.provision(b.spec(func(s *rmqtopology.Spec) { s.HoldDelays = []time.Duration{time.Hour} }))
 	b.provision(b.spec(func(s *rmqtopology.Spec) { s.Topic = "mails" }))
-	b.as(brokertest.User(t, b.broker, b.vhost, "^$", "^$", "^$", "management"))
+	b.as(rmqtest.User(t, b.broker, b.vhost, "^$", "^$", "^$", "management"))
 	e := commandtest.New(t, "").ListenWith(b.command("status", "orders.json", "mails.json"))
 	b.publish(m.HoldQueues[0].Name, numbered("held", 30)...)
 	b.publish("orders", "running", "ready")
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	if _, ok, err := ch.Get("orders", false); !ok {
 		t.Fatalf("no message: %v", err)
 	}

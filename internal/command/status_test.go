@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 func TestUnfinishedMigration(t *testing.T) {
@@ -31,14 +31,14 @@ func TestStatusOfDelayedRetries(t *testing.T) {
 		s.HoldDelays, s.Retry = nil, topology.RetryPolicy{Strategy: topology.BrokerDelayed, MaxRetries: 3, DelayMin: time.Minute, DelayMax: time.Hour}
 	}))
 	b.publish("orders", "one")
-	deliveries, err := brokertest.Channel(t, b.broker, b.vhost).Consume("orders", "", false, false, false, false, nil)
+	deliveries, err := rmqtest.Channel(t, b.broker, b.vhost).Consume("orders", "", false, false, false, false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := (<-deliveries).Reject(true); err != nil {
 		t.Fatal(err)
 	}
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		r := b.run("status", "orders.json", "-o", "json").lacks("to be dead-lettered")
 		return r.code == 0 && contains(r.out, `"messages": 1`), r.out
 	})
@@ -47,12 +47,12 @@ func TestStatusOfDelayedRetries(t *testing.T) {
 func TestStatusRates(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec())
-	deliveries, err := brokertest.Channel(t, b.broker, b.vhost).Consume("orders", "", false, false, false, false, nil)
+	deliveries, err := rmqtest.Channel(t, b.broker, b.vhost).Consume("orders", "", false, false, false, false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	positive := regexp.MustCompile(`"(in|out|acked)_per_second": [0.]*[1-9]`)
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		b.publish("orders", "one")
 		if err := (<-deliveries).Ack(false); err != nil {
 			t.Fatal(err)

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 // stubbedSQS has the manifest of a topic on an SQS whose source has these messages, and whose answer to some requests is
@@ -91,7 +91,7 @@ func TestSecondInterrupt(t *testing.T) {
 		}
 	}
 	interrupt()
-	brokertest.WaitFor(t, func() (bool, string) { return contains(out.String(), "Ctrl-C again to exit immediately"), out.String() })
+	rmqtest.WaitFor(t, func() (bool, string) { return contains(out.String(), "Ctrl-C again to exit immediately"), out.String() })
 	interrupt()
 	_ = cmd.Wait() // its exit code says it
 	if code := cmd.ProcessState.ExitCode(); code != 2 || contains(out.String(), "found") || contains(out.String(), "interrupted") {

@@ -13,7 +13,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 )
 
 func decoded[T any](r result) (value T) {

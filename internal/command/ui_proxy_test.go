@@ -13,8 +13,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testcert"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
 // nginx serves locations with TLS. The file users has ana.

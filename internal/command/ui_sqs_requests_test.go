@@ -5,9 +5,9 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 func TestSQSPollReadsASharedQueueOnce(t *testing.T) {

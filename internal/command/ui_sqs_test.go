@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // uiAnswer has the fields of the page's API that the test reads.
@@ -39,7 +39,7 @@ func uiClient(t *testing.T, link string) (queue string, run func(path, body stri
 		return answer
 	}
 	await := func(path string) (answer uiAnswer) {
-		brokertest.WaitFor(t, func() (bool, string) {
+		rmqtest.WaitFor(t, func() (bool, string) {
 			answer = ask(http.MethodGet, path, "")
 			return answer.State == "done" || answer.State == "failed" || len(answer.Topics) > 0, fmt.Sprint(path, answer)
 		})

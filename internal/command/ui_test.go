@@ -21,7 +21,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // ui starts the page and returns its link. When the test ends, Ctrl-C must stop it with exit code 0.
@@ -87,7 +87,7 @@ func TestUIWholeQueueAndFreshGuards(t *testing.T) {
 		t.Errorf("purge preview: %+v", job)
 	}
 	sameIDs(t, "dead", b.drained("dead"), "stray")
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	must(ch.QueueDelete("dead", false, false, false))(t)
 	must(ch.QueueDeclare("dead", true, false, false, false, amqp091.Table{"x-queue-type": "quorum", "x-delivery-limit": 0}))(t)
 	b.publish("dead", "fragile")
@@ -161,7 +161,7 @@ func TestUIInBrowser(t *testing.T) {
 	page.shows("The file was not saved")
 	page.click("dialog .actions button")
 	page.shows("Exported 7 messages", "Saved as")
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		files, _ := filepath.Glob(filepath.Join(b.dir, "orders-dlq-*.jsonl"))
 		content, _ := os.ReadFile(strings.Join(files, ""))
 		return bytes.Count(content, []byte("\n")) == 7, fmt.Sprintf("the download %v has %q", files, content)

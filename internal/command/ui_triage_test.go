@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 func (p tab) run(script string) {
@@ -142,7 +142,7 @@ func TestUITriageInBrowser(t *testing.T) {
 	// They fail again, and the page counts each replay.
 	for replays := 1; replays <= 2; replays++ {
 		var again []string
-		for _, d := range brokertest.Drain(t, b.broker, b.vhost, []string{"review", "orders"}[replays-1]) {
+		for _, d := range rmqtest.Drain(t, b.broker, b.vhost, []string{"review", "orders"}[replays-1]) {
 			b.send("orders-dlq", amqp091.Publishing{MessageId: d.MessageId, Headers: d.Headers, Body: d.Body})
 			again = append(again, d.MessageId)
 		}

@@ -10,16 +10,16 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // request changes something by the management API.
 func (b *bundle) request(method, kind, name string, body any) {
 	b.t.Helper()
 	path := "/api/" + kind + "/" + url.PathEscape(b.vhost) + "/" + name
-	if status, answer := brokertest.Request(b.t, b.broker, method, path, body); status >= http.StatusMultipleChoices {
+	if status, answer := rmqtest.Request(b.t, b.broker, method, path, body); status >= http.StatusMultipleChoices {
 		b.t.Fatalf("%s %s: %d %s", method, path, status, answer)
 	}
 }
@@ -37,17 +37,17 @@ func TestVerify(t *testing.T) {
 		"x-queue-type": "quorum", "x-message-ttl": 7000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders", "x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish",
 	}})
 	b.request("PUT", "policies", "odd", map[string]any{"pattern": "^orders$", "apply-to": "queues", "definition": map[string]any{"max-length": 10}})
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	if _, err := ch.Consume("orders-hold-30s", "curious", false, false, false, false, nil); err != nil {
 		t.Fatal(err)
 	}
-	brokertest.WaitFor(t, func() (bool, string) { // the statistics are late
+	rmqtest.WaitFor(t, func() (bool, string) { // the statistics are late
 		r := b.run("verify", "orders.json").exits(1)
 		return contains(r.out, "consumers: want 0, live 1"), r.out
 	})
 	b.golden("verify_findings", b.run("verify", "orders.json").exits(1))
 	b.request("PUT", "operator-policies", "bounds", map[string]any{"pattern": "^orders$", "apply-to": "queues", "definition": map[string]any{"max-length": 5}})
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		r := b.run("verify", "-o", "json", "orders.json").exits(1)
 		return contains(r.out, `"operator": true`), r.out
 	})
@@ -65,10 +65,10 @@ func TestVerify(t *testing.T) {
 func TestVerifyWithoutPermission(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec())
-	user, password := brokertest.User(t, b.broker, b.vhost, "^$", "^$", "^orders$", "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, "^$", "^$", "^orders$", "management")
 	b.as(user, password)
 	b.run("verify", "orders.json").exits(0).says(": OK (")
-	user, password = brokertest.User(t, b.broker, "/", "^$", "^$", "^$", "management")
+	user, password = rmqtest.User(t, b.broker, "/", "^$", "^$", "^$", "management")
 	b.as(user, password)
 	b.run("verify", "orders.json").exits(1).says("unknown", "not checked:").lacks("missing")
 	if r := b.run("dlq", "list", "orders.json").exits(0); !contains(r.err, "not checked: ") || contains(r.out, "OLDEST") {
@@ -87,11 +87,11 @@ func TestOperator(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	user, password := brokertest.User(t, b.broker, b.vhost, may.Configure, may.Write, may.Read, "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, may.Configure, may.Write, may.Read, "management")
 	b.as(user, password)
 	b.deadOrders()
 	b.run("verify", "orders.json").exits(0)
-	brokertest.WaitFor(t, func() (bool, string) { // counts are late
+	rmqtest.WaitFor(t, func() (bool, string) { // counts are late
 		r := b.run("status", "orders.json")
 		return r.code == 1 && contains(r.out, `dead-letter queue "orders-dlq" has 4 messages`) && !contains(r.out, "not checked"), r.out
 	})
@@ -102,7 +102,7 @@ func TestOperator(t *testing.T) {
 	b.run("dlq", "purge", "orders.json", "--yes").exits(0).says("2 messages deleted")
 	b.run("import-config", "--vhost", b.vhost).exits(0)
 	// And what it lacks is said.
-	user, password = brokertest.User(t, b.broker, b.vhost, "^$", "^$", "^orders-parked$", "management")
+	user, password = rmqtest.User(t, b.broker, b.vhost, "^$", "^$", "^orders-parked$", "management")
 	b.as(user, password)
 	b.run("parked", "replay", "orders.json").exits(2).says("may not write", "amq.default", "redeliver permissions --role operator")
 }
@@ -113,7 +113,7 @@ func TestMessagesThatWaitForATarget(t *testing.T) {
 	b.provision(b.spec(func(s *rmqtopology.Spec) { s.HoldDelays = []time.Duration{time.Second} }))
 	b.request("DELETE", "queues", "orders-dlq", nil)
 	b.publish("orders", "one", "two")
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	for range 2 {
 		d, ok, err := ch.Get("orders", false)
 		if err != nil || !ok {
@@ -123,11 +123,11 @@ func TestMessagesThatWaitForATarget(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	brokertest.WaitFor(t, func() (bool, string) { // the statistics are late
+	rmqtest.WaitFor(t, func() (bool, string) { // the statistics are late
 		r := b.run("verify", "orders.json")
 		return r.code == 1 && contains(r.out, "messages_waiting: want 0, live 2"), r.out
 	})
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		r := b.run("status", "orders.json")
 		return contains(r.out, "2 messages of queue \"orders\" wait to be dead-lettered"), r.out
 	})
@@ -136,7 +136,7 @@ func TestMessagesThatWaitForATarget(t *testing.T) {
 // settled waits until the broker's statistics, which are late, know of all queues, and of these many messages.
 func (b *bundle) settled(depths map[string]int64) {
 	b.t.Helper()
-	brokertest.WaitFor(b.t, func() (bool, string) {
+	rmqtest.WaitFor(b.t, func() (bool, string) {
 		r := b.run("status", "-o", "json", "orders.json")
 		var views []struct {
 			Queues []struct {
@@ -177,7 +177,7 @@ func TestOldest(t *testing.T) {
 		s.Convention, s.DeadLetterQueue, s.ParkedQueue, s.Retry.Strategy = topology.Shove, "orders-dlq", "", topology.Republish
 	}))
 	b.send("orders-dlq", amqp091.Publishing{MessageId: "old", Timestamp: time.Now().Add(-2 * time.Hour)})
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		r := b.run("dlq", "list", "orders.json").exits(0)
 		return contains(r.out, "2h"), r.out
 	})

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/topologytest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

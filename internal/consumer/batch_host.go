@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/batching"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/batching"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/batching"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/batching"
 	"github.com/redeliver/terraform-provider-redeliver/internal/follow"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"

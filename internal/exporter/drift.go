@@ -5,8 +5,8 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
 // checkDrift verifies the topics that have a manifest. A discovered topic has nothing to be compared with.

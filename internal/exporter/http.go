@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/metrics/promtext"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/promtext"
 )
 
 // Handler serves /metrics, /backlog/TOPIC and /livez.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/metrics/promtext"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/promtext"
 )
 
 // gauge is a metric of a queue or a topic. A nil value is unknown, and has no sample.

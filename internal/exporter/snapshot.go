@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/metrics/promtext"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/promtext"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 

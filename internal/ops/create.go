@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
 // Creator is a broker on which "redeliver dev up" creates topics.

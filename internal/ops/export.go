@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
 )
 
 // ErrIncomplete says that an export ran to its end, but the broker did not deliver every message.

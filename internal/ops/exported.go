@@ -6,8 +6,8 @@ import (
 	"io"
 	"maps"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
 )
 
 // Exported counts the messages of an export by fingerprint.

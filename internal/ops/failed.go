@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // Failed is Peek, Move and Purge of a [Topic], on any broker. M is a message as the broker stores it.

@@ -7,9 +7,9 @@ import (
 	"io"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
 )
 
 // An import waits for confirms after this many messages, or bytes of bodies.

@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

@@ -8,9 +8,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
 // Opener binds a manifest to its broker.

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

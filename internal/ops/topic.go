@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/mergepatch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
 // Topic is the topic of a manifest on its broker. It is safe for concurrent use. Roles are those of the dead-letter queue and

@@ -1,8 +1,8 @@
 package ops
 
 import (
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
 // PeekView is what Peek read, as JSON.

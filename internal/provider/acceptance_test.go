@@ -17,11 +17,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 func TestMain(m *testing.M) {
-	brokertest.AtOnce(6) // most of their time they wait for the broker's statistics
+	rmqtest.AtOnce(6) // most of their time they wait for the broker's statistics
 	if err := quietLogs(); err != nil {
 		panic(err) // outside of a test
 	}
@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 // shared broker and the provider block that reaches it.
 type bundle struct {
 	t      *testing.T
-	broker *brokertest.Broker
+	broker *rmqtest.Broker
 	vhost  string
 	// provider is the provider block of a provider that can ask for exact depths; block writes other ones.
 	provider string
@@ -44,11 +44,11 @@ type bundle struct {
 func setup(t *testing.T) *bundle {
 	t.Helper()
 	t.Parallel()
-	b := brokertest.Shared(t)
+	b := rmqtest.Shared(t)
 	if os.Getenv("TF_ACC") == "" {
 		t.Skip("no TF_ACC: run make test")
 	}
-	bundle := &bundle{t: t, broker: b, vhost: brokertest.VHost(t, b)}
+	bundle := &bundle{t: t, broker: b, vhost: rmqtest.VHost(t, b)}
 	bundle.provider = bundle.block("amqp_endpoints = [" + fmt.Sprintf("%q", bundle.amqpEndpoint()) + "]")
 	return bundle
 }
@@ -119,7 +119,7 @@ func (b *bundle) path(format string) string {
 // request sends a request to the management API; format is a path with the vhost left out, such as "queues/%s/orders".
 func (b *bundle) request(method, format string, body any) []byte {
 	b.t.Helper()
-	status, answer := brokertest.Request(b.t, b.broker, method, b.path(format), body)
+	status, answer := rmqtest.Request(b.t, b.broker, method, b.path(format), body)
 	if status >= 300 {
 		b.t.Fatalf("%s %s: %d %s", method, b.path(format), status, answer)
 	}
@@ -148,7 +148,7 @@ func (b *bundle) argumentsOf(queue string) map[string]any {
 // exists reports whether something of the management API is there. A binding's path lists; an empty list is nothing.
 func (b *bundle) exists(format string) bool {
 	b.t.Helper()
-	status, answer := brokertest.Request(b.t, b.broker, "GET", b.path(format), nil)
+	status, answer := rmqtest.Request(b.t, b.broker, "GET", b.path(format), nil)
 	return status == 200 && string(answer) != "[]"
 }
 
@@ -198,13 +198,13 @@ func (b *bundle) publish(queue string, n int) {
 	for i := range messages {
 		messages[i] = amqp091.Publishing{DeliveryMode: amqp091.Persistent, Body: []byte(fmt.Sprint(i))}
 	}
-	brokertest.Publish(b.t, b.broker, b.vhost, "", queue, messages...)
+	rmqtest.Publish(b.t, b.broker, b.vhost, "", queue, messages...)
 }
 
 // waitCounted waits until the broker's own statistics show n messages in a queue: a plan can know no more.
 func (b *bundle) waitCounted(queue string, n int) {
 	b.t.Helper()
-	brokertest.WaitFor(b.t, func() (bool, string) {
+	rmqtest.WaitFor(b.t, func() (bool, string) {
 		var live struct {
 			Messages *int `json:"messages"`
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 const servicePassword = "first-s3cret"
@@ -32,8 +32,8 @@ func (c *commandLine) withOwnAccess(config string) string {
 		b.t.Skip("write-only attributes need Terraform or OpenTofu 1.11")
 	}
 	b.t.Cleanup(func() {
-		brokertest.Request(b.t, b.broker, "DELETE", "/api/vhosts/"+b.payments(), nil)
-		brokertest.Request(b.t, b.broker, "DELETE", "/api/users/"+b.service(), nil)
+		rmqtest.Request(b.t, b.broker, "DELETE", "/api/vhosts/"+b.payments(), nil)
+		rmqtest.Request(b.t, b.broker, "DELETE", "/api/users/"+b.service(), nil)
 	})
 	c.env = append(c.env, "TF_VAR_service_password="+servicePassword)
 	const label = `"payments" {` // of a resource, which keeps its address

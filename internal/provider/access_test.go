@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 const (
@@ -70,7 +70,7 @@ func TestVHostIsImportedAndRepaired(t *testing.T) {
 	c := b.accessLine(vhostConfig)
 	c.plan("-out=stale.tfplan")
 	b.request("PUT", paymentsVHost, map[string]string{"description": "by hand", "default_queue_type": "quorum"})
-	protects := brokertest.HasVersion(b.broker, "4.1")
+	protects := rmqtest.HasVersion(b.broker, "4.1")
 	if protects {
 		b.request("POST", paymentsVHost+"/deletion/protection", struct{}{})
 	}
@@ -128,7 +128,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "own" {
 func TestVHostIsKeptWhileANodeIsDown(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
-	nodes := brokertest.Cluster(t, 3, brokertest.Options{})
+	nodes := rmqtest.Cluster(t, 3, rmqtest.Options{})
 	b.broker = nodes[0]
 	b.provider = b.block("")
 	c := b.accessLine(vhostConfig)

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // invoke carries an action out as terraform apply does, and returns what it told on the way.
@@ -58,7 +58,7 @@ func TestReplayAction(t *testing.T) {
 				Headers: amqp091.Table{"x-redeliver-retry-count": int32(10), "x-redeliver-error": "boom"},
 			}
 		}
-		brokertest.Publish(t, b.broker, b.vhost, "", "orders-dlq", messages...)
+		rmqtest.Publish(t, b.broker, b.vhost, "", "orders-dlq", messages...)
 	}
 	dead(5)
 	const action = "redeliver_rabbitmq_replay"
@@ -68,51 +68,51 @@ func TestReplayAction(t *testing.T) {
 	if last := progress[len(progress)-1]; !strings.Contains(last, "5 found, 5 moved") || !strings.Contains(progress[0], "dry run") {
 		t.Errorf("a dry run told %q", progress)
 	}
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 5)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 5)
 
 	progress, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "limit": 2})
 	p.noErrors(diagnostics)
 	if last := progress[len(progress)-1]; !strings.Contains(last, `queue "orders-dlq"`) || !strings.Contains(last, "2 moved") {
 		t.Errorf("a limited replay told %q", progress)
 	}
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
-	for _, m := range brokertest.Drain(t, b.broker, b.vhost, "orders") {
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
+	for _, m := range rmqtest.Drain(t, b.broker, b.vhost, "orders") {
 		if _, counted := m.Headers["x-redeliver-retry-count"]; counted || m.Headers["x-redeliver-error"] != "boom" {
 			t.Errorf("a replayed message has the headers %v", m.Headers)
 		}
 	}
 	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "keep_count": true, "rate": 1000.0})
 	p.noErrors(diagnostics)
-	for _, m := range brokertest.Drain(t, b.broker, b.vhost, "orders") {
+	for _, m := range rmqtest.Drain(t, b.broker, b.vhost, "orders") {
 		if m.Headers["x-redeliver-retry-count"] != int32(10) {
 			t.Errorf("a message that keeps its count has the headers %v", m.Headers)
 		}
 	}
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 0)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 0)
 
-	brokertest.Publish(t, b.broker, b.vhost, "", "orders-parked", amqp091.Publishing{Body: []byte("odd")})
+	rmqtest.Publish(t, b.broker, b.vhost, "", "orders-parked", amqp091.Publishing{Body: []byte("odd")})
 	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue"})
 	p.noErrors(diagnostics)
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 1)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 1)
 
 	// Without AMQP, and with a user who may not publish.
 	_, diagnostics = b.protocolAs(b.broker.Username(), b.broker.Password(), nil).invoke(action, map[string]any{"manifest": manifest})
 	p.fails(diagnostics, "Could not replay", "amqp_endpoints")
 	dead(1)
-	user, password := brokertest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management")
 	_, diagnostics = b.protocolAs(user, password, []any{b.amqpEndpoint()}).invoke(action, map[string]any{"manifest": manifest})
 	p.fails(diagnostics, "The replay ended early", "grant the user write permission", "Nothing is lost")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 
 	// A work queue that is being migrated.
-	channel := brokertest.Channel(t, b.broker, b.vhost)
+	channel := rmqtest.Channel(t, b.broker, b.vhost)
 	switchArguments := amqp091.Table{"x-redeliver-replacing": "{}"}
 	if err := channel.ExchangeDeclare("orders-migrating", "fanout", true, false, false, false, switchArguments); err != nil {
 		t.Fatal(err)
 	}
 	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest})
 	p.fails(diagnostics, "Could not replay", "is not finished", "accept_loss")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 	if err := channel.ExchangeDelete("orders-migrating", false, false); err != nil {
 		t.Fatal(err)
 	}
@@ -124,13 +124,13 @@ func TestReplayAction(t *testing.T) {
 	if _, err := channel.QueueDeclare("orders-parked", true, false, false, false, amqp091.Table{"x-queue-type": "quorum", "x-delivery-limit": 0}); err != nil {
 		t.Fatal(err)
 	}
-	brokertest.Publish(t, b.broker, b.vhost, "", "orders-parked", amqp091.Publishing{})
+	rmqtest.Publish(t, b.broker, b.vhost, "", "orders-parked", amqp091.Publishing{})
 	p = b.protocol()
 	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue", "dry_run": true})
 	p.fails(diagnostics, "Could not replay", "may lose messages", "accept_loss")
 	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue", "accept_loss": true})
 	p.noErrors(diagnostics)
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
 	c.apply("-destroy")
 }
 
@@ -155,9 +155,9 @@ resource "redeliver_rabbitmq_topic" "ledger" {
 `) + `output "manifest" { value = redeliver_rabbitmq_topic.ledger.manifest }`)
 	c.apply()
 	manifest := c.must("output", "-raw", "manifest")
-	channel := brokertest.Channel(t, b.broker, b.vhost)
+	channel := rmqtest.Channel(t, b.broker, b.vhost)
 	for _, key := range []string{"a", "b", "c", "d"} {
-		brokertest.Publish(t, b.broker, b.vhost, "ledger-seq-hash", key, amqp091.Publishing{DeliveryMode: amqp091.Persistent, Body: []byte(key)})
+		rmqtest.Publish(t, b.broker, b.vhost, "ledger-seq-hash", key, amqp091.Publishing{DeliveryMode: amqp091.Persistent, Body: []byte(key)})
 	}
 	shards := []string{"ledger-seq-0", "ledger-seq-1", "ledger-seq-2"}
 	was := map[string]string{}
@@ -176,13 +176,13 @@ resource "redeliver_rabbitmq_topic" "ledger" {
 			}
 		}
 	}
-	brokertest.WaitDepth(t, b.broker, b.vhost, "ledger-dlq", 4)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "ledger-dlq", 4)
 	p := b.protocol()
 	_, diagnostics := p.invoke("redeliver_rabbitmq_replay", map[string]any{"manifest": manifest})
 	p.noErrors(diagnostics)
 	is := map[string]string{}
 	for _, shard := range shards {
-		for _, d := range brokertest.Drain(t, b.broker, b.vhost, shard) {
+		for _, d := range rmqtest.Drain(t, b.broker, b.vhost, shard) {
 			is[d.RoutingKey] = shard
 		}
 	}

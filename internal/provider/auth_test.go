@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 func TestAuthenticationThatCannotWorkNamesTheAttribute(t *testing.T) {
@@ -63,9 +63,9 @@ func TestTokenAuthenticatesAnApply(t *testing.T) {
 		t.Skip("no TF_ACC: run make test")
 	}
 	t.Parallel()
-	issuer := brokertest.NewIssuer(t)
-	broker := brokertest.Dedicated(t, issuer.Options())
-	b := &bundle{t: t, broker: broker, vhost: brokertest.VHost(t, broker)}
+	issuer := rmqtest.NewIssuer(t)
+	broker := rmqtest.Dedicated(t, issuer.Options())
+	b := &bundle{t: t, broker: broker, vhost: rmqtest.VHost(t, broker)}
 	// The third part is the routing key, which a binding to a topic exchange is asked about.
 	scopes := []string{"tag:management", "configure:*/*", "write:*/*", "read:*/*/*"}
 	name := file(t, "token", issuer.Token("terraform", time.Now().Add(time.Hour), scopes...))

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // delayed is a topic whose retries the broker delays.
@@ -26,7 +26,7 @@ func TestBrokerDelayed(t *testing.T) {
 		return b.provider + losing(delayed(shortest, longest, viaArguments))
 	}
 	c := b.commandLine(config("1s", "1m"))
-	if !brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
+	if !rmqtest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		// An older broker would take the arguments and do nothing.
 		expect(t, c.planFails(), "Error: The broker does not support the topic", "redeliver_rabbitmq_topic.orders",
 			`Retry strategy "broker_delayed" of topic "orders" needs RabbitMQ 4.3 or later, but this broker is `+b.broker.Version(), `use "in_place"`, `"republish" or "hybrid" with hold queues`)
@@ -76,7 +76,7 @@ resource "redeliver_rabbitmq_topic" "first" {
   retry              = { strategy = "broker_delayed", delay_min = "1s", delay_max = "1m" }
 }
 `)
-	if brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
+	if rmqtest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		c.apply()
 		b.mustExist("queues/%s/orders", "queues/%s/first")
 		return
@@ -92,7 +92,7 @@ func TestBrokerDelayedViaPolicy(t *testing.T) {
 	b := setup(t)
 	config := func(shortest, longest string) string { return b.provider + delayed(shortest, longest, "") }
 	c := b.commandLine(config("400ms", "2s"))
-	if !brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
+	if !rmqtest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		expect(t, c.planFails(), "needs RabbitMQ 4.3 or later")
 		return
 	}
@@ -103,7 +103,7 @@ func TestBrokerDelayedViaPolicy(t *testing.T) {
 	c.mustImport(config("400ms", "2s"))
 
 	// comesBack rejects a message and measures how long it is away.
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	b.publish("orders", 1)
 	deliveries, err := ch.Consume("orders", "", false, false, false, false, nil)
 	if err != nil {
@@ -155,7 +155,7 @@ func TestBrokerDelayedThatIsNotKnownYet(t *testing.T) {
 			losing(strings.Replace(delayed("X", "1m", more), `"X"`, "terraform_data.shortest.output", 1))
 	}
 	c := b.commandLine(config("1s", viaArguments))
-	if !brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
+	if !rmqtest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		expect(t, c.applyFails(), "needs RabbitMQ 4.3 or later")
 		b.mustBeGone("queues/%s/orders")
 		return

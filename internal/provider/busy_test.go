@@ -15,8 +15,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -49,7 +49,7 @@ func newBusyTopic(b *bundle, exchange, key string) *busyTopic {
 	if err != nil {
 		t.Fatal(err)
 	}
-	user, password := brokertest.User(t, b.broker, b.vhost, "^$", "^$", "^orders$")
+	user, password := rmqtest.User(t, b.broker, b.vhost, "^$", "^$", "^orders$")
 	consumer, err := rabbitmq.Open(t.Context(), rabbitmq.Config{
 		URL: b.broker.AMQPURLAs(b.vhost, user, password), Manifest: manifest, Handler: redeliver.HandlerFunc(x.handle),
 		Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
@@ -60,11 +60,11 @@ func newBusyTopic(b *bundle, exchange, key string) *busyTopic {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { _ = consumer.Run(t.Context()) })
-	brokertest.Publish(t, b.broker, b.vhost, "amq.topic", "order.made", amqp091.Publishing{MessageId: "fails"})
+	rmqtest.Publish(t, b.broker, b.vhost, "amq.topic", "order.made", amqp091.Publishing{MessageId: "fails"})
 	x.awaitCalls("fails", 1)
 
 	ctx, cancel := context.WithCancel(t.Context())
-	ch, sent := brokertest.Channel(t, b.broker, b.vhost), make(chan int, 1)
+	ch, sent := rmqtest.Channel(t, b.broker, b.vhost), make(chan int, 1)
 	running.Go(func() {
 		n := 0
 		for ; sleep.For(ctx, 200*time.Millisecond) == nil; n++ {
@@ -91,7 +91,7 @@ func (x *busyTopic) handle(_ context.Context, m *redeliver.Message) redeliver.Ou
 
 func (x *busyTopic) awaitCalls(id string, want int) {
 	x.t.Helper()
-	brokertest.WaitFor(x.t, func() (bool, string) {
+	rmqtest.WaitFor(x.t, func() (bool, string) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		return x.calls[id] == want, fmt.Sprintf("message %s ran %d times, want %d", id, x.calls[id], want)
@@ -141,7 +141,7 @@ func TestTopicWithPublishersByName(t *testing.T) {
 	b.addHostPolicy()
 	x := newBusyTopic(b, "", "orders")
 	x.c.configure(b.provider + slowRetries(lengthLimit))
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		out := x.c.plan()
 		return says(`Warning: Queue "orders" may get messages through the default exchange`).MatchString(out), out
 	})
@@ -164,7 +164,7 @@ func TestSequencedTopicGetsAdviceThatWorks(t *testing.T) {
 
 func (b *bundle) subscribeToOrders() {
 	b.t.Helper()
-	_, err := brokertest.Channel(b.t, b.broker, b.vhost).Consume("orders", "", false, false, false, false, nil)
+	_, err := rmqtest.Channel(b.t, b.broker, b.vhost).Consume("orders", "", false, false, false, false, nil)
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // reject publishes message 0 to a queue and rejects it, so that the broker dead-letters it.
@@ -113,7 +113,7 @@ func TestSwappedDeadLetterQueueIsDeleted(t *testing.T) {
 func TestPlanRefusesAUserWithoutPermissionsOnMigratingNames(t *testing.T) {
 	b := setup(t)
 	const names = "^(shop|store|orders|orders-dlq|failed|amq\\.default)$"
-	user, password := brokertest.User(t, b.broker, b.vhost, names, names, names, "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, names, names, names, "management")
 	provider := b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint()))
 	config := provider + shop + shovePair("")
 	c := b.commandLine(config)
@@ -131,13 +131,13 @@ func TestPlanRefusesAUserWithoutPermissionsOnMigratingNames(t *testing.T) {
 func TestPlanRefusesAUserWhoCannotRebind(t *testing.T) {
 	b := setup(t)
 	const names = "^(shop|store|orders|orders-dlq|amq\\.default|.*-migrating)$"
-	user, password := brokertest.User(t, b.broker, b.vhost, names, names, names, "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, names, names, names, "management")
 	provider := b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint()))
 	config := provider + shop + shovePair("")
 	c := b.commandLine(config)
 	c.apply()
 	for _, path := range []string{"/e/amq.topic/q/orders", "/e/shop/e/amq.topic"} { // another team's bindings
-		brokertest.Request(t, b.broker, http.MethodPost, "/api/bindings/"+url.PathEscape(b.vhost)+path, struct{}{})
+		rmqtest.Request(t, b.broker, http.MethodPost, "/api/bindings/"+url.PathEscape(b.vhost)+path, struct{}{})
 	}
 	for _, edit := range []struct{ old, new, detail string }{
 		{`name = "shop"`, `name = "store"`, `rebinds "store" to "amq.topic"`},
@@ -160,7 +160,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
   %s
 }
 `
-	brokertest.HalfDeclare(t, b.broker, b.vhost, "failed", `{"x-queue-type": "quorum"}`)
+	rmqtest.HalfDeclare(t, b.broker, b.vhost, "failed", `{"x-queue-type": "quorum"}`)
 	c := b.commandLine(b.provider + fmt.Sprintf(queue, "adopt_existing = true"))
 	expect(t, c.applyFails(), "has no leader")
 	expect(t, c.mustNot("import", "redeliver_rabbitmq_dead_letter_queue.failed", b.idIn("failed?convention=custom")),
@@ -189,7 +189,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
 	step := `{"kind":"new_queue","from":"failed","to":"errors","declaring":true}`
 	record, arguments := rmqtopology.StepRecord("failed", step)
 	b.request("PUT", "exchanges/%s/"+record, map[string]any{"type": "fanout", "internal": true, "arguments": arguments})
-	brokertest.HalfDeclare(t, b.broker, b.vhost, "errors", `{"x-queue-type": "quorum"}`)
+	rmqtest.HalfDeclare(t, b.broker, b.vhost, "errors", `{"x-queue-type": "quorum"}`)
 
 	c.edit(`name               = "failed"`, `name               = "errors"`)
 	c.apply()

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // built is the provider's binary, made once for all tests whose provider is a process of its own.
@@ -148,7 +148,7 @@ func (c *commandLine) interrupt(when func() bool, args ...string) string {
 	if err := cmd.Start(); err != nil {
 		c.b.t.Fatal(err)
 	}
-	brokertest.WaitFor(c.b.t, func() (bool, string) { return when(), "not yet" })
+	rmqtest.WaitFor(c.b.t, func() (bool, string) { return when(), "not yet" })
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		c.b.t.Fatal(err)
 	}

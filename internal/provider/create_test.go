@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 func TestCreateOverWhatExistsIsRefused(t *testing.T) {
@@ -120,7 +120,7 @@ resource "redeliver_rabbitmq_binding" "shop" {
 	c.configure(config(`ignore_arguments = ["x-made-up"]`))
 	c.apply()
 	expect(t, c.plan(), "No changes")
-	if n := brokertest.Depth(t, b.broker, b.vhost, "orders-hold-30s"); n != 1 {
+	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders-hold-30s"); n != 1 {
 		t.Errorf("the adopted queue holds %d messages, want 1", n)
 	}
 	b.mustExist("queues/%s/orders-hold-5s")
@@ -183,7 +183,7 @@ func TestCreateThatFailsKeepsWhatHoldsMessages(t *testing.T) {
 		if r.Method != http.MethodPut || !strings.HasSuffix(r.URL.Path, "/orders-hold-900s") {
 			return false
 		}
-		brokertest.WaitFor(t, func() (bool, string) {
+		rmqtest.WaitFor(t, func() (bool, string) {
 			return b.exists("queues/%s/orders-hold-600s"), "the second queue does not exist"
 		})
 		b.publish("orders-hold-600s", 1)
@@ -209,11 +209,11 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 	p.answerNoMore()
 	// It is replaced as soon as nothing is lost, and not before.
 	c.refuses(nil, `Error: Queue "orders-hold-600s" holds messages`, "this plan replaces it")
-	brokertest.Drain(t, b.broker, b.vhost, "orders-hold-600s")
+	rmqtest.Drain(t, b.broker, b.vhost, "orders-hold-600s")
 	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
 	b.mustHave("queue orders-hold-300s", "queue orders-hold-600s", "queue orders-hold-900s")
 	// The queue that was adopted was never touched.
-	if n := brokertest.Depth(t, b.broker, b.vhost, "orders-hold-300s"); n != 1 {
+	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders-hold-300s"); n != 1 {
 		t.Errorf("the adopted queue holds %d messages, want 1", n)
 	}
 	expect(t, c.plan(), "No changes")
@@ -253,7 +253,7 @@ func TestTaintedResourceIsReplacedWithDeleteNonEmptyOfTheSameApply(t *testing.T)
 	expect(t, c.applyFails(), `queue "orders" holds 2 messages`)
 	c.configure(b.provider + shovePair("delete_non_empty = true"))
 	c.apply()
-	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 0 {
+	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders"); n != 0 {
 		t.Errorf("the new queue holds %d messages", n)
 	}
 }
@@ -281,7 +281,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 func TestCreateWithoutPermissionOnOneQueue(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
-	user, password := brokertest.User(t, b.broker, b.vhost, "^orders(-retry|-hold-5s|-hold-30s)$", ".*", ".*", "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, "^orders(-retry|-hold-5s|-hold-30s)$", ".*", ".*", "management")
 	ladder := `
 resource "redeliver_rabbitmq_hold_ladder" "orders" {
   topic  = "orders"

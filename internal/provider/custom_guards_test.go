@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -34,7 +34,7 @@ func TestNeededBindingIsLeftInPlace(t *testing.T) {
 	expect(t, c.plan(), "No changes", `A change of "graveyard" is pending`, `"foreign"`)
 	expectNot(t, string(b.request("GET", "queues/%s/graveyard/bindings", nil)), "unused")
 	b.publish("foreign", 3)
-	brokertest.WaitDepth(t, b.broker, b.vhost, "graveyard", 3)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "graveyard", 3)
 }
 
 // TestCustomTopicIsKeptForItsSources: a queue outside the configuration has messages that will expire into the topic.

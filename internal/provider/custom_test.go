@@ -13,10 +13,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -114,8 +114,8 @@ func (b *bundle) consumeCustom(text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	user, password := brokertest.User(t, b.broker, b.vhost, may.Configure, may.Write, may.Read)
-	brokertest.Publish(t, b.broker, b.vhost, "", doc.WorkQueue.Name, amqp091.Publishing{MessageId: "recovers"}, amqp091.Publishing{MessageId: "hopeless"})
+	user, password := rmqtest.User(t, b.broker, b.vhost, may.Configure, may.Write, may.Read)
+	rmqtest.Publish(t, b.broker, b.vhost, "", doc.WorkQueue.Name, amqp091.Publishing{MessageId: "recovers"}, amqp091.Publishing{MessageId: "hopeless"})
 	var mu sync.Mutex
 	counts, ended := map[string]string{}, make(chan struct{}, 10)
 	consumer, err := rabbitmq.Open(t.Context(), rabbitmq.Config{
@@ -146,14 +146,14 @@ func (b *bundle) consumeCustom(text string) {
 			t.Fatalf("topic %s: a message did not end", doc.Topic)
 		}
 	}
-	brokertest.WaitDepth(t, b.broker, b.vhost, "graveyard", 1)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "graveyard", 1)
 	if err := errors.Join(consumer.Close(), <-done); err != nil {
 		t.Error(err)
 	}
 	if want := map[string]string{"recovers": "012", "hopeless": "012"}; !maps.Equal(counts, want) {
 		t.Errorf("topic %s: retry counts are %v, want %v", doc.Topic, counts, want)
 	}
-	if dead := brokertest.Drain(t, b.broker, b.vhost, "graveyard"); len(dead) != 1 || dead[0].MessageId != "hopeless" {
+	if dead := rmqtest.Drain(t, b.broker, b.vhost, "graveyard"); len(dead) != 1 || dead[0].MessageId != "hopeless" {
 		t.Errorf("topic %s: dead letters are %v", doc.Topic, dead)
 	}
 }
@@ -202,7 +202,7 @@ func TestCustomMigrates(t *testing.T) {
 	b.publish("loop", 20)
 	c.configure(b.provider + strings.Replace(config, `"x-dead-letter-routing-key" = "loop"`, `"x-dead-letter-routing-key" = "loop", "x-max-priority" = 5`, 1))
 	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "loop", 20)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "loop", 20)
 	if b.argumentsOf("loop")["x-max-priority"] == nil {
 		t.Error("the queue lacks the new argument")
 	}
@@ -231,5 +231,5 @@ resource "redeliver_rabbitmq_topic" "jobs" {
 	c.configure(b.provider + fmt.Sprintf(config, "custom", `extra_arguments = { "x-dead-letter-exchange" = "", "x-dead-letter-routing-key" = "jobs-dlq" }`))
 	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed")
 	expect(t, c.plan(), "No changes")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "jobs", 3)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs", 3)
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // data reads a data source through the protocol.
@@ -44,7 +44,7 @@ func TestQueueDataSource(t *testing.T) {
 	b.hold("jobs", 3)
 	b.waitCounted("jobs", 3)
 	var got map[string]any
-	brokertest.WaitFor(t, func() (bool, string) { // the policy and the consumer are in the broker's statistics some seconds later
+	rmqtest.WaitFor(t, func() (bool, string) { // the policy and the consumer are in the broker's statistics some seconds later
 		got = b.protocol().mustData("redeliver_rabbitmq_queue", map[string]any{"name": "jobs"})
 		return got["consumers"] == 1.0 && got["state"] == "running", fmt.Sprint(got)
 	})
@@ -92,7 +92,7 @@ check "orders" {
 	expectNot(t, owner.plan(), "not in order")
 	manifest := owner.must("output", "-raw", "manifest")
 
-	user, password := brokertest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management")
 	reader := b.commandLine(b.blockAt(b.broker.ManagementURL(), user, password, "") + fmt.Sprintf(check, `file("manifest.json")`))
 	reader.write("manifest.json", manifest)
 	expectNot(t, reader.plan(), "not in order")
@@ -115,7 +115,7 @@ check "orders" {
 		return out
 	}
 	var objects map[string]any
-	brokertest.WaitFor(t, func() (bool, string) { // a user without the tag "monitoring" is told of consumers by statistics
+	rmqtest.WaitFor(t, func() (bool, string) { // a user without the tag "monitoring" is told of consumers by statistics
 		objects = statuses()
 		o := objects["orders-hold-30s"].(map[string]any)
 		return o["status"] == "drifted", fmt.Sprint(o)
@@ -154,8 +154,8 @@ func TestTopologyDataSourceSaysWhatItCannotSee(t *testing.T) {
 		t.Fatal(err)
 	}
 	config := map[string]any{"manifest": string(m.Encode())}
-	other := brokertest.VHost(t, b.broker)
-	user, password := brokertest.User(t, b.broker, other, ".*", ".*", ".*", "management")
+	other := rmqtest.VHost(t, b.broker)
+	user, password := rmqtest.User(t, b.broker, other, ".*", ".*", ".*", "management")
 	got := b.protocolAs(user, password, nil).mustData("redeliver_rabbitmq_topology", config)
 	for _, object := range got["objects"].([]any) {
 		if o := object.(map[string]any); o["status"] != "unknown" || o["messages"] != nil || o["consumers"] != nil {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // jobs moves in a queue whose route to its dead-letter queue is accepted as it is; more goes into the topic.
@@ -39,9 +39,9 @@ resource "redeliver_rabbitmq_topic" "jobs" {
 func (b *bundle) rejectOne(queue string) {
 	b.t.Helper()
 	b.publish(queue, 1)
-	ch := brokertest.Channel(b.t, b.broker, b.vhost)
+	ch := rmqtest.Channel(b.t, b.broker, b.vhost)
 	var d amqp091.Delivery
-	brokertest.WaitFor(b.t, func() (bool, string) {
+	rmqtest.WaitFor(b.t, func() (bool, string) {
 		got, ok, err := ch.Get(queue, false)
 		d = got
 		return ok && err == nil, fmt.Sprint(err)
@@ -80,7 +80,7 @@ func TestDeadLettersThatReachNoQueueAreRefused(t *testing.T) {
 	c.apply()
 	expect(t, c.plan(), "No changes")
 	b.rejectOne("jobs")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "jobs_error", 1)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs_error", 1)
 }
 
 // TestDeadLettersThroughAFanoutExchange is the route of the guide about moving in.
@@ -102,7 +102,7 @@ resource "redeliver_rabbitmq_binding" "dead" {
 	expect(t, c.apply(), "2 imported, 1 added")
 	expect(t, c.plan(), "No changes")
 	b.rejectOne("jobs")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "jobs_error", 1)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs_error", 1)
 }
 
 // TestHoldQueuesThatLeadNowhereAreRefused: what waits there comes home, or is accepted to be lost.

@@ -3,7 +3,7 @@ package provider
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // TestLowDeliveryLimit uses the broker's default limit if it has one, and a policy otherwise.
@@ -12,7 +12,7 @@ func TestLowDeliveryLimit(t *testing.T) {
 	setLimit := func(limit int) {
 		b.request("PUT", "policies/%s/limit", map[string]any{"pattern": `\.dlq$`, "definition": map[string]int{"delivery-limit": limit}})
 	}
-	if !brokertest.HasVersion(b.broker, "4.0") {
+	if !rmqtest.HasVersion(b.broker, "4.0") {
 		setLimit(20)
 	}
 	c := b.commandLine(b.provider + `

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // pair is a topic with its dead-letter queue; more goes into the topic.
@@ -132,7 +132,7 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 	}
 	b.mustExist("bindings/%s/e/orders-retry/q/orders-hold-5s", "bindings/%s/e/orders-retry/q/orders-hold-600s")
 	// The tier that did not differ kept its message.
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-hold-3600s", 1)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-hold-3600s", 1)
 	expect(t, c.plan(), "No changes")
 }
 
@@ -274,7 +274,7 @@ func TestClassicQueueStaysClassicWhereTheVHostsDefaultIsQuorum(t *testing.T) {
 		t.Errorf("x-queue-type is %v", got)
 	}
 	// By hand the default does its work, where the broker has one, and that is drift.
-	if !brokertest.HasVersion(b.broker, "4.0") {
+	if !rmqtest.HasVersion(b.broker, "4.0") {
 		return
 	}
 	b.remake("orders", map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"})
@@ -369,7 +369,7 @@ resource "redeliver_rabbitmq_binding" "shop" {
 // hashOf is the part of a binding's address that stands for its arguments.
 func (b *bundle) hashOf(source, destination string) string {
 	b.t.Helper()
-	_, answer := brokertest.Request(b.t, b.broker, http.MethodGet, b.path("bindings/%s/e/"+source+"/e/"+destination), nil)
+	_, answer := rmqtest.Request(b.t, b.broker, http.MethodGet, b.path("bindings/%s/e/"+source+"/e/"+destination), nil)
 	_, rest, _ := strings.Cut(string(answer), `"properties_key":"a~`)
 	hash, _, _ := strings.Cut(rest, `"`)
 	return hash

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // respell applies a configuration, then again with other spellings of the same durations.
@@ -44,7 +44,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 
 func TestBrokerDelayedRespelling(t *testing.T) {
 	b := setup(t)
-	if !brokertest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
+	if !rmqtest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		t.Skip("needs RabbitMQ 4.3")
 	}
 	b.respell(b.provider+`

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/terraform"
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -106,7 +106,7 @@ func (b *bundle) userWith(output *terraform.OutputState) (user, password string)
 	if !ok || len(patterns) != 3 {
 		b.t.Fatalf("permissions are %v", output.Value)
 	}
-	return brokertest.User(b.t, b.broker, b.vhost, fmt.Sprint(patterns[0]), fmt.Sprint(patterns[1]), fmt.Sprint(patterns[2]))
+	return rmqtest.User(b.t, b.broker, b.vhost, fmt.Sprint(patterns[0]), fmt.Sprint(patterns[1]), fmt.Sprint(patterns[2]))
 }
 
 func (b *bundle) consumeEverything(outputs map[string]*terraform.OutputState, parkedIn string) {
@@ -167,9 +167,9 @@ func (b *bundle) consumeEverything(outputs map[string]*terraform.OutputState, pa
 		}
 	}
 	for _, queue := range []string{"orders", "orders-dlq", "orders-parked", "orders-hold-5ms", "orders-hold-30ms", "orders-hold-120ms"} {
-		brokertest.WaitDepth(b.t, b.broker, b.vhost, queue, len(want[queue]))
+		rmqtest.WaitDepth(b.t, b.broker, b.vhost, queue, len(want[queue]))
 		var found []string
-		for _, d := range brokertest.Drain(b.t, b.broker, b.vhost, queue) {
+		for _, d := range rmqtest.Drain(b.t, b.broker, b.vhost, queue) {
 			found = append(found, d.MessageId)
 		}
 		slices.Sort(found)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -85,12 +85,12 @@ func (c *commandLine) failsIntoTheDeadLetterQueue() {
 	}
 	done := make(chan error, 1)
 	go func() { done <- consumer.Run(t.Context()) }()
-	brokertest.Publish(t, b.broker, vhost, "amq.topic", "charge.created", amqp091.Publishing{Body: []byte("{}"), DeliveryMode: amqp091.Persistent})
-	brokertest.WaitDepth(t, b.broker, vhost, "charges-dlq", 1)
+	rmqtest.Publish(t, b.broker, vhost, "amq.topic", "charge.created", amqp091.Publishing{Body: []byte("{}"), DeliveryMode: amqp091.Persistent})
+	rmqtest.WaitDepth(t, b.broker, vhost, "charges-dlq", 1)
 	if err := errors.Join(consumer.Close(), <-done); err != nil {
 		t.Error(err)
 	}
 	mustEqual(t, "calls of the handler", calls.Load(), 4)
-	mustEqual(t, "dead letters", len(brokertest.Drain(t, b.broker, vhost, "charges-dlq")), 1)
-	brokertest.WaitDepth(t, b.broker, vhost, "charges-dlq", 0)
+	mustEqual(t, "dead letters", len(rmqtest.Drain(t, b.broker, vhost, "charges-dlq")), 1)
+	rmqtest.WaitDepth(t, b.broker, vhost, "charges-dlq", 0)
 }

@@ -10,14 +10,14 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 const examplesDir = "../../examples"
@@ -117,8 +117,8 @@ func exampleLine(t *testing.T, path string) *commandLine {
 	}
 	b := setup(t)
 	if needs := needsBroker.FindStringSubmatch(text); needs != nil {
-		b.broker = brokertest.AtLeast(t, needs[1])
-		b.vhost = brokertest.VHost(t, b.broker)
+		b.broker = rmqtest.AtLeast(t, needs[1])
+		b.vhost = rmqtest.VHost(t, b.broker)
 	}
 	c := b.commandLine("")
 	if strings.Contains(text, `"payments`) {

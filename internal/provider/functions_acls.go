@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/function"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
 // buildACLsFunction computes the least ACLs of a role on a topic on Kafka.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // everything has one resource of each kind.
@@ -49,7 +49,7 @@ func TestNotFoundOfSomebodyElseEmptiesNoState(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
-	user, password := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
 	provider := b.blockAt(p.URL, user, password, "max_retries = 0")
 	c := b.commandLine(provider + everything)
 	c.apply()
@@ -145,7 +145,7 @@ func TestVHostThatIsGone(t *testing.T) {
 
 func TestVHostThatMayBeGoneKeepsTheState(t *testing.T) {
 	b := setup(t)
-	user, password := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
 	c := b.commandLine(b.blockAt(b.broker.ManagementURL(), user, password, "") + losing(pair("")))
 	c.apply()
 	b.request("DELETE", "vhosts/%s", nil)

@@ -3,7 +3,7 @@ package provider
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestPlanSaysThatNoRetryWaitsInAHoldQueue: hold_from is longer than the longest of 5s, 30s and 2m.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // declared is what an application declares over AMQP when it starts.
@@ -22,7 +22,7 @@ type declared struct {
 
 func (b *bundle) declare(d declared) {
 	b.t.Helper()
-	ch := brokertest.Channel(b.t, b.broker, b.vhost)
+	ch := rmqtest.Channel(b.t, b.broker, b.vhost)
 	for name, kind := range d.exchanges {
 		if err := ch.ExchangeDeclare(name, kind, true, false, false, false, nil); err != nil {
 			b.t.Fatal(err)

@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // odd are names that a path, a query, a regular expression or HCL may get wrong.
@@ -26,7 +26,7 @@ func TestOddNames(t *testing.T) {
 	b.vhost += ` /@%?#;ü"'`
 	path := "/api/vhosts/" + url.PathEscape(b.vhost)
 	b.request("PUT", "vhosts/%s", map[string]any{})
-	t.Cleanup(func() { brokertest.Request(t, b.broker, "DELETE", path, nil) })
+	t.Cleanup(func() { rmqtest.Request(t, b.broker, "DELETE", path, nil) })
 	b.request("PUT", "permissions/%s/"+url.PathEscape(b.broker.Username()), map[string]string{"configure": ".*", "write": ".*", "read": ".*"})
 
 	quoted := make([]string, len(odd))

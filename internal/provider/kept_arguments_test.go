@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestReplacementKeepsIgnoredArguments: what ignore_arguments accepts on a queue the queue that replaces it has too.

@@ -3,8 +3,8 @@ package provider
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // A policy that changes between a plan and its apply.

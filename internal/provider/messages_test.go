@@ -9,14 +9,14 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // hold takes n messages out of a queue and acknowledges none of them.
 func (b *bundle) hold(queue string, n int) *amqp091.Channel {
 	b.t.Helper()
-	channel := brokertest.Channel(b.t, b.broker, b.vhost)
+	channel := rmqtest.Channel(b.t, b.broker, b.vhost)
 	deliveries, err := channel.ConsumeWithContext(b.t.Context(), queue, "", false, false, false, false, nil)
 	if err != nil {
 		b.t.Fatal(err)
@@ -49,10 +49,10 @@ func TestQueueWithMessagesIsNotDestroyed(t *testing.T) {
 				`queue "orders-hold-120s" holds 1 message`, "this plan destroys them. Drain them first", "delete_non_empty = true")
 
 			// The hold queue's message would come home to nothing.
-			brokertest.Drain(t, b.broker, b.vhost, "orders")
+			rmqtest.Drain(t, b.broker, b.vhost, "orders")
 			c.refuses([]string{"-destroy", "-target=redeliver_rabbitmq_topic.orders"}, `queue "orders-hold-120s" holds 1 message`)
 
-			brokertest.Drain(t, b.broker, b.vhost, "orders-hold-120s")
+			rmqtest.Drain(t, b.broker, b.vhost, "orders-hold-120s")
 			c.apply("-destroy")
 			b.mustHave()
 		})
@@ -168,7 +168,7 @@ func TestQueueWithMessagesIsRecreatedOnlyWhenToldTo(t *testing.T) {
 	b.waitCounted("orders", 4)
 	c.configure(b.provider + pair("delivery_limit = 60"))
 	c.refuses(nil, `Error: Queue "orders" holds messages`, "holds 4 messages", "this plan recreates or renames it", `on_argument_change = "migrate"`, "delete_non_empty = true")
-	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 4 {
+	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders"); n != 4 {
 		t.Errorf("%d messages are left, want 4", n)
 	}
 	// Said in the configuration, the same apply goes through; a refused one did not make that stick.
@@ -176,7 +176,7 @@ func TestQueueWithMessagesIsRecreatedOnlyWhenToldTo(t *testing.T) {
 	expect(t, c.plan(), "holds 4 messages", "delete_non_empty is true, so the messages will be lost")
 	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
 	b.mustHave(before...)
-	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 0 {
+	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders"); n != 0 {
 		t.Errorf("%d messages are in the new queue", n)
 	}
 	expect(t, c.plan(), "No changes")
@@ -351,7 +351,7 @@ func TestInterruptedRemovalOfATierIsReverted(t *testing.T) {
 	expect(t, c.plan(), "No changes")
 	var ids []string
 	for _, queue := range []string{"orders-hold-3600s", "orders-hold-7200s"} {
-		for _, d := range brokertest.Drain(t, b.broker, b.vhost, queue) {
+		for _, d := range rmqtest.Drain(t, b.broker, b.vhost, queue) {
 			ids = append(ids, d.MessageId)
 		}
 	}

@@ -14,12 +14,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-log/tflogtest"
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/migration"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // migratingOrders is a topic whose queue is migrated, with its dead-letter queue.
@@ -41,15 +41,15 @@ func (b *bundle) sendTo(exchange, key string, from, to int) {
 	for i := range messages {
 		messages[i] = amqp091.Publishing{MessageId: fmt.Sprint(from + i), DeliveryMode: amqp091.Persistent}
 	}
-	brokertest.Publish(b.t, b.broker, b.vhost, exchange, key, messages...)
+	rmqtest.Publish(b.t, b.broker, b.vhost, exchange, key, messages...)
 }
 
 // holdsEach checks that a queue holds the messages up to a number, each once.
 func (b *bundle) holdsEach(queue string, n int) {
 	b.t.Helper()
-	brokertest.WaitDepth(b.t, b.broker, b.vhost, queue, n)
+	rmqtest.WaitDepth(b.t, b.broker, b.vhost, queue, n)
 	seen := map[string]int{}
-	for _, d := range brokertest.Drain(b.t, b.broker, b.vhost, queue) {
+	for _, d := range rmqtest.Drain(b.t, b.broker, b.vhost, queue) {
 		seen[d.MessageId]++
 	}
 	for i := range n {
@@ -310,7 +310,7 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 	c.apply()
 	before := b.objects()
 	b.send(0, 100)
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	var held amqp091.Delivery
 	p.madeAgain("orders", func() bool {
 		d, ok, err := ch.Get("orders-migrating", false)
@@ -326,10 +326,10 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 	p.answerNoMore()
 	b.mustExist(migratingQueue, migratingSwitch, "queues/%s/orders")
 	expect(t, c.applyFails("-destroy"), `Error: Queue "orders" holds messages`, "holds 99 messages")
-	drained := brokertest.Drain(t, b.broker, b.vhost, "orders")
+	drained := rmqtest.Drain(t, b.broker, b.vhost, "orders")
 	expect(t, c.applyFails("-destroy"), "Could not delete the topic", "An interrupted migration must be finished before the queue is deleted", "holds 1 message", "timeouts attribute")
 	for _, d := range drained {
-		brokertest.Publish(t, b.broker, b.vhost, "", "orders", amqp091.Publishing{MessageId: d.MessageId, Body: d.Body})
+		rmqtest.Publish(t, b.broker, b.vhost, "", "orders", amqp091.Publishing{MessageId: d.MessageId, Body: d.Body})
 	}
 	b.mustExist(migratingQueue, migratingSwitch, "queues/%s/orders")
 	if err := ch.Reject(held.DeliveryTag, true); err != nil {
@@ -406,7 +406,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 			c := b.commandLine(config(`name = "orders"`))
 			c.apply()
 			b.send(0, 1)
-			c.configure(config(strings.Replace(test.identity, "OTHER", brokertest.VHost(t, b.broker), 1)))
+			c.configure(config(strings.Replace(test.identity, "OTHER", rmqtest.VHost(t, b.broker), 1)))
 			c.refuses(nil, `Error: Queue "orders" holds messages`, "holds 1 message", test.refusal)
 			b.send(1, 2) // its bindings are as they were
 			b.holdsEach("orders", 2)
@@ -458,7 +458,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	c := b.commandLine(config(""))
 	c.apply()
 	before := b.objects()
-	brokertest.Publish(t, b.broker, b.vhost, "orders-retry", "orders-dlq", amqp091.Publishing{MessageId: "0"}, amqp091.Publishing{MessageId: "1"})
+	rmqtest.Publish(t, b.broker, b.vhost, "orders-retry", "orders-dlq", amqp091.Publishing{MessageId: "0"}, amqp091.Publishing{MessageId: "1"})
 	c.configure(config(`extra_arguments = { "x-max-length" = 100000, "x-overflow" = "reject-publish" }`))
 	expect(t, c.apply(), `Queue "orders-dlq" was migrated`)
 	if got := b.argumentsOf("orders-dlq")["x-max-length"]; got != float64(100000) {

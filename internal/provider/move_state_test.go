@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -145,8 +145,8 @@ resource "redeliver_rabbitmq_topic" "jobs" {
 			c.write("terraform.tfstate", `{"version": 4, "serial": 1, "lineage": "moved", "resources": [`+strings.Join(resources, ",")+`]}`)
 			expect(t, c.apply(), "0 added", "0 destroyed")
 			expect(t, c.plan(), "No changes")
-			brokertest.WaitDepth(t, b.broker, b.vhost, "jobs", 1)
-			brokertest.WaitDepth(t, b.broker, b.vhost, test.dlq, 1)
+			rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs", 1)
+			rmqtest.WaitDepth(t, b.broker, b.vhost, test.dlq, 1)
 		})
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // envNewerTerraform names a terraform of 1.14 or later, where the one that the other tests drive is older.
@@ -30,7 +30,7 @@ func TestActionIsInvoked(t *testing.T) {
 	c.b.sendTo("", "orders-dlq", 0, 20)
 	expect(t, c.apply("-invoke=action.redeliver_rabbitmq_replay.orders"), "20 found, 20 moved")
 	c.b.holdsEach("orders", 20)
-	brokertest.WaitDepth(t, c.b.broker, c.b.vhost, "orders-dlq", 0)
+	rmqtest.WaitDepth(t, c.b.broker, c.b.vhost, "orders-dlq", 0)
 }
 
 // importsWhatItFinds queries lists with one configuration, and imports by the identities and resources that terraform writes.

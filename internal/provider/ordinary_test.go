@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -29,7 +29,7 @@ resource "redeliver_rabbitmq_exchange" "events" {
 	c.apply()
 	b.subscribeToOrders()
 	before := b.objects()
-	user, password := brokertest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "monitoring")
+	user, password := rmqtest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "monitoring")
 	reader := b.blockAt(b.broker.ManagementURL(), user, password, "")
 	for name, edited := range map[string]string{
 		"a limit":       slowRetries(lengthLimit) + others,
@@ -113,7 +113,7 @@ func TestPreviewVHostIsDestroyed(t *testing.T) {
 	c.plan("-destroy", "-out=plan")
 	preview.publish("orders", 1)
 	expect(t, c.mustNot("apply", "-no-color", "plan"), `the queue "orders" in use`)
-	brokertest.Drain(t, b.broker, preview.vhost, "orders")
+	rmqtest.Drain(t, b.broker, preview.vhost, "orders")
 	preview.subscribeToOrders()
 	expect(t, c.planFails("-destroy"), `the queue "orders" in use`, "delete_non_empty = true")
 	c.configure(config("delete_non_empty = true"))

@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // policy makes a policy or, with kind "operator-policies", an operator policy for all queues whose names match.
@@ -134,8 +134,8 @@ func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
 
 func TestPlanHoldsWaitsAgainstTheConsumerTimeoutOfAPolicy(t *testing.T) {
 	b := setup(t)
-	if !brokertest.HasVersion(b.broker, "3.12") {
-		status, _ := brokertest.Request(t, b.broker, "PUT", b.path("policies/%s/short"), map[string]any{"pattern": "", "definition": map[string]any{"consumer-timeout": 60000}})
+	if !rmqtest.HasVersion(b.broker, "3.12") {
+		status, _ := rmqtest.Request(t, b.broker, "PUT", b.path("policies/%s/short"), map[string]any{"pattern": "", "definition": map[string]any{"consumer-timeout": 60000}})
 		if status < 400 {
 			t.Error("this broker has policies for the consumer timeout")
 		}
@@ -173,7 +173,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 		{`"x-queue-mode" = "lazy"`, "", "a classic queue"},
 	} {
 		out, err := plan(test.argument)
-		if test.since != "" && brokertest.HasVersion(b.broker, test.since) {
+		if test.since != "" && rmqtest.HasVersion(b.broker, test.since) {
 			if err != nil {
 				t.Errorf("%s is refused on %s:\n%s", test.argument, b.broker.Version(), out)
 			}
@@ -188,7 +188,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 
 func TestPlanRefusesMoreReplicasThanNodes(t *testing.T) {
 	b := setup(t)
-	if brokertest.HasVersion(b.broker, "3.13") {
+	if rmqtest.HasVersion(b.broker, "3.13") {
 		const topic = `
 resource "redeliver_rabbitmq_dead_letter_queue" "mails" {
   topic           = "mails"
@@ -224,7 +224,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	b.request("PUT", "vhosts/%s", map[string]any{"default_queue_type": "quorum"})
 	c := b.commandLine(config(""))
 	out := c.apply()
-	if !brokertest.HasVersion(b.broker, "4.0") {
+	if !rmqtest.HasVersion(b.broker, "4.0") {
 		expectNot(t, out, "default queue type")
 		return
 	}
@@ -234,7 +234,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	if got := b.argumentsOf("orders-dlq")["x-queue-type"]; got != "classic" {
 		t.Errorf("the queue is %v", got)
 	}
-	status, answer := brokertest.Request(t, b.broker, "PUT", b.path("queues/%s/orders-dlq"), map[string]any{"durable": true, "arguments": map[string]any{}})
+	status, answer := rmqtest.Request(t, b.broker, "PUT", b.path("queues/%s/orders-dlq"), map[string]any{"durable": true, "arguments": map[string]any{}})
 	if status != http.StatusBadRequest {
 		t.Errorf("declaring it without a type: %d %s, want a refusal", status, answer)
 	}
@@ -248,7 +248,7 @@ func TestPlanSaysWhoConsumesAHoldQueue(t *testing.T) {
 	c := b.commandLine(b.provider + orders(""))
 	expectNot(t, c.apply(), "has consumers")
 	b.hold("orders-hold-30s", 0)
-	brokertest.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
+	rmqtest.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
 	expect(t, c.plan(), `Warning: Hold queue "orders-hold-30s" has consumers`, `hold queue "orders-hold-30s" has 1 consumer`, "Consumed messages skip their delay of 30s")
 }
 
@@ -360,7 +360,7 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 		}
 	}
 	b.hold("orders3-hold-30s", 0)
-	brokertest.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
+	rmqtest.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
 	expect(t, c.plan("-target=redeliver_rabbitmq_hold_ladder.orders3"), `Warning: Hold queue "orders3-hold-30s" has consumers`, `has 1 consumer: "ctag`, `of connection "`)
 }
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // policyEstate has a topic whose dead-letter route is in a policy. The policy does not depend on the queue that
@@ -132,12 +132,12 @@ func TestPolicyRefusesLoss(t *testing.T) {
 	c.configure(b.provider)
 	expect(t, c.planFails(), `the deletion of policy "work"`, "apply allow_message_loss = true before")
 	mustEqual(t, "the policies", b.policyNames(), "work")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "jobs", 3)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs", 3)
 
 	c.configure(work(`"max-length" = 2`))
 	c.edit("priority ", "allow_message_loss = true\n delete_non_empty = true\n priority ")
 	expect(t, c.apply(), "Warning: The change of a policy removes stored messages")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "jobs", 2)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs", 2)
 }
 
 // TestPolicyChangesAreSafeInAnyOrder removes a route from two policies, each of which could do without it alone.
@@ -261,7 +261,7 @@ func TestPolicyOnEveryKindOfQueue(t *testing.T) {
 	b.declare(declared{queues: map[string]amqp091.Table{
 		"stream": {"x-queue-type": "stream"}, "quorum": {"x-queue-type": "quorum"},
 	}})
-	if _, err := brokertest.Channel(t, b.broker, b.vhost).QueueDeclare("", false, true, true, false, nil); err != nil {
+	if _, err := rmqtest.Channel(t, b.broker, b.vhost).QueueDeclare("", false, true, true, false, nil); err != nil {
 		t.Fatal(err)
 	}
 	c := b.accessLine(policyConfig("all", "^(?!amq\\.direct)", 0, `"max-length-bytes" = 1000000`) + vhostConfig + `

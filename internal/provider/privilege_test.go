@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // TestTheGuidesPermissionsAreEnough takes the permissions of the provider's user from the guide, and works with them.
@@ -26,7 +26,7 @@ func TestTheGuidesPermissionsAreEnough(t *testing.T) {
 		return strings.ReplaceAll(string(found[1]), `\|`, `|`)
 	}
 	b := setup(t)
-	user, password := brokertest.User(t, b.broker, b.vhost, expression("configure"), expression("write"), expression("read"), expression("tag"))
+	user, password := rmqtest.User(t, b.broker, b.vhost, expression("configure"), expression("write"), expression("read"), expression("tag"))
 	provider := b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint()))
 	config := provider + strings.ReplaceAll(shop, `"shop"`+"\n", `"shop.events"`+"\n") + orders(`bindings = [
     { exchange = redeliver_rabbitmq_exchange.shop.name, routing_key = "order.*" },

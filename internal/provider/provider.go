@@ -14,11 +14,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	kafkaprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/kafka"
-	natsprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/nats"
-	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
-	redisprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/redis"
-	sqsprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/kafkaprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/natsprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/redisprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/sqsprovider"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )

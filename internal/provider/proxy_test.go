@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // proxy stands between the provider and the broker. While intercept is set and
@@ -22,7 +22,7 @@ type proxy struct {
 }
 
 // newProxy starts a proxy that serves the broker below a path prefix.
-func newProxy(t *testing.T, b *brokertest.Broker, prefix string, adjust ...func(*httptest.Server)) *proxy {
+func newProxy(t *testing.T, b *rmqtest.Broker, prefix string, adjust ...func(*httptest.Server)) *proxy {
 	t.Helper()
 	target, err := url.Parse(b.ManagementURL())
 	if err != nil {

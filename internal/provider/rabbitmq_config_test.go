@@ -16,10 +16,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
-	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	rabbitmqadmin "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
 )
 
 // attributes are those of the provider's rabbitmq block that are set.
@@ -40,7 +40,7 @@ func variables(env map[string]string) func(string) string {
 }
 
 // configOf reads a configuration, with these environment variables.
-func configOf(t *testing.T, given attributes, env map[string]string) rabbitmqadmin.Config {
+func configOf(t *testing.T, given attributes, env map[string]string) rmqadmin.Config {
 	t.Helper()
 	settings, unknown := rmqprovider.RabbitMQSettings(given.object(t), variables(env))
 	cfg, wrong := settings.Read()

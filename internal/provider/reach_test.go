@@ -15,9 +15,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // shop is the smallest resource there is.
@@ -92,8 +92,8 @@ func TestTLSWithAnOwnAuthorityAndAClientCertificate(t *testing.T) {
 // TestWhatIsWrongWithTheConnectionIsSaidOnce configures the provider for brokers that cannot work.
 func TestWhatIsWrongWithTheConnectionIsSaidOnce(t *testing.T) {
 	b := setup(t)
-	_, userPassword := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
-	untagged, untaggedPassword := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*")
+	_, userPassword := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
+	untagged, untaggedPassword := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*")
 	working := map[string]string{
 		"ENDPOINTS": b.broker.ManagementURL(), "USERNAME": b.broker.Username(), "PASSWORD": b.broker.Password(), "MAX_RETRIES": "0", "REQUEST_TIMEOUT": "5s",
 	}

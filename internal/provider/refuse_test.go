@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // refuses has a plan and an apply fail with these texts, and neither change anything on the broker.
@@ -77,7 +77,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 			}
 			c.refuses(test.args, test.texts...)
 			// What was just taken out of it is no reason to refuse, although the broker's counts still have it.
-			brokertest.Drain(t, b.broker, b.vhost, test.full)
+			rmqtest.Drain(t, b.broker, b.vhost, test.full)
 			c.plan(test.args...)
 		})
 	}
@@ -134,7 +134,7 @@ func TestPlanTriesWhatReplaces(t *testing.T) {
 		c.configure(version(9))
 		c.refuses(nil, "Error: RabbitMQ refuses an argument", `Queue "orders"`, "x-queue-version")
 		c.configure(version(1))
-		if brokertest.HasVersion(b.broker, "4.3") {
+		if rmqtest.HasVersion(b.broker, "4.3") {
 			c.refuses(nil, "Error: RabbitMQ refuses an argument", `Queue "orders"`, "x-queue-version")
 		} else {
 			c.apply()
@@ -262,5 +262,5 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	b.publish("orders-dlq", 1)
 	b.waitCounted("orders-dlq", 1)
 	expect(t, c.apply("-replace=redeliver_rabbitmq_dead_letter_queue.orders"), "1 added, 0 changed, 1 destroyed")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 }

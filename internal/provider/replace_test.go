@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // boundTopic is a topic with a dead-letter queue, an exchange and a binding. more goes into all but the binding.
@@ -180,15 +180,15 @@ func TestAdoptExistingDoesNotExcuseOtherArguments(t *testing.T) {
 func TestPlanRefusesWithoutEvidence(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
-	b.broker = brokertest.Dedicated(t, brokertest.Options{DefaultStatistics: true, Config: []string{"management.disable_stats = true"}})
-	b.vhost = brokertest.VHost(t, b.broker)
+	b.broker = rmqtest.Dedicated(t, rmqtest.Options{DefaultStatistics: true, Config: []string{"management.disable_stats = true"}})
+	b.vhost = rmqtest.VHost(t, b.broker)
 	resources := boundTopic("shop", "orders", "dead", "")
 	c := b.commandLine(b.block("") + resources) // without statistics the broker does not list its AMQP port
 	c.apply()
 	c.refuses([]string{"-destroy"}, `Error: Queue "orders" cannot be proven empty`, "keeps no statistics", "amqp_endpoints", "delete_non_empty = true")
 
 	c.configure(b.block(fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + resources)
-	consumer := brokertest.Channel(t, b.broker, b.vhost)
+	consumer := rmqtest.Channel(t, b.broker, b.vhost)
 	if _, err := consumer.Consume("orders", "", false, false, false, false, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -203,7 +203,7 @@ func TestPlanRefusesWithoutEvidence(t *testing.T) {
 func TestPlanWarnsIfItMayNotTry(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
-	user, password := brokertest.User(t, b.broker, b.vhost, "^(shop|orders|orders-retry|dead)$|-migrating$", ".*", ".*", "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, "^(shop|orders|orders-retry|dead)$|-migrating$", ".*", ".*", "management")
 	config := func(more string) string {
 		return b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + boundTopic("shop", "orders", "dead", more)
 	}

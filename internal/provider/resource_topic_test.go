@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/plancheck"
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
@@ -73,7 +73,7 @@ func TestTopicsBindingsChangeInPlace(t *testing.T) {
 
 func TestVHostIsTheProvidersUnlessTheResourceSaysOtherwise(t *testing.T) {
 	b := setup(t)
-	other := brokertest.VHost(t, b.broker)
+	other := rmqtest.VHost(t, b.broker)
 	config := func(vhost string) string {
 		return b.provider + losing(fmt.Sprintf(`
 resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
@@ -99,7 +99,7 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	c.configure(config(fmt.Sprintf("vhost = %q", other)))
 	expect(t, c.apply(), "3 added, 0 changed, 3 destroyed")
 	b.mustHave()
-	if status, _ := brokertest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(other)+"/orders-dlq", nil); status != 200 {
+	if status, _ := rmqtest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(other)+"/orders-dlq", nil); status != 200 {
 		t.Errorf("the queue is not in the other vhost: %d", status)
 	}
 	expect(t, c.plan(), "No changes")

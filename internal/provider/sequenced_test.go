@@ -13,8 +13,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 func TestSequencedTopicHasASingleActiveConsumer(t *testing.T) {
@@ -122,13 +122,13 @@ func TestSequencedTopicOverShards(t *testing.T) {
 	// Messages of one key go to one shard, whatever they came through.
 	for i := range 20 {
 		key := fmt.Sprintf("order.%d", i%10)
-		brokertest.Publish(t, b.broker, b.vhost, "amq.topic", key, amqp091.Publishing{Body: []byte(key)})
-		brokertest.Publish(t, b.broker, b.vhost, "orders-seq-hash", key, amqp091.Publishing{Body: []byte(key)})
+		rmqtest.Publish(t, b.broker, b.vhost, "amq.topic", key, amqp091.Publishing{Body: []byte(key)})
+		rmqtest.Publish(t, b.broker, b.vhost, "orders-seq-hash", key, amqp091.Publishing{Body: []byte(key)})
 	}
 	where := map[string]string{}
 	total := 0
 	for _, shard := range []string{"orders-seq-0", "orders-seq-1"} {
-		for _, message := range brokertest.Drain(t, b.broker, b.vhost, shard) {
+		for _, message := range rmqtest.Drain(t, b.broker, b.vhost, shard) {
 			total++
 			if other, seen := where[string(message.Body)]; seen && other != shard {
 				t.Errorf("key %q is in %s and %s", message.Body, other, shard)
@@ -141,7 +141,7 @@ func TestSequencedTopicOverShards(t *testing.T) {
 	}
 
 	// A library of the convention declares all of it as it is.
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	if _, err := ch.QueueDeclare("orders-seq-1", true, false, false, false, amqp091.Table{
 		"x-single-active-consumer": true, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq",
 	}); err != nil {
@@ -187,7 +187,7 @@ func TestShardsThatHoldMessagesAreNotChanged(t *testing.T) {
 	b.publish("orders-seq-1", 1)
 	c.configure(b.provider + shards(3, ""))
 	c.refuses(nil, `Error: The shards of topic "orders" cannot be changed`, `queue "orders-seq-1" holds 1 message`)
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-seq-1", 1)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-seq-1", 1)
 }
 
 // What the plan could not ask, because the broker was not known, the apply asks before anything is made.
@@ -221,7 +221,7 @@ func TestLibraryIsRefusedAQueueWithASingleActiveConsumer(t *testing.T) {
 	b := setup(t)
 	for _, kind := range []string{"classic", "quorum"} {
 		b.request("PUT", "queues/%s/"+kind, map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": kind, "x-single-active-consumer": true}})
-		_, err := brokertest.Channel(t, b.broker, b.vhost).QueueDeclare(kind, true, false, false, false, amqp091.Table{"x-queue-type": kind})
+		_, err := rmqtest.Channel(t, b.broker, b.vhost).QueueDeclare(kind, true, false, false, false, amqp091.Table{"x-queue-type": kind})
 		if err == nil || !strings.Contains(err.Error(), "inequivalent arg 'x-single-active-consumer'") {
 			t.Errorf("%s: declared without the argument: %v", kind, err)
 		}

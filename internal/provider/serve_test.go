@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
 )
 
 // What a request's context holds can be collected once it is answered: an estate of thousands of resources makes tens of

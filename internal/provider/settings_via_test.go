@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 var eachResource = regexp.MustCompile(`(?m)^(resource "redeliver_rabbitmq_\w+" "\w+" \{)`)
@@ -90,13 +90,13 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 		"delivery-limit: want 77, live 50: the broker dead-letters or drops a message after 50 redeliveries instead of 77", "0 added, 1 changed, 0 destroyed")
 	expectNot(t, out, "Apply recreates", "holds messages")
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":77,"max-length":1000,"overflow":"reject-publish"}`)
-	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 20 {
+	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders"); n != 20 {
 		t.Errorf("%d messages are left of 20", n)
 	}
 	expect(t, c.plan(), "No changes")
 
 	// A message that is rejected goes where the policy says.
-	ch := brokertest.Channel(t, b.broker, b.vhost)
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
 	d, ok, err := ch.Get("orders", false)
 	if err != nil || !ok {
 		t.Fatal(ok, err)
@@ -104,7 +104,7 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	if err := d.Reject(false); err != nil {
 		t.Fatal(err)
 	}
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 
 	// Neither another dead-letter queue nor none takes a new queue.
 	c.configure(config("delivery_limit = 77") + viaPolicy("\nresource \"redeliver_rabbitmq_dead_letter_queue\" \"other\" {\n  topic = \"orders\"\n  name = \"orders-failed\"\n}\n"))
@@ -115,7 +115,7 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	expect(t, c.plan(), "No changes")
 
 	for _, queue := range []string{"orders", "orders-dlq", "orders-failed"} {
-		brokertest.Drain(t, b.broker, b.vhost, queue)
+		rmqtest.Drain(t, b.broker, b.vhost, queue)
 	}
 	c.must("destroy", "-auto-approve")
 	b.mustHave()
@@ -206,7 +206,7 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 func TestPoliciesTakeATag(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
-	user, password := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
+	user, password := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
 	as := b.blockAt(b.broker.ManagementURL(), user, password, "")
 	c := b.commandLine(as + viaPolicy(pair("")))
 	expect(t, c.planFails(), "Error: Policies cannot be written", `lacks the tag "policymaker"`, "set_user_tags NAME management policymaker")
@@ -224,7 +224,7 @@ func TestPoliciesTakeATag(t *testing.T) {
 	expect(t, out, `lacks the tag "policymaker"`, "Nothing was changed")
 	b.mustExist("queues/%s/orders")
 
-	maker, secret := brokertest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "policymaker")
+	maker, secret := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "policymaker")
 	c.configure(b.blockAt(b.broker.ManagementURL(), maker, secret, "") + viaPolicy(pair("delivery_limit = 60")))
 	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
 	c.must("destroy", "-auto-approve")
@@ -234,7 +234,7 @@ func TestPoliciesTakeATag(t *testing.T) {
 // A create that fails after the policy was written leaves no policy.
 func TestPolicyOfAQueueThatIsNotMade(t *testing.T) {
 	b := setup(t)
-	user, password := brokertest.User(t, b.broker, b.vhost, "^orders-retry$", ".*", ".*", "policymaker")
+	user, password := rmqtest.User(t, b.broker, b.vhost, "^orders-retry$", ".*", ".*", "policymaker")
 	c := b.commandLine(b.blockAt(b.broker.ManagementURL(), user, password, "") + viaPolicy(`resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`+"\n"))
 	expect(t, c.applyFails(), `Cannot create queue "orders-dlq"`)
 	b.mustHave()
@@ -254,10 +254,10 @@ func TestSwitchingSettingsViaRecreatesTheQueue(t *testing.T) {
 	b.waitCounted("orders", 3)
 	c.configure(policy)
 	c.refuses(nil, `Error: Queue "orders" holds messages`, `on_argument_change = "migrate"`)
-	if n := brokertest.Depth(t, b.broker, b.vhost, "orders"); n != 3 || len(b.argumentsOf("orders")) < 2 {
+	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders"); n != 3 || len(b.argumentsOf("orders")) < 2 {
 		t.Errorf("%d messages, %v", n, b.argumentsOf("orders"))
 	}
-	brokertest.Drain(t, b.broker, b.vhost, "orders")
+	rmqtest.Drain(t, b.broker, b.vhost, "orders")
 	c.apply()
 	expect(t, c.plan(), "No changes")
 	b.sets("orders", `{"dead-letter-exchange":"","dead-letter-routing-key":"orders-dlq"}`)
@@ -299,13 +299,13 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	c.configure(config("1s"))
 	expect(t, c.apply(), `~ "message-ttl" = "3000" -> "1000"`, "0 added, 2 changed, 0 destroyed")
 	b.publish("orders.retry.1", 50)
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 100)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 100)
 	c.configure(config("2s"))
 	c.apply()
 	b.publish("orders.retry.1", 50)
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 150)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 150)
 	expect(t, c.plan(), "No changes")
-	brokertest.Drain(t, b.broker, b.vhost, "orders")
+	rmqtest.Drain(t, b.broker, b.vhost, "orders")
 	c.must("destroy", "-auto-approve")
 	b.mustHave()
 }
@@ -360,8 +360,8 @@ func TestLowerLimitInAPolicyDropsNothingUnasked(t *testing.T) {
 	c.apply()
 	c.configure(refusing)
 	c.apply()
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 5)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 5)
 	c.configure(config(two + "\ndelete_non_empty = true"))
 	expect(t, c.apply(), "the messages will be lost")
-	brokertest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
 }

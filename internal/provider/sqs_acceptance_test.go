@@ -11,9 +11,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 // sqsBundle is what one acceptance test on SQS works with: an emulator, a name that no other test has, and the provider
@@ -146,7 +146,7 @@ func (b *sqsBundle) send(queue string) {
 	if _, err := b.client.SendMessage(b.t.Context(), in); err != nil {
 		b.t.Fatal(err)
 	}
-	brokertest.WaitFor(b.t, func() (bool, string) {
+	rmqtest.WaitFor(b.t, func() (bool, string) {
 		visible, _, _ := b.live(queue).Messages()
 		return visible == 1, fmt.Sprintf("%d messages", visible)
 	})

@@ -3,7 +3,7 @@ package provider
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestSQSOddValues: values that say nothing are as if they were not written, or are refused.

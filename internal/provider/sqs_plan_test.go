@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestSQSRefusals: what SQS cannot carry, or would lose messages by, is refused by the plan with the way out.

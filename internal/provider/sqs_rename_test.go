@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // sqsPair is a topic and its dead-letter queue, which keep their messages. more goes into both.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 // stateVHost is the vhost that the kept states are about: manifests have it in their fingerprint.
@@ -23,7 +23,7 @@ func TestStatesOfEarlierVersions(t *testing.T) {
 	b.vhost = stateVHost
 	path := "/api/vhosts/" + b.vhost
 	b.request("PUT", "vhosts/%s", map[string]any{})
-	t.Cleanup(func() { brokertest.Request(t, b.broker, "DELETE", path, nil) })
+	t.Cleanup(func() { rmqtest.Request(t, b.broker, "DELETE", path, nil) })
 	b.request("PUT", "permissions/%s/"+b.broker.Username(), map[string]string{"configure": ".*", "write": ".*", "read": ".*"})
 	versions, err := filepath.Glob("testdata/state/*")
 	if err != nil || len(versions) == 0 {

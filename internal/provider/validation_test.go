@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	rmqprovider "github.com/redeliver/terraform-provider-redeliver/internal/provider/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
 )
 
 // TestErrorsPointAtTheirAttribute, which the command line then shows with its line.

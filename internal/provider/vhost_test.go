@@ -5,8 +5,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 const queueInVHost = `
@@ -20,11 +20,11 @@ resource "redeliver_rabbitmq_dead_letter_queue" "own" {
 // protects skips a test on a broker without deletion protection, and lifts the protection when the test ends.
 func (b *bundle) protects() {
 	b.t.Helper()
-	if !brokertest.HasVersion(b.broker, "4.1") {
+	if !rmqtest.HasVersion(b.broker, "4.1") {
 		b.t.Skip("deletion protection needs RabbitMQ 4.1")
 	}
 	b.t.Cleanup(
-		func() { brokertest.Request(b.t, b.broker, "DELETE", b.path(paymentsVHost+"/deletion/protection"), nil) },
+		func() { rmqtest.Request(b.t, b.broker, "DELETE", b.path(paymentsVHost+"/deletion/protection"), nil) },
 	)
 }
 
@@ -46,7 +46,7 @@ func TestVHostSettings(t *testing.T) {
 	b := setup(t)
 	c := b.accessLine(vhostConfig + queueInVHost)
 	c.edit(`"first"`, "\"first\"\n default_queue_type = \"quorum\"\n deletion_protection = true")
-	if !brokertest.HasVersion(b.broker, "4.1") {
+	if !rmqtest.HasVersion(b.broker, "4.1") {
 		expect(t, c.planFails(), "does not support a setting", "but this broker is "+b.broker.Version())
 		c.edit(`"quorum"`, `"classic"`)
 		expect(t, c.planFails(), "deletion_protection of vhost", "needs RabbitMQ 4.1")
@@ -101,7 +101,7 @@ resource "redeliver_rabbitmq_permissions" "service" {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	brokertest.WaitFor(
+	rmqtest.WaitFor(
 		t,
 		func() (bool, string) { return b.exists("connections/username/%s-pay-service"), "no connection" },
 	)

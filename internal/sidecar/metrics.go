@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/promtext"
-	"github.com/redeliver/terraform-provider-redeliver/internal/statmetrics"
+	"github.com/redeliver/terraform-provider-redeliver/internal/metrics/promtext"
+	"github.com/redeliver/terraform-provider-redeliver/internal/metrics/statmetrics"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

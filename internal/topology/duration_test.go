@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/topologytest"
 )
 
 func TestParseDuration(t *testing.T) {

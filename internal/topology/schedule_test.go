@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/topologytest"
 )
 
 func TestExponential(t *testing.T) {

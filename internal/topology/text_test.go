@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/topologytest"
 )
 
 func TestReadAtMost(t *testing.T) {

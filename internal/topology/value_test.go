@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/topologytest"
 )
 
 func TestNormaliseArguments(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // previewLife is how long a preview can be confirmed.

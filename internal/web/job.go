@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // keptJobs is how many jobs are remembered.

@@ -11,11 +11,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer/jsonl"
-	"github.com/redeliver/terraform-provider-redeliver/internal/verify"
 )
 
 // fake is a broker whose topics share one dead-letter queue. Tests use it only while the server is blocked.

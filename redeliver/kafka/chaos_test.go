@@ -9,12 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/chaos"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/chaos"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 )
@@ -27,7 +27,7 @@ func TestChaosConsumer(t *testing.T) {
 			cfg := kafka.Config{
 				Brokers: words[2:], Manifest: m, Consumer: settings, Handler: h,
 				Options: append(quickGroups(), shortSession()),
-				SASL:    kafka.SASL{Mechanism: api.ScramSHA512, Username: words[1], Password: kafkatest.Password},
+				SASL:    kafka.SASL{Mechanism: kafkaapi.ScramSHA512, Username: words[1], Password: kafkatest.Password},
 			}
 			if words[0] == "consumer" {
 				cfg.Options = append(cfg.Options, kgo.ServerSideBalancer())

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafka"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafkatransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -78,8 +78,8 @@ type SASL struct {
 }
 
 // connection validates the manifest and the connection settings.
-func (cfg Config) connection() (transport.Config, error) {
-	to := transport.Config{Manifest: cfg.Manifest.Contract(), Connection: api.Config{
+func (cfg Config) connection() (kafkatransport.Config, error) {
+	to := kafkatransport.Config{Manifest: cfg.Manifest.Contract(), Connection: kafkaapi.Config{
 		Brokers: cfg.Brokers, TLS: cfg.TLS, Mechanism: cfg.SASL.Mechanism, Username: cfg.SASL.Username,
 		Password: cfg.SASL.Password, Token: cfg.SASL.Token, AWS: cfg.SASL.AWS, Options: cfg.Options,
 	}}
@@ -140,11 +140,11 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-func (cfg Config) open(ctx context.Context, to transport.Config, o consumer.Options) (*Consumer, error) {
+func (cfg Config) open(ctx context.Context, to kafkatransport.Config, o consumer.Options) (*Consumer, error) {
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget,
 	) (consumer.Transport, consumer.Publisher, error) {
 		to.Manifest = m
-		return transport.NewBroker(to, queue, o.Config), transport.NewPublisher(to, targets, o.Config), nil
+		return kafkatransport.NewBroker(to, queue, o.Config), kafkatransport.NewPublisher(to, targets, o.Config), nil
 	}
 	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {

@@ -15,12 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafka"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/progress"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafkatransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 )
@@ -63,7 +63,7 @@ func TestDeadLetterKeepsKeyOriginAndError(t *testing.T) {
 					o.work, int64(1)
 				want["kafka_dlt-original-consumer-group"] = o.group
 			}
-			m := transport.MessageOf(r)
+			m := kafkatransport.MessageOf(r)
 			for name, value := range want {
 				if m.Headers[name] != value {
 					t.Errorf("header %s is %#v, want %#v", name, m.Headers[name], value)

@@ -6,12 +6,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkatransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafka"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/api"
-	kafkatransfer "github.com/redeliver/terraform-provider-redeliver/internal/kafka/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafkatransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -40,9 +40,9 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	}()
 	return consumer.Replay[*kgo.Record]{
 		Manifest: to.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
-		Message: func(_ topology.ManifestQueue, r *kgo.Record) redeliver.Message { return transport.MessageOf(r) },
+		Message: func(_ topology.ManifestQueue, r *kgo.Record) redeliver.Message { return kafkatransport.MessageOf(r) },
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*kgo.Record], error) {
-			if client, err = api.Dial(ctx, to.Connection); err != nil {
+			if client, err = kafkaapi.Dial(ctx, to.Connection); err != nil {
 				return nil, err
 			}
 			return kafkatransfer.Open(client, to.Manifest, q), nil

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/search"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 )
@@ -23,15 +23,15 @@ func TestSearch(t *testing.T) {
 	if cluster.Nodes() > 1 { // an instance has one proxy
 		cluster = kafkatest.New(t, kafkatest.Options{})
 	}
-	search.OnReal(t, kafkatopology.Name, func(t *testing.T, s search.Scenario) search.Topic {
+	consumersearch.OnReal(t, kafkatopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
 		t.Helper()
 		o := provision(t, cluster, orders(t, partitions(4), func(spec *kafkatopology.Spec) { spec.Retry = s.Retry() }))
 		consuming, operating := o.config(topology.AccessConsumer), o.config(topology.AccessOperator)
-		return search.Topic{
+		return consumersearch.Topic{
 			Address: consuming.Brokers[0], Publisher: o.publisher(),
 			Open: func(ctx context.Context, proxy string, settings redeliver.Config,
 				h redeliver.Handler,
-			) (search.Consumer, error) {
+			) (consumersearch.Consumer, error) {
 				cfg := consuming
 				cfg.Consumer, cfg.Handler = settings, h
 				cfg.Consumer.DrainTimeout = 3 * time.Second // a killed instance tries to commit for this long
@@ -42,7 +42,7 @@ func TestSearch(t *testing.T) {
 				}))
 				return kafka.Open(ctx, cfg)
 			},
-			HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (search.Consumer, error) {
+			HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer, error) {
 				operating.Consumer = cfg
 				return kafka.HandleDead(ctx, operating, h)
 			},

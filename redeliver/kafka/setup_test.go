@@ -15,12 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafka"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafkatransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 )
@@ -88,7 +88,7 @@ type topic struct {
 	// work, group and dlq are names in Kafka.
 	work, group, dlq string
 	options          []kgo.Opt
-	users            map[topology.AccessRole]api.Config
+	users            map[topology.AccessRole]kafkaapi.Config
 }
 
 // orders is a topic with one partition, and a dead-letter queue.
@@ -119,7 +119,7 @@ func newTopic(t *testing.T, change ...func(*kafkatopology.Spec)) *topic {
 
 func provision(t *testing.T, cluster *kafkatest.Cluster, spec kafkatopology.Spec) *topic {
 	t.Helper()
-	o := &topic{t: t, cluster: cluster, doc: cluster.Provision(t, spec), users: map[topology.AccessRole]api.Config{}}
+	o := &topic{t: t, cluster: cluster, doc: cluster.Provision(t, spec), users: map[topology.AccessRole]kafkaapi.Config{}}
 	o.client, o.admin = cluster.Admin(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.ProducerBatchMaxBytes(kafkatopology.DefaultMaxMessageBytes))
 	o.work, o.group, o.dlq = spec.Topic, spec.Group(), spec.DeadLetterQueue
@@ -128,7 +128,7 @@ func provision(t *testing.T, cluster *kafkatest.Cluster, spec kafkatopology.Spec
 		for _, q := range slices.Concat(kafkatopology.Sources(o.doc), kafkatopology.FailureQueues(o.doc)) {
 			names = append(names, q.Topic)
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), api.RequestTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), kafkaapi.RequestTimeout)
 		defer cancel()
 		_, _ = o.admin.DeleteTopics(ctx, names...)
 	})
@@ -232,7 +232,7 @@ func (o *topic) records(name string) (all []*kgo.Record) {
 
 func (o *topic) stored(name string) (messages []redeliver.Message) {
 	for _, r := range o.records(name) {
-		messages = append(messages, transport.MessageOf(r))
+		messages = append(messages, kafkatransport.MessageOf(r))
 	}
 	return messages
 }
@@ -262,7 +262,7 @@ func (o *topic) left() (n int, err error) {
 	sources := kafkatopology.Sources(o.doc)
 	commits := make([]kadm.OffsetResponses, len(sources))
 	for i, q := range sources {
-		if commits[i], err = o.admin.FetchOffsets(o.t.Context(), q.Group); err != nil && !api.IsMissing(err) {
+		if commits[i], err = o.admin.FetchOffsets(o.t.Context(), q.Group); err != nil && !kafkaapi.IsMissing(err) {
 			return 0, err
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/api"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -22,7 +22,7 @@ func TestRecordThatOnlyZstdFitsIsDeadLettered(t *testing.T) {
 	noise := make([]byte, 200_000)
 	_, _ = rand.Read(noise)
 	body := bytes.Repeat(noise, 10)
-	client, _ := o.cluster.Admin(t, kgo.ProducerBatchMaxBytes(8<<20), api.BestZstd())
+	client, _ := o.cluster.Admin(t, kgo.ProducerBatchMaxBytes(8<<20), kafkaapi.BestZstd())
 	must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Value: body}).FirstErr())
 	o.consume(redeliver.Config{}, rejecting)
 	o.untilEmpty()

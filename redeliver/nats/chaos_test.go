@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/chaos"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/chaos"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
@@ -51,7 +51,7 @@ func TestChaos(t *testing.T) {
 }
 
 // crashLeader kills the node that leads the durable consumer, and restarts it.
-func (o *topic) crashLeader(admin *api.Conn, nodes int) func() {
+func (o *topic) crashLeader(admin *natsapi.Conn, nodes int) func() {
 	return func() {
 		leader := 0
 		until(o.t, func() (bool, string) {
@@ -68,10 +68,10 @@ func (o *topic) crashLeader(admin *api.Conn, nodes int) func() {
 	}
 }
 
-func (o *topic) stepDown(admin *api.Conn, operation string) func() {
+func (o *topic) stepDown(admin *natsapi.Conn, operation string) func() {
 	return func() {
 		until(o.t, func() (bool, string) {
-			_, err := api.Call[struct{}](o.t.Context(), admin, operation, nil)
+			_, err := natsapi.Call[struct{}](o.t.Context(), admin, operation, nil)
 			return err == nil, fmt.Sprint(err)
 		})
 	}

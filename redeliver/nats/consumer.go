@@ -8,12 +8,12 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/nats"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/natstransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -60,15 +60,15 @@ type Config struct {
 }
 
 // connection validates the manifest, and says how a role connects to its topic.
-func (cfg Config) connection(role topology.AccessRole) (transport.Config, error) {
+func (cfg Config) connection(role topology.AccessRole) (natstransport.Config, error) {
 	doc := cfg.Manifest.Contract()
 	if doc.Topic == "" {
-		return transport.Config{}, redeliver.ErrNoManifest
+		return natstransport.Config{}, redeliver.ErrNoManifest
 	}
 	if err := brokers.All.Require(doc, natstopology.Name); err != nil {
-		return transport.Config{Manifest: doc}, err
+		return natstransport.Config{Manifest: doc}, err
 	}
-	return transport.Config{Manifest: doc, Connection: api.Config{
+	return natstransport.Config{Manifest: doc, Connection: natsapi.Config{
 		URL: cfg.URL, Domain: natstopology.DomainOf(doc), TLS: cfg.TLS, Options: cfg.Options,
 		Name: fmt.Sprintf("redeliver %s of %s", role, doc.Topic), Inbox: natstopology.InboxPrefix(doc.Topic, role),
 	}}, nil
@@ -121,15 +121,15 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-func (cfg Config) open(ctx context.Context, to transport.Config, o consumer.Options) (*Consumer, error) {
+func (cfg Config) open(ctx context.Context, to natstransport.Config, o consumer.Options) (*Consumer, error) {
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget,
 	) (consumer.Transport, consumer.Publisher, error) {
 		to.Manifest = m
-		broker := transport.NewBroker(to, queue, o.Config)
+		broker := natstransport.NewBroker(to, queue, o.Config)
 		if len(targets) == 0 {
 			return broker, nil, nil
 		}
-		return broker, transport.NewPublisher(broker), nil
+		return broker, natstransport.NewPublisher(broker), nil
 	}
 	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"

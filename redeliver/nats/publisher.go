@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/natstransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -25,7 +25,7 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 	}
 	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
 		to.Manifest = m
-		return transport.OpenSender(ctx, to)
+		return natstransport.OpenSender(ctx, to)
 	}
 	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

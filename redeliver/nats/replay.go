@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natstransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/nats"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/api"
-	natstransfer "github.com/redeliver/terraform-provider-redeliver/internal/nats/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/natstransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -27,7 +27,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	if err != nil {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", err)
 	}
-	var conn *api.Conn
+	var conn *natsapi.Conn
 	defer func() {
 		if conn != nil {
 			conn.Close()
@@ -36,10 +36,10 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	return consumer.Replay[*natstransfer.Message]{
 		Manifest: to.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
 		Message: func(_ topology.ManifestQueue, m *natstransfer.Message) redeliver.Message {
-			return transport.MessageOf(m.Subject, m.Header, m.Data, m.Time)
+			return natstransport.MessageOf(m.Subject, m.Header, m.Data, m.Time)
 		},
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*natstransfer.Message], error) {
-			if conn, err = api.Dial(ctx, to.Connection); err != nil {
+			if conn, err = natsapi.Dial(ctx, to.Connection); err != nil {
 				return nil, to.BindError(q, err)
 			}
 			return natstransfer.Open(conn, to.Manifest, q), nil

@@ -7,16 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/search"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 )
 
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	search.OnReal(t, natstopology.Name, func(t *testing.T, s search.Scenario) search.Topic {
+	consumersearch.OnReal(t, natstopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
 		t.Helper()
 		spec := orders()
 		spec.Retry, spec.AckWait = s.Retry(), s.Topic.VisibilityTimeout
@@ -24,13 +24,13 @@ func TestSearch(t *testing.T) {
 		consuming, operating := o.config(topology.AccessConsumer), o.config(topology.AccessOperator)
 		server, err := url.Parse(consuming.URL)
 		must(t, err)
-		return search.Topic{
+		return consumersearch.Topic{
 			Address: server.Host, Publisher: o.publisher(time.Minute),
-			Open: func(ctx context.Context, address string, cfg redeliver.Config, h redeliver.Handler) (search.Consumer, error) {
+			Open: func(ctx context.Context, address string, cfg redeliver.Config, h redeliver.Handler) (consumersearch.Consumer, error) {
 				to := strings.Replace(consuming.URL, server.Host, address, 1)
 				return nats.Open(ctx, nats.Config{URL: to, Manifest: consuming.Manifest, Consumer: cfg, Handler: h})
 			},
-			HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (search.Consumer, error) {
+			HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer, error) {
 				operating.Consumer = cfg
 				return nats.HandleDead(ctx, operating, h)
 			},

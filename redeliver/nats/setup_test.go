@@ -15,10 +15,10 @@ import (
 	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/nats"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/natstransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 )
@@ -153,7 +153,7 @@ func (o *topic) stored(name string) []redeliver.Message {
 		m, err := s.GetMsg(o.t.Context(), seq)
 		if !errors.Is(err, jetstream.ErrMsgNotFound) {
 			must(o.t, err)
-			all = append(all, transport.MessageOf(m.Subject, m.Header, m.Data, m.Time))
+			all = append(all, natstransport.MessageOf(m.Subject, m.Header, m.Data, m.Time))
 		}
 	}
 	return all

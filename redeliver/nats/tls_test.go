@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testcert"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"

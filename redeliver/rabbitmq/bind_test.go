@@ -13,9 +13,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -28,7 +28,7 @@ func TestLeastPrivilege(t *testing.T) {
 	t.Parallel()
 	onBothQueues(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, standard, change)
-		w.user, w.pass = brokertest.User(t, w.broker, w.vhost, "^$", "^$", "^orders$")
+		w.user, w.pass = rmqtest.User(t, w.broker, w.vhost, "^$", "^$", "^orders$")
 		l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 			switch {
 			case m.ID == "reject":
@@ -61,11 +61,11 @@ func TestBindErrors(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	parks := newWorld(t, parking)
-	nobody, nobodyPass := brokertest.User(t, w.broker, w.vhost, "^$", "^$", "^$")
-	other, otherPass := brokertest.User(t, w.broker, w.vhost, ".*", ".*", "^other$")
-	early, earlyPass := brokertest.User(t, w.broker, w.vhost, "^$", "^$", "^absent$") // its permissions came before the queue
-	readOnly, readOnlyPass := brokertest.User(t, parks.broker, parks.vhost, "^$", "^$", "^orders$")
-	elsewhere := brokertest.VHost(t, w.broker)
+	nobody, nobodyPass := rmqtest.User(t, w.broker, w.vhost, "^$", "^$", "^$")
+	other, otherPass := rmqtest.User(t, w.broker, w.vhost, ".*", ".*", "^other$")
+	early, earlyPass := rmqtest.User(t, w.broker, w.vhost, "^$", "^$", "^absent$") // its permissions came before the queue
+	readOnly, readOnlyPass := rmqtest.User(t, parks.broker, parks.vhost, "^$", "^$", "^orders$")
+	elsewhere := rmqtest.VHost(t, w.broker)
 
 	_, unused, err := net.SplitHostPort(listenAndClose(t))
 	if err != nil {
@@ -117,7 +117,7 @@ func TestBindErrors(t *testing.T) {
 		"exchange missing": {func() rabbitmq.Config {
 			gone := newWorld(t, parking)
 			gone.pass, gone.user = gone.broker.Password(), gone.broker.Username()
-			if status, answer := brokertest.Request(t, gone.broker, http.MethodDelete, "/api/exchanges/"+gone.vhost+"/orders-retry", nil); status >= 300 {
+			if status, answer := rmqtest.Request(t, gone.broker, http.MethodDelete, "/api/exchanges/"+gone.vhost+"/orders-retry", nil); status >= 300 {
 				t.Fatalf("deleting the exchange: %d %s", status, answer)
 			}
 			return gone.config(redeliver.HandlerFunc(acking), redeliver.Config{})

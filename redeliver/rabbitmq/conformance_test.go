@@ -8,9 +8,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/conformance"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -19,7 +19,7 @@ import (
 // both: what a handler gets and what is set aside is the same, header by header.
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Shared(t)
+	b := rmqtest.Shared(t)
 	open := func(t *testing.T, spec rmqtopology.Spec) conformance.Broker {
 		t.Helper()
 		w := newWorldOn(t, b, func(s *rmqtopology.Spec) {
@@ -29,7 +29,7 @@ func TestConformance(t *testing.T) {
 		})
 		return &conforming{world: w, taken: make(map[string][]redeliver.Message)}
 	}
-	conformance.Run(t, brokertest.HasVersion(b, "4.3"), open, conformance.InMemory(b.Version()))
+	conformance.Run(t, rmqtest.HasVersion(b, "4.3"), open, conformance.InMemory(b.Version()))
 }
 
 // conforming is a world as the suite sees it.
@@ -79,20 +79,20 @@ func (c *conforming) Publish(msgs ...redeliver.Message) {
 // finds them at once, which its list of connections does not.
 func (c *conforming) Disconnect() {
 	c.t.Helper()
-	if status, answer := brokertest.Request(c.t, c.broker, http.MethodDelete, "/api/connections/username/"+c.user, nil); status != http.StatusNoContent {
+	if status, answer := rmqtest.Request(c.t, c.broker, http.MethodDelete, "/api/connections/username/"+c.user, nil); status != http.StatusNoContent {
 		c.t.Fatalf("closing the connections of user %q: %d %s", c.user, status, answer)
 	}
 }
 
 func (c *conforming) Remove(queue string) {
 	c.t.Helper()
-	if _, err := brokertest.Channel(c.t, c.broker, c.vhost).QueueDelete(queue, false, false, false); err != nil {
+	if _, err := rmqtest.Channel(c.t, c.broker, c.vhost).QueueDelete(queue, false, false, false); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
 func (c *conforming) Depth(queue string) int {
-	return brokertest.Depth(c.t, c.broker, c.vhost, queue)
+	return rmqtest.Depth(c.t, c.broker, c.vhost, queue)
 }
 
 func (c *conforming) Outdate(old rmqtopology.Spec) {
@@ -111,12 +111,12 @@ func (c *conforming) Restore(string) { c.declare() }
 
 func (c *conforming) Until(condition func() (bool, string)) {
 	c.t.Helper()
-	brokertest.WaitFor(c.t, condition)
+	rmqtest.WaitFor(c.t, condition)
 }
 
 func (c *conforming) Messages(queue string) []redeliver.Message {
 	c.t.Helper()
-	for _, d := range brokertest.Drain(c.t, c.broker, c.vhost, queue) {
+	for _, d := range rmqtest.Drain(c.t, c.broker, c.vhost, queue) {
 		c.taken[queue] = append(c.taken[queue], redeliver.Message{
 			Body: d.Body, Headers: plain(d.Headers).(map[string]any), Exchange: d.Exchange, RoutingKey: d.RoutingKey, ID: d.MessageId, Type: d.Type,
 			ContentType: d.ContentType, ContentEncoding: d.ContentEncoding, CorrelationID: d.CorrelationId, ReplyTo: d.ReplyTo, AppID: d.AppId,

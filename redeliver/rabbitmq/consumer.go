@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/shared"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
-	"github.com/redeliver/terraform-provider-redeliver/internal/shared"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/rmqtransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -156,10 +156,10 @@ func (cfg Config) connect(m topology.Manifest, queue topology.ManifestQueue, tar
 	if len(targets) == 0 {
 		return broker, nil, nil
 	}
-	return broker, transport.NewPublisher(broker), nil
+	return broker, rmqtransport.NewPublisher(broker), nil
 }
 
-func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*transport.Broker, error) {
+func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*rmqtransport.Broker, error) {
 	if err := brokers.All.Require(m, rmqtopology.Name); err != nil {
 		return nil, err
 	}
@@ -183,7 +183,7 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*tr
 	if to := rmqtopology.RejectTarget(m); to != nil {
 		rejectQueue = to.Name
 	}
-	return transport.NewBroker(transport.Config{
+	return rmqtransport.NewBroker(rmqtransport.Config{
 		Key: &shared.Key{
 			Settings: append([]string{cfg.URL, m.VHost, cfg.ConnectionName}, cfg.Addresses...),
 			Objects:  []shared.Identity{shared.Pointer(cfg.TLS), shared.Func(cfg.Credentials)},

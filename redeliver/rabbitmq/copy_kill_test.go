@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/dedupe"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -52,7 +52,7 @@ func TestKilledBetweenCopyAndAck(t *testing.T) {
 			hold, deliveries := w.doc.HoldQueues[0].Name, 2
 			if tt.missing {
 				deliveries = 1
-				if _, err := brokertest.Channel(t, w.broker, w.vhost).QueueDelete(hold, false, false, false); err != nil {
+				if _, err := rmqtest.Channel(t, w.broker, w.vhost).QueueDelete(hold, false, false, false); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -12,9 +12,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -55,7 +55,7 @@ func TestCopiesUnderEveryConvention(t *testing.T) {
 			headers := amqp091.Table{"x-death": []any{amqp091.Table{"count": int64(7), "reason": "maxlen", "queue": "x", "exchange": "y", "routing-keys": []any{"z"}}}}
 			maps.Copy(headers, forged)
 			maps.Copy(headers, kept)
-			ch := brokertest.Channel(t, w.broker, w.vhost) // where copies would go that kept CC: the broker takes it away after that
+			ch := rmqtest.Channel(t, w.broker, w.vhost) // where copies would go that kept CC: the broker takes it away after that
 			if _, err := ch.QueueDeclare("elsewhere", true, false, false, false, nil); err != nil {
 				t.Fatal(err)
 			}
@@ -177,7 +177,7 @@ func TestDeferredCopiesComeFirst(t *testing.T) {
 	}
 	w.send(msgs...)
 	first := g.next(t)
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		s := l.Stats()
 		return s.Republished == 2 && s.Delivered == 4, fmt.Sprintf("%d copies were taken, and %d messages delivered", s.Republished, s.Delivered)
 	})

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -98,7 +98,7 @@ const deadLetterWindow = 32
 func TestBrokerKilled(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	b := brokertest.Dedicated(t, hurried())
+	b := rmqtest.Dedicated(t, hurried())
 	var trials []*trial
 	for _, change := range strategiesOn(b) {
 		w := newWorldOn(t, b, change)
@@ -157,7 +157,7 @@ const nodesPace = 2 * feedEvery
 func TestNodeLost(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	nodes := brokertest.Cluster(t, 3, hurried())
+	nodes := rmqtest.Cluster(t, 3, hurried())
 	var trials []*trial
 	for strategy, change := range strategiesOn(nodes[0]) {
 		declared, connected := nodes[0], nodes[0]
@@ -217,13 +217,13 @@ func TestNodeLost(t *testing.T) {
 // sequencedOnNodes begins two trials of a sequenced topic whose queue is led by the first node. Each has two consumers in
 // processes of their own, of which the first is active: at the leader's node, or at one that stays alive throughout. The
 // other one is at the node that is lost next.
-func sequencedOnNodes(t *testing.T, nodes brokertest.Nodes) (trials []*trial) {
+func sequencedOnNodes(t *testing.T, nodes rmqtest.Nodes) (trials []*trial) {
 	t.Helper()
-	for _, active := range []*brokertest.Broker{nodes[0], nodes[2]} {
+	for _, active := range []*rmqtest.Broker{nodes[0], nodes[2]} {
 		w := newWorldOn(t, nodes[0], sequenced)
 		w.cluster, w.pace = nodes, nodesPace
 		tr := begin(w, false)
-		for _, b := range []*brokertest.Broker{active, nodes[1]} {
+		for _, b := range []*rmqtest.Broker{active, nodes[1]} {
 			w.via = b.AMQPURLAs(w.vhost, w.user, w.pass)
 			tr.child()
 		}

@@ -15,10 +15,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -30,7 +30,7 @@ const firstPause = 800 * time.Millisecond // a second, less the jitter
 // ends.
 func (w *world) handleDead(cfg redeliver.Config, handler redeliver.DeadHandler) *live {
 	w.t.Helper()
-	w.user, w.pass = brokertest.User(w.t, w.broker, w.vhost, "^$", "^$", "^"+regexp.QuoteMeta(w.spec.DeadLetterQueue)+"$")
+	w.user, w.pass = rmqtest.User(w.t, w.broker, w.vhost, "^$", "^$", "^"+regexp.QuoteMeta(w.spec.DeadLetterQueue)+"$")
 	l := &live{t: w.t, done: make(chan error, 1), more: make(chan struct{}), log: &lockedBuffer{}}
 	cfg.OnEvent, cfg.Logger = l.record, slog.New(slog.NewTextHandler(l.log, nil))
 	var err error
@@ -149,7 +149,7 @@ func TestHandleDeadKnowsWhy(t *testing.T) {
 					t.Errorf("newest death: %+v", died)
 				}
 				copied := rmqtopology.RejectTarget(w.doc) != nil // a copy has that header on every version
-				if _, last := got.Headers["x-last-death-reason"]; last != (copied || brokertest.HasVersion(w.broker, "4.0")) {
+				if _, last := got.Headers["x-last-death-reason"]; last != (copied || rmqtest.HasVersion(w.broker, "4.0")) {
 					t.Errorf("headers of RabbitMQ %s: %v", w.broker.Version(), got.Headers)
 				}
 			}
@@ -160,15 +160,15 @@ func TestHandleDeadKnowsWhy(t *testing.T) {
 // exhaust gives the first message of a queue back until the broker dead-letters it.
 func (w *world) exhaust(queue string) {
 	w.t.Helper()
-	ch := brokertest.Channel(w.t, w.broker, w.vhost)
-	brokertest.WaitFor(w.t, func() (bool, string) {
+	ch := rmqtest.Channel(w.t, w.broker, w.vhost)
+	rmqtest.WaitFor(w.t, func() (bool, string) {
 		for {
 			d, ok, err := ch.Get(queue, false)
 			if err != nil {
 				w.t.Fatal(err)
 			}
 			if !ok {
-				depth := brokertest.Depth(w.t, w.broker, w.vhost, w.spec.DeadLetterQueue)
+				depth := rmqtest.Depth(w.t, w.broker, w.vhost, w.spec.DeadLetterQueue)
 				return depth > 0, "the broker has not given it up"
 			}
 			if err := d.Reject(true); err != nil {
@@ -185,7 +185,7 @@ func (w *world) dead(ids ...string) {
 	for i, id := range ids {
 		msgs[i] = amqp091.Publishing{MessageId: id, Body: []byte(id), DeliveryMode: amqp091.Persistent}
 	}
-	brokertest.Publish(w.t, w.broker, w.vhost, "", w.spec.DeadLetterQueue, msgs...)
+	rmqtest.Publish(w.t, w.broker, w.vhost, "", w.spec.DeadLetterQueue, msgs...)
 	w.waitDepth(w.spec.DeadLetterQueue, len(ids))
 }
 
@@ -264,13 +264,13 @@ func TestHandleDeadShutdown(t *testing.T) {
 func TestHandleDeadOfALowLimit(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, onClassic, func(s *rmqtopology.Spec) { s.QueueType = rmqtopology.Quorum })
-	if !brokertest.HasVersion(w.broker, "4.0") {
+	if !rmqtest.HasVersion(w.broker, "4.0") {
 		t.Skip("RabbitMQ 3 has no such limit")
 	}
 	all := ids(3)
 	w.dead(all...)
 	fail := func(context.Context, *redeliver.DeadMessage) error { return errBoom }
-	w.user, w.pass = brokertest.User(t, w.broker, w.vhost, "^$", "^$", ".*")
+	w.user, w.pass = rmqtest.User(t, w.broker, w.vhost, "^$", "^$", ".*")
 	cfg := w.config(nil, redeliver.Config{})
 	if c, err := rabbitmq.HandleDead(t.Context(), cfg, fail); !errors.Is(err, rmqtopology.ErrMayLose) {
 		t.Errorf("%v, %v", c, err)
@@ -308,7 +308,7 @@ func TestHandleDeadLostConnection(t *testing.T) {
 	close(hold)
 	l.await(redeliver.EventConnected, 2)
 	l.await(redeliver.EventAcked, len(all))
-	brokertest.WaitFor(t, func() (bool, string) { // among those are acknowledgements that were lost with the connection
+	rmqtest.WaitFor(t, func() (bool, string) { // among those are acknowledgements that were lost with the connection
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for _, id := range all {
@@ -331,7 +331,7 @@ func TestHandleDeadLostConnection(t *testing.T) {
 func TestHandleDeadBrokerKilled(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	w := newWorldOn(t, brokertest.Dedicated(t, brokertest.Options{}))
+	w := newWorldOn(t, rmqtest.Dedicated(t, rmqtest.Options{}))
 	if err := w.broker.Restart(t.Context()); err != nil { // as in TestBrokerKilled
 		t.Fatal(err)
 	}
@@ -354,9 +354,9 @@ func TestHandleDeadBrokerKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.await(redeliver.EventConnected, 2)
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		done := len(handled.ids())
-		depth := brokertest.Depth(t, w.broker, w.vhost, w.spec.DeadLetterQueue)
+		depth := rmqtest.Depth(t, w.broker, w.vhost, w.spec.DeadLetterQueue)
 		s := l.Stats()
 		return done == len(all) && depth == 0 && s.Held == 0 && s.Running == 0, fmt.Sprintf("%d left, %d handled; %+v", depth, done, s)
 	})
@@ -391,10 +391,10 @@ func TestHandleDeadErrors(t *testing.T) {
 	refused("config", w.config(nil, redeliver.Config{Workers: -1}), handler, nil, "Workers")
 	lossy := newWorld(t, func(s *rmqtopology.Spec) { s.AllowMessageLoss = true })
 	refused("no dead-letter queue", lossy.config(nil, redeliver.Config{}), handler, nil, "orders", "no dead-letter queue")
-	w.user, w.pass = brokertest.User(t, w.broker, w.vhost, "^$", "^$", "^orders$")
+	w.user, w.pass = rmqtest.User(t, w.broker, w.vhost, "^$", "^$", "^orders$")
 	refused("no permission", w.config(nil, redeliver.Config{}), handler, redeliver.ErrPermission, "orders-dlq", "read")
-	w.user, w.pass = brokertest.User(t, w.broker, w.vhost, "^$", "^$", "^orders-dlq$")
-	if _, err := brokertest.Channel(t, w.broker, w.vhost).QueueDelete(w.spec.DeadLetterQueue, false, false, false); err != nil {
+	w.user, w.pass = rmqtest.User(t, w.broker, w.vhost, "^$", "^$", "^orders-dlq$")
+	if _, err := rmqtest.Channel(t, w.broker, w.vhost).QueueDelete(w.spec.DeadLetterQueue, false, false, false); err != nil {
 		t.Fatal(err)
 	}
 	refused("no queue", w.config(nil, redeliver.Config{}), handler, redeliver.ErrQueueNotFound, "orders-dlq")

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -27,7 +27,7 @@ func delayed(s *rmqtopology.Spec) {
 // TestBrokerDelayed: RabbitMQ 4.3 delays what comes back, by min(2 s * retries, 5 s), and never less.
 func TestBrokerDelayed(t *testing.T) {
 	t.Parallel()
-	b := brokertest.AtLeast(t, "4.3")
+	b := rmqtest.AtLeast(t, "4.3")
 	gaps := func(t *testing.T, c *calls, want ...time.Duration) {
 		t.Helper()
 		if len(c.at) != len(want)+1 {
@@ -95,7 +95,7 @@ func TestBrokerDelayed(t *testing.T) {
 		w := newWorldOn(t, b, delayed, func(s *rmqtopology.Spec) { s.Retry.MaxRetries, s.DeliveryLimit = 1, limit })
 		w.publish("a")
 		// No consumer of ours gets so far: this one stands for a process that dies of the message.
-		deliveries, err := brokertest.Channel(t, b, w.vhost).Consume("orders", "", false, false, false, false, nil)
+		deliveries, err := rmqtest.Channel(t, b, w.vhost).Consume("orders", "", false, false, false, false, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

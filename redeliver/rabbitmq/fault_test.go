@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -38,11 +38,11 @@ func shortTimeout(s *rmqtopology.Spec) {
 func TestConsumerTimeout(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
-	b := brokertest.Dedicated(t, brokertest.Options{Config: []string{
+	b := rmqtest.Dedicated(t, rmqtest.Options{Config: []string{
 		fmt.Sprintf("consumer_timeout = %d", consumerTimeout.Milliseconds()),
 	}})
 	spent := 1
-	if brokertest.HasVersion(b, "4.3") {
+	if rmqtest.HasVersion(b, "4.3") {
 		spent = 0
 	}
 	t.Run("held messages are handed back", func(t *testing.T) {
@@ -130,7 +130,7 @@ func TestBrokerGoneForGood(t *testing.T) {
 func TestBlockedPublisher(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	b := brokertest.Dedicated(t, brokertest.Options{})
+	b := rmqtest.Dedicated(t, rmqtest.Options{})
 	w := newWorldOn(t, b, parking)
 	w.publish("a", "unreadable", "b")
 	conf := filepath.Join(b.Dir(), "rabbitmq.conf")
@@ -166,7 +166,7 @@ func TestBlockedPublisher(t *testing.T) {
 	l.await(redeliver.EventParked, 1)
 	l.mustStop()
 	w.waitDepth("orders", 0)
-	for _, d := range brokertest.Drain(t, b, w.vhost, "orders-parked") { // an unconfirmed copy may have been taken after all
+	for _, d := range rmqtest.Drain(t, b, w.vhost, "orders-parked") { // an unconfirmed copy may have been taken after all
 		if d.MessageId != "unreadable" {
 			t.Errorf("parked: %q", d.MessageId)
 		}
@@ -185,7 +185,7 @@ func TestDrainOfAHungConnection(t *testing.T) {
 	l := w.consume(cfg, g.handle)
 	w.publish(ids(20)...)
 	first, second := g.next(t), g.next(t)
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		got := l.Stats().Delivered
 		return got == 20, fmt.Sprintf("%d messages received", got)
 	})

@@ -12,9 +12,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -121,12 +121,12 @@ func (s *shared) tried(id string) {
 // serve consumes the work queue as the library does, with a handler that always fails, until the test ends.
 func (lib library) serve(w *world, s *shared) {
 	w.t.Helper()
-	conn := brokertest.Dial(w.t, w.broker, w.vhost)
+	conn := rmqtest.Dial(w.t, w.broker, w.vhost)
 	in, err := conn.Channel()
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	out := brokertest.Channel(w.t, w.broker, w.vhost)
+	out := rmqtest.Channel(w.t, w.broker, w.vhost)
 	if err := out.Confirm(false); err != nil {
 		w.t.Fatal(err)
 	}
@@ -208,7 +208,7 @@ func TestSharedWithAnotherLibrary(t *testing.T) {
 			w.waitDepth(w.spec.DeadLetterQueue, len(all))
 			l.mustStop()
 			var dead []string
-			for _, d := range brokertest.Drain(t, w.broker, w.vhost, w.spec.DeadLetterQueue) {
+			for _, d := range rmqtest.Drain(t, w.broker, w.vhost, w.spec.DeadLetterQueue) {
 				dead = append(dead, string(d.Body))
 			}
 			if slices.Sort(dead); !slices.Equal(dead, all) {

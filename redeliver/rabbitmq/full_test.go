@@ -10,8 +10,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -22,7 +22,7 @@ func TestBrokerFull(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
 	// A broker soon closes a connection that is not read, unless it is told to be patient.
-	b := brokertest.Dedicated(t, brokertest.Options{Config: []string{
+	b := rmqtest.Dedicated(t, rmqtest.Options{Config: []string{
 		fmt.Sprintf("tcp_listen_options.send_timeout = %d", time.Hour.Milliseconds()),
 		"heartbeat = 3600", // the shorter one of client and broker applies
 	}})
@@ -66,7 +66,7 @@ const (
 // bulk fills a broker's memory with messages for a consumer that does not read from its connection.
 type bulk struct {
 	*testing.T
-	broker *brokertest.Broker
+	broker *rmqtest.Broker
 	// blocked tells when the broker blocks the publisher, and when it does no more.
 	blocked <-chan amqp091.Blocking
 	// stop ends the publishing, and published is what it was then.
@@ -83,10 +83,10 @@ type bulkPublished struct {
 }
 
 // fill returns when the broker blocks publishers.
-func fill(t *testing.T, b *brokertest.Broker) *bulk {
+func fill(t *testing.T, b *rmqtest.Broker) *bulk {
 	t.Helper()
-	vhost, quit := brokertest.VHost(t, b), make(chan struct{})
-	publisher := brokertest.Dial(t, b, vhost)
+	vhost, quit := rmqtest.VHost(t, b), make(chan struct{})
+	publisher := rmqtest.Dial(t, b, vhost)
 	f := &bulk{
 		T: t, broker: b, blocked: publisher.NotifyBlocked(make(chan amqp091.Blocking, 16)),
 		published: make(chan bulkPublished, 1), stop: sync.OnceFunc(func() { close(quit) }),

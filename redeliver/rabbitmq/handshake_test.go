@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -69,7 +69,7 @@ func TestNodeDropsTheHandshake(t *testing.T) {
 			}
 			_ = c.Close()
 			passwords := []string{"wrong"}
-			if brokertest.HasVersion(w.broker, "4.3") { // its login frame may take two writes
+			if rmqtest.HasVersion(w.broker, "4.3") { // its login frame may take two writes
 				passwords = append(passwords, strings.Repeat("long", 1500))
 			}
 			for _, wrong := range passwords {
@@ -101,7 +101,7 @@ func TestFailedRenewalIsLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		return strings.Contains(log.String(), "the vault is sealed"), log.String()
 	})
 	if strings.Contains(log.String(), w.pass) {

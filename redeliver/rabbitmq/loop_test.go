@@ -9,9 +9,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -55,21 +55,21 @@ func (w *world) declareLoop(delay time.Duration, exchange, key string) {
 		arguments[rmqtopology.ArgDeadLetterKey] = key
 	}
 	w.deleteQueue(loopHold)
-	if _, err := brokertest.Channel(w.t, w.broker, w.vhost).QueueDeclare(loopHold, true, false, false, false, arguments); err != nil {
+	if _, err := rmqtest.Channel(w.t, w.broker, w.vhost).QueueDeclare(loopHold, true, false, false, false, arguments); err != nil {
 		w.t.Fatal(err)
 	}
 }
 
 func (w *world) bind(queue, key, exchange string) {
 	w.t.Helper()
-	if err := brokertest.Channel(w.t, w.broker, w.vhost).QueueBind(queue, key, exchange, false, nil); err != nil {
+	if err := rmqtest.Channel(w.t, w.broker, w.vhost).QueueBind(queue, key, exchange, false, nil); err != nil {
 		w.t.Fatal(err)
 	}
 }
 
 func (w *world) unbind(queue, key, exchange string) {
 	w.t.Helper()
-	if err := brokertest.Channel(w.t, w.broker, w.vhost).QueueUnbind(queue, key, exchange, nil); err != nil {
+	if err := rmqtest.Channel(w.t, w.broker, w.vhost).QueueUnbind(queue, key, exchange, nil); err != nil {
 		w.t.Fatal(err)
 	}
 }
@@ -102,7 +102,7 @@ func TestLoopLosesItsBinding(t *testing.T) {
 			w.bind(loopHold, "#", loopExchange)
 			w.publish("after")
 			l.await(redeliver.EventAcked, 7)
-			brokertest.WaitFor(t, func() (bool, string) {
+			rmqtest.WaitFor(t, func() (bool, string) {
 				return l.Health().Status == redeliver.HealthOK, fmt.Sprint(l.Health())
 			})
 		})
@@ -171,7 +171,7 @@ func TestLoopWithManyKeys(t *testing.T) {
 		return failsOnce(ctx, m)
 	})
 	for _, id := range ids(20) {
-		brokertest.Publish(t, w.broker, w.vhost, "amq.fanout", id, amqp091.Publishing{MessageId: id})
+		rmqtest.Publish(t, w.broker, w.vhost, "amq.fanout", id, amqp091.Publishing{MessageId: id})
 	}
 	l.await(redeliver.EventAcked, 20)
 	l.mustStop()

@@ -9,9 +9,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -34,7 +34,7 @@ func TestOriginSurvivesCopies(t *testing.T) {
 				seen = append(seen, fmt.Sprint(m.ID, " ", m.OriginalExchange, " ", m.OriginalRoutingKey))
 				return redeliver.Retry(errors.New("boom"))
 			})
-			brokertest.Publish(t, w.broker, w.vhost, "amq.topic", "order.created", amqp091.Publishing{Headers: amqp091.Table{"x-message-id": "a"}})
+			rmqtest.Publish(t, w.broker, w.vhost, "amq.topic", "order.created", amqp091.Publishing{Headers: amqp091.Table{"x-message-id": "a"}})
 			c.await(redeliver.EventDeadLettered, 1)
 			w.waitDepth("orders-dlq", 1)
 

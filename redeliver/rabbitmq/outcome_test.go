@@ -12,9 +12,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -68,7 +68,7 @@ func TestStandardExample(t *testing.T) {
 		if s := l.Stats(); s.Retried != 10 || s.DeadLettered != 1 || s.Exhausted != 1 || s.Handled != 11 {
 			t.Errorf("%+v", s)
 		}
-		if depth := brokertest.Depth(t, w.broker, w.vhost, "orders"); depth != 0 {
+		if depth := rmqtest.Depth(t, w.broker, w.vhost, "orders"); depth != 0 {
 			t.Errorf("%d messages left in the work queue", depth)
 		}
 	})
@@ -114,7 +114,7 @@ func TestTiers(t *testing.T) {
 				t.Errorf("retry %d came after %s, before its %s", i+1, waited, e.Delay)
 			}
 		}
-		if n := brokertest.Depth(t, w.broker, w.vhost, w.spec.DeadLetterQueue); n != 0 {
+		if n := rmqtest.Depth(t, w.broker, w.vhost, w.spec.DeadLetterQueue); n != 0 {
 			t.Errorf("%d messages in the dead-letter queue", n)
 		}
 	})

@@ -12,7 +12,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -23,7 +23,7 @@ func parkAll(context.Context, *redeliver.Message) redeliver.Outcome { return red
 func TestParkedQueueMissing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, parking)
-	if _, err := brokertest.Channel(t, w.broker, w.vhost).QueueDelete("orders-parked", false, false, false); err != nil {
+	if _, err := rmqtest.Channel(t, w.broker, w.vhost).QueueDelete("orders-parked", false, false, false); err != nil {
 		t.Fatal(err)
 	}
 	l := w.consume(redeliver.Config{}, parkAll)
@@ -56,7 +56,7 @@ func TestParkPermissionRevoked(t *testing.T) {
 	l := w.consume(redeliver.Config{}, parkAll)
 	permit := func(write string) {
 		t.Helper()
-		status, answer := brokertest.Request(t, w.broker, http.MethodPut, "/api/permissions/"+w.vhost+"/"+w.user,
+		status, answer := rmqtest.Request(t, w.broker, http.MethodPut, "/api/permissions/"+w.vhost+"/"+w.user,
 			map[string]string{"configure": "^$", "write": write, "read": "^orders$"})
 		if status >= 300 {
 			t.Fatalf("changing permissions: %d %s", status, answer)
@@ -73,14 +73,14 @@ func TestParkPermissionRevoked(t *testing.T) {
 		t.Errorf("the failure reads %q", text)
 	}
 	permit("^orders-retry$")
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		parked := l.of(redeliver.EventParked)
 		done := slices.ContainsFunc(parked, func(e redeliver.Event) bool { return e.Message.ID == "without" })
 		return done, fmt.Sprintf("%d messages are parked", len(parked))
 	})
 	l.mustStop()
 	parked := make(map[string]int)
-	for _, d := range brokertest.Drain(t, w.broker, w.vhost, "orders-parked") {
+	for _, d := range rmqtest.Drain(t, w.broker, w.vhost, "orders-parked") {
 		parked[d.MessageId]++
 	}
 	// The acknowledgement of the first one may have been lost with the connection.

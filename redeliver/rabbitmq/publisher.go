@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/rmqtransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -28,7 +28,7 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 		if err != nil {
 			return nil, err
 		}
-		return transport.OpenSender(ctx, broker)
+		return rmqtransport.OpenSender(ctx, broker)
 	}
 	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

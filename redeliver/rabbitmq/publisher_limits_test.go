@@ -12,7 +12,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -62,8 +62,8 @@ func failsOnceThenRejects(_ context.Context, m *redeliver.Message) redeliver.Out
 func TestOversizedMessageFailsAlone(t *testing.T) {
 	t.Parallel()
 	const limit = 1 << 20
-	w := newWorldOn(t, brokertest.Dedicated(t, brokertest.Options{
-		Version: brokertest.Series(brokertest.Shared(t)), Config: []string{fmt.Sprint("max_message_size = ", limit)},
+	w := newWorldOn(t, rmqtest.Dedicated(t, rmqtest.Options{
+		Version: rmqtest.Series(rmqtest.Shared(t)), Config: []string{fmt.Sprint("max_message_size = ", limit)},
 	}))
 	p := w.publisherWith(w.urlAs(topology.AccessPublisher), redeliver.PublisherConfig{RetryTimeout: -1})
 	want := ids(8 * 40)

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -27,7 +27,7 @@ func (w *world) urlAs(role topology.AccessRole) string {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	user, pass := brokertest.User(w.t, w.broker, w.vhost, may.Configure, may.Write, may.Read)
+	user, pass := rmqtest.User(w.t, w.broker, w.vhost, may.Configure, may.Write, may.Read)
 	return w.broker.AMQPURLAs(w.vhost, user, pass)
 }
 
@@ -80,7 +80,7 @@ func TestPublisherSendsProperties(t *testing.T) {
 		Body: []byte("body"), RoutingKey: "order.paid", Headers: map[string]any{"large": 1 << 40, "nested": nested},
 		Type: "type", ContentType: "text/plain", ContentEncoding: "identity", CorrelationID: "request", ReplyTo: "replies", Priority: 3,
 	})
-	if depth := brokertest.Depth(t, w.broker, w.vhost, "orders"); depth != 1 {
+	if depth := rmqtest.Depth(t, w.broker, w.vhost, "orders"); depth != 1 {
 		t.Errorf("the queue has %d messages when Publish returns", depth)
 	}
 	handled := make(chan redeliver.Message, 1)
@@ -111,7 +111,7 @@ func TestPublisherReportsFailures(t *testing.T) {
 	w.mustPublish(p, paid)
 	w.drained("orders", "paid")
 
-	if err := brokertest.Channel(t, w.broker, w.vhost).QueueUnbind("orders", "order.*", "amq.topic", nil); err != nil {
+	if err := rmqtest.Channel(t, w.broker, w.vhost).QueueUnbind("orders", "order.*", "amq.topic", nil); err != nil {
 		t.Fatal(err)
 	}
 	w.mustFail(p, paid, redeliver.ErrUnroutable, "redeliver verify")
@@ -222,7 +222,7 @@ func TestPublisherReconnects(t *testing.T) {
 	})})
 	w.mustPublish(p, outgoing(want)...)
 	var got []string
-	for _, d := range brokertest.Drain(t, w.broker, w.vhost, "orders") {
+	for _, d := range rmqtest.Drain(t, w.broker, w.vhost, "orders") {
 		got = append(got, d.MessageId)
 	}
 	slices.Sort(got)
@@ -235,7 +235,7 @@ func TestPublisherReconnects(t *testing.T) {
 func TestPublisherOutlastsRestart(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	w := newWorldOn(t, brokertest.Dedicated(t, brokertest.Options{}))
+	w := newWorldOn(t, rmqtest.Dedicated(t, rmqtest.Options{}))
 	p := w.publisherAt(w.urlAs(topology.AccessPublisher))
 	w.mustPublish(p, redeliver.Outgoing{ID: "before"})
 	if err := w.broker.Halt(); err != nil {

@@ -7,12 +7,12 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/rabbitmq"
-	rabbitmqtransfer "github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/rmqtransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -43,18 +43,20 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	}
 	report, err := consumer.Replay[*amqp091.Delivery]{
 		Manifest: doc, Log: cfg.Consumer.WithDefaults().Logger.With("vhost", doc.VHost), KeyIsQueue: true,
-		Message: func(_ topology.ManifestQueue, d *amqp091.Delivery) redeliver.Message { return transport.MessageOf(d) },
+		Message: func(_ topology.ManifestQueue, d *amqp091.Delivery) redeliver.Message {
+			return rmqtransport.MessageOf(d)
+		},
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*amqp091.Delivery], error) {
 			broker, err := cfg.broker(doc, q)
 			if err != nil {
 				return nil, err
 			}
-			return rabbitmqtransfer.Open(rabbitmqtransfer.Config{Dial: broker.Dial, EmptyKey: true}, doc, q), nil
+			return rmqtransfer.Open(rmqtransfer.Config{Dial: broker.Dial, EmptyKey: true}, doc, q), nil
 		},
 	}.Run(ctx, o)
 	if errors.Is(err, rmqtopology.ErrMayLose) {
 		return report, fmt.Errorf("%w; set AcceptLoss if a policy removes the risk (AMQP does not show policies), "+
 			"or to accept the loss", err)
 	}
-	return report, rabbitmqtransfer.Advise(err)
+	return report, rmqtransfer.Advise(err)
 }

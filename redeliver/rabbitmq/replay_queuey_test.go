@@ -6,7 +6,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -24,7 +24,7 @@ func TestReplayRestartsAQueueyJob(t *testing.T) {
 		"with its count":  {amqp091.Table{"x-attempt": int32(3)}, true, 3},
 		"another message": {nil, false, 3},
 	} {
-		brokertest.Publish(t, w.broker, w.vhost, "", "orders-dlq",
+		rmqtest.Publish(t, w.broker, w.vhost, "", "orders-dlq",
 			amqp091.Publishing{MessageId: "m", Headers: c.headers, Body: fmt.Appendf(nil, envelope, 3)})
 		r, err := rabbitmq.Replay(t.Context(), w.operator(), redeliver.ReplayOptions{KeepCount: c.keep})
 		if err != nil || r.Replayed != 1 {

@@ -15,11 +15,11 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/amqp"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -31,7 +31,7 @@ func (w *world) operator() rabbitmq.Config {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	user, pass := brokertest.User(w.t, w.broker, w.vhost, may.Configure, may.Write, may.Read)
+	user, pass := rmqtest.User(w.t, w.broker, w.vhost, may.Configure, may.Write, may.Read)
 	return rabbitmq.Config{
 		URL: w.broker.AMQPURLAs(w.vhost, user, pass), Manifest: w.manifest,
 		Consumer: redeliver.Config{Logger: slog.New(slog.NewTextHandler(io.Discard, nil))},
@@ -118,8 +118,8 @@ func TestReplayCount(t *testing.T) {
 			"x-redeliver-error": "boom", "mine": "kept",
 		},
 	}
-	brokertest.Publish(t, w.broker, w.vhost, "", "orders-dlq", dead)
-	brokertest.Publish(t, w.broker, w.vhost, "", "orders-parked", dead)
+	rmqtest.Publish(t, w.broker, w.vhost, "", "orders-dlq", dead)
+	rmqtest.Publish(t, w.broker, w.vhost, "", "orders-parked", dead)
 	cfg := w.operator()
 	if r, err := rabbitmq.Replay(t.Context(), cfg, redeliver.ReplayOptions{KeepCount: true}); err != nil || r.Replayed != 1 {
 		t.Fatalf("%s %v", r, err)
@@ -147,7 +147,7 @@ func TestReplayTo(t *testing.T) {
 	w := newWorld(t)
 	all := ids(20)
 	w.die(all...)
-	ch := brokertest.Channel(t, w.broker, w.vhost)
+	ch := rmqtest.Channel(t, w.broker, w.vhost)
 	if _, err := ch.QueueDeclare("inspect", true, false, false, false, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +217,7 @@ func TestReplayInterrupted(t *testing.T) {
 	for i, id := range all {
 		msgs[i] = amqp091.Publishing{MessageId: id, DeliveryMode: amqp091.Persistent}
 	}
-	brokertest.Publish(t, w.broker, w.vhost, "", "orders-dlq", msgs...)
+	rmqtest.Publish(t, w.broker, w.vhost, "", "orders-dlq", msgs...)
 	cfg := w.operator()
 	at, _ := url.Parse(cfg.URL)
 	doubtful, replayed := 0, 0
@@ -229,7 +229,7 @@ func TestReplayInterrupted(t *testing.T) {
 
 	r, err := rabbitmq.Replay(t.Context(), cfg, redeliver.ReplayOptions{Filter: func(m *redeliver.DeadMessage) bool {
 		if m.ID == all[len(all)*3/10] {
-			brokertest.Request(t, w.broker, http.MethodDelete, "/api/connections/username/"+at.User.Username(), nil)
+			rmqtest.Request(t, w.broker, http.MethodDelete, "/api/connections/username/"+at.User.Username(), nil)
 		}
 		return true
 	}})
@@ -257,7 +257,7 @@ func TestReplayInterrupted(t *testing.T) {
 	}
 	add(r)
 	counts := make(map[string]int)
-	for _, d := range brokertest.Drain(t, w.broker, w.vhost, "orders") {
+	for _, d := range rmqtest.Drain(t, w.broker, w.vhost, "orders") {
 		counts[d.MessageId]++
 	}
 	twice := 0
@@ -287,9 +287,9 @@ func TestReplaySharded(t *testing.T) {
 	all := ids(60)
 	where := make(map[string]string) // by id
 	for i, id := range all {
-		brokertest.Publish(t, w.broker, w.vhost, w.doc.Sequence.Exchange, "customer"+id[len(id)-1:], amqp091.Publishing{MessageId: id, Priority: uint8(i % 3)}) //nolint:gosec // it fits
+		rmqtest.Publish(t, w.broker, w.vhost, w.doc.Sequence.Exchange, "customer"+id[len(id)-1:], amqp091.Publishing{MessageId: id, Priority: uint8(i % 3)}) //nolint:gosec // it fits
 	}
-	ch := brokertest.Channel(t, w.broker, w.vhost)
+	ch := rmqtest.Channel(t, w.broker, w.vhost)
 	for _, shard := range w.doc.Sequence.Shards {
 		for {
 			d, ok, err := ch.Get(shard.Name, false)
@@ -311,7 +311,7 @@ func TestReplaySharded(t *testing.T) {
 	}
 	var found []string
 	for _, shard := range w.doc.Sequence.Shards {
-		for _, d := range brokertest.Drain(t, w.broker, w.vhost, shard.Name) {
+		for _, d := range rmqtest.Drain(t, w.broker, w.vhost, shard.Name) {
 			found = append(found, d.MessageId)
 			if where[d.MessageId] != shard.Name || d.RoutingKey != "customer"+d.MessageId[len(d.MessageId)-1:] {
 				t.Errorf("message %s came to %s with key %q, was in %s", d.MessageId, shard.Name, d.RoutingKey, where[d.MessageId])
@@ -349,10 +349,10 @@ func TestReplayRefusesALowLimit(t *testing.T) {
 	w := newWorld(t, onClassic, func(s *rmqtopology.Spec) { s.QueueType = rmqtopology.Quorum })
 	w.die("one")
 	reader := w.operator()
-	user, pass := brokertest.User(t, w.broker, w.vhost, "", "", ".*")
+	user, pass := rmqtest.User(t, w.broker, w.vhost, "", "", ".*")
 	reader.URL = w.broker.AMQPURLAs(w.vhost, user, pass)
 	_, err := rabbitmq.Replay(t.Context(), reader, redeliver.ReplayOptions{DryRun: true})
-	if errors.Is(err, rmqtopology.ErrMayLose) != brokertest.HasVersion(w.broker, "4.0") {
+	if errors.Is(err, rmqtopology.ErrMayLose) != rmqtest.HasVersion(w.broker, "4.0") {
 		t.Errorf("a dry run: %v", err)
 	}
 	if r, err := rabbitmq.Replay(t.Context(), w.operator(), redeliver.ReplayOptions{}); err != nil || r.Replayed != 1 {
@@ -365,11 +365,11 @@ func TestReplayRefusesAMigratingTarget(t *testing.T) {
 	w := newWorld(t)
 	w.die("one")
 	name := rmqtopology.Queue{Name: "orders"}.Migrating().Switch
-	if err := brokertest.Channel(t, w.broker, w.vhost).ExchangeDeclare(name, "fanout", true, false, false, false, nil); err != nil {
+	if err := rmqtest.Channel(t, w.broker, w.vhost).ExchangeDeclare(name, "fanout", true, false, false, false, nil); err != nil {
 		t.Fatal(err)
 	}
 	cfg := w.operator()
-	if brokertest.HasVersion(w.broker, "4.2") { // it hides an exchange from a user without a permission on it
+	if rmqtest.HasVersion(w.broker, "4.2") { // it hides an exchange from a user without a permission on it
 		cfg.URL = w.broker.AMQPURL(w.vhost)
 	}
 	_, err := rabbitmq.Replay(t.Context(), cfg, redeliver.ReplayOptions{})
@@ -386,7 +386,7 @@ func TestReplayRefusesFullShards(t *testing.T) {
 		s.Retry.Delays = []time.Duration{time.Second}
 		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgMaxLength: int64(1)}}
 	})
-	brokertest.Publish(t, w.broker, w.vhost, "", w.doc.DeadLetter.Name, amqp091.Publishing{}, amqp091.Publishing{})
+	rmqtest.Publish(t, w.broker, w.vhost, "", w.doc.DeadLetter.Name, amqp091.Publishing{}, amqp091.Publishing{})
 	_, err := rabbitmq.Replay(t.Context(), w.operator(), redeliver.ReplayOptions{})
 	if !errors.Is(err, rmqtopology.ErrMayLose) || !strings.Contains(err.Error(), rmqtopology.ArgMaxLength) {
 		t.Errorf("the error is %v", err)

@@ -5,19 +5,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/search"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Shared(t)
+	b := rmqtest.Shared(t)
 	version := strings.Join(strings.Split(b.Version(), ".")[:2], ".")
-	search.OnReal(t, rmqtopology.Name, func(t *testing.T, s search.Scenario) search.Topic {
+	consumersearch.OnReal(t, rmqtopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
 		t.Helper()
 		w := newWorldOn(t, b, func(spec *rmqtopology.Spec) {
 			spec.Retry, spec.QueueType = s.Retry(), topology.QueueType(s.Topic.QueueType)
@@ -37,14 +37,14 @@ func TestSearch(t *testing.T) {
 			w.declareLoop(s.Topic.Delays[0], "", "orders")
 		}
 		admin := b.AMQPURL(w.vhost)
-		return search.Topic{
+		return consumersearch.Topic{
 			Address: b.Address(), Publisher: w.publisherAt(admin),
-			Open: func(ctx context.Context, address string, cfg redeliver.Config, h redeliver.Handler) (search.Consumer, error) {
+			Open: func(ctx context.Context, address string, cfg redeliver.Config, h redeliver.Handler) (consumersearch.Consumer, error) {
 				c := w.config(h, cfg)
 				c.URL = strings.Replace(c.URL, b.Address(), address, 1)
 				return rabbitmq.Open(ctx, c)
 			},
-			HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (search.Consumer, error) {
+			HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer, error) {
 				return rabbitmq.HandleDead(ctx, rabbitmq.Config{URL: admin, Manifest: w.manifest, Consumer: cfg, AcceptLoss: true}, h)
 			},
 		}

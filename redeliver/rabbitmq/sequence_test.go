@@ -11,10 +11,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -51,7 +51,7 @@ func (w *world) sequence(exchange string, keys, each int) {
 		return
 	}
 	for key, msgs := range byKey {
-		brokertest.Publish(w.t, w.broker, w.vhost, exchange, key, msgs...)
+		rmqtest.Publish(w.t, w.broker, w.vhost, exchange, key, msgs...)
 	}
 }
 
@@ -88,7 +88,7 @@ func TestSequenceOverFailovers(t *testing.T) {
 			t.Errorf("%d messages were handled again after they had ended", len(o.again))
 		}
 		for _, q := range w.doc.WorkQueues() {
-			if depth := brokertest.Depth(t, w.broker, w.vhost, q.Name); depth != 0 {
+			if depth := rmqtest.Depth(t, w.broker, w.vhost, q.Name); depth != 0 {
 				t.Errorf("%d messages are left in queue %q", depth, q.Name)
 			}
 		}

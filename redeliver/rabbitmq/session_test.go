@@ -13,9 +13,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -53,7 +53,7 @@ func (g *gate) next(t *testing.T) gateCall {
 // management API, as an operator would.
 func (w *world) closeConnections() {
 	w.t.Helper()
-	if status, answer := brokertest.Request(w.t, w.broker, http.MethodDelete, "/api/connections/username/"+w.user, nil); status != http.StatusNoContent {
+	if status, answer := rmqtest.Request(w.t, w.broker, http.MethodDelete, "/api/connections/username/"+w.user, nil); status != http.StatusNoContent {
 		w.t.Fatalf("closing the connections of %s: %d %s", w.user, status, answer)
 	}
 }
@@ -120,7 +120,7 @@ func TestCredentials(t *testing.T) {
 	type user struct{ name, password string }
 	users := make(chan user, 2)
 	for range cap(users) {
-		name, password := brokertest.User(t, w.broker, w.vhost, "^$", "^$", "^orders$")
+		name, password := rmqtest.User(t, w.broker, w.vhost, "^$", "^$", "^orders$")
 		users <- user{name, password}
 	}
 	var present atomic.Pointer[user]
@@ -186,7 +186,7 @@ func TestDrainKeepsCountsLow(t *testing.T) {
 		w.waitDepth("orders", n)
 	}
 	want := int64(stops)
-	if brokertest.HasVersion(w.broker, "4.3") {
+	if rmqtest.HasVersion(w.broker, "4.3") {
 		want = 0
 	}
 	for _, d := range w.drained("orders", ids(n)...) {
@@ -194,7 +194,7 @@ func TestDrainKeepsCountsLow(t *testing.T) {
 			t.Errorf("message %s has a delivery count of %d, want at most %d", d.MessageId, count, want)
 		}
 	}
-	if depth := brokertest.Depth(t, w.broker, w.vhost, "orders-dlq"); depth != 0 {
+	if depth := rmqtest.Depth(t, w.broker, w.vhost, "orders-dlq"); depth != 0 {
 		t.Errorf("%d messages were dead-lettered", depth)
 	}
 }
@@ -241,7 +241,7 @@ func TestQueueDeleted(t *testing.T) {
 		l := w.consume(redeliver.Config{Workers: 2}, g.handle)
 		w.publish("lost with its queue")
 		late := g.next(t)
-		if _, err := brokertest.Channel(t, w.broker, w.vhost).QueueDelete("orders", false, false, false); err != nil {
+		if _, err := rmqtest.Channel(t, w.broker, w.vhost).QueueDelete("orders", false, false, false); err != nil {
 			t.Fatal(err)
 		}
 		lost := l.await(redeliver.EventDisconnected, 1)
@@ -250,7 +250,7 @@ func TestQueueDeleted(t *testing.T) {
 		}
 		late.answer <- redeliver.Ack()
 		l.await(redeliver.EventDropped, 1)
-		brokertest.WaitFor(t, func() (bool, string) {
+		rmqtest.WaitFor(t, func() (bool, string) {
 			return strings.Contains(l.log.String(), "the queue does not exist"), "the log does not say that the queue is missing"
 		})
 		w.declare()
@@ -275,12 +275,12 @@ func TestQueueMadeAgainAtOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
-			ch := brokertest.Channel(t, w.broker, w.vhost)
+			ch := rmqtest.Channel(t, w.broker, w.vhost)
 			queue := w.doc.WorkQueue
 			l := w.consume(redeliver.Config{Workers: 1, Prefetch: 2, AckEach: each}, acking)
 			for sent := 10; sent <= 20; sent += 10 { // more than it has at once
 				w.publish(ids(sent)[sent-10:]...)
-				brokertest.WaitFor(t, func() (bool, string) {
+				rmqtest.WaitFor(t, func() (bool, string) {
 					acked := map[string]bool{}
 					for _, e := range l.of(redeliver.EventAcked) {
 						acked[e.Message.ID] = true
@@ -389,7 +389,7 @@ func TestDrainLosesNoAcks(t *testing.T) {
 			return redeliver.Ack()
 		})
 		w.publish(ids(n)...)
-		brokertest.WaitFor(t, func() (bool, string) {
+		rmqtest.WaitFor(t, func() (bool, string) {
 			running := l.Stats().Running
 			return running == n, fmt.Sprintf("%d handlers run", running)
 		})

@@ -13,9 +13,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -28,7 +28,7 @@ const waitTimeout = 150 * time.Second
 // permissions that its manifest needs.
 type world struct {
 	t          *testing.T
-	broker     *brokertest.Broker
+	broker     *rmqtest.Broker
 	vhost      string
 	spec       rmqtopology.Spec
 	doc        topology.Manifest
@@ -36,7 +36,7 @@ type world struct {
 	user, pass string
 	via        string // the URL of a proxy, where there is one
 	// cluster are the nodes, broker among them, where there are several.
-	cluster brokertest.Nodes
+	cluster rmqtest.Nodes
 	// pace is how often a trial publishes ten messages.
 	pace time.Duration
 }
@@ -60,12 +60,12 @@ func parking(s *rmqtopology.Spec) { s.ParkedQueue, s.Park = "orders-parked", top
 // newWorld provisions the topic "orders" on the shared broker.
 func newWorld(t *testing.T, change ...func(*rmqtopology.Spec)) *world {
 	t.Helper()
-	return newWorldOn(t, brokertest.Shared(t), change...)
+	return newWorldOn(t, rmqtest.Shared(t), change...)
 }
 
-func newWorldOn(t *testing.T, b *brokertest.Broker, change ...func(*rmqtopology.Spec)) *world {
+func newWorldOn(t *testing.T, b *rmqtest.Broker, change ...func(*rmqtopology.Spec)) *world {
 	t.Helper()
-	w := &world{t: t, broker: b, vhost: brokertest.VHost(t, b), pace: feedEvery}
+	w := &world{t: t, broker: b, vhost: rmqtest.VHost(t, b), pace: feedEvery}
 	w.spec = rmqtopology.Spec{
 		Identity: rmqtopology.Identity{Topic: "orders", VHost: w.vhost},
 		Retry:    topology.RetryPolicy{MaxRetries: worldRetries, Delays: []time.Duration{20 * time.Millisecond}, Jitter: topology.DefaultJitter},
@@ -95,7 +95,7 @@ func (w *world) withNewUser() *world {
 		w.t.Fatal(err)
 	}
 	other := *w
-	other.user, other.pass = brokertest.User(w.t, w.broker, w.vhost, may.Configure, may.Write, may.Read)
+	other.user, other.pass = rmqtest.User(w.t, w.broker, w.vhost, may.Configure, may.Write, may.Read)
 	return &other
 }
 
@@ -106,7 +106,7 @@ func (w *world) declare() {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	ch := brokertest.Channel(w.t, w.broker, w.vhost)
+	ch := rmqtest.Channel(w.t, w.broker, w.vhost)
 	for _, e := range objects.Exchanges {
 		if err := ch.ExchangeDeclare(e.Name, e.Type, true, false, false, false, nil); err != nil {
 			w.t.Fatal(err)
@@ -141,20 +141,20 @@ func (w *world) publish(ids ...string) {
 
 func (w *world) send(msgs ...amqp091.Publishing) {
 	w.t.Helper()
-	brokertest.Publish(w.t, w.broker, w.vhost, "", "orders", msgs...)
+	rmqtest.Publish(w.t, w.broker, w.vhost, "", "orders", msgs...)
 }
 
 // waitDepth waits until a queue has so many messages ready.
 func (w *world) waitDepth(queue string, want int) {
 	w.t.Helper()
-	brokertest.WaitDepth(w.t, w.broker, w.vhost, queue, want)
+	rmqtest.WaitDepth(w.t, w.broker, w.vhost, queue, want)
 }
 
 // drained waits until the queue has exactly these messages, and takes them out.
 func (w *world) drained(queue string, ids ...string) []amqp091.Delivery {
 	w.t.Helper()
 	w.waitDepth(queue, len(ids))
-	got := brokertest.Drain(w.t, w.broker, w.vhost, queue)
+	got := rmqtest.Drain(w.t, w.broker, w.vhost, queue)
 	var found []string
 	for _, d := range got {
 		found = append(found, d.MessageId)

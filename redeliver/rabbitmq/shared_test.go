@@ -7,9 +7,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -18,19 +18,19 @@ import (
 // a consumer published.
 func (w *world) dieElsewhere(rejected, published string) {
 	w.t.Helper()
-	ch := brokertest.Channel(w.t, w.broker, w.vhost)
+	ch := rmqtest.Channel(w.t, w.broker, w.vhost)
 	_, err := ch.QueueDeclare("mail", true, false, false, false, amqp091.Table{
 		rmqtopology.ArgQueueType: "quorum", rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: w.doc.DeadLetter.Name,
 	})
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	brokertest.Publish(w.t, w.broker, w.vhost, "", "mail", amqp091.Publishing{MessageId: rejected})
+	rmqtest.Publish(w.t, w.broker, w.vhost, "", "mail", amqp091.Publishing{MessageId: rejected})
 	w.waitDepth("mail", 1)
 	if d, ok, err := ch.Get("mail", false); err != nil || !ok || d.Reject(false) != nil {
 		w.t.Fatal(ok, err)
 	}
-	brokertest.Publish(w.t, w.broker, w.vhost, "", w.doc.DeadLetter.Name, amqp091.Publishing{
+	rmqtest.Publish(w.t, w.broker, w.vhost, "", w.doc.DeadLetter.Name, amqp091.Publishing{
 		MessageId: published, Headers: amqp091.Table{"x-redeliver-error": "boom", topology.HeaderFailedIn: "mail"},
 	})
 }
@@ -80,7 +80,7 @@ func TestHandleDeadShared(t *testing.T) {
 	w := newWorld(t, standard)
 	w.dieElsewhere("m1", "m2")
 	w.waitDepth(w.doc.DeadLetter.Name, 2)
-	brokertest.Publish(t, w.broker, w.vhost, "", w.doc.DeadLetter.Name, amqp091.Publishing{MessageId: "o1"})
+	rmqtest.Publish(t, w.broker, w.vhost, "", w.doc.DeadLetter.Name, amqp091.Publishing{MessageId: "o1"})
 	var got corpses
 	handle := func(_ context.Context, m *redeliver.DeadMessage) error {
 		got.note(m)

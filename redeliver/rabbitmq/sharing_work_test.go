@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -48,7 +48,7 @@ func TestSlowJobsAreShared(t *testing.T) {
 				replicas = append(replicas, w.consume(redeliver.Config{}, slowJobs(t, finish)))
 			}
 			for _, l := range replicas {
-				brokertest.WaitFor(t, func() (bool, string) {
+				rmqtest.WaitFor(t, func() (bool, string) {
 					return l.Stats().Running == redeliver.DefaultWorkers, fmt.Sprintf("%+v", l.Stats())
 				})
 			}

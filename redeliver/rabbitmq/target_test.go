@@ -6,16 +6,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 func (w *world) deleteQueue(name string) {
 	w.t.Helper()
-	if _, err := brokertest.Channel(w.t, w.broker, w.vhost).QueueDelete(name, false, false, false); err != nil {
+	if _, err := rmqtest.Channel(w.t, w.broker, w.vhost).QueueDelete(name, false, false, false); err != nil {
 		w.t.Fatal(err)
 	}
 }
@@ -56,8 +56,8 @@ func TestHoldQueueDeleted(t *testing.T) {
 
 // hurried makes a broker's queues publish a dead letter again that was not confirmed, because its target is missing or
 // lost its leader, after 3 s instead of 3 minutes.
-func hurried() brokertest.Options {
-	return brokertest.Options{Settings: []string{"dead_letter_worker_publisher_confirm_timeout 3000"}}
+func hurried() rmqtest.Options {
+	return rmqtest.Options{Settings: []string{"dead_letter_worker_publisher_confirm_timeout 3000"}}
 }
 
 // TestDeadLetterQueueDeleted: under republish a message that cannot be set aside is rejected once, visibly, and not
@@ -65,7 +65,7 @@ func hurried() brokertest.Options {
 func TestDeadLetterQueueDeleted(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
-	b := brokertest.Dedicated(t, hurried())
+	b := rmqtest.Dedicated(t, hurried())
 	w := newWorldOn(t, b, strategies[topology.Republish])
 	tr := begin(w, true)
 	tr.goOn(200)
@@ -99,7 +99,7 @@ func TestDeadLetterQueueDeleted(t *testing.T) {
 // permit changes the permissions of the consumer's user.
 func (w *world) permit(write, read string) {
 	w.t.Helper()
-	status, answer := brokertest.Request(w.t, w.broker, http.MethodPut, "/api/permissions/"+w.vhost+"/"+w.user,
+	status, answer := rmqtest.Request(w.t, w.broker, http.MethodPut, "/api/permissions/"+w.vhost+"/"+w.user,
 		map[string]string{"configure": "^$", "write": write, "read": read})
 	if status >= 300 {
 		w.t.Fatalf("changing permissions: %d %s", status, answer)

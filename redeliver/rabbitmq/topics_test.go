@@ -10,9 +10,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/shared/sharedtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sharedtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -31,7 +31,7 @@ func newService(t *testing.T, query string, topics int) service {
 
 func (w *world) service(query string, topics int) service {
 	t := w.t
-	w.user, w.pass = brokertest.User(t, w.broker, w.vhost, "^$", ".*", "^topic")
+	w.user, w.pass = rmqtest.User(t, w.broker, w.vhost, "^$", ".*", "^topic")
 	s := service{sharedtest.New(t, w.url()+query), w}
 	for i := range topics {
 		s.add(s.provision(i))
@@ -65,7 +65,7 @@ func (s service) add(cfg rabbitmq.Config) sharedtest.Topic {
 }
 
 func (s service) remove(queue string) {
-	_, err := brokertest.Channel(s.w.t, s.w.broker, s.w.vhost).QueueDelete(queue, false, false, false)
+	_, err := rmqtest.Channel(s.w.t, s.w.broker, s.w.vhost).QueueDelete(queue, false, false, false)
 	s.must(err)
 }
 
@@ -116,7 +116,7 @@ func TestTopicsShareConnectionsForWaitingMessages(t *testing.T) {
 		})
 		topic := s.add(cfg)
 		s.must(topic.Publisher.Publish(t.Context(), make([]redeliver.Outgoing, waiting)...))
-		brokertest.WaitFor(t, func() (bool, string) {
+		rmqtest.WaitFor(t, func() (bool, string) {
 			return topic.Stats().Retried == waiting, fmt.Sprint(topic.Stats())
 		})
 	}
@@ -157,11 +157,11 @@ func TestTopicsUnderAChannelLimit(t *testing.T) {
 	s := newService(t, "", 2)
 	cfg, limit := s.provision(2), "/api/user-limits/"+s.w.user+"/max-channels"
 	for range 3 {
-		brokertest.Request(t, s.w.broker, http.MethodPut, limit, map[string]int{"value": 1})
+		rmqtest.Request(t, s.w.broker, http.MethodPut, limit, map[string]int{"value": 1})
 		if _, err := rabbitmq.Open(t.Context(), cfg); !errors.Is(err, redeliver.ErrRefused) {
 			t.Fatalf("beyond the limit: %v", err)
 		}
-		brokertest.Request(t, s.w.broker, http.MethodDelete, limit, nil)
+		rmqtest.Request(t, s.w.broker, http.MethodDelete, limit, nil)
 		s.Flow(s.Topics, 20)
 	}
 	if stats := s.Topics[0].Stats(); stats.SessionsLost > 1 {
@@ -180,7 +180,7 @@ func TestTopicsOutlastADeletionUnderLoad(t *testing.T) {
 		topic.Pause()
 		s.must(topic.Publisher.Publish(t.Context(), make([]redeliver.Outgoing, 2000)...))
 		topic.Consumer.(*rabbitmq.Consumer).Resume()
-		brokertest.WaitFor(t, func() (bool, string) { return topic.Stats().Acked > 100, fmt.Sprint(topic.Stats()) })
+		rmqtest.WaitFor(t, func() (bool, string) { return topic.Stats().Acked > 100, fmt.Sprint(topic.Stats()) })
 		s.remove(sharedtest.Name(i))
 		s.WantUndisturbed(s.Topics[:1])
 	}
@@ -200,10 +200,10 @@ func TestTopicsOutlastARenewal(t *testing.T) {
 	s.must(err)
 	topic := s.add(cfg)
 	topic.Pause()
-	brokertest.Publish(t, s.w.broker, s.w.vhost, "", sharedtest.Name(1), make([]amqp091.Publishing, 5)...)
-	brokertest.WaitFor(t, func() (bool, string) { return topic.Stats().Reconnects >= 2, fmt.Sprint(topic.Stats()) })
+	rmqtest.Publish(t, s.w.broker, s.w.vhost, "", sharedtest.Name(1), make([]amqp091.Publishing, 5)...)
+	rmqtest.WaitFor(t, func() (bool, string) { return topic.Stats().Reconnects >= 2, fmt.Sprint(topic.Stats()) })
 	topic.Consumer.(*rabbitmq.Consumer).Resume()
-	brokertest.WaitFor(t, func() (bool, string) { return topic.Stats().Acked == 5, fmt.Sprint(topic.Stats()) })
+	rmqtest.WaitFor(t, func() (bool, string) { return topic.Stats().Acked == 5, fmt.Sprint(topic.Stats()) })
 	s.WantUndisturbed(s.Topics[:1])
 }
 
@@ -211,19 +211,19 @@ func TestTopicsOutlastARenewal(t *testing.T) {
 func TestTopicsInAnAlarm(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	s := newWorldOn(t, brokertest.Dedicated(t, brokertest.Options{}), parking).service("", 2)
+	s := newWorldOn(t, rmqtest.Dedicated(t, rmqtest.Options{}), parking).service("", 2)
 	s.Flow(s.Topics, 1)
 	cfg, memory := s.provision(2), &bulk{T: t, broker: s.w.broker}
-	brokertest.Publish(t, s.w.broker, s.w.vhost, "", sharedtest.Name(2), make([]amqp091.Publishing, 500)...)
+	rmqtest.Publish(t, s.w.broker, s.w.vhost, "", sharedtest.Name(2), make([]amqp091.Publishing, 500)...)
 	memory.limit("absolute", "1MB")
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		return s.Topics[1].Publisher.Publish(ctx, redeliver.Outgoing{}) != nil, "no alarm"
 	})
 	late, published := s.add(cfg), make(chan error)
 	go func() { published <- late.Publisher.Publish(t.Context(), redeliver.Outgoing{}) }()
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		return late.Stats().Acked == 500 && late.Health().Status == redeliver.HealthDegraded, fmt.Sprint(late.Health())
 	})
 	s.must(errors.Join(s.Topics[0].Close(), s.Topics[0].Publisher.Close()))

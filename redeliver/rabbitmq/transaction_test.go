@@ -7,8 +7,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // TestCommitAcksWithoutTheCopy shows why the consumer does not commit a copy and an ack in one transaction. RabbitMQ
@@ -41,9 +41,9 @@ func TestCommitAcksWithoutTheCopy(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				b := brokertest.Shared(t)
-				vhost := brokertest.VHost(t, b)
-				admin := brokertest.Channel(t, b, vhost)
+				b := rmqtest.Shared(t)
+				vhost := rmqtest.VHost(t, b)
+				admin := rmqtest.Channel(t, b, vhost)
 				for queue, limit := range map[string]int{"work": 10, "hold": 1} {
 					_, err := admin.QueueDeclare(queue, true, false, false, false,
 						amqp091.Table{"x-queue-type": kind, "x-max-length": limit, "x-overflow": "reject-publish"})
@@ -51,9 +51,9 @@ func TestCommitAcksWithoutTheCopy(t *testing.T) {
 				}
 				must(admin.QueueBind("hold", "hold", "amq.direct", false, nil))
 				original := amqp091.Publishing{MessageId: "original", DeliveryMode: amqp091.Persistent}
-				brokertest.Publish(t, b, vhost, "", "work", original, amqp091.Publishing{MessageId: "next"})
+				rmqtest.Publish(t, b, vhost, "", "work", original, amqp091.Publishing{MessageId: "next"})
 
-				ch := brokertest.Channel(t, b, vhost)
+				ch := rmqtest.Channel(t, b, vhost)
 				returns := ch.NotifyReturn(make(chan amqp091.Return, 1))
 				must(ch.Tx())
 				must(ch.Qos(1, 0, false))
@@ -72,22 +72,22 @@ func TestCommitAcksWithoutTheCopy(t *testing.T) {
 				case <-time.After(waitTimeout):
 				}
 				_ = ch.Close()
-				brokertest.WaitFor(t, func() (bool, string) {
+				rmqtest.WaitFor(t, func() (bool, string) {
 					q, err := admin.QueueDeclarePassive("work", true, false, false, false, nil)
 					return err == nil && q.Consumers == 0 && q.Messages > 0, fmt.Sprint(q, err)
 				})
 				copies := 0
 				if _, err := admin.QueueDeclarePassive("hold", true, false, false, false, nil); err == nil {
-					brokertest.WaitFor(t, func() (bool, string) {
-						return brokertest.Depth(t, b, vhost, "hold") >= tt.copies, "the copy has not arrived"
+					rmqtest.WaitFor(t, func() (bool, string) {
+						return rmqtest.Depth(t, b, vhost, "hold") >= tt.copies, "the copy has not arrived"
 					})
-					for _, d := range brokertest.Drain(t, b, vhost, "hold") {
+					for _, d := range rmqtest.Drain(t, b, vhost, "hold") {
 						if d.MessageId == original.MessageId {
 							copies++
 						}
 					}
 				}
-				left := brokertest.Drain(t, b, vhost, "work")
+				left := rmqtest.Drain(t, b, vhost, "work")
 				if len(left) != 1 || left[0].MessageId != "next" || copies != tt.copies {
 					t.Errorf("the commit left %d messages and %d copies, want only the next message and %d",
 						len(left), copies, tt.copies)

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -36,8 +36,8 @@ var strategies = map[topology.Strategy]func(*rmqtopology.Spec){
 }
 
 // strategiesOn are those that a broker knows.
-func strategiesOn(b *brokertest.Broker) map[topology.Strategy]func(*rmqtopology.Spec) {
-	if !brokertest.HasVersion(b, "4.3") {
+func strategiesOn(b *rmqtest.Broker) map[topology.Strategy]func(*rmqtopology.Spec) {
+	if !rmqtest.HasVersion(b, "4.3") {
 		return strategies
 	}
 	all := maps.Clone(strategies)
@@ -52,7 +52,7 @@ func strategiesOn(b *brokertest.Broker) map[topology.Strategy]func(*rmqtopology.
 // underStrategies runs a test on the shared broker under these strategies; none are all that it knows.
 func underStrategies(t *testing.T, test func(t *testing.T, change func(*rmqtopology.Spec)), only ...topology.Strategy) {
 	t.Helper()
-	for name, change := range strategiesOn(brokertest.Shared(t)) {
+	for name, change := range strategiesOn(rmqtest.Shared(t)) {
 		if len(only) == 0 || slices.Contains(only, name) {
 			t.Run(string(name), func(t *testing.T) { t.Parallel(); test(t, change) })
 		}
@@ -187,9 +187,9 @@ func (tr *trial) account() {
 func (tr *trial) collect() {
 	tr.Helper()
 	w := tr.w
-	tr.book.found(tr.book.dead, brokertest.Drain(tr.T, w.broker, w.vhost, w.spec.DeadLetterQueue))
+	tr.book.found(tr.book.dead, rmqtest.Drain(tr.T, w.broker, w.vhost, w.spec.DeadLetterQueue))
 	if w.spec.ParkedQueue != "" {
-		tr.book.found(tr.book.parked, brokertest.Drain(tr.T, w.broker, w.vhost, w.spec.ParkedQueue))
+		tr.book.found(tr.book.parked, rmqtest.Drain(tr.T, w.broker, w.vhost, w.spec.ParkedQueue))
 	}
 }
 
@@ -198,10 +198,10 @@ func (tr *trial) waiting() map[string]int {
 	tr.Helper()
 	depths := make(map[string]int)
 	for _, q := range tr.w.doc.WorkQueues() {
-		depths[q.Name] = brokertest.Depth(tr.T, tr.w.broker, tr.w.vhost, q.Name)
+		depths[q.Name] = rmqtest.Depth(tr.T, tr.w.broker, tr.w.vhost, q.Name)
 	}
 	for _, q := range tr.w.doc.HoldQueues {
-		depths[q.Name] = brokertest.Depth(tr.T, tr.w.broker, tr.w.vhost, q.Name)
+		depths[q.Name] = rmqtest.Depth(tr.T, tr.w.broker, tr.w.vhost, q.Name)
 	}
 	return depths
 }

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -63,7 +63,7 @@ func TestNothingIsLostOrStuck(t *testing.T) {
 			if got := slices.Sorted(maps.Keys(v.ended)); !slices.Equal(got, all) {
 				t.Errorf("%d messages ended, want %d", len(got), n)
 			}
-			if depth := brokertest.Depth(t, w.broker, w.vhost, "orders"); depth != 0 {
+			if depth := rmqtest.Depth(t, w.broker, w.vhost, "orders"); depth != 0 {
 				t.Errorf("%d messages left in the work queue", depth)
 			}
 		})

@@ -11,10 +11,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -35,7 +35,7 @@ func TestWideningRequeuesNothing(t *testing.T) {
 		}
 		return waitLong
 	})
-	ch := brokertest.Channel(t, w.broker, w.vhost)
+	ch := rmqtest.Channel(t, w.broker, w.vhost)
 	for _, id := range ids(messages) {
 		if err := ch.Publish("", "orders", false, false, amqp091.Publishing{MessageId: id}); err != nil {
 			t.Fatal(err)
@@ -68,7 +68,7 @@ func TestLostConnectionWithManyChannels(t *testing.T) {
 	cut.Store(true)
 	w.closeConnections()
 	l.await(redeliver.EventConnected, 2)
-	brokertest.WaitFor(t, func() (bool, string) {
+	rmqtest.WaitFor(t, func() (bool, string) {
 		acked := map[string]bool{}
 		for _, e := range l.of(redeliver.EventAcked) {
 			acked[e.Message.ID] = true
@@ -82,7 +82,7 @@ func TestLostConnectionWithManyChannels(t *testing.T) {
 func TestWideningUnderAChannelLimit(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	if status, answer := brokertest.Request(t, w.broker, http.MethodPut, "/api/user-limits/"+w.user+"/max-channels", map[string]int{"value": 10}); status != http.StatusNoContent {
+	if status, answer := rmqtest.Request(t, w.broker, http.MethodPut, "/api/user-limits/"+w.user+"/max-channels", map[string]int{"value": 10}); status != http.StatusNoContent {
 		t.Fatalf("limiting the channels: %d %s", status, answer)
 	}
 	w.publish(append(ids(2000), "good")...)
@@ -105,7 +105,7 @@ func TestSuspectsStaySingleBehindAFailure(t *testing.T) {
 	w := newWorld(t)
 	w.publish(ids(10)...)
 	for range w.doc.Retry.MaxRetries + 3 {
-		ch := brokertest.Channel(t, w.broker, w.vhost)
+		ch := rmqtest.Channel(t, w.broker, w.vhost)
 		for range 10 { // as a process does that dies
 			if _, ok, err := ch.Get("orders", false); !ok || err != nil {
 				t.Fatal(ok, err)
@@ -120,7 +120,7 @@ func TestSuspectsStaySingleBehindAFailure(t *testing.T) {
 	l := w.consume(redeliver.Config{}, g.handle)
 	g.next(t).answer <- redeliver.DeferFor(10 * time.Minute)
 	second := g.next(t)
-	if s := l.Stats(); s.Delivered != 2 || brokertest.Depth(t, w.broker, w.vhost, "orders") != 8 {
+	if s := l.Stats(); s.Delivered != 2 || rmqtest.Depth(t, w.broker, w.vhost, "orders") != 8 {
 		t.Errorf("more than one suspect was delivered: %+v", s)
 	}
 	second.answer <- redeliver.Ack()
@@ -178,7 +178,7 @@ func TestSlowHandlersPrefetchNothing(t *testing.T) {
 			<-ctx.Done()
 			return redeliver.Retry(ctx.Err())
 		})
-		brokertest.WaitFor(t, func() (bool, string) { return l.Stats().Running == redeliver.DefaultWorkers, fmt.Sprint(l.Stats()) })
+		rmqtest.WaitFor(t, func() (bool, string) { return l.Stats().Running == redeliver.DefaultWorkers, fmt.Sprint(l.Stats()) })
 		instances = append(instances, l)
 	}
 	for _, l := range instances {

@@ -9,7 +9,7 @@ import (
 	"go.opentelemetry.io/otel/metric"
 	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/statmetrics"
+	"github.com/redeliver/terraform-provider-redeliver/internal/metrics/statmetrics"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

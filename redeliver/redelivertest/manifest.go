@@ -10,11 +10,11 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

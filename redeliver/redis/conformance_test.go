@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/conformance"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

@@ -9,12 +9,12 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/redis"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/redistransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -82,9 +82,9 @@ type Credentials struct {
 }
 
 // connection validates the manifest and the connection settings.
-func (cfg Config) connection() (transport.Config, error) {
+func (cfg Config) connection() (redistransport.Config, error) {
 	login := cfg.Credentials
-	to := transport.Config{Manifest: cfg.Manifest.Contract(), Client: cfg.Client, Connection: api.Config{
+	to := redistransport.Config{Manifest: cfg.Manifest.Contract(), Client: cfg.Client, Connection: redisapi.Config{
 		URL: cfg.URL, TLS: cfg.TLS, Username: login.Username, Password: login.Password,
 		SentinelUsername: login.SentinelUsername, SentinelPassword: login.SentinelPassword,
 	}}
@@ -151,11 +151,11 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-func (cfg Config) open(ctx context.Context, to transport.Config, o consumer.Options) (*Consumer, error) {
+func (cfg Config) open(ctx context.Context, to redistransport.Config, o consumer.Options) (*Consumer, error) {
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, _ []*topology.ManifestTarget,
 	) (consumer.Transport, consumer.Publisher, error) {
 		to.Manifest = m
-		broker := transport.NewBroker(to, queue, o.Config)
+		broker := redistransport.NewBroker(to, queue, o.Config)
 		return broker, broker, nil // the engine closes the connection with its publisher
 	}
 	shards, err := consumer.Follow(ctx, cfg.Manifest, o)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/redistransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -28,7 +28,7 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 	}
 	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
 		to.Manifest = m
-		return transport.OpenSender(ctx, to, cfg.WaitForReplicas)
+		return redistransport.OpenSender(ctx, to, cfg.WaitForReplicas)
 	}
 	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

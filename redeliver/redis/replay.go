@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redistransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/redis"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
-	redistransfer "github.com/redeliver/terraform-provider-redeliver/internal/redis/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/redistransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -27,7 +27,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	if err != nil {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", err)
 	}
-	var conn *api.Conn
+	var conn *redisapi.Conn
 	defer func() {
 		if conn != nil {
 			_ = conn.Close()
@@ -36,7 +36,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	return consumer.Replay[*redistransfer.Entry]{
 		Manifest: to.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
 		Message: func(q topology.ManifestQueue, e *redistransfer.Entry) redeliver.Message {
-			return transport.MessageOf(e.ID, q.Redis.BodyField, e.Fields)
+			return redistransport.MessageOf(e.ID, q.Redis.BodyField, e.Fields)
 		},
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*redistransfer.Entry], error) {
 			if conn, err = to.Dial(ctx); err != nil {

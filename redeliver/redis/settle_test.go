@@ -13,10 +13,10 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

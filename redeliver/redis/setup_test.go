@@ -14,11 +14,11 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/redis"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/redistransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 )
@@ -34,7 +34,7 @@ var errBoom = errors.New("boom")
 type topic struct {
 	t      *testing.T
 	server *redistest.Server
-	admin  *api.Conn
+	admin  *redisapi.Conn
 	spec   redistopology.Spec
 	doc    topology.Manifest
 	urls   map[topology.AccessRole]string
@@ -200,7 +200,7 @@ func (o *topic) stored(stream string) (all []redeliver.Message) {
 		for _, text := range e.([]any)[1].([]any) {
 			fields = append(fields, text.(string))
 		}
-		all = append(all, transport.MessageOf(e.([]any)[0].(string), redistopology.DefaultBodyField, fields))
+		all = append(all, redistransport.MessageOf(e.([]any)[0].(string), redistopology.DefaultBodyField, fields))
 	}
 	return all
 }

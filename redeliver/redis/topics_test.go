@@ -9,9 +9,9 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/shared/sharedtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sharedtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 )

@@ -12,11 +12,11 @@ import (
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/conformance"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
@@ -180,14 +180,14 @@ func (c *conforming) take(queue string, from *types.Message) redeliver.Message {
 	if c.service.Deviates(sqstest.DeadLetterSource) && c.doc.Final == topology.FinalBroker && queue == c.doc.DeadLetter.Name {
 		from.Attributes[string(types.MessageSystemAttributeNameDeadLetterQueueSourceArn)] = c.doc.WorkQueue.ARN
 	}
-	return transport.MessageOf(from)
+	return sqstransport.MessageOf(from)
 }
 
 func (c *conforming) Messages(queue string) []redeliver.Message {
 	c.t.Helper()
 	url := c.url(queue)
 	out, err := c.client.ReceiveMessage(c.t.Context(), &awssqs.ReceiveMessageInput{
-		QueueUrl: &url, MaxNumberOfMessages: 10, MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: transport.SystemAttributes(),
+		QueueUrl: &url, MaxNumberOfMessages: 10, MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: sqstransport.SystemAttributes(),
 	})
 	if err != nil {
 		c.t.Fatal(err)

@@ -9,10 +9,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -129,7 +129,7 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 		return nil, err
 	}
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
-		broker := transport.NewBroker(transport.Config{
+		broker := sqstransport.NewBroker(sqstransport.Config{
 			Client: client, Topic: m.Topic, Queue: queue, Headers: m.Headers, AckEach: cfg.Consumer.AckEach, MaxReceives: sqstopology.MaxReceiveCount(m),
 			DrainTimeout: cfg.Consumer.WithDefaults().DrainTimeout,
 			Log:          cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic, "queue", queue.Name),
@@ -137,7 +137,7 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 		if len(targets) == 0 {
 			return broker, nil, nil
 		}
-		return broker, transport.NewPublisher(broker), nil
+		return broker, sqstransport.NewPublisher(broker), nil
 	}
 	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {
@@ -148,7 +148,7 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 
 // client is the configured client, or one that is made.
 func (cfg Config) client(ctx context.Context, doc topology.Manifest) (*sqs.Client, error) {
-	return transport.NewClient(ctx, doc, transport.ClientConfig{
+	return sqstransport.NewClient(ctx, doc, sqstransport.ClientConfig{
 		AWS: cfg.AWS, Client: cfg.Client, Region: cfg.Region, Endpoint: cfg.Endpoint,
 	})
 }

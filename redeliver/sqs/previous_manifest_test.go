@@ -9,8 +9,8 @@ import (
 
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -28,7 +28,7 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}
 	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
-		return transport.OpenSender(ctx, transport.NewBroker(transport.Config{
+		return sqstransport.OpenSender(ctx, sqstransport.NewBroker(sqstransport.Config{
 			Client: client, Topic: m.Topic, Queue: m.WorkQueue, Log: slog.New(slog.DiscardHandler),
 		}))
 	}

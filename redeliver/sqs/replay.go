@@ -6,11 +6,11 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqstransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
-	sqstransfer "github.com/redeliver/terraform-provider-redeliver/internal/sqs/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -40,7 +40,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	}
 	return consumer.Replay[*types.Message]{
 		Manifest: doc, Log: cfg.Consumer.WithDefaults().Logger, KeyIsQueue: true,
-		Message: func(_ topology.ManifestQueue, m *types.Message) redeliver.Message { return transport.MessageOf(m) },
+		Message: func(_ topology.ManifestQueue, m *types.Message) redeliver.Message { return sqstransport.MessageOf(m) },
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
 			client, err := cfg.client(ctx, doc)
 			return sqstransfer.Open(client, doc, q), err

@@ -7,9 +7,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/search"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
@@ -17,7 +17,7 @@ import (
 func TestSearch(t *testing.T) {
 	t.Parallel()
 	service := sqstest.Faux(t)
-	search.OnReal(t, sqstopology.Name, func(t *testing.T, s search.Scenario) search.Topic {
+	consumersearch.OnReal(t, sqstopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
 		t.Helper()
 		w := onFaux(t, func(spec *sqstopology.Spec) {
 			spec.Retry, spec.VisibilityTimeout = s.Retry(), s.Topic.VisibilityTimeout
@@ -29,14 +29,14 @@ func TestSearch(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = publisher.Close() })
-		return search.Topic{
+		return consumersearch.Topic{
 			Address: strings.TrimPrefix(service.Endpoint(), "http://"), Publisher: publisher,
-			Open: func(ctx context.Context, address string, cfg redeliver.Config, h redeliver.Handler) (search.Consumer, error) {
+			Open: func(ctx context.Context, address string, cfg redeliver.Config, h redeliver.Handler) (consumersearch.Consumer, error) {
 				settings := service.Config()
 				settings.BaseEndpoint = aws.String("http://" + address)
 				return sqs.Open(ctx, sqs.Config{AWS: &settings, Manifest: w.manifest, Consumer: cfg, Handler: h})
 			},
-			HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (search.Consumer, error) {
+			HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer, error) {
 				return sqs.HandleDead(ctx, sqs.Config{AWS: &direct, Manifest: w.manifest, Consumer: cfg}, h)
 			},
 		}

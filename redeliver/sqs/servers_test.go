@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

@@ -13,10 +13,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
-	transport "github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -77,7 +77,7 @@ var ErrUnfinished = errors.New("records stay in the queue")
 type Function struct {
 	queue    topology.ManifestQueue
 	mappings mappings
-	broker   *transport.Broker
+	broker   *sqstransport.Broker
 	batches  *consumer.Batches
 }
 
@@ -102,7 +102,7 @@ func open(ctx context.Context, cfg Config) (*Function, error) {
 	if err := brokers.All.Require(doc, sqstopology.Name); err != nil {
 		return nil, err
 	}
-	client, err := transport.NewClient(ctx, doc, transport.ClientConfig{
+	client, err := sqstransport.NewClient(ctx, doc, sqstransport.ClientConfig{
 		AWS: cfg.AWS, Client: cfg.Client, Endpoint: cfg.Endpoint,
 	})
 	if err != nil {
@@ -111,7 +111,7 @@ func open(ctx context.Context, cfg Config) (*Function, error) {
 	f := &Function{queue: doc.WorkQueue}
 	log := cfg.Consumer.WithDefaults().Logger.With("topic", doc.Topic, "queue", f.queue.Name)
 	f.mappings = mappings{declared: cfg.ReportBatchItemFailures, client: cfg.Mappings, queueARN: f.queue.ARN, log: log}
-	f.broker = transport.NewBroker(transport.Config{
+	f.broker = sqstransport.NewBroker(sqstransport.Config{
 		Client: client, Topic: doc.Topic, Queue: f.queue, Headers: doc.Headers, AckEach: cfg.Consumer.AckEach,
 		MaxReceives: sqstopology.MaxReceiveCount(doc), Log: log,
 	})
@@ -120,7 +120,7 @@ func open(ctx context.Context, cfg Config) (*Function, error) {
 		Connect: func(topology.Manifest, topology.ManifestQueue, []*topology.ManifestTarget) (
 			consumer.Transport, consumer.Publisher, error,
 		) {
-			return f.broker, transport.NewPromptPublisher(f.broker), nil
+			return f.broker, sqstransport.NewPromptPublisher(f.broker), nil
 		},
 	})
 	if err != nil {

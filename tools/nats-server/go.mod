@@ -1,4 +1,4 @@
-// Module nats-server pins the NATS server that tests and demos run, which internal/nats/natstest builds. It is a module of
+// Module nats-server pins the NATS server that tests and demos run, which internal/testkit/natstest builds. It is a module of
 // its own so that the server stays out of applications' module graphs.
 module github.com/redeliver/terraform-provider-redeliver/tools/nats-server
 

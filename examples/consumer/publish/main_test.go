@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/exampletest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/exampletest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

@@ -22,7 +22,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/exampletest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/exampletest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
 )

@@ -13,21 +13,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	kafkaadmin "github.com/redeliver/terraform-provider-redeliver/internal/kafka/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
-	natsadmin "github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/rabbitmq/config"
-	redisadmin "github.com/redeliver/terraform-provider-redeliver/internal/redis/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
-	rmqtopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
@@ -99,15 +99,15 @@ func login(t *testing.T, userURL string, envName func(string) string) []string {
 
 func onRabbitMQ(t *testing.T, s spec) (o topic) {
 	t.Helper()
-	b := brokertest.Shared(t)
-	vhost := brokertest.VHost(t, b)
+	b := rmqtest.Shared(t)
+	vhost := rmqtest.VHost(t, b)
 	orders := rmqtopology.Spec{
 		Identity: rmqtopology.Identity{Topic: "orders", VHost: vhost}, Retry: s.retry(delay), Sequenced: s.sequenced,
 		DeadLetterQueue: "orders-dlq", ParkedQueue: "orders-parked", Park: topology.ParkPublish,
 	}
 	objects, err := orders.Build()
 	must(t, err)
-	ch := brokertest.Channel(t, b, vhost)
+	ch := rmqtest.Channel(t, b, vhost)
 	for _, e := range objects.Exchanges {
 		must(t, ch.ExchangeDeclare(e.Name, e.Type, true, false, false, false, nil))
 	}
@@ -122,7 +122,7 @@ func onRabbitMQ(t *testing.T, s spec) (o topic) {
 	must(t, err)
 	may, err := rmqtopology.Permissions(doc, topology.AccessConsumer)
 	must(t, err)
-	user, password := brokertest.User(t, b, vhost, may.Configure, may.Write, may.Read)
+	user, password := rmqtest.User(t, b, vhost, may.Configure, may.Write, may.Read)
 	o.manifest, o.env = parse(t, doc), []string{
 		config.EnvName("amqp_endpoints") + "=amqp://" + b.Address(),
 		config.EnvName("username") + "=" + user, config.EnvName("password") + "=" + password,
@@ -132,7 +132,7 @@ func onRabbitMQ(t *testing.T, s spec) (o topic) {
 	must(t, err)
 	o.readOnly = func() ([]string, string) {
 		none := documented(t, "RabbitMQ | configure, write and read")[0]
-		user, password := brokertest.User(t, b, vhost, none, none, none, documented(t, "RabbitMQ | user tag")...)
+		user, password := rmqtest.User(t, b, vhost, none, none, none, documented(t, "RabbitMQ | user tag")...)
 		return []string{
 			config.EnvName("endpoints") + "=" + b.ManagementURL(), config.EnvName("vhost") + "=" + vhost,
 			config.EnvName("username") + "=" + user, config.EnvName("password") + "=" + password,
@@ -140,12 +140,12 @@ func onRabbitMQ(t *testing.T, s spec) (o topic) {
 	}
 	drained := map[string][]string{}
 	o.failed = func(q *topology.ManifestTarget) []string {
-		for _, d := range brokertest.Drain(t, b, vhost, q.Name) {
+		for _, d := range rmqtest.Drain(t, b, vhost, q.Name) {
 			drained[q.Name] = append(drained[q.Name], string(d.Body))
 		}
 		return drained[q.Name]
 	}
-	o.left = func() int { return brokertest.Depth(t, b, vhost, doc.WorkQueue.Name) }
+	o.left = func() int { return rmqtest.Depth(t, b, vhost, doc.WorkQueue.Name) }
 	return o
 }
 

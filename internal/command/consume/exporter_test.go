@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/command/commandtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 )
 
 // between returns the text between two marks in a file of the repository.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 const ackedPrefix = "acked "

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
 const monitoring = "../../../monitoring/"

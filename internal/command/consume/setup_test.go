@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/command/commandtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testproc"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
 func TestPublish(t *testing.T) {
@@ -33,7 +33,7 @@ func TestPublish(t *testing.T) {
 	piped.Stdin = strings.NewReader("3")
 	f.Must(piped.Run())
 
-	got := brokertest.Drain(t, brokertest.Shared(t), s.VHost, "orders")
+	got := rmqtest.Drain(t, rmqtest.Shared(t), s.VHost, "orders")
 	var bodies []string
 	for _, d := range got {
 		bodies = append(bodies, string(d.Body))

@@ -7,27 +7,27 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/brokertest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	rmq "github.com/redeliver/terraform-provider-redeliver/internal/topology/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // onRabbitMQ returns a topic in a vhost that does not exist.
-func onRabbitMQ(t *testing.T) (*fixture, rmq.Spec) {
+func onRabbitMQ(t *testing.T) (*fixture, rmqtopology.Spec) {
 	t.Helper()
-	return onNode(t, brokertest.Shared(t))
+	return onNode(t, rmqtest.Shared(t))
 }
 
-func onNode(t *testing.T, b *brokertest.Broker) (*fixture, rmq.Spec) {
+func onNode(t *testing.T, b *rmqtest.Broker) (*fixture, rmqtopology.Spec) {
 	t.Helper()
 	vhost := "dev-" + rand.Text()
-	t.Cleanup(func() { brokertest.Request(t, b, http.MethodDelete, "/api/vhosts/"+vhost, nil) })
+	t.Cleanup(func() { rmqtest.Request(t, b, http.MethodDelete, "/api/vhosts/"+vhost, nil) })
 	f := newFixture(t, strings.TrimPrefix(b.ManagementURL(), "http://"), b.Password(),
 		"REDELIVER_RABBITMQ_ENDPOINTS="+b.ManagementURL(), "AMQP_URL=amqp://"+b.Username()+":"+b.Password()+"@"+b.Address())
-	return f, rmq.Spec{
-		Identity: rmq.Identity{Topic: "orders", VHost: vhost}, DeadLetterQueue: "orders-dlq", Retry: retryOnce(),
-		Bindings: []rmq.Binding{{Source: "events", RoutingKey: "order.*"}},
+	return f, rmqtopology.Spec{
+		Identity: rmqtopology.Identity{Topic: "orders", VHost: vhost}, DeadLetterQueue: "orders-dlq", Retry: retryOnce(),
+		Bindings: []rmqtopology.Binding{{Source: "events", RoutingKey: "order.*"}},
 	}
 }
 
@@ -35,14 +35,14 @@ func TestRabbitMQStrategiesAndConventions(t *testing.T) {
 	t.Parallel()
 	for i, convention := range topology.ConventionsAndCustom() {
 		for j, strategy := range topology.Strategies() {
-			s := rmq.Spec{Identity: rmq.Identity{Topic: "orders", Convention: convention}, Retry: retryOnce()}
+			s := rmqtopology.Spec{Identity: rmqtopology.Identity{Topic: "orders", Convention: convention}, Retry: retryOnce()}
 			if s.DeadLetterQueue = "failed"; convention != topology.Custom {
 				s.DeadLetterQueue = s.DeadLetterQueueName()
 			}
 			switch s.Retry.Strategy = strategy; strategy {
 			case topology.InPlace:
 			case topology.BrokerDelayed:
-				s.QueueType, s.Retry.Delays, s.Retry.DelayMin, s.Retry.DelayMax = rmq.Quorum, nil, time.Second, time.Second
+				s.QueueType, s.Retry.Delays, s.Retry.DelayMin, s.Retry.DelayMax = rmqtopology.Quorum, nil, time.Second, time.Second
 			case topology.Hybrid:
 				s = s.WithExampleHolds(s.Retry.Delays)
 				s.Retry.HoldFrom = time.Second
@@ -59,7 +59,7 @@ func TestRabbitMQStrategiesAndConventions(t *testing.T) {
 				f, base := onRabbitMQ(t)
 				s.VHost, s.Bindings = base.VHost, base.Bindings
 				f.save("a", s)
-				if strategy == topology.BrokerDelayed && !brokertest.HasVersion(brokertest.Shared(t), "4.3") {
+				if strategy == topology.BrokerDelayed && !rmqtest.HasVersion(rmqtest.Shared(t), "4.3") {
 					f.Run("dev up a", 2, "use RabbitMQ 4.3 or later")
 					return
 				}
@@ -73,7 +73,7 @@ func TestRabbitMQStrategiesAndConventions(t *testing.T) {
 func TestRabbitMQShards(t *testing.T) {
 	t.Parallel()
 	f, s := onRabbitMQ(t)
-	s.Sequenced, s.SequenceShards, s.Bindings = true, 2, []rmq.Binding{{Source: "all"}}
+	s.Sequenced, s.SequenceShards, s.Bindings = true, 2, []rmqtopology.Binding{{Source: "all"}}
 	s.Convention = topology.Shove
 	f.save("a", s)
 	f.up("a", "guessed type: fanout")
@@ -86,14 +86,14 @@ func TestRabbitMQCustomTopicsShareQueues(t *testing.T) {
 	for _, strategy := range []topology.Strategy{topology.Republish, topology.DeadLetterLoop} {
 		f, s := onRabbitMQ(t)
 		s.Convention, s.Retry = topology.Custom, topology.RetryPolicy{Strategy: strategy, MaxRetries: 1}
-		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmq.ArgDeadLetterExchange: "dlx"}}
+		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgDeadLetterExchange: "dlx"}}
 		for _, s.Topic = range []string{"a", "b"} {
-			s.Bindings = []rmq.Binding{{Source: "amq.topic", RoutingKey: s.Topic + ".created"}}
-			hold := rmq.HoldRef{Name: "wait", Delay: time.Second}
+			s.Bindings = []rmqtopology.Binding{{Source: "amq.topic", RoutingKey: s.Topic + ".created"}}
+			hold := rmqtopology.HoldRef{Name: "wait", Delay: time.Second}
 			if strategy == topology.Republish {
 				hold.Route = &topology.ManifestRoute{Exchange: "retry", RoutingKey: s.Topic}
 			}
-			topic, err := s.WithHoldQueues([]rmq.HoldRef{hold})
+			topic, err := s.WithHoldQueues([]rmqtopology.HoldRef{hold})
 			f.Must(err)
 			f.save(s.Topic, topic)
 			f.up(s.Topic)
@@ -106,12 +106,12 @@ func TestRabbitMQCustomTopicsShareQueues(t *testing.T) {
 func TestRabbitMQKeepsExistingObjects(t *testing.T) {
 	t.Parallel()
 	f, s := onRabbitMQ(t)
-	s.Bindings = []rmq.Binding{{Source: "events", Arguments: topology.Arguments{"tenant": "acme"}}}
-	s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmq.ArgQuorumGroupSize: int64(3)}}
+	s.Bindings = []rmqtopology.Binding{{Source: "events", Arguments: topology.Arguments{"tenant": "acme"}}}
+	s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgQuorumGroupSize: int64(3)}}
 	f.save("a", s)
 	f.up("a", "guessed type: headers")
 	f.Run("publish a --body x", 2, "orders")
-	s.DeliveryLimit, s.Bindings = 99, []rmq.Binding{{Source: "events", RoutingKey: "key"}}
+	s.DeliveryLimit, s.Bindings = 99, []rmqtopology.Binding{{Source: "events", RoutingKey: "key"}}
 	f.save("changed", s)
 	f.Run("dev up changed", 1, "x-delivery-limit", "never changed")
 	f.Run("verify a", 0)
@@ -120,7 +120,7 @@ func TestRabbitMQKeepsExistingObjects(t *testing.T) {
 func TestRabbitMQBoots(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	b := brokertest.Dedicated(t, brokertest.Options{})
+	b := rmqtest.Dedicated(t, rmqtest.Options{})
 	f, s := onNode(t, b)
 	f.save("a", s)
 	f.Must(b.Halt())

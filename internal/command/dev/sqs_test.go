@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 var emulators = map[string]func(testing.TB) *sqstest.Service{
@@ -14,16 +14,16 @@ var emulators = map[string]func(testing.TB) *sqstest.Service{
 }
 
 // onSQS returns a topic whose URLs, account, region and key are not the emulator's.
-func onSQS(t *testing.T, emulator string) (*fixture, sqs.Spec) {
+func onSQS(t *testing.T, emulator string) (*fixture, sqstopology.Spec) {
 	t.Helper()
 	endpoint := emulators[emulator](t).Endpoint()
 	f := newFixture(t, strings.TrimPrefix(endpoint, "http://"), "hunter2",
 		"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=hunter2", "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_ENDPOINT_URL="+endpoint, "AWS_ENDPOINT_URL_SQS="+endpoint, "AWS_ENDPOINT_URL_STS="+endpoint)
 	const key = "arn:aws:kms:eu-north-1:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab"
-	s := sqs.Spec{
-		Identity:      sqs.Identity{Topic: sqstest.UniqueName(t), Region: "eu-north-1", Account: "111122223333"},
-		QueueSettings: sqs.QueueSettings{SSE: sqs.SSEKMS, KMSKey: key}, DeadLetterKMSKey: key, Retry: retryOnce(),
+	s := sqstopology.Spec{
+		Identity:      sqstopology.Identity{Topic: sqstest.UniqueName(t), Region: "eu-north-1", Account: "111122223333"},
+		QueueSettings: sqstopology.QueueSettings{SSE: sqstopology.SSEKMS, KMSKey: key}, DeadLetterKMSKey: key, Retry: retryOnce(),
 	}
 	s.DeadLetterQueue = s.DeadLetterQueueName()
 	return f, s
@@ -37,7 +37,7 @@ func TestSQS(t *testing.T) {
 				t.Parallel()
 				f, s := onSQS(t, emulator)
 				if s.FIFO = fifo; !fifo {
-					s.DeadLetterVia = sqs.ViaRedrive
+					s.DeadLetterVia = sqstopology.ViaRedrive
 				}
 				s.DeadLetterQueue = s.DeadLetterQueueName()
 				f.save("a", s)

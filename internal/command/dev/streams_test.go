@@ -5,20 +5,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-func onNATS(t *testing.T, jetStream string) (*fixture, nats.Spec) {
+func onNATS(t *testing.T, jetStream string) (*fixture, natstopology.Spec) {
 	t.Helper()
 	server := natstest.New(t, natstest.Options{JetStream: jetStream})
-	s := nats.Spec{DeadLetterQueue: "orders-dlq", ParkedQueue: "orders-parked", Retry: retryOnce()}
+	s := natstopology.Spec{DeadLetterQueue: "orders-dlq", ParkedQueue: "orders-parked", Retry: retryOnce()}
 	s.Topic, s.Replicas = "orders", 3
 	address := strings.TrimPrefix(server.Address(), "nats://")
 	return newFixture(t, address, server.Password(), "REDELIVER_NATS_URL="+server.URL()), s
@@ -56,10 +56,10 @@ func TestNATSExistingStream(t *testing.T) {
 	f.works("all", "--routing-key LOG.x")
 }
 
-func onRedis(t *testing.T) (*fixture, redis.Spec) {
+func onRedis(t *testing.T) (*fixture, redistopology.Spec) {
 	t.Helper()
 	server := redistest.New(t, redistest.Options{})
-	s := redis.Spec{DeadLetterQueue: "{orders}-dlq", ParkedQueue: "{orders}-parked", Retry: retryOnce()}
+	s := redistopology.Spec{DeadLetterQueue: "{orders}-dlq", ParkedQueue: "{orders}-parked", Retry: retryOnce()}
 	s.Topic = "orders"
 	return newFixture(t, server.Address(), server.Password(), "REDELIVER_REDIS_URL="+server.URL()), s
 }
@@ -73,20 +73,20 @@ func TestRedis(t *testing.T) {
 	f.up("a b")
 	f.works("a", "")
 	f.works("b", "")
-	conn, err := api.Dial(t.Context(), api.Config{URL: strings.TrimPrefix(f.env[0], "REDELIVER_REDIS_URL=")})
+	conn, err := redisapi.Dial(t.Context(), redisapi.Config{URL: strings.TrimPrefix(f.env[0], "REDELIVER_REDIS_URL=")})
 	f.Must(err)
 	defer conn.Close()
 	f.Must(conn.Expire(t.Context(), "orders", time.Hour).Err())
 	f.Run("dev up a", 1, "expiry")
 }
 
-func onKafka(t *testing.T) (*fixture, kafka.Spec) {
+func onKafka(t *testing.T) (*fixture, kafkatopology.Spec) {
 	t.Helper()
 	cluster := kafkatest.Shared(t)
-	s := kafka.Spec{Retry: retryOnce()}
+	s := kafkatopology.Spec{Retry: retryOnce()}
 	s.Topic, s.Partitions, s.ReplicationFactor, s.MaxMessageBytes = cluster.Name(t), 2, 3, 4<<20
 	s.DeadLetterQueue = s.FailureTopic(topology.RoleDeadLetter)
-	s.ExtraConfigs = map[string]string{kafka.MinInSync: "2", "confluent.value.schema.validation": "false"}
+	s.ExtraConfigs = map[string]string{kafkatopology.MinInSync: "2", "confluent.value.schema.validation": "false"}
 	address := cluster.Config().Brokers[0]
 	return newFixture(t, address, "hunter2", "REDELIVER_KAFKA_BROKERS="+address), s
 }
@@ -96,7 +96,7 @@ func TestKafka(t *testing.T) {
 	f, s := onKafka(t)
 	s.Retry.Strategy, s.Ladder = topology.Republish, []time.Duration{time.Second, 20 * topology.Day}
 	f.save("a", s)
-	reader := kafka.Spec{Identity: s.Identity, Existing: true, Retry: retryOnce()}
+	reader := kafkatopology.Spec{Identity: s.Identity, Existing: true, Retry: retryOnce()}
 	reader.ConsumerGroup = "billing"
 	reader.DeadLetterQueue = reader.FailureTopic(topology.RoleDeadLetter)
 	f.save("reader", reader)
@@ -109,11 +109,11 @@ func TestKafka(t *testing.T) {
 
 func TestKafkaExistingTopic(t *testing.T) {
 	t.Parallel()
-	for _, convention := range kafka.Conventions() {
+	for _, convention := range kafkatopology.Conventions() {
 		t.Run(string(convention), func(t *testing.T) {
 			t.Parallel()
 			f, s := onKafka(t)
-			s.TopicOptions, s.Existing, s.Sequenced = kafka.TopicOptions{}, true, true
+			s.TopicOptions, s.Existing, s.Sequenced = kafkatopology.TopicOptions{}, true, true
 			s.Convention, s.ConsumerGroup = convention, s.Topic
 			f.save("a", s)
 			f.up("a")

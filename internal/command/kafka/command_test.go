@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
 func TestVerify(t *testing.T) {

@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/command/commandtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/kafka/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	kafkatopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/kafka"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 )
@@ -78,8 +78,8 @@ func (f *fixture) run(line string, code int, texts ...string) string {
 func (f *fixture) as(acls ...kafkatest.ACL) {
 	f.T.Helper()
 	cfg := f.cluster.User(f.T, acls...)
-	f.SetEnv(admin.EnvName("brokers")+"="+cfg.Address(), admin.EnvName("sasl_mechanism")+"="+cfg.Mechanism,
-		admin.EnvName("username")+"="+cfg.Username, admin.EnvName("password")+"="+cfg.Password)
+	f.SetEnv(kafkaadmin.EnvName("brokers")+"="+cfg.Address(), kafkaadmin.EnvName("sasl_mechanism")+"="+cfg.Mechanism,
+		kafkaadmin.EnvName("username")+"="+cfg.Username, kafkaadmin.EnvName("password")+"="+cfg.Password)
 }
 
 // allow makes the user one who may do this to all topics of the test, and to its groups as far as that exists.

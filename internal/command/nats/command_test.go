@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
 func TestVerifyAndStatus(t *testing.T) {

@@ -3,10 +3,10 @@ package nats_test
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/command/commandtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
 func TestDomain(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/command/commandtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/nats/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	natstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/nats"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
 func TestMain(m *testing.M) { commandtest.Main(m) }
@@ -56,7 +56,7 @@ func (f *fixture) provision(s natstopology.Spec) topology.Manifest {
 	return m
 }
 
-func (f *fixture) as(userURL string) { f.As(userURL, f.server.Address(), admin.EnvName) }
+func (f *fixture) as(userURL string) { f.As(userURL, f.server.Address(), natsadmin.EnvName) }
 
 // discovering gives the user the operator's permissions on these topics, and those that discovery needs.
 func (f *fixture) discovering(manifests ...topology.Manifest) {

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	opsredis "github.com/redeliver/terraform-provider-redeliver/internal/ops/redis"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/redisops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
 func TestVerify(t *testing.T) {
@@ -159,8 +159,8 @@ func TestSharedDeadLetterQueue(t *testing.T) {
 
 func TestPurgeKeepsWhatArrivesAfterTheCount(t *testing.T) {
 	f := setup(t, redistest.Options{})
-	t.Setenv(admin.EnvName("url"), f.server.As(t, f.m, topology.AccessOperator))
-	broker := opsredis.New(opsredis.Access{})
+	t.Setenv(redisadmin.EnvName("url"), f.server.As(t, f.m, topology.AccessOperator))
+	broker := redisops.New(redisops.Access{})
 	defer broker.Close()
 	topic, err := broker.Open(t.Context(), f.m)
 	f.Must(err)

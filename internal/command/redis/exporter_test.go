@@ -3,7 +3,7 @@ package redis_test
 import (
 	"testing"
 
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
 func TestBacklog(t *testing.T) {

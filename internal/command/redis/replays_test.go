@@ -3,7 +3,7 @@ package redis_test
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/command/commandtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/admin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/api"
-	"github.com/redeliver/terraform-provider-redeliver/internal/redis/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	redistopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/redis"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
 func TestMain(m *testing.M) { commandtest.Main(m) }
@@ -22,7 +22,7 @@ const dlq, parked = "{orders}-dlq", "{orders}-parked"
 type fixture struct {
 	*commandtest.Shell
 	server *redistest.Server
-	conn   *api.Conn
+	conn   *redisapi.Conn
 	m      topology.Manifest
 }
 
@@ -63,7 +63,7 @@ func (f *fixture) provision(s redistopology.Spec) topology.Manifest {
 
 func (f *fixture) url() string { return "redis://" + f.server.Address() }
 
-func (f *fixture) as(userURL string) { f.As(userURL, f.url(), admin.EnvName) }
+func (f *fixture) as(userURL string) { f.As(userURL, f.url(), redisadmin.EnvName) }
 
 // discovery has the rules that the operator's note names.
 const discovery = "+scan +info %R~*"
@@ -102,7 +102,7 @@ func (f *fixture) stored(stream string) (messages []redistopology.Message) {
 	entries, err := f.conn.Do(f.T.Context(), "xrange", stream, "-", "+").Slice()
 	f.Must(err)
 	for _, entry := range entries {
-		id, fields := api.EntryOf(entry)
+		id, fields := redisapi.EntryOf(entry)
 		messages = append(messages, redistopology.Decode(id, "payload", fields))
 	}
 	return messages

@@ -14,7 +14,7 @@
 //	activity.go    whether anything goes on
 //
 // It does what the settle table needs, as the broker of the emulated version
-// does it, and no more: the conformance suite (internal/consumer/conformance)
+// does it, and no more: the conformance suite (internal/testkit/conformance)
 // runs on it and on real brokers, and where the two disagree this package is
 // wrong. It checks no permissions, keeps no lengths, expires nothing by the
 // message's own expiration, and knows direct exchanges only. Of SQS it does what

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	sqstopology "github.com/redeliver/terraform-provider-redeliver/internal/topology/sqs"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

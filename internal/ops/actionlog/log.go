@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 )
 
 // version changes only if a key changes its meaning.

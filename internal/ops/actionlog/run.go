@@ -8,9 +8,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/transfer"
 )
 
 // On returns the request with its topic and queue.

@@ -3,8 +3,8 @@ package brokers
 import (
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/topologytest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/topologytest"
 )
 
 func TestRequire(t *testing.T) {

@@ -1,0 +1,95 @@
+package kafkaadmin
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"unicode"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+	mskiam "github.com/twmb/franz-go/pkg/sasl/aws"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
+)
+
+// Settings are the connection settings, by the names of the provider's attributes: brokers (separated by commas), tls,
+// ca_cert, client_cert, client_key, sasl_mechanism, username, password and token. A certificate implies tls.
+// AWS_MSK_IAM takes its credentials from the AWS SDK's default sources.
+type Settings struct {
+	// Given are the attributes or flags that are set. The others come from the environment.
+	Given  map[string]string
+	Getenv func(string) string
+}
+
+// EnvName is the environment variable of a setting, such as REDELIVER_KAFKA_BROKERS.
+func EnvName(setting string) string { return "REDELIVER_KAFKA_" + strings.ToUpper(setting) }
+
+// Text is the text of a setting, "" if it is not set.
+func (s Settings) Text(setting string) string {
+	if text, given := s.Given[setting]; given {
+		return text
+	}
+	return s.Getenv(EnvName(setting))
+}
+
+// Read makes the configuration of a connection. No error quotes a secret.
+func (s Settings) Read() (kafkaapi.Config, error) {
+	cfg := kafkaapi.Config{
+		Brokers:   strings.FieldsFunc(s.Text("brokers"), func(r rune) bool { return r == ',' || unicode.IsSpace(r) }),
+		Mechanism: s.Text("sasl_mechanism"), Username: s.Text("username"), Password: s.Text("password"),
+	}
+	if len(cfg.Brokers) == 0 {
+		return cfg, fmt.Errorf("no Kafka broker is configured: set %s, for example to localhost:9092", EnvName("brokers"))
+	}
+	if token := strings.TrimSpace(s.Text("token")); token != "" {
+		cfg.Token = func(context.Context) (string, error) { return token, nil }
+	}
+	if strings.EqualFold(cfg.Mechanism, kafkaapi.MSKIAM) {
+		cfg.AWS = defaultAWSCredentials()
+	}
+	if _, err := cfg.Opts(); err != nil {
+		return cfg, err
+	}
+	return cfg, s.readTLS(&cfg)
+}
+
+func (s Settings) readTLS(cfg *kafkaapi.Config) (err error) {
+	ca, cert, key := s.Text("ca_cert"), s.Text("client_cert"), s.Text("client_key")
+	implied := ca+cert+key != "" || cfg.NeedsTLS()
+	wanted := implied
+	if text := s.Text("tls"); text != "" {
+		if wanted, err = strconv.ParseBool(text); err != nil {
+			return fmt.Errorf("%s is not valid: use true or false", EnvName("tls"))
+		}
+	}
+	switch {
+	case wanted:
+		if cfg.TLS, err = tlsconfig.Load(ca, cert, key); err != nil {
+			return fmt.Errorf("TLS for Kafka: %w", err)
+		}
+	case implied:
+		return fmt.Errorf("the Kafka setting tls is false, but certificates, addresses with SSL:// and %s need TLS: "+
+			"remove one of them", kafkaapi.MSKIAM)
+	}
+	return nil
+}
+
+// defaultAWSCredentials reads the AWS SDK's configuration at the first login. The SDK renews credentials that expire.
+func defaultAWSCredentials() func(context.Context) (mskiam.Auth, error) {
+	load := sync.OnceValues(func() (aws.Config, error) { return awsconfig.LoadDefaultConfig(context.Background()) })
+	return func(ctx context.Context) (mskiam.Auth, error) {
+		loaded, err := load()
+		if err != nil {
+			return mskiam.Auth{}, fmt.Errorf("cannot read the configuration of the AWS SDK: %w", err)
+		}
+		c, err := loaded.Credentials.Retrieve(ctx)
+		if err != nil {
+			return mskiam.Auth{}, fmt.Errorf("cannot get AWS credentials: %w", err)
+		}
+		return mskiam.Auth{AccessKey: c.AccessKeyID, SecretKey: c.SecretAccessKey, SessionToken: c.SessionToken}, nil
+	}
+}

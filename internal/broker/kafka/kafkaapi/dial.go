@@ -1,0 +1,110 @@
+package kafkaapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+)
+
+// RequestTimeout bounds a request that does not wait for records.
+const RequestTimeout = 15 * time.Second
+
+// Dial returns a client once a broker has answered it. The options come after those of the configuration. The context
+// bounds only this call.
+func Dial(ctx context.Context, cfg Config, more ...kgo.Opt) (*kgo.Client, error) {
+	opts, err := cfg.Opts()
+	if err != nil {
+		return nil, err
+	}
+	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{offsetsByName()}, opts, more)...)
+	if err != nil {
+		return nil, fmt.Errorf("the options for Kafka are invalid: %w", err)
+	}
+	if err := cfg.probe(ctx, client); err != nil {
+		client.Close()
+		return nil, fmt.Errorf("cannot connect to Kafka at %s: %w", cfg.Address(), err)
+	}
+	return client, nil
+}
+
+// offsetsByName makes Kafka name the topics of a group's offsets. Later versions of the request return ids. The client
+// looks those up in a cache that concurrent requests prune, and then reports a live topic as missing.
+func offsetsByName() kgo.Opt {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 9)
+	return kgo.MaxVersions(versions)
+}
+
+// probe asks the bootstrap servers for the cluster's brokers. If those have other addresses, it asks a few of them too.
+func (cfg Config) probe(ctx context.Context, client *kgo.Client) error {
+	limited, cancel := context.WithTimeout(ctx, RequestTimeout)
+	defer cancel()
+	cluster, err := askAny(limited, client.SeedBrokers())
+	if err != nil {
+		return cfg.explain(err)
+	}
+	var (
+		brokers   []*kgo.Broker
+		addresses []string
+	)
+	for _, b := range cluster.Brokers {
+		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		if slices.Contains(cfg.Seeds(), address) {
+			return nil
+		}
+		if len(brokers) < 3 {
+			brokers, addresses = append(brokers, client.Broker(int(b.NodeID))), append(addresses, address)
+		}
+	}
+	// A lack of time proves nothing here: the client may have spent it on a bootstrap server that is down.
+	if _, err := askAny(limited, brokers); err != nil && limited.Err() == nil {
+		return fmt.Errorf("the cluster sends clients to %s: %w; check the brokers' advertised.listeners",
+			strings.Join(addresses, ","), err)
+	}
+	return ctx.Err()
+}
+
+// askAny asks all brokers at once, so that a silent one delays nothing. If none answers, it prefers the error of one
+// that accepted the connection.
+func askAny(ctx context.Context, brokers []*kgo.Broker) (*kmsg.MetadataResponse, error) {
+	answers, failures := make(chan *kmsg.MetadataResponse, len(brokers)), make(chan error, len(brokers))
+	for _, broker := range brokers {
+		go func() {
+			// Canceling a request would break a connection that the client uses.
+			request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
+			if answer, err := request.RequestWith(context.WithoutCancel(ctx), broker); err != nil {
+				failures <- err
+			} else {
+				answers <- answer
+			}
+		}()
+	}
+	var failure error
+	for range brokers {
+		select {
+		case answer := <-answers:
+			return answer, nil
+		case err := <-failures:
+			if failure == nil || isDialError(failure) {
+				failure = err
+			}
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return nil, failure
+}
+
+func isDialError(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	return ok && failed.Op == "dial"
+}

@@ -1,0 +1,35 @@
+package kafkaapi
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+)
+
+// IsRetriable reports whether Kafka answered that the request may succeed later. A missing topic is a final answer.
+func IsRetriable(err error) bool { return kerr.IsRetriable(err) && !IsMissing(err) }
+
+// Retry repeats a request while its error [IsRetriable], for at most [RequestTimeout]. The client retries failed
+// connections itself, but only some of these answers. If the context ends, the error is Kafka's last answer.
+func Retry(ctx context.Context, send func() error) error {
+	err := send()
+	deadline := time.Now().Add(RequestTimeout)
+	for IsRetriable(err) && time.Now().Before(deadline) && sleep.For(ctx, 250*time.Millisecond) == nil {
+		if next := send(); next == nil || ctx.Err() == nil {
+			err = next
+		}
+	}
+	return err
+}
+
+// Retried is [Retry] for a request with a result.
+func Retried[T any](ctx context.Context, send func() (T, error)) (result T, err error) {
+	err = Retry(ctx, func() (err error) {
+		result, err = send()
+		return err
+	})
+	return result, err
+}

@@ -1,0 +1,82 @@
+package kafkatransfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/cursor"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+)
+
+const (
+	// fetchBytes bounds a fetch. Kafka returns a larger batch all the same.
+	fetchBytes = 1 << 20
+	// fetchTimeout allows for the election of a leader.
+	fetchTimeout = 2 * kafkaapi.RequestTimeout
+	fetchPause   = 250 * time.Millisecond
+)
+
+var (
+	decompressor = kgo.DefaultDecompressor()
+	// errEmpty does not mean that there is no record: a throttled fetch and a slow remote one are empty too.
+	errEmpty = errors.New("the broker returned no records")
+)
+
+// fetch returns the committed records from an offset on, and the higher offset to go on from. The client's own
+// consumer does not tell that offset, so a scan with it could not end after aborted or compacted records.
+func (s *source) fetch(ctx context.Context, id int32, offset int64) ([]*kgo.Record, int64, error) {
+	limited, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	for {
+		records, next, err := s.fetchOnce(limited, id, offset)
+		if errors.Is(err, kerr.OffsetOutOfRange) { // retention may have deleted the records
+			starts, _ := cursor.Offsets(limited, kadm.NewClient(s.client).ListStartOffsets, s.Topic)
+			next = starts[id].Offset
+		}
+		if next > offset {
+			return records, next, nil
+		}
+		err = cmp.Or(err, errEmpty)
+		if answer, answered := errors.AsType[*kerr.Error](err); !answered || answer.Retriable {
+			if sleep.For(limited, fetchPause) == nil {
+				if failed := s.refresh(limited); failed == nil {
+					continue
+				} else if limited.Err() == nil {
+					err = failed
+				}
+			}
+		}
+		err = fmt.Errorf("reading partition %d of Kafka topic %q at offset %d: %w", id, s.Topic, offset, err)
+		return nil, 0, cmp.Or(context.Cause(ctx), err)
+	}
+}
+
+func (s *source) fetchOnce(ctx context.Context, id int32, offset int64) ([]*kgo.Record, int64, error) {
+	wanted := kmsg.NewFetchRequestTopicPartition()
+	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = id, offset, fetchBytes
+	request := kmsg.NewPtrFetchRequest()
+	request.ReplicaID, request.IsolationLevel, request.MinBytes, request.MaxWaitMillis = -1, 1, 1, 500
+	request.Topics = []kmsg.FetchRequestTopic{
+		{Topic: s.Topic, TopicID: s.detail.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}},
+	}
+	response, err := request.RequestWith(ctx, s.client.Broker(int(s.detail.Partitions[id].Leader)))
+	if err == nil {
+		err = kerr.ErrorForCode(response.ErrorCode)
+	}
+	if err != nil || len(response.Topics) == 0 || len(response.Topics[0].Partitions) == 0 {
+		return nil, 0, err
+	}
+	got, next := kgo.ProcessFetchPartition(
+		kgo.ProcessFetchPartitionOpts{Topic: s.Topic, Partition: id, Offset: offset, IsolationLevel: kgo.ReadCommitted()},
+		&response.Topics[0].Partitions[0], decompressor, nil)
+	return got.Records, next, got.Err
+}

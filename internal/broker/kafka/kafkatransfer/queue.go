@@ -1,0 +1,80 @@
+package kafkatransfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+// Selection says which records a run takes, and how fast.
+type Selection = transfer.Selection[*kgo.Record]
+
+type queue struct {
+	client *kgo.Client
+	m      topology.Manifest
+	source topology.KafkaQueue
+}
+
+// Open opens a topic's dead-letter or parked queue. A run that writes opens further clients with the options of this
+// one, which must not consume.
+func Open(client *kgo.Client, m topology.Manifest, source topology.ManifestQueue) transfer.Queue[*kgo.Record] {
+	q := queue{client, m, *source.Kafka}
+	if m.Discovery != nil { // a Kafka topic that was selected by name has its consumers' group, which must not move
+		q.source.Group = kafkatopology.CursorGroup(q.source.Topic)
+	}
+	return q
+}
+
+func (queue) Abilities() transfer.Abilities { return transfer.Abilities{Broker: "Kafka"} }
+
+func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transfer.Report, error) {
+	r := &run{Selection: s, Report: transfer.Report{Left: -1}}
+	defer r.close()
+	if err := q.prepare(ctx, r, to); err != nil {
+		return r.Report, cmp.Or(context.Cause(ctx), advise(err))
+	}
+	err := r.run(ctx)
+	return r.Report, advise(err)
+}
+
+// prepare runs every check before anything changes.
+func (q queue) prepare(ctx context.Context, r *run, to transfer.Target) (err error) {
+	if err := transfer.ValidatePace(r.Limit, r.Rate); err != nil {
+		return err
+	}
+	if r.source, err = openSource(ctx, q.client, q.source); err != nil {
+		return err
+	}
+	if to.IsSet() {
+		target := TargetOf(q.m, to)
+		if target.Topic == q.source.Topic {
+			return errors.New("the target is the source queue")
+		}
+		if r.route, err = OpenRoute(ctx, q.client, target); err != nil {
+			return err
+		}
+		r.RoutingKey = target.Topic
+	}
+	r.marker = &marker{source: r.source, limit: progress.MaxMetadata}
+	if r.DryRun {
+		return nil
+	}
+	return r.marker.acquire(ctx)
+}
+
+// advise adds the fix to an error that an ACL caused.
+func advise(err error) error {
+	if kafkaapi.IsDenied(err) {
+		return fmt.Errorf("%w; redeliver permissions MANIFEST --role operator prints the ACLs to add", err)
+	}
+	return err
+}

@@ -1,0 +1,128 @@
+package kafkatransfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+// ErrUnconfirmed says that a request got no final answer, so the broker may have carried it out.
+var ErrUnconfirmed = errors.New("the broker did not confirm the request")
+
+const (
+	// largestBatch is below Kafka's limit for a request.
+	largestBatch = 96 << 20
+	// overhead is more than a record and its batch need beside the key, the value and the headers.
+	overhead = 128
+)
+
+// history lists the headers that a replay removes.
+var history = slices.DeleteFunc(
+	append(transfer.HistoryHeaders(kafkatopology.Conventions(), kafkatopology.Headers),
+		record.HeaderSpringDue, record.HeaderSpringFirstSeen),
+	func(name string) bool { return name == "" })
+
+// Route is a target that passed its checks.
+type Route struct {
+	Target
+	// Warnings name accepted risks, and the other groups that receive the copies.
+	Warnings []string
+	producer *kgo.Client
+	maxBytes int
+}
+
+func newRoute(like *kgo.Client, t Target, maxBytes int, warnings []string) (*Route, error) {
+	producer, err := kgo.NewClient(append(slices.Clone(like.Opts()),
+		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.AllowIdempotentProduceCancellation(),
+		// The target's limit applies after compression. Every client can read gzip.
+		kgo.ProducerBatchMaxBytes(largestBatch), kgo.ProducerBatchCompression(kgo.GzipCompression()),
+	)...)
+	if err != nil {
+		return nil, err
+	}
+	return &Route{Target: t, Warnings: warnings, producer: producer, maxBytes: maxBytes}, nil
+}
+
+// Close ends the route's connections.
+func (r *Route) Close() { r.producer.Close() }
+
+// Add writes copies of records in order, and returns nil for each that all in-sync replicas have. It returns fewer
+// results after a failure that would hit the next records too.
+func (r *Route) Add(ctx context.Context, records []*kgo.Record) (errs []error) {
+	for len(records) > 0 {
+		var copies []*kgo.Record
+		// Kafka refuses a whole batch, so a record that may be too large goes alone.
+		for size := 0; len(copies) < len(records); {
+			next := r.copyOf(records[len(copies)])
+			if size += sizeOf(next); size > min(r.maxBytes, largestBatch) && len(copies) > 0 {
+				break
+			}
+			copies = append(copies, next)
+		}
+		results := r.produce(ctx, copies)
+		errs, records = append(errs, results...), records[len(copies):]
+		if slices.ContainsFunc(results, func(err error) bool { return err != nil && !isAboutRecord(err) }) {
+			break
+		}
+	}
+	return errs
+}
+
+func (r *Route) produce(ctx context.Context, copies []*kgo.Record) []error {
+	ctx, cancel := context.WithTimeout(ctx, 2*kafkaapi.RequestTimeout)
+	defer cancel()
+	errs := make([]error, len(copies))
+	for _, result := range r.producer.ProduceSync(ctx, copies...) { // in the order of the answers
+		if result.Err != nil {
+			errs[slices.Index(copies, result.Record)] = r.explain(result.Err)
+		}
+	}
+	return errs
+}
+
+// copyOf has no timestamp, so the producer stamps it afresh. With the old one, retention could delete it at once.
+func (r *Route) copyOf(from *kgo.Record) *kgo.Record {
+	if !r.Replay {
+		return &kgo.Record{Topic: r.Topic, Key: from.Key, Value: from.Value, Headers: from.Headers}
+	}
+	replays := topology.Replays(record.Headers(from)[topology.HeaderReplays]) + 1
+	made, _ := record.Copy(from, r.Topic, map[string]any{topology.HeaderReplays: replays}, history) // a number is valid
+	return made
+}
+
+func sizeOf(r *kgo.Record) int {
+	size := overhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += len(h.Key) + len(h.Value) + 10 // and their two lengths
+	}
+	return size
+}
+
+// isAboutRecord reports whether other records may still be accepted.
+func isAboutRecord(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) ||
+		errors.Is(err, kerr.InvalidRecord)
+}
+
+func (r *Route) explain(err error) error {
+	switch {
+	case errors.Is(err, kerr.InvalidRecord):
+	case isAboutRecord(err):
+		err = fmt.Errorf("%w; raise its %s", err, kafkatopology.MaxMessageBytes)
+	case kafkaapi.IsDenied(err):
+		return fmt.Errorf("this user may not write to Kafka topic %q: allow Write on it", r.Topic)
+	default:
+		err = fmt.Errorf("%w: %w", ErrUnconfirmed, err)
+	}
+	return fmt.Errorf("writing to Kafka topic %q: %w", r.Topic, err)
+}

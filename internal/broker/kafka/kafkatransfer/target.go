@@ -1,0 +1,236 @@
+package kafkatransfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+// Target is where copies go.
+type Target struct {
+	// Topic is the Kafka topic.
+	Topic string
+	// Work is the work queue that the copies are for, if Topic is its replay topic, or its work topic in a replay.
+	Work *topology.KafkaQueue
+	// Discovered says that only names link Work to Topic.
+	Discovered bool
+	// Own says that Topic is the topic's own dead-letter or parked queue.
+	Own bool
+	// Replay resets each record's history, and counts the replay in a header.
+	Replay bool
+	// AcceptLoss turns the refusal of a risk into a warning.
+	AcceptLoss bool
+}
+
+// TargetOf resolves a target. A name is that of a Kafka topic, or else that of one group's work queue, which stands for
+// the group's replay target.
+func TargetOf(m topology.Manifest, to transfer.Target) Target {
+	t := Target{Topic: to.Queue, Replay: to.Replay, AcceptLoss: to.AcceptLoss}
+	t.Own = kafkatopology.HasFailureQueue(m, to.Queue)
+	m = m.TopicOf(to.Queue)
+	work := m.WorkQueue.Kafka
+	if work == nil {
+		return t
+	}
+	if to.Queue == "" || to.Queue == m.WorkQueue.Name && to.Queue != work.Topic {
+		t.Topic = kafkatopology.ReplayTarget(m)
+	}
+	if to.Replay && t.Topic == work.Topic || t.Topic == work.ReplayTopic {
+		t.Work, t.Discovered = work, m.Discovery != nil
+	}
+	return t
+}
+
+// OpenRoute refuses a target that could lose records, and lists every risk. The route must be closed.
+func OpenRoute(ctx context.Context, client *kgo.Client, t Target) (*Route, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*kafkaapi.RequestTimeout)
+	defer cancel()
+	if err := kafkatopology.ValidateName("the target", t.Topic); err != nil {
+		return nil, err
+	}
+	if _, err := describe(ctx, client, t.Topic); kafkaapi.IsDenied(err) {
+		return nil, fmt.Errorf("this user may not write to Kafka topic %q: check the name, and allow Write on it", t.Topic)
+	} else if err != nil {
+		return nil, err
+	}
+	c := check{Target: t, adm: kadm.NewClient(client), maxBytes: kafkatopology.DefaultMaxMessageBytes}
+	if err := cmp.Or(kafkaapi.Retry(ctx, func() error { return c.configs(ctx) }), c.readers(ctx)); err != nil {
+		return nil, err
+	}
+	if len(c.risks) > 0 && !t.AcceptLoss {
+		return nil, errors.New(strings.Join(c.risks, "; ") + "; or accept the loss (--accept-loss)")
+	}
+	for _, risk := range c.risks {
+		c.warn("messages may be lost, because %s.", risk)
+	}
+	return newRoute(client, t, c.maxBytes, c.warnings)
+}
+
+// check collects what is known about a target. It skips a read that an ACL denies, and says so.
+type check struct {
+	Target
+	adm             *kadm.Client
+	risks, warnings []string
+	// maxBytes is the target's limit for a batch.
+	maxBytes int
+	// retention is 0 if there is no limit.
+	retention time.Duration
+}
+
+func (c *check) risk(format string, args ...any) {
+	c.risks = append(c.risks, fmt.Sprintf(format, args...))
+}
+
+func (c *check) warn(format string, args ...any) {
+	c.warnings = append(c.warnings, fmt.Sprintf(format, args...))
+}
+
+func (c *check) configs(ctx context.Context) error {
+	described, err := c.adm.DescribeTopicConfigs(ctx, c.Topic)
+	var topic kadm.ResourceConfig
+	if err == nil {
+		topic, err = described.On(c.Topic, nil)
+	}
+	if err = cmp.Or(err, topic.Err); kafkaapi.IsDenied(err) {
+		c.warn("the retention of Kafka topic %q was not checked: allow DescribeConfigs on it.", c.Topic)
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("reading the configs of Kafka topic %q: %w", c.Topic, err)
+	}
+	for _, config := range topic.Configs {
+		n, err := strconv.Atoi(config.MaybeValue())
+		switch {
+		case config.Key == kafkatopology.CleanupPolicy && strings.Contains(config.MaybeValue(), "compact"):
+			c.risk("Kafka topic %q is compacted, so a copy and a newer record with its key can replace each other: "+
+				"choose another target with --to", c.Topic)
+		case config.Key == kafkatopology.RetentionBytes && err == nil && n >= 0:
+			c.risk("Kafka topic %q deletes unread records beyond %d bytes in a partition: set its %s to -1",
+				c.Topic, n, config.Key)
+		case config.Key == kafkatopology.MaxMessageBytes && err == nil:
+			c.maxBytes = n
+		case config.Key == kafkatopology.RetentionMs:
+			c.retention = kafkatopology.RetentionOf(map[string]string{config.Key: config.MaybeValue()})
+		}
+	}
+	slices.Sort(c.risks)
+	return nil
+}
+
+// readers says who receives the copies.
+func (c *check) readers(ctx context.Context) error {
+	switch {
+	case c.Work != nil && c.Topic == c.Work.ReplayTopic:
+		return c.ownGroup(ctx)
+	case c.Own:
+		return nil
+	}
+	groups, others := c.otherGroups(ctx), "This user can see no other group that does."
+	if len(groups) > 0 {
+		others = "The others that this user can see are " + topology.QuotedList(groups) + "."
+	} else if c.Work == nil && c.retention > 0 {
+		c.risk("Kafka topic %q deletes records after %s, and this user can see no group that reads it: set its %s to -1",
+			c.Topic, topology.FormatDuration(c.retention), kafkatopology.RetentionMs)
+	}
+	if c.Replay || len(groups) > 0 {
+		c.warn("every group that reads Kafka topic %q receives these messages. %s", c.Topic, others)
+	}
+	return nil
+}
+
+// ownGroup checks that the group reads its replay topic. The topic keeps the copies for a group that is not running.
+func (c *check) ownGroup(ctx context.Context) error {
+	group := c.Work.Group
+	subscribed, err := kafkaapi.Retried(ctx, func() (map[string][]string, error) { return subscriptions(ctx, c.adm, group) })
+	switch topics, running := subscribed[group]; {
+	case kafkaapi.IsDenied(err):
+		c.warn("the consumers of group %q were not checked: allow Describe on it.", group)
+	case err != nil:
+		return fmt.Errorf("describing group %q: %w", group, err)
+	case !running:
+		c.warn("group %q has no running consumer. The messages wait in Kafka topic %q, which only consumers of the "+
+			"redeliver library read.", group, c.Topic)
+		return c.retired(ctx)
+	case !slices.Contains(topics, c.Topic):
+		c.risk("no running consumer of group %q reads its replay topic %q: deploy a consumer with this manifest, or "+
+			"reach every group with --to %s", group, c.Topic, c.Work.Topic)
+	}
+	return nil
+}
+
+// retired refuses a discovered replay topic without consumers if its work topic has another one. A change of
+// consumer_group leaves the old one behind, and Kafka does not record which is current.
+func (c *check) retired(ctx context.Context) error {
+	if !c.Discovered {
+		return nil
+	}
+	topics, err := c.adm.ListTopics(kadm.WithAuthorizedOps(ctx))
+	if err != nil {
+		return fmt.Errorf("listing the Kafka topics: %w", err)
+	}
+	others := slices.DeleteFunc(topics.Names(), func(name string) bool {
+		return name == c.Topic || !kafkatopology.IsReplayTopicOf(name, c.Work.Topic, topics.Has)
+	})
+	if len(others) > 0 {
+		c.risk("replay topic %q may be retired, because group %q has no running consumer and Kafka topic %q also has %s: "+
+			"start the consumers, or pass the current manifest, with --other-topics if consumer_group has changed",
+			c.Topic, c.Work.Group, c.Work.Topic, topology.QuotedList(others))
+	}
+	return nil
+}
+
+// otherGroups lists the other groups that read the topic. Kafka shows only those that the user may describe, so a
+// failed request only shortens a list that is incomplete anyway.
+func (c *check) otherGroups(ctx context.Context) []string {
+	listed, _ := kafkaapi.Retried(ctx, func() (kadm.ListedGroups, error) { return c.adm.ListGroups(ctx) })
+	groups := slices.DeleteFunc(listed.Groups(), func(group string) bool { return c.Work != nil && group == c.Work.Group })
+	if len(groups) == 0 {
+		return nil
+	}
+	subscribed, _ := subscriptions(ctx, c.adm, groups...)
+	commits := c.adm.FetchManyOffsets(ctx, groups...)
+	return slices.DeleteFunc(groups, func(group string) bool {
+		reads := len(commits[group].Fetched[c.Topic]) > 0 || slices.Contains(subscribed[group], c.Topic)
+		return !reads || group == kafkatopology.CursorGroup(c.Topic)
+	})
+}
+
+// subscriptions returns the topics that the members of each running group read, under either group protocol.
+func subscriptions(ctx context.Context, adm *kadm.Client, groups ...string) (map[string][]string, error) {
+	topics := map[string][]string{}
+	classic, err := adm.DescribeGroups(ctx, groups...)
+	var others []string
+	for name, group := range classic {
+		if kafkaapi.IsMissing(group.Err) || group.State == "Dead" {
+			others = append(others, name)
+		} else {
+			err = cmp.Or(err, group.Err)
+		}
+		for _, member := range group.Members {
+			if joined, ok := member.Join.AsConsumer(); ok && len(joined.Topics) > 0 { // none during a rebalance
+				topics[name] = append(topics[name], joined.Topics...)
+			}
+		}
+	}
+	if len(others) > 0 {
+		modern, _ := adm.DescribeConsumerGroups(ctx, others...) // a broker may lack this protocol
+		for name, group := range modern {
+			for _, member := range group.Members {
+				topics[name] = slices.Concat(topics[name], member.SubscribedTopics, member.TargetAssignment.Topics())
+			}
+		}
+	}
+	return topics, err
+}

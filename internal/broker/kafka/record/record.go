@@ -1,0 +1,164 @@
+// Package record reads and writes the ids and headers of Kafka's records. It does no I/O.
+package record
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+const headerShoveID = "Shove-Message-Id"
+
+// ID is the id in a record's headers, or else its position as TOPIC:PARTITION:OFFSET.
+func ID(r *kgo.Record) string {
+	if id := ownID(r); len(id) > 0 {
+		return string(id)
+	}
+	var buffer [64]byte
+	b := append(append(buffer[:0], r.Topic...), ':')
+	b = append(strconv.AppendInt(b, int64(r.Partition), 10), ':')
+	return string(strconv.AppendInt(b, r.Offset, 10))
+}
+
+func ownID(r *kgo.Record) []byte {
+	if id := last(r, topology.HeaderMessageID); len(id) > 0 {
+		return id
+	}
+	return last(r, headerShoveID)
+}
+
+func last(r *kgo.Record, header string) []byte {
+	for i := len(r.Headers) - 1; i >= 0; i-- {
+		if r.Headers[i].Key == header {
+			return r.Headers[i].Value
+		}
+	}
+	return nil
+}
+
+// Headers returns a record's headers without its id, or nil. A value is a string, or bytes if it is not UTF-8. A
+// repeated header is a []any of those. Of Spring's headers only the last counts, and its numbers are int64.
+func Headers(r *kgo.Record) (headers map[string]any) {
+	for _, h := range r.Headers {
+		if h.Key == topology.HeaderMessageID {
+			continue
+		}
+		if headers == nil {
+			headers = make(map[string]any, len(r.Headers))
+		}
+		value := decode(h)
+		switch earlier := headers[h.Key].(type) {
+		case nil:
+		case []any:
+			earlier = append(earlier, value)
+			value = earlier
+		default:
+			if !isSpring(h.Key) {
+				value = []any{earlier, value}
+			}
+		}
+		headers[h.Key] = value
+	}
+	return headers
+}
+
+func decode(h kgo.RecordHeader) any {
+	if width, binary := springNumbers[h.Key]; binary {
+		if n, ok := decodeNumber(h.Value, width); ok {
+			return n
+		}
+		return h.Value
+	}
+	if utf8.Valid(h.Value) {
+		return string(h.Value)
+	}
+	return h.Value
+}
+
+// AppendHeaders appends headers in the order of their names. It reverses [Headers], and writes other scalars as text.
+func AppendHeaders(to []kgo.RecordHeader, headers map[string]any) ([]kgo.RecordHeader, error) {
+	const usualCount, usualSize = 16, 16
+	names := slices.AppendSeq(make([]string, 0, usualCount), maps.Keys(headers))
+	all := make([]byte, 0, usualSize*len(headers)) // the values share it
+	slices.Sort(names)
+	for _, name := range names {
+		values := []any{headers[name]}
+		if repeated, ok := values[0].([]any); ok {
+			values = repeated
+		}
+		for _, value := range values {
+			b, ok := value.([]byte)
+			if !ok && value != nil {
+				if b, ok = encode(all, name, value); !ok {
+					return nil, fmt.Errorf("header %q is a %T, which Kafka cannot carry: use text, bytes or a number",
+						name, value)
+				}
+				b, all = slices.Clip(b), b[len(b):]
+			}
+			to = append(to, kgo.RecordHeader{Key: name, Value: b})
+		}
+	}
+	return to, nil
+}
+
+// encode appends a value that is not bytes.
+func encode(b []byte, name string, value any) ([]byte, bool) {
+	if width, binary := springNumbers[name]; binary {
+		if n, ok := topology.HeaderInteger(value); ok {
+			return append(b, encodeNumber(n, width)...), true
+		}
+	}
+	switch v := value.(type) { // every copy has these
+	case string:
+		return append(b, v...), true
+	case int32:
+		return strconv.AppendInt(b, int64(v), 10), true
+	case int64:
+		return strconv.AppendInt(b, v, 10), true
+	}
+	text, ok := topology.ScalarText(value)
+	return append(b, text...), ok
+}
+
+// Copy returns a record for another topic, with the same id, key and value. It has the headers in set, and the
+// original's other headers byte for byte, except those in unset. It has no timestamp, so the producer stamps it afresh.
+func Copy(r *kgo.Record, topic string, set map[string]any, unset []string) (*kgo.Record, error) {
+	headers := make([]kgo.RecordHeader, 0, len(r.Headers)+len(set)+1)
+	for _, h := range r.Headers {
+		if _, replaced := set[h.Key]; !replaced && !slices.Contains(unset, h.Key) {
+			headers = append(headers, h)
+		}
+	}
+	headers, err := AppendHeaders(headers, set)
+	made := &kgo.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: headers}
+	if len(ownID(made)) == 0 {
+		made.Headers = append(made.Headers, kgo.RecordHeader{Key: topology.HeaderMessageID, Value: []byte(ID(r))})
+	}
+	return made, err
+}
+
+// SetOrigin adds a record's position, and the group that read it, to the headers for its copy.
+func SetOrigin(set map[string]any, r *kgo.Record, group string, c topology.Convention) {
+	set[kafkatopology.HeaderTopic], set[kafkatopology.HeaderPartition] = r.Topic, r.Partition
+	set[kafkatopology.HeaderOffset], set[kafkatopology.HeaderGroup] = r.Offset, group
+	if c == topology.Spring {
+		setSpringOrigin(set, r, group)
+	}
+}
+
+// HasOrigin reports whether a record is a copy that says where it was first read.
+func HasOrigin(r *kgo.Record) bool {
+	return last(r, kafkatopology.HeaderTopic) != nil || last(r, springOriginal+"topic") != nil
+}
+
+func isSpring(header string) bool {
+	return strings.HasPrefix(header, "kafka_") || strings.HasPrefix(header, "retry_topic-")
+}

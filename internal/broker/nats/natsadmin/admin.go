@@ -1,0 +1,162 @@
+// Package natsadmin creates, updates and deletes streams and consumers on NATS JetStream. It knows nothing of Terraform.
+//
+// [Check] says what a [Change] would do, and [Write] makes it. Write can be repeated after a failure, and so can the
+// change back.
+package natsadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// Change creates a queue (From is nil), deletes one (To is nil), or updates one.
+type Change struct {
+	From, To *topology.JetStreamQueue
+	// Replace says that From is deleted, and To is created afterwards. Write takes these as two changes.
+	Replace bool
+	// AcceptLoss lets Write delete a stream that has messages.
+	AcceptLoss bool
+	// FormerWait is how long the retries of a message can take under From.
+	FormerWait time.Duration
+	// Owner is noted on what an update creates, for [FindStream] and [FindConsumer].
+	Owner string
+}
+
+// Result is what a write did, even if it failed.
+type Result struct {
+	// Incomplete says that a create failed and could not remove its stream.
+	Incomplete bool
+	// Warnings are sentences about defaults that were lowered to a limit.
+	Warnings []string
+}
+
+type writer struct {
+	Result
+	conn  *natsapi.Conn
+	owner string
+	// stop is the caller's context. It ends only the moving of messages: the other steps are short, and always finish.
+	stop context.Context //nolint:containedctx // a writer lives for one call
+}
+
+// Write makes a change that has passed [Check].
+func Write(ctx context.Context, conn *natsapi.Conn, c Change) (Result, error) {
+	if err := ctx.Err(); err != nil {
+		return Result{}, err
+	}
+	w := &writer{conn: conn, owner: c.Owner, stop: ctx}
+	var err error
+	switch ctx := context.WithoutCancel(ctx); {
+	case c.From == nil:
+		err = w.create(ctx, *c.To)
+	case c.To == nil:
+		err = w.delete(ctx, *c.From, c.AcceptLoss)
+	default:
+		err = w.update(ctx, *c.From, *c.To)
+	}
+	return w.Result, err
+}
+
+// Apply creates or updates a queue's stream, unless that is managed elsewhere, and its consumer.
+func Apply(ctx context.Context, conn *natsapi.Conn, q topology.JetStreamQueue) error {
+	_, err := Write(ctx, conn, Change{From: &q, To: &q})
+	return err
+}
+
+// create changes nothing that exists. If the consumer fails, it removes the stream again.
+func (w *writer) create(ctx context.Context, q topology.JetStreamQueue) error {
+	if !q.Existing {
+		if err := w.writeStream(ctx, create, q.Stream, natstopology.Stream.Write(nil, q.StreamSettings)); err != nil {
+			return err
+		}
+	}
+	err := w.writeConsumer(ctx, create, q.Stream, q.Consumer, natstopology.Consumer.Write(nil, q.ConsumerSettings))
+	if err != nil && !q.Existing {
+		w.Incomplete = w.delete(ctx, q, false) != nil
+	}
+	return err
+}
+
+func (w *writer) update(ctx context.Context, from, to topology.JetStreamQueue) error {
+	live, err := read(ctx, w.conn, from)
+	if err != nil {
+		return err
+	}
+	if live.renamed != nil && live.renamed.Name() != to.Stream {
+		if err := w.undoRename(ctx, live, to); err != nil {
+			return err
+		}
+	}
+	if from.Stream != to.Stream {
+		return w.rename(ctx, from, to)
+	}
+	if !to.Existing {
+		if err := w.applyStream(ctx, to.Stream, to.StreamSettings); err != nil {
+			return err
+		}
+	}
+	return w.updateConsumer(ctx, from, to)
+}
+
+// delete deletes a queue's stream, or only its consumer if the stream is managed elsewhere.
+func (w *writer) delete(ctx context.Context, q topology.JetStreamQueue, acceptLoss bool) error {
+	live, err := read(ctx, w.conn, q)
+	switch {
+	case err != nil || live.stream == nil:
+		return err
+	case q.Existing:
+		for _, c := range live.spare {
+			err = errors.Join(err, w.deleteConsumer(ctx, q.Stream, c.Name))
+		}
+		if live.consumer != nil && err == nil {
+			err = w.deleteConsumer(ctx, q.Stream, live.consumer.Name)
+		}
+		return err
+	case acceptLoss:
+		return w.deleteStream(ctx, q.Stream)
+	}
+	return w.retire(ctx, q, func() error { return nil })
+}
+
+// retire deletes a queue's stream if it is empty after drain. NATS has no conditional delete, so the stream first gives
+// up its subjects, and confirms no message after the count. It gets them back if it stays.
+func (w *writer) retire(ctx context.Context, q topology.JetStreamQueue, drain func() error) error {
+	live, err := w.conn.Stream(ctx, q.Stream)
+	if err != nil {
+		return unlessMissing(err)
+	}
+	if !natstopology.TakesPublishes(live.Settings()) {
+		return w.deleteEmptyStream(ctx, q.Stream)
+	}
+	open := live.Config
+	if natstopology.IsClosed(q.Stream, live.Settings()) { // by an earlier attempt
+		open = open.WithSubjects(natstopology.ListOf(q.StreamSettings, natstopology.Subjects)...)
+	}
+	err = w.writeStream(ctx, update, q.Stream, open.WithSubjects(natstopology.DeletingSubject(q.Stream)))
+	if err == nil {
+		err = drain()
+	}
+	if err == nil {
+		err = w.deleteEmptyStream(ctx, q.Stream)
+	}
+	if err != nil {
+		return errors.Join(err, unlessMissing(w.writeStream(ctx, update, q.Stream, open)))
+	}
+	return nil
+}
+
+func (w *writer) deleteEmptyStream(ctx context.Context, name string) error {
+	live, err := w.conn.Stream(ctx, name)
+	switch {
+	case err != nil:
+		return err
+	case live.State.Msgs > 0:
+		return fmt.Errorf("stream %q received %s and was not deleted: stop its publishers and drain it", name, messages(live.State.Msgs))
+	}
+	return w.deleteStream(ctx, name)
+}

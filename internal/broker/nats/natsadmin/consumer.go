@@ -1,0 +1,95 @@
+package natsadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// updateConsumer changes a queue's consumer within its stream, and replaces it if the server cannot change it.
+func (w *writer) updateConsumer(ctx context.Context, from, to topology.JetStreamQueue) error {
+	live, err := read(ctx, w.conn, from)
+	if err != nil {
+		return err
+	}
+	if live.consumer == nil {
+		config := natstopology.Consumer.Write(nil, to.ConsumerSettings)
+		config.SetNote(natstopology.Owner, w.owner)
+		return w.writeConsumer(ctx, create, to.Stream, to.Consumer, config)
+	}
+	for _, c := range live.spare {
+		if err := w.deleteConsumer(ctx, to.Stream, c.Name); err != nil {
+			return err
+		}
+	}
+	differences, replace, err := live.compareConsumer(ctx, w.conn, to)
+	if replace && err == nil {
+		*live.consumer, err = w.replaceConsumer(ctx, live, from.Consumer, to)
+	}
+	if err != nil || !replace && len(differences) == 0 {
+		return err
+	}
+	// This also removes the note of a replacement.
+	return w.writeConsumer(ctx, update, to.Stream, to.Consumer,
+		natstopology.Consumer.Write(live.consumer.Config, to.ConsumerSettings))
+}
+
+// replaceConsumer returns the new consumer. Until the caller's last write, every consumer involved has a note with the
+// name that the state knows, by which [read] finds it.
+func (w *writer) replaceConsumer(
+	ctx context.Context, live liveQueue, known string, to topology.JetStreamQueue,
+) (natsapi.Consumer, error) {
+	old, base := *live.consumer, live.consumer.Config
+	if old.Settings()[natstopology.DeliverSubject] != "" {
+		base = nil // the other fields of a push consumer are invalid too
+	}
+	config := natstopology.Consumer.Write(base, to.ConsumerSettings)
+	config.SetNote(natstopology.Replacing, known)
+	config.SetNote(natstopology.Owner, w.owner)
+	var err error
+	switch {
+	case live.has(natstopology.RetentionWorkQueue):
+		// A work queue allows no second consumer, and keeps its messages without one.
+		config.StartAt(0)
+		if err = w.deleteConsumer(ctx, to.Stream, old.Name); err != nil {
+			break
+		}
+		if err = w.writeConsumer(ctx, create, to.Stream, to.Consumer, config); err != nil {
+			err = errors.Join(err, w.writeConsumer(ctx, create, to.Stream, old.Name, old.Config))
+		}
+	case old.Name == to.Consumer:
+		// A temporary consumer keeps the position, and the messages of an interest stream, while the name is free.
+		temporary := fmt.Sprintf("redeliver-%08x", crc32.ChecksumIEEE([]byte(old.Name)))
+		if err = w.handOver(ctx, to.Stream, old.Name, temporary, config); err == nil {
+			err = w.handOver(ctx, to.Stream, temporary, to.Consumer, config)
+		}
+	default:
+		err = w.handOver(ctx, to.Stream, old.Name, to.Consumer, config)
+	}
+	if err != nil {
+		return old, err
+	}
+	return w.conn.Consumer(ctx, to.Stream, to.Consumer)
+}
+
+// handOver creates a consumer at the position of another one, and then deletes that.
+func (w *writer) handOver(ctx context.Context, stream, from, to string, config natstopology.Config) error {
+	old, err := w.conn.Consumer(ctx, stream, from)
+	if err != nil {
+		return err
+	}
+	old.Config.SetNote(natstopology.Replacing, config.Note(natstopology.Replacing))
+	if err := w.writeConsumer(ctx, update, stream, from, old.Config); err != nil {
+		return err
+	}
+	config.StartAt(old.Position())
+	if err := w.writeConsumer(ctx, create, stream, to, config); err != nil {
+		return err
+	}
+	return w.deleteConsumer(ctx, stream, from)
+}

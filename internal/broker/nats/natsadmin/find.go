@@ -1,0 +1,48 @@
+package natsadmin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// FindStream reads a queue's stream. If that is missing, it returns the stream that the same owner renamed it to: an
+// apply can be killed after its last write, and before the new name is saved.
+func FindStream(ctx context.Context, conn *natsapi.Conn, name, owner string) (natsapi.Stream, error) {
+	stream, missing := conn.Stream(ctx, name)
+	if !natsapi.IsMissing(missing) || owner == "" {
+		return stream, missing
+	}
+	all, err := conn.Streams(ctx)
+	for _, s := range all {
+		if s.Config.Note(natstopology.Owner) == owner {
+			return s, nil
+		}
+	}
+	if err != nil && !natsapi.IsDenied(err) {
+		return stream, err
+	}
+	return stream, missing
+}
+
+// FindConsumer is [FindStream] for a consumer. It leaves an unfinished replacement to the next update.
+func FindConsumer(ctx context.Context, conn *natsapi.Conn, stream, name, owner string) (natsapi.Consumer, error) {
+	consumer, missing := conn.Consumer(ctx, stream, name)
+	if !errors.Is(missing, jetstream.ErrConsumerNotFound) || owner == "" {
+		return consumer, missing
+	}
+	all, err := conn.Consumers(ctx, stream)
+	for _, c := range all {
+		if c.Config.Note(natstopology.Owner) == owner && c.Config.Note(natstopology.Replacing) == "" {
+			return c, nil
+		}
+	}
+	if err != nil && !natsapi.IsDenied(err) {
+		return consumer, err
+	}
+	return consumer, missing
+}

@@ -1,0 +1,144 @@
+package natsadmin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// liveQueue is a queue on the server. A missing stream or consumer is nil.
+type liveQueue struct {
+	stream *natsapi.Stream
+	// consumer has another name if an interrupted replacement has deleted the queue's own.
+	consumer *natsapi.Consumer
+	// renamed is the stream that an interrupted rename created, and spare are the consumers that an interrupted
+	// replacement left.
+	renamed *natsapi.Stream
+	spare   []natsapi.Consumer
+}
+
+func read(ctx context.Context, c *natsapi.Conn, q topology.JetStreamQueue) (live liveQueue, err error) {
+	stream, err := c.Stream(ctx, q.Stream)
+	if err != nil {
+		return live, unlessMissing(err)
+	}
+	if cluster := stream.Cluster; cluster != nil && cluster.Name != "" && cluster.Leader == "" {
+		return live, fmt.Errorf("stream %q has no leader, so its messages cannot be counted: try again when the cluster has recovered", q.Stream)
+	}
+	live.stream = &stream
+	if name := stream.Config.Note(natstopology.RenamingTo); name != "" && !q.Existing {
+		switch renamed, err := c.Stream(ctx, name); {
+		case unlessMissing(err) != nil:
+			return live, err
+		case renamed.Config.Note(natstopology.RenamedFrom) == q.Stream:
+			live.renamed = &renamed
+		}
+	}
+	return live, live.readConsumers(ctx, c, q)
+}
+
+func (l *liveQueue) readConsumers(ctx context.Context, c *natsapi.Conn, q topology.JetStreamQueue) error {
+	consumer, err := c.Consumer(ctx, q.Stream, q.Consumer)
+	if err == nil {
+		l.consumer = &consumer
+	}
+	if unlessMissing(err) != nil || err == nil && consumer.Config.Note(natstopology.Replacing) == "" ||
+		l.stream.State.Consumers == 0 {
+		return unlessMissing(err)
+	}
+	all, err := c.Consumers(ctx, q.Stream)
+	l.spare = slices.DeleteFunc(all, func(other natsapi.Consumer) bool {
+		return other.Name == q.Consumer || other.Config.Note(natstopology.Replacing) != q.Consumer
+	})
+	if l.consumer == nil && len(l.spare) > 0 {
+		l.consumer, l.spare = &l.spare[0], l.spare[1:]
+	}
+	if natsapi.IsDenied(err) && l.consumer == nil { // creating a consumer needs no permission to list the others
+		return nil
+	}
+	return err
+}
+
+// owns reports whether a consumer belongs to the queue.
+func (l liveQueue) owns(stream, consumer string) bool {
+	return l.consumer != nil && l.consumer.Stream == stream &&
+		(l.consumer.Name == consumer || slices.ContainsFunc(l.spare, func(c natsapi.Consumer) bool {
+			return c.Name == consumer
+		}))
+}
+
+func (l liveQueue) has(retention string) bool {
+	return l.stream.Settings()[natstopology.Retention] == retention
+}
+
+func (l liveQueue) unacked() uint64 { return uint64(max(0, l.consumer.NumAckPending)) }
+
+// compareConsumer lists how the live consumer differs from that of to, and reports whether an update cannot change
+// that. An update keeps the consumer's position, so a work queue would keep forever its stranded messages, and the
+// earlier messages of a subject that is added to the filter.
+func (l liveQueue) compareConsumer(
+	ctx context.Context, c *natsapi.Conn, to topology.JetStreamQueue,
+) (differences []topology.Difference, replace bool, err error) {
+	settings, err := c.Observe(ctx, *l.stream, *l.consumer, to.ConsumerSettings)
+	differences = natstopology.Consumer.Diff(to.ConsumerSettings, settings)
+	return differences, l.consumer.Name != to.Consumer ||
+		slices.ContainsFunc(differences, func(d topology.Difference) bool {
+			return natstopology.Consumer.Fixed(d.Key) || d.Key == natstopology.Stranded ||
+				d.Key == natstopology.FilterSubjects && l.has(natstopology.RetentionWorkQueue)
+		}), err
+}
+
+// maxLookups bounds the subjects whose last message countDropped reads. It counts all messages of the others.
+const maxLookups = 256
+
+// countDropped counts a stream's messages whose subjects match before and do not match after. It leaves out the
+// subjects that have no message at or after a position.
+func countDropped(
+	ctx context.Context, c *natsapi.Conn, stream string, before, after []string, position uint64,
+) (dropped uint64, err error) {
+	counts, err := c.Subjects(ctx, stream, slices.DeleteFunc(before, func(pattern string) bool {
+		return slices.ContainsFunc(after, func(kept string) bool { return natstopology.Covers(kept, pattern) })
+	}))
+	lookups := 0
+	for subject, n := range counts {
+		if natstopology.OverlapsAny(after, subject) {
+			continue
+		}
+		if lookups++; position == 0 || lookups > maxLookups || !endsBefore(ctx, c, stream, subject, position) {
+			dropped += n
+		}
+	}
+	return dropped, err
+}
+
+// endsBefore reports whether a subject's last message is known to be before a position.
+func endsBefore(ctx context.Context, c *natsapi.Conn, stream, subject string, position uint64) bool {
+	text, _ := json.Marshal(subject) // a string always encodes
+	last, err := natsapi.Call[struct {
+		Message struct {
+			Sequence uint64 `json:"seq"`
+		} `json:"message"`
+	}](ctx, c, "STREAM.MSG.GET."+stream, fmt.Appendf(nil, `{"last_by_subj":%s}`, text))
+	return err == nil && last.Message.Sequence < position
+}
+
+// streamsOf names the streams with a subject that overlaps this one.
+func streamsOf(ctx context.Context, c *natsapi.Conn, subject string) ([]string, error) {
+	filter, _ := json.Marshal(subject) // a string always encodes
+	names, err := natsapi.Call[struct {
+		Streams []string `json:"streams"`
+	}](ctx, c, "STREAM.NAMES", fmt.Appendf(nil, `{"subject":%s}`, filter))
+	return names.Streams, err
+}
+
+func messages(n uint64) string {
+	if n == 1 {
+		return "1 message"
+	}
+	return fmt.Sprintf("%d messages", n)
+}

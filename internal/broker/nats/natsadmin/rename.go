@@ -1,0 +1,146 @@
+package natsadmin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natstransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// Obstacle says why no update leads from From to To while messages flow, and what to do instead; "" if one does.
+func (c Change) Obstacle() string {
+	if c.From == nil || c.To == nil || c.Replace {
+		return ""
+	}
+	const (
+		optOut = " To replace it now, and accept the interruption and the loss of its messages, " +
+			"set delete_non_empty = true."
+		recreate = "Drain the queue, remove the resource in one apply, and add it in the next." + optOut
+		add      = "Add a second topic, and remove this one when it is drained." + optOut
+	)
+	from, to := c.From, c.To
+	if from.Stream == to.Stream {
+		for _, d := range natstopology.Stream.Diff(to.StreamSettings, from.StreamSettings) {
+			if natstopology.Stream.Fixed(d.Key) && !from.Existing && !to.Existing {
+				return fmt.Sprintf("NATS cannot change %s of stream %q, "+
+					"and publishes fail while a stream is replaced. If the queue's "+
+					"subject may change, give the queue a new name too, which moves its messages. Otherwise: %s", d.Key,
+					from.Stream, recreate)
+			}
+		}
+		return ""
+	}
+	old, next := natstopology.ListOf(from.StreamSettings, natstopology.Subjects), to.Subjects
+	switch {
+	case from.Existing || to.Existing:
+		return fmt.Sprintf("NATS cannot move consumer %q with its backlog from stream %q to stream %q. %s",
+			from.Consumer, from.Stream, to.Stream, add)
+	case natstopology.Intersect(old, next):
+		return fmt.Sprintf("NATS cannot hand the subjects of stream %q to stream %q without refusing publishes in "+
+			"between. %s", from.Stream, to.Stream, recreate)
+	case onlySubject(from.StreamSettings) == "" || onlySubject(to.StreamSettings) == "":
+		return fmt.Sprintf("The messages of stream %q cannot move to stream %q, "+
+			"because one of them has wildcards or several subjects. %s", from.Stream, to.Stream, add)
+	case from.StreamSettings[natstopology.DenyDelete] != "" ||
+		from.StreamSettings[natstopology.Retention] != natstopology.RetentionWorkQueue:
+		return fmt.Sprintf("The messages of stream %q cannot move, because it denies deletes or is no work queue. %s",
+			from.Stream, add)
+	}
+	return ""
+}
+
+// onlySubject is the subject of a stream that has one, without wildcards; otherwise it is "".
+func onlySubject(stream topology.JetStreamSettings) string {
+	subjects := natstopology.ListOf(stream, natstopology.Subjects)
+	if len(subjects) == 1 && natstopology.IsLiteral(subjects[0]) {
+		return subjects[0]
+	}
+	return ""
+}
+
+// rename creates the new stream, moves the messages, and deletes the old one. Each stream has a note that names the
+// other.
+func (w *writer) rename(ctx context.Context, from, to topology.JetStreamQueue) error {
+	old, err := w.conn.Stream(ctx, from.Stream)
+	if err == nil {
+		old.Config.SetNote(natstopology.RenamingTo, to.Stream)
+		err = w.writeStream(ctx, update, from.Stream, old.Config)
+	}
+	if unlessMissing(err) != nil {
+		return err
+	}
+	live, err := w.conn.Stream(ctx, to.Stream)
+	if unlessMissing(err) != nil {
+		return err
+	}
+	do, base := update, live.Config
+	if err != nil {
+		do, base = create, old.Config // for its placement, compression and description
+	}
+	config := natstopology.Stream.Write(base, withoutSizeLimit(to.StreamSettings))
+	config.SetNote(natstopology.RenamedFrom, from.Stream)
+	config.SetNote(natstopology.Owner, w.owner)
+	if err := w.writeStream(ctx, do, to.Stream, config); err != nil {
+		return err
+	}
+	if err := w.updateConsumer(ctx, to, to); err != nil {
+		return err
+	}
+	return w.merge(ctx, from, to.Stream, func() error { return w.applyStream(ctx, to.Stream, to.StreamSettings) })
+}
+
+// undoRename moves the messages of an interrupted rename back, and deletes the stream that it created.
+func (w *writer) undoRename(ctx context.Context, live liveQueue, to topology.JetStreamQueue) error {
+	name, settings := live.stream.Name(), withoutSizeLimit(live.stream.Settings())
+	if subject := onlySubject(to.StreamSettings); to.Stream == name && subject != "" {
+		settings[natstopology.Subjects] = subject // the rename may have closed the stream
+	}
+	if err := w.applyStream(ctx, name, settings); err != nil {
+		return err
+	}
+	return w.merge(ctx, topology.JetStreamQueue{Stream: live.renamed.Name(), StreamSettings: live.renamed.Settings()},
+		name, func() error { return nil })
+}
+
+// withoutSizeLimit lets a stream take copies, which are larger than their originals by some headers.
+func withoutSizeLimit(stream topology.JetStreamSettings) topology.JetStreamSettings {
+	out := maps.Clone(stream)
+	delete(out, natstopology.MaxMessageSize)
+	return out
+}
+
+// merge moves a stream's messages to another stream, calls finish, and deletes the first. The stream takes publishes
+// until only its newest messages are left.
+func (w *writer) merge(ctx context.Context, from topology.JetStreamQueue, to string, finish func() error) error {
+	if err := w.move(w.stop, from.Stream, to); err != nil { //nolint:contextcheck // this step may be interrupted
+		return err
+	}
+	err := w.retire(ctx, from, func() error {
+		if err := w.move(ctx, from.Stream, to); err != nil {
+			return err
+		}
+		return finish()
+	})
+	if err != nil {
+		return err
+	}
+	return finish() // again, for a repetition after the delete
+}
+
+func (w *writer) move(ctx context.Context, from, to string) error {
+	if _, err := w.conn.Stream(ctx, from); err != nil {
+		return unlessMissing(err)
+	}
+	report, err := natstransfer.Move(ctx, natstransfer.Options{Conn: w.conn, Source: from, Target: natstransfer.Target{Stream: to}})
+	if err == nil && len(report.Failures) > 0 {
+		err = report.Failures[0].Err
+	}
+	if err != nil {
+		return fmt.Errorf("moving the messages of stream %q to stream %q: %w; none is lost: apply again to resume, "+
+			"or apply the old configuration to move them back", from, to, err)
+	}
+	return nil
+}

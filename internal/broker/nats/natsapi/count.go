@@ -1,0 +1,108 @@
+package natsapi
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// Subjects counts a stream's messages for each subject that matches one of the patterns.
+func (c *Conn) Subjects(ctx context.Context, stream string, patterns []string) (map[string]uint64, error) {
+	type page struct {
+		Stream
+		Total int `json:"total"`
+	}
+	counts := map[string]uint64{}
+	for _, pattern := range patterns {
+		filter, _ := json.Marshal(pattern) // a string always encodes
+		for offset, more := 0, true; more; {
+			p, err := Call[page](ctx, c, "STREAM.INFO."+stream,
+				fmt.Appendf(nil, `{"subjects_filter":%s,"offset":%d}`, filter, offset))
+			if err != nil {
+				return nil, fmt.Errorf("counting the subjects of stream %q: %w", stream, err)
+			}
+			maps.Copy(counts, p.State.Subjects)
+			offset += len(p.State.Subjects)
+			more = len(p.State.Subjects) > 0 && offset < p.Total
+		}
+	}
+	return counts, nil
+}
+
+// Observe returns what is compared with a consumer's wanted settings. Neither the place where the consumer once started
+// nor an inactive_threshold that its stream imposes is drift. Stranded messages are, unless max_deliver is wanted.
+func (c *Conn) Observe(
+	ctx context.Context, stream Stream, consumer Consumer, want topology.JetStreamSettings,
+) (topology.JetStreamSettings, error) {
+	live := consumer.Settings()
+	if want[natstopology.InactiveTimeout] == "" {
+		live = consumer.Own(stream)
+	}
+	live[natstopology.DeliverPolicy] = want[natstopology.DeliverPolicy]
+	if want[natstopology.MaxDeliver] != "" {
+		return live, nil
+	}
+	n, err := c.Stranded(ctx, stream, consumer)
+	if n > 0 && err == nil {
+		live[natstopology.Stranded] = strconv.FormatUint(n, 10)
+	}
+	return live, err
+}
+
+// Stranded counts the messages of a work queue that its consumer will never deliver again, because they reached
+// max_deliver. NATS has no such count, and other kinds of streams do not tell them from acked ones. The stream must
+// have been read before the consumer.
+func (c *Conn) Stranded(ctx context.Context, stream Stream, consumer Consumer) (uint64, error) {
+	if stream.Settings()[natstopology.Retention] != natstopology.RetentionWorkQueue ||
+		consumer.Delivered.Consumer == 0 || stream.State.Msgs <= consumer.Backlog() {
+		return 0, nil
+	}
+	least := uint64(math.MaxUint64)
+	for sample := 0; sample < 3 && least > 0; sample++ { // the server deletes a message shortly after its ack
+		if err := sleep.For(ctx, time.Duration(sample)*100*time.Millisecond); err != nil {
+			return 0, err
+		}
+		n, err := c.uncounted(ctx, consumer.Stream, consumer.Name)
+		if err != nil {
+			return 0, err
+		}
+		least = min(least, n)
+	}
+	return least, nil
+}
+
+// uncounted is a lower bound of the messages that match a consumer's filter and are not in its backlog.
+func (c *Conn) uncounted(ctx context.Context, stream, name string) (uint64, error) {
+	before, err := c.Stream(ctx, stream)
+	if err != nil {
+		return 0, err
+	}
+	consumer, err := c.Consumer(ctx, stream, name)
+	if err != nil {
+		return 0, err
+	}
+	var matching uint64
+	filtered := consumer.Settings()[natstopology.FilterSubjects] != ""
+	if filtered {
+		counts, err := c.Subjects(ctx, stream, consumer.Filter())
+		if err != nil {
+			return 0, err
+		}
+		for _, n := range counts {
+			matching += n
+		}
+	}
+	after, err := c.Stream(ctx, stream)
+	if !filtered {
+		matching = after.State.Msgs
+	}
+	return matching - min(matching, consumer.Backlog()+after.State.LastSeq-before.State.LastSeq), err
+}

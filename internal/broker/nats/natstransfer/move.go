@@ -1,0 +1,140 @@
+package natstransfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// Selection says which messages a run takes, and how fast.
+type Selection = transfer.Selection[*Message]
+
+// Options say which messages go where.
+type Options struct {
+	Selection
+	Conn *natsapi.Conn
+	// Source is the stream that has the messages.
+	Source string
+	// Target receives the copies. Without a target stream, set Discard, or set DryRun to scan.
+	Target Target
+}
+
+type run struct {
+	Options
+	transfer.Report
+	source source
+	route  *Route
+}
+
+// Move copies the selected messages to the target, and deletes each after its copy is confirmed. It ignores messages that
+// arrive after it began. If ctx ends, it finishes the messages in flight. Failures of single messages are in the report.
+func Move(ctx context.Context, o Options) (transfer.Report, error) {
+	r := &run{Options: o, Report: transfer.Report{Left: -1}}
+	if err := r.open(ctx); err != nil {
+		return r.Report, err
+	}
+	err := o.Run(ctx, transfer.Stream[*Message]{
+		Window: Window, Done: r.source.done, Read: r.source.read, Move: r.move, ID: (*Message).ID,
+	}, &r.Report)
+	if !errors.Is(err, ErrUnconfirmed) {
+		if stream, err := o.Conn.Stream(context.WithoutCancel(ctx), o.Source); err == nil {
+			r.Left = Count(stream)
+		}
+	}
+	o.Tell(r.Report)
+	if r.route != nil {
+		r.Lost, r.Warnings = r.route.Losses()
+		r.Warnings = append(r.Warnings, r.route.Warnings()...)
+	}
+	return r.Report, err
+}
+
+// Count is the number of messages in a stream.
+func Count(s natsapi.Stream) int { return int(min(s.State.Msgs, math.MaxInt)) } //nolint:gosec // it is bounded
+
+func (r *run) open(ctx context.Context) error {
+	if err := cmp.Or(transfer.ValidatePace(r.Limit, r.Rate), natstopology.ValidateName("stream", r.Source)); err != nil {
+		return err
+	}
+	if r.Target.Stream == r.Source {
+		return errors.New("the target is the source queue")
+	}
+	stream, err := r.Conn.Stream(ctx, r.Source)
+	if err != nil {
+		return err
+	}
+	r.Found = Count(stream)
+	r.source = source{conn: r.Conn, stream: r.Source, next: max(1, stream.State.FirstSeq), last: stream.State.LastSeq, width: Window}
+	if stream.State.Bytes > readBytes { // until the size of its messages is known
+		r.source.width = 1
+	}
+	if r.DryRun && r.Target.Stream == "" {
+		return nil
+	}
+	if stream.Settings()[natstopology.DenyDelete] != "" {
+		return fmt.Errorf("stream %q has %s, so its messages cannot be removed: export them, and import the file", r.Source, natstopology.DenyDelete)
+	}
+	if r.Discard {
+		return nil
+	}
+	load := Load{stream.State.Msgs, stream.State.Bytes}
+	if r.Limit > 0 {
+		load.Messages = min(load.Messages, uint64(r.Limit))
+		load.Bytes = min(load.Bytes, load.Messages*uint64(max(0, r.Conn.MaxPayload())))
+	}
+	r.route, err = OpenRoute(ctx, r.Conn, r.Target, load)
+	return err
+}
+
+// copies returns the messages that can be copied with their copies, and counts the others as failed.
+func (r *run) copies(messages []*Message) (copied []*Message, copies []*nats.Msg) {
+	if r.route == nil {
+		return messages, nil
+	}
+	for _, m := range messages {
+		if made, err := r.route.Copy(m, m.copyID()); err != nil {
+			r.Fail(m.ID(), err, false, SameReason)
+		} else {
+			copied, copies = append(copied, m), append(copies, made)
+		}
+	}
+	return copied, copies
+}
+
+func (r *run) move(messages []*Message) (fatal error) {
+	messages, copies := r.copies(messages)
+	if r.DryRun || len(messages) == 0 {
+		r.Moved += len(messages)
+		return nil
+	}
+	if !r.Discard {
+		var stored []*Message
+		for i, err := range r.route.Publish(copies) {
+			if err == nil {
+				stored = append(stored, messages[i])
+				continue
+			}
+			if r.Fail(messages[i].ID(), err, errors.Is(err, ErrUnconfirmed), SameReason); Fatal(err) {
+				fatal = err
+			}
+		}
+		messages = stored
+	}
+	for i, err := range r.source.remove(messages) {
+		if err == nil {
+			r.Count(messages[i].ID(), transfer.Done)
+			continue
+		}
+		r.Fail(messages[i].ID(), err, true, SameReason)
+		fatal = err
+	}
+	return fatal
+}

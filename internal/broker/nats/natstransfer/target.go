@@ -1,0 +1,279 @@
+package natstransfer
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// Target is where copies go.
+type Target struct {
+	Stream string
+	// Consumer must receive every copy. Set it if the target is a topic.
+	Consumer string
+	// Redirect sends a message whose original subject is not the target's to the target's only subject. It is implied if
+	// there is no Consumer.
+	Redirect bool
+	// Subject replaces the original subject of each message.
+	Subject string
+	// Without names the headers that a copy does not have.
+	Without []string
+	// Replay counts the copy as a replay, in a header.
+	Replay bool
+	// AcceptLoss skips the checks that the stream keeps every message and that a consumer receives each copy. A run
+	// still stops with [ErrFull].
+	AcceptLoss bool
+}
+
+// Load is the most that a target will receive.
+type Load struct{ Messages, Bytes uint64 }
+
+// Route is a target that passed its checks.
+type Route struct {
+	Target
+	conn     *natsapi.Conn
+	settings topology.JetStreamSettings
+	// sources are the streams that it copies messages from.
+	sources []string
+	// filters has the filter of each consumer that is known to read the stream.
+	filters map[string][]string
+	// unlisted is why the stream's other consumers are unknown.
+	unlisted error
+	// reached has the other consumers that a routed subject reaches.
+	reached []string
+	// lastAtStart is the stream's last sequence before the first copy.
+	lastAtStart uint64
+	// lost counts the messages that the stream has dropped, and evicted the acked ones that it has deleted.
+	// uncounted is why there may be more.
+	lost, evicted int
+	uncounted     error
+}
+
+// OpenRoute refuses a target that would drop the load, or drop other messages for it.
+func OpenRoute(ctx context.Context, conn *natsapi.Conn, t Target, load Load) (*Route, error) {
+	if err := natstopology.ValidateName("stream", t.Stream); err != nil {
+		return nil, err
+	}
+	stream, err := conn.Stream(ctx, t.Stream)
+	if err != nil {
+		return nil, err
+	}
+	r := &Route{Target: t, conn: conn, settings: stream.Settings(), sources: sourcesOf(stream), filters: map[string][]string{}}
+	r.lastAtStart = stream.State.LastSeq
+	if r.settings[natstopology.NoAck] != "" {
+		return nil, fmt.Errorf("stream %q confirms no message: unset its %s", t.Stream, natstopology.NoAck)
+	}
+	if err := r.readConsumers(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.loss(stream, load); err != nil && !t.AcceptLoss {
+		return nil, fmt.Errorf("%w, or accept the loss (--accept-loss)", err)
+	}
+	if t.Subject != "" {
+		if _, err := r.SubjectOf(&Message{}); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+// sourcesOf names the sources of a stream, or the stream that it mirrors.
+func sourcesOf(stream natsapi.Stream) (names []string) {
+	sources := make([]jetstream.StreamSource, 1)
+	if json.Unmarshal(stream.Config["mirror"], &sources[0]) != nil || sources[0].Name == "" {
+		sources = nil
+		_ = json.Unmarshal(stream.Config["sources"], &sources) // most streams have none
+	}
+	for _, s := range sources {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+func (r *Route) readConsumers(ctx context.Context) error {
+	var consumers []natsapi.Consumer
+	if r.settings[natstopology.Retention] != natstopology.RetentionWorkQueue { // there, a subject has at most one consumer
+		consumers, r.unlisted = r.conn.Consumers(ctx, r.Stream)
+	}
+	if r.Consumer != "" {
+		switch own, err := r.conn.Consumer(ctx, r.Stream, r.Consumer); {
+		case err == nil:
+			consumers = append(consumers, own)
+		case !natsapi.IsMissing(err):
+			return err
+		}
+	}
+	for _, c := range consumers {
+		r.filters[c.Name] = natstopology.ListOf(c.Settings(), natstopology.FilterSubjects)
+	}
+	return nil
+}
+
+// copyOverhead bounds how many more bytes a copy takes than its original: for its id, stream and subject.
+const copyOverhead = 1024
+
+func (r *Route) loss(stream natsapi.Stream, load Load) error {
+	total := Load{stream.State.Msgs + load.Messages, stream.State.Bytes + load.Bytes + load.Messages*copyOverhead}
+	filter, exists := r.filters[r.Consumer]
+	switch {
+	case r.Consumer != "" && !exists:
+		return fmt.Errorf("stream %q has no consumer %q, so the messages may never be delivered: run terraform apply", r.Stream, r.Consumer)
+	case r.Consumer == "" && r.interest() && r.unlisted != nil:
+		return fmt.Errorf("stream %q drops messages that no consumer wants, and its consumers are unknown: %w", r.Stream, r.unlisted)
+	case r.interest() && len(r.filters) == 0:
+		return fmt.Errorf("stream %q drops every message, because it has interest retention and no consumer: create a consumer", r.Stream)
+	case r.settings[natstopology.SubjectTransform] != "" && (len(filter) > 0 || r.Consumer == "" && r.interest()):
+		return fmt.Errorf("stream %q changes subjects, so its consumer's filter may miss the messages: remove the transform", r.Stream)
+	case r.settings[natstopology.MaxPerSubject] != "":
+		return fmt.Errorf("stream %q deletes the oldest messages of a subject beyond %s: remove its %s",
+			r.Stream, r.settings[natstopology.MaxPerSubject], natstopology.MaxPerSubject)
+	case load.Messages > 0 && r.exceeds(total):
+		return fmt.Errorf("stream %q deletes its oldest messages when it is full, and %d more may not fit: raise its limit, move fewer messages",
+			r.Stream, load.Messages)
+	}
+	return nil
+}
+
+func (r *Route) interest() bool {
+	return r.settings[natstopology.Retention] == natstopology.RetentionInterest
+}
+
+// SubjectOf returns the subject of a message's copy. It refuses one that the stream would not store or deliver.
+func (r *Route) SubjectOf(m *Message) (string, error) {
+	subjects := natstopology.ListOf(r.settings, natstopology.Subjects)
+	subject := cmp.Or(r.Subject, m.OriginalSubject())
+	if len(r.sources) > 0 && (len(subjects) == 0 || r.Subject == "" && subject != "" && !natstopology.OverlapsAny(subjects, subject)) {
+		return "", fmt.Errorf("stream %q gets these messages only from %s: replay them to the stream that they came from, "+
+			"such as --to %s; its other consumers then receive them too", r.Stream, topology.QuotedList(r.sources), r.sources[0])
+	}
+	only := subjects
+	if filter := r.filters[r.Consumer]; len(filter) > 0 {
+		only = filter
+	}
+	if subject == "" || r.Subject == "" && (r.Redirect || r.Consumer == "") && !natstopology.OverlapsAny(only, subject) {
+		if len(only) != 1 || !natstopology.IsLiteral(only[0]) {
+			return "", fmt.Errorf("the message records no subject of stream %q, which has several: name a subject as the routing key", r.Stream)
+		}
+		subject = only[0]
+	}
+	if natstopology.ValidateSubject(subject) != nil || !natstopology.IsLiteral(subject) || !natstopology.OverlapsAny(subjects, subject) {
+		return "", &subjectError{subject, fmt.Sprintf("stream %q does not store it", r.Stream)}
+	}
+	var readers []string
+	for name, filter := range r.filters {
+		if len(filter) == 0 || natstopology.OverlapsAny(filter, subject) {
+			readers = append(readers, name)
+		}
+	}
+	switch {
+	case r.AcceptLoss:
+	case r.Consumer != "" && !slices.Contains(readers, r.Consumer):
+		return "", &subjectError{subject, fmt.Sprintf("it is outside the filter of consumer %q", r.Consumer)}
+	case r.interest() && len(readers) == 0:
+		return "", &subjectError{subject, fmt.Sprintf("stream %q has no consumer for it, and would drop the message", r.Stream)}
+	}
+	for _, name := range readers {
+		if r.Consumer != "" && name != r.Consumer && !slices.Contains(r.reached, name) {
+			r.reached = append(r.reached, name)
+		}
+	}
+	return subject, nil
+}
+
+type subjectError struct{ subject, reason string }
+
+func (e *subjectError) Error() string {
+	return fmt.Sprintf("cannot publish to subject %q: %s; name another subject as the routing key", e.subject, e.reason)
+}
+
+// SameReason reports whether two messages failed for one reason. Subjects are ignored, because each may have its own.
+func SameReason(a, b error) bool {
+	x, okX := errors.AsType[*subjectError](a)
+	y, okY := errors.AsType[*subjectError](b)
+	return okX && okY && x.reason == y.reason || a.Error() == b.Error()
+}
+
+// Warnings name the other consumers that receive the messages routed so far.
+func (r *Route) Warnings() []string {
+	switch {
+	case r.Consumer != "" && r.unlisted != nil:
+		return []string{fmt.Sprintf("other consumers of stream %q may receive these messages again; they cannot be listed: %v.", r.Stream, r.unlisted)}
+	case len(r.reached) > 0:
+		return []string{fmt.Sprintf("other consumers of stream %q also receive these messages: %s.", r.Stream, topology.QuotedList(slices.Sorted(slices.Values(r.reached))))}
+	}
+	return nil
+}
+
+// Copy returns the copy of a message, with the id by which the stream drops duplicates.
+func (r *Route) Copy(m *Message, id string) (*nats.Msg, error) {
+	subject, err := r.SubjectOf(m)
+	if err != nil {
+		return nil, err
+	}
+	out := &nats.Msg{Subject: subject, Header: m.copyHeader(r.Without), Data: m.Data}
+	out.Header.Set(natstopology.HeaderMessageID, id)
+	if r.Replay {
+		r.countReplay(out)
+	}
+	if size, limit := out.Size()-len(subject), r.conn.MaxPayload(); int64(size) > limit {
+		return nil, fmt.Errorf("the message with its headers exceeds the server's limit of %d bytes: raise max_payload", limit)
+	}
+	return out, nil
+}
+
+// countReplay counts a replay in a header. A copy that is too large with the header goes without it.
+func (r *Route) countReplay(out *nats.Msg) {
+	n := topology.Replays(out.Header.Get(topology.HeaderReplays)) + 1
+	out.Header.Set(topology.HeaderReplays, strconv.Itoa(int(n)))
+	size, limit := int64(out.Size()-len(out.Subject)), natstopology.LimitOf(r.settings, natstopology.MaxMessageSize)
+	if size > r.conn.MaxPayload() || limit > 0 && size > limit {
+		out.Header.Del(topology.HeaderReplays)
+	}
+}
+
+// Publish sends up to [Window] copies in order, and returns nil for each that the stream has stored. It sends none for
+// which the stream would delete a needed message.
+func (r *Route) Publish(copies []*nats.Msg) []error {
+	errs, stored := make([]error, len(copies)), 0
+	if r.AcceptLoss || r.exceeds(Load{math.MaxUint64, math.MaxUint64}) {
+		before, err := r.level()
+		if copies = copies[:r.fitting(before, copies)]; err != nil {
+			copies = nil
+		}
+		for i := len(copies); i < len(errs); i++ {
+			errs[i] = fmt.Errorf("publishing to stream %q: %w", r.Stream, cmp.Or(err, ErrFull))
+		}
+		if r.AcceptLoss && len(copies) > 0 {
+			defer func() { r.countRemoved(before, stored) }()
+		}
+	}
+	for i, a := range pipeline(r.conn, copies) {
+		if a.err == nil && (a.Stream != r.Stream || a.Sequence == 0) { // a cluster can report a duplicate that it has not stored
+			a.err = errors.New("the stream did not store the message; try again after its duplicate window")
+		}
+		if a.err != nil {
+			errs[i] = fmt.Errorf("publishing to stream %q: %w", r.Stream, a.err)
+		} else if !a.Duplicate {
+			stored++
+		}
+	}
+	return errs
+}
+
+// Fatal reports whether an error of [Route.Publish] would also hit the next messages.
+func Fatal(err error) bool {
+	_, denied := errors.AsType[*natsapi.PermissionError](err)
+	return denied || errors.Is(err, ErrFull) || errors.Is(err, ErrUnconfirmed) || errors.Is(err, nats.ErrConnectionClosed)
+}

@@ -1,0 +1,46 @@
+package amqp
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
+)
+
+// secure speaks TLS on a connection to a node.
+func (b *Broker) secure(ctx context.Context, conn net.Conn, uri amqp091.URI) (net.Conn, error) {
+	cfg, err := b.tlsConfig(uri)
+	if err != nil {
+		return nil, err
+	}
+	secured := tls.Client(conn, cfg)
+	return secured, secured.HandshakeContext(ctx)
+}
+
+// tlsConfig is the TLS configuration for a node: Config.TLS, or what the
+// parameters of its URL say, which are those of amqp091-go. Files are read
+// each time, so that a connection that is made again uses renewed ones.
+func (b *Broker) tlsConfig(uri amqp091.URI) (*tls.Config, error) {
+	if b.cfg.TLS != nil {
+		cfg := b.cfg.TLS.Clone()
+		if cfg.ServerName == "" {
+			cfg.ServerName = uri.Host
+		}
+		return cfg, nil
+	}
+	certificate, key := uri.CertFile, uri.KeyFile
+	if certificate == "" || key == "" { // amqp091-go uses neither without the other
+		certificate, key = "", ""
+	}
+	cfg, err := tlsconfig.Load(uri.CACertFile, certificate, key)
+	if err != nil {
+		return nil, fmt.Errorf("the URL's parameters cacertfile, certfile and keyfile: %w", err)
+	}
+	cfg.ServerName = cmp.Or(uri.ServerName, uri.Host)
+	return cfg, nil
+}

@@ -1,0 +1,197 @@
+// Package config reads how to connect to RabbitMQ, and as whom, for the provider and the command alike: the same settings
+// mean the same to both. It connects to nothing and prompts for nothing. Start at [Settings].
+package config
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// EnvName is the environment variable of a setting: that of "endpoints" is REDELIVER_RABBITMQ_ENDPOINTS.
+func EnvName(setting string) string { return "REDELIVER_RABBITMQ_" + strings.ToUpper(setting) }
+
+// Settings are the texts of connection settings. A setting has the name of the provider's attribute.
+type Settings struct {
+	// Given are the attributes or flags that are set. Only endpoints and amqp_endpoints have more than one text. A setting
+	// that is not given comes from the environment.
+	Given map[string][]string
+	// Label is the name of an attribute or a flag in errors, such as "--ca-cert"; "" if there is none.
+	Label func(setting string) string
+	// Getenv reads the environment.
+	Getenv func(string) string
+}
+
+// Source is where a setting comes from or, if it is not set, where it can be set.
+func (s Settings) Source(setting string) string {
+	label, variable := s.Label(setting), EnvName(setting)
+	switch _, given := s.Given[setting]; {
+	case given:
+		return label
+	case label == "" || s.Getenv(variable) != "":
+		return variable
+	}
+	return label + " (or " + variable + ")"
+}
+
+// Text is the text of a setting, "" if it is not set.
+func (s Settings) Text(setting string) string {
+	if _, given := s.Given[setting]; given {
+		return s.given(setting)
+	}
+	return s.Getenv(EnvName(setting))
+}
+
+func (s Settings) given(setting string) string {
+	if texts := s.Given[setting]; len(texts) > 0 {
+		return texts[0]
+	}
+	return ""
+}
+
+func (s Settings) list(setting string) []string {
+	if texts, given := s.Given[setting]; given {
+		return texts
+	}
+	var list []string
+	for item := range strings.SplitSeq(s.Getenv(EnvName(setting)), ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			list = append(list, item)
+		}
+	}
+	return list
+}
+
+// Identity is the setting that authenticates: username, token or token_file. If several are set, a given one comes before
+// the environment. Of those that are given the user comes first, and of those in the environment a token.
+func (s Settings) Identity() string {
+	for _, setting := range []string{"username", "token_file", "token"} {
+		if s.given(setting) != "" {
+			return setting
+		}
+	}
+	switch {
+	case s.given("password") != "":
+		return "username"
+	case s.Text("token_file") != "":
+		return "token_file"
+	case s.Text("token") != "":
+		return "token"
+	}
+	return "username"
+}
+
+// Read makes the configuration of the client, and returns every setting that cannot be used. No error quotes a secret.
+func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
+	var wrong []*rmqadmin.SettingError
+	// parse reads a setting that is not empty.
+	parse := func(setting string, read func(text string) error) {
+		if text := s.Text(setting); text != "" {
+			if err := read(text); err != nil {
+				wrong = append(wrong, &rmqadmin.SettingError{Setting: setting, Err: err})
+			}
+		}
+	}
+	cfg := rmqadmin.Config{Endpoints: s.list("endpoints"), AMQPEndpoints: s.list("amqp_endpoints")}
+	switch s.Identity() {
+	case "token_file":
+		name := s.Text("token_file")
+		cfg.Token = func() (string, error) { return ReadSecret(name) }
+	case "token":
+		token := s.Text("token")
+		cfg.Token = func() (string, error) { return token, nil }
+	default:
+		if cfg.Username = s.Text("username"); cfg.Username != "" {
+			cfg.Password = s.Text("password")
+		}
+	}
+	parse("auth_mechanism", func(text string) error {
+		if cfg.External = text == "EXTERNAL"; !cfg.External && text != "PLAIN" {
+			return fmt.Errorf("%q is not one of %s", text, strings.Join(AuthMechanisms(), ", "))
+		}
+		return nil
+	})
+	parse("headers", func(text string) error {
+		var fields map[string]string
+		if json.Unmarshal([]byte(text), &fields) != nil { // whose error may quote a secret
+			return errors.New(`it is not a JSON object of strings, such as {"X-Proxy-Token":"..."}`)
+		}
+		cfg.Headers = http.Header{}
+		for name, value := range fields {
+			cfg.Headers.Set(name, value)
+		}
+		return nil
+	})
+	parse("http_proxy", func(text string) (err error) {
+		if cfg.Proxy, err = url.Parse(text); err != nil { // which quotes the password
+			return errors.New("it is not a URL like http://HOST:PORT; percent-encode special characters in the user and password")
+		}
+		return nil
+	})
+	parse("request_timeout", func(text string) (err error) {
+		cfg.RequestTimeout, err = topology.ParseDuration(text)
+		return err
+	})
+	parse("max_retries", func(text string) error {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 0 {
+			return fmt.Errorf("%q is not a whole number from 0 up", text)
+		}
+		if cfg.MaxRetries = n; n == 0 {
+			cfg.MaxRetries = -1 // the client's zero value is its default
+		}
+		return nil
+	})
+	insecure := false
+	parse("insecure", func(text string) (err error) {
+		if insecure, err = strconv.ParseBool(text); err != nil {
+			return fmt.Errorf("%q is neither true nor false", text)
+		}
+		return nil
+	})
+	var err error
+	cfg.TLS, err = tlsconfig.Load(s.Text("ca_cert"), s.Text("client_cert"), s.Text("client_key"))
+	var part *tlsconfig.Error
+	if errors.As(err, &part) {
+		setting := map[tlsconfig.Part]string{tlsconfig.CA: "ca_cert", tlsconfig.Certificate: "client_cert", tlsconfig.Key: "client_key"}[part.Part]
+		return cfg, append(wrong, &rmqadmin.SettingError{Setting: setting, Err: part.Err})
+	}
+	cfg.TLS.InsecureSkipVerify = insecure
+	return cfg, wrong
+}
+
+// AuthMechanisms are those that can be chosen for AMQP; the first is the default.
+func AuthMechanisms() []string { return []string{"PLAIN", "EXTERNAL"} }
+
+// maxSecretSize is the size limit of a password or token file in bytes.
+const maxSecretSize = 1 << 20
+
+// ReadSecret reads a secret from a file. The error leaves out the file's name, which may be a secret in the wrong place.
+func ReadSecret(name string) (string, error) {
+	var content []byte
+	file, err := os.Open(name)
+	if err == nil {
+		defer file.Close()
+		content, err = topology.ReadAtMost(file, maxSecretSize)
+	}
+	var failed *os.PathError
+	if errors.As(err, &failed) {
+		err = failed.Err
+	}
+	if err != nil {
+		return "", fmt.Errorf("the file cannot be read: %w", err)
+	}
+	if text, err := topology.DecodeText(content); err == nil { // a password need not be text
+		content = text
+	}
+	return strings.TrimRight(string(content), "\r\n"), nil
+}

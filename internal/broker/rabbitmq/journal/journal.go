@@ -1,0 +1,214 @@
+package journal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Journal has the pending steps of one vhost during one run. It is safe for concurrent use. Changes reach the broker
+// with [Journal.Save].
+type Journal struct {
+	client *rmqadmin.Client
+	vhost  string
+
+	mu    sync.Mutex
+	steps []Step
+	// finished are the steps that this run has finished.
+	finished []Step
+	// kept has the keys of the bindings that a resource of this run wants.
+	kept map[string]bool
+	// deadLetterExchanges are those that dead letters pass; nil until they are needed.
+	deadLetterExchanges map[string]bool
+
+	saving sync.Mutex
+	// records has the names of the steps' exchanges. A name is false if its declaration failed: it may exist or not.
+	records map[string]bool
+}
+
+// Load reads a vhost's journal from the client's view.
+func Load(ctx context.Context, client *rmqadmin.Client, vhost string) (*Journal, error) {
+	exchanges, err := client.View().Exchanges(ctx, vhost)
+	if err != nil {
+		return nil, err
+	}
+	j := &Journal{client: client, vhost: vhost, kept: map[string]bool{}, records: map[string]bool{}}
+	for _, e := range exchanges {
+		if s, ok := parseRecord(e.Name, e.Arguments); ok {
+			s.Inherited = true
+			j.steps, j.records[e.Name] = append(j.steps, s), true
+		}
+	}
+	return j, nil
+}
+
+// Steps returns the pending steps that match.
+func (j *Journal) Steps(match func(Step) bool) []Step {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(j.steps), func(s Step) bool { return !match(s) })
+}
+
+// Has reports whether a pending step matches.
+func (j *Journal) Has(match func(Step) bool) bool { return len(j.Steps(match)) > 0 }
+
+// Add adds steps. Each replaces an earlier step for its object. A binding of a queue that moves is removed only after
+// the move, and a binding that this run keeps is never removed.
+func (j *Journal) Add(steps ...Step) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	all, moves := slices.Concat(j.steps, steps), map[string]Step{}
+	for _, s := range all {
+		if s.Kind == Move {
+			moves[s.From] = s
+		}
+	}
+	j.steps = nil
+	added := map[string]bool{}
+	for _, s := range slices.Backward(all) {
+		if s.Kind == Unbind {
+			if s.Binding = new(moves[s.Binding.Destination].renamed(*s.Binding)); j.kept[s.Binding.Key()] {
+				continue
+			}
+		}
+		if key := s.key(); !added[key] {
+			j.steps, added[key] = append(j.steps, s), true
+		}
+	}
+	slices.Reverse(j.steps)
+}
+
+// Cancel removes the steps that match, and reports whether there were any.
+func (j *Journal) Cancel(match func(Step) bool) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	before := len(j.steps)
+	j.steps = slices.DeleteFunc(j.steps, match)
+	return len(j.steps) < before
+}
+
+// Keep cancels the steps that would change or delete a resource's queues and bindings.
+func (j *Journal) Keep(objects rmqtopology.Objects) {
+	j.mu.Lock()
+	for _, b := range objects.Bindings {
+		j.kept[b.Key()] = true
+	}
+	j.mu.Unlock()
+	j.Cancel(func(s Step) bool { return s.Changes(objects) })
+}
+
+// Changes reports whether the step changes or deletes one of the queues or bindings.
+func (s Step) Changes(objects rmqtopology.Objects) bool {
+	switch s.Kind {
+	case Unbind:
+		key := s.Binding.Key()
+		return slices.ContainsFunc(objects.Bindings, func(b rmqtopology.Binding) bool { return b.Key() == key })
+	case Update, Move:
+		return slices.ContainsFunc(objects.Queues, func(q rmqtopology.Queue) bool { return q.Name == s.From })
+	default:
+		return false
+	}
+}
+
+// Finish removes a step that has run.
+func (j *Journal) Finish(s Step) {
+	j.Cancel(func(other Step) bool { return other.key() == s.key() })
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.finished = append(j.finished, s)
+}
+
+// Family returns a resource's objects, sorted: those that its state names, the new ones that an interrupted apply has
+// created, and the old ones that it has not deleted yet. kinds selects queues or exchanges.
+//
+// A pending move away from one of the names does not add its target, which may belong to another configuration.
+func (j *Journal) Family(names []string, kinds ...Kind) []string {
+	links := j.Steps(func(s Step) bool { return slices.Contains(kinds, s.Kind) })
+	family := slices.Clone(names)
+	for i := 0; i < len(family); i++ {
+		for _, s := range links {
+			known, linked := s.To, s.From
+			if s.Kind == NewQueue || s.Kind == NewExchange {
+				known, linked = s.From, s.To
+			}
+			if known == family[i] && !slices.Contains(family, linked) {
+				family = append(family, linked)
+			}
+		}
+	}
+	slices.Sort(family)
+	return family
+}
+
+// Copies returns a binding, and the bindings that pending and finished renames have made of it.
+func (j *Journal) Copies(b rmqtopology.Binding) []rmqtopology.Binding {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	copies := []rmqtopology.Binding{b}
+	for _, s := range slices.Concat(j.finished, j.steps) {
+		for _, b := range copies {
+			copies = append(copies, s.renamed(b))
+		}
+		copies, _ = rmqtopology.DiffBindings(copies, nil) // removes duplicates
+	}
+	return copies
+}
+
+// renamed returns what a binding becomes through the step.
+func (s Step) renamed(b rmqtopology.Binding) rmqtopology.Binding {
+	toExchange := b.DestinationType == rmqtopology.BindingToExchange
+	if s.Kind == Rename && b.Source == s.From {
+		b.Source = s.To
+	}
+	if b.Destination == s.From && (s.Kind == Rename && toExchange || s.Kind == Move && !toExchange) {
+		b.Destination = s.To
+	}
+	return b
+}
+
+// Renamed returns what bindings become through the step.
+func (s Step) Renamed(bindings []rmqtopology.Binding) []rmqtopology.Binding {
+	out := make([]rmqtopology.Binding, len(bindings))
+	for i, b := range bindings {
+		out[i] = s.renamed(b)
+	}
+	return out
+}
+
+// Save stores the new steps on the broker, and then deletes the records of finished and cancelled ones.
+func (j *Journal) Save(ctx context.Context) error {
+	j.saving.Lock()
+	defer j.saving.Unlock()
+	pending := map[string]bool{}
+	var failed error
+	for _, s := range j.Steps(func(s Step) bool { return !s.Transient }) {
+		name, arguments := s.record()
+		if pending[name] = true; j.records[name] {
+			continue
+		}
+		err := j.client.CreateExchange(ctx, j.vhost, rmqadmin.LiveExchange{
+			Name: name, Type: "fanout", Durable: true, Internal: true, Arguments: arguments,
+		})
+		denied := errors.Is(err, rmqadmin.ErrUnauthorized)
+		if !denied {
+			j.records[name] = err == nil
+		}
+		// The plan checks the permissions for a rename. Other steps still work without a record, within this run.
+		if err != nil && (!denied || s.Kind == Move || s.Kind == Rename) {
+			failed = errors.Join(failed, fmt.Errorf("recording the pending change of %s: %w", s.Object(), err))
+		}
+	}
+	for name := range j.records {
+		if !pending[name] && failed == nil {
+			if failed = j.client.DeleteExchange(ctx, j.vhost, name); failed == nil {
+				delete(j.records, name)
+			}
+		}
+	}
+	return failed
+}

@@ -1,0 +1,164 @@
+package journal
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Kind says what a step does. The values are stored on the broker.
+type Kind string
+
+// The kinds of steps.
+const (
+	// NewQueue and NewExchange say that To belongs to the resource whose state has From. They are saved before To is
+	// created, so that an interrupted apply can take it over. They never run.
+	NewQueue    Kind = "new_queue"
+	NewExchange Kind = "new_exchange"
+	// Update gives the hold queue From new settings.
+	Update Kind = "update"
+	// Move moves the bindings and messages of queue From to queue To, and deletes From.
+	Move Kind = "move"
+	// Rename deletes exchange From, whose bindings were copied to exchange To.
+	Rename Kind = "rename"
+	// Unbind removes Binding.
+	Unbind Kind = "unbind"
+)
+
+// Step is one pending change. Its JSON is stored on the broker, so fields are only ever added.
+type Step struct {
+	Kind    Kind                 `json:"kind"`
+	From    string               `json:"from,omitempty"`
+	To      string               `json:"to,omitempty"`
+	Binding *rmqtopology.Binding `json:"binding,omitempty"`
+
+	// Role, Arguments and Policy define queue To. Policy is in the form of [rmqtopology.Policy.Canonical].
+	Role      topology.Role      `json:"role,omitempty"`
+	Arguments topology.Arguments `json:"arguments,omitempty"`
+	Policy    map[string]string  `json:"policy,omitempty"`
+	// Exchanges lists the convention's old exchanges. Each is deleted after the step, if nothing uses it. For
+	// NewQueue it lists the new ones, which a revert deletes.
+	Exchanges []string `json:"exchanges,omitempty"`
+	Options   Options  `json:"options,omitzero"`
+	// Declaring marks a NewQueue whose declaration is under way. Nothing routes to the queue yet.
+	Declaring bool `json:"declaring,omitempty"`
+
+	// Transient keeps the step off the broker. It is for a deleted resource, which no later plan could report.
+	Transient bool `json:"-"`
+	// Inherited marks a step of an earlier run, which may belong to another configuration.
+	Inherited bool `json:"-"`
+}
+
+// Options are the settings of the resource that added a step.
+type Options struct {
+	Ignore                   []string `json:"ignore,omitempty"`
+	Feeders                  []string `json:"feeders,omitempty"`
+	Ordered                  bool     `json:"ordered,omitempty"`
+	MergePolicy              bool     `json:"merge_policy,omitempty"`
+	Discard                  bool     `json:"discard,omitempty"`
+	AllowOverflow            bool     `json:"allow_overflow,omitempty"`
+	AllowMessageLoss         bool     `json:"allow_message_loss,omitempty"`
+	AllowDefaultExchangeLoss bool     `json:"allow_default_exchange_loss,omitempty"`
+}
+
+// QueueStep returns the step that turns the queue named from into q.
+func QueueStep(from string, q rmqtopology.Queue, o Options) Step {
+	s := Step{Kind: Move, From: from, To: q.Name, Role: q.Role, Arguments: q.Arguments, Options: o}
+	if from == q.Name {
+		s.Kind = Update
+	}
+	if q.Policy != nil {
+		s.Policy = q.Policy.Canonical()
+	}
+	return s
+}
+
+// Queue returns the definition of queue To.
+func (s Step) Queue() rmqtopology.Queue {
+	kind, _ := s.Arguments[rmqtopology.ArgQueueType].(string)
+	q := rmqtopology.Queue{Name: s.To, Role: s.Role, Type: topology.QueueType(kind), Arguments: s.Arguments}
+	if policy, err := rmqtopology.ParsePolicy(s.Policy); err == nil && len(s.Policy) > 0 {
+		q.Policy = &policy
+	}
+	return q
+}
+
+// Object describes the object that the step changes or deletes.
+func (s Step) Object() string {
+	switch s.Kind {
+	case Unbind:
+		return fmt.Sprintf("binding from %q to %q with key %q", s.Binding.Source, s.Binding.Destination, s.Binding.RoutingKey)
+	case Rename, NewExchange:
+		return fmt.Sprintf("exchange %q", s.From)
+	default:
+		return fmt.Sprintf("queue %q", s.From)
+	}
+}
+
+// Name returns the name of the step's queue or exchange, or of its binding's destination.
+func (s Step) Name() string {
+	if s.Kind == Unbind {
+		return s.Binding.Destination
+	}
+	return s.From
+}
+
+// Names returns the queues and exchanges whose changes can end the step's wait.
+func (s Step) Names() []string {
+	if s.Kind == Unbind {
+		return []string{s.Binding.Source, s.Binding.Destination}
+	}
+	return append(DeadLetterNames(s.Queue().Settings()), s.From, s.To)
+}
+
+// DeadLetterNames returns the exchange and the key of a dead-letter route. The key may be the name of a queue.
+func DeadLetterNames(settings topology.Arguments) []string {
+	var names []string
+	for _, key := range []string{rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey} {
+		if name, _ := settings[key].(string); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// key is the same for steps that contradict each other.
+func (s Step) key() string {
+	switch s.Kind {
+	case Unbind:
+		return "binding " + s.Binding.Key()
+	case NewQueue, NewExchange:
+		return string(s.Kind) + " " + s.To
+	default:
+		return s.Object()
+	}
+}
+
+// record returns the exchange that stores the step. Its name starts with that of the step's object, so only a user with
+// permissions on such names can add a step for it.
+func (s Step) record() (name string, arguments topology.Arguments) {
+	text, _ := json.Marshal(s) // every field can be encoded
+	return rmqtopology.StepRecord(s.Name(), string(text))
+}
+
+// RecordName returns the name of the exchange that stores the step.
+func (s Step) RecordName() string {
+	name, _ := s.record()
+	return name
+}
+
+// parseRecord returns the step that an exchange stores. It returns false for other exchanges, and for steps that this
+// version does not know.
+func parseRecord(name string, arguments topology.Arguments) (Step, bool) {
+	var s Step
+	text := rmqtopology.RecordedStep(arguments)
+	if text == "" || json.Unmarshal([]byte(text), &s) != nil {
+		return Step{}, false
+	}
+	valid := s.Kind == Unbind && s.Binding != nil ||
+		slices.Contains([]Kind{NewQueue, NewExchange, Update, Move, Rename}, s.Kind) && s.From != "" && s.To != ""
+	return s, valid && s.RecordName() == name
+}

@@ -1,0 +1,201 @@
+package journal
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// Wait says whether a step may run. The zero value means that it may.
+type Wait struct {
+	// Blocked is true if the step must not start.
+	Blocked bool
+	// KeepOld is true if a [Move] may move bindings and messages, but must not delete its queue.
+	KeepOld bool
+	// Why gives the reason for either. It is "" if the step only waits for another step.
+	Why string
+	// Returning are the moves of hold queues that return to the old queue by name. They must be empty when it is deleted.
+	Returning []Step
+}
+
+// Ready reports whether the step can run to its end.
+func (w Wait) Ready() bool { return !w.Blocked && !w.KeepOld }
+
+// Wait decides whether a step may run on the broker that view shows.
+func (j *Journal) Wait(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+	switch s.Kind {
+	case Update:
+		return j.waitForRoute(ctx, view, s)
+	case Move:
+		return j.waitToMove(ctx, view, s)
+	case Rename:
+		return j.waitToRename(ctx, view, s)
+	case Unbind:
+		return j.waitToUnbind(ctx, view, s)
+	default:
+		return Wait{Blocked: true}, nil
+	}
+}
+
+// waitForRoute blocks a hold queue whose new way back does not exist yet. Its messages would expire into nothing.
+func (j *Journal) waitForRoute(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+	if s.Role != topology.RoleHold || s.Options.AllowMessageLoss {
+		return Wait{}, nil
+	}
+	m, settings, err := view.Follow(ctx, j.vhost)
+	if err != nil {
+		return Wait{}, err
+	}
+	arrives := func(settings topology.Arguments) bool {
+		route, routed := routes.RouteOf(settings)
+		return routed && !m.DeadLetters(s.From, route).Nowhere()
+	}
+	if arrives(m.Settings(s.Queue(), "")) || !arrives(settings(s.From)) {
+		return Wait{}, nil
+	}
+	return Wait{Blocked: true, Why: "its new dead-letter route reaches no queue, so retries would be lost"}, nil
+}
+
+// waitToMove keeps the old queue while other queues dead-letter to it by name. A move cannot reroute those.
+func (j *Journal) waitToMove(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+	if _, found, err := view.FindQueue(ctx, j.vhost, s.To); !found {
+		return Wait{Blocked: true}, err
+	}
+	wait, err := j.waitForRoute(ctx, view, s)
+	if err != nil || wait.Blocked {
+		return wait, err
+	}
+	sources, err := view.DeadLetteringByName(ctx, j.vhost, s.From)
+	if err != nil {
+		return wait, err
+	}
+	var users []string
+	for _, source := range sources {
+		moves := j.Steps(func(other Step) bool {
+			return other.Kind == Move && other.From == source.Queue && other.Role == topology.RoleHold
+		})
+		if len(moves) > 0 && s.Role == topology.RoleWork {
+			if other, err := j.waitForRoute(ctx, view, moves[0]); err != nil {
+				return wait, err
+			} else if !other.Blocked {
+				wait.Returning = append(wait.Returning, moves[0])
+				continue
+			}
+		}
+		users = append(users, source.Queue)
+	}
+	if len(users) > 0 {
+		return Wait{KeepOld: true, Why: "these queues dead-letter to it by name: " + topology.QuotedList(users)}, nil
+	}
+	return wait, nil
+}
+
+// waitToRename keeps the old exchange, with all its bindings, until their owners have released every one.
+func (j *Journal) waitToRename(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+	users, err := view.ExchangeUsers(ctx, j.vhost, s.From)
+	var texts []string
+	for _, user := range users {
+		if user.Binding == nil || !j.Releases(*user.Binding) {
+			texts = append(texts, user.String())
+		}
+	}
+	if len(texts) == 0 {
+		return Wait{}, err
+	}
+	return Wait{Blocked: true, Why: "it is used by " + strings.Join(texts, ", and by ")}, err
+}
+
+// Releases reports whether a pending step removes a binding.
+func (j *Journal) Releases(b rmqtopology.Binding) bool {
+	return j.Has(func(s Step) bool { return s.Changes(rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}) })
+}
+
+// waitToUnbind keeps a binding that dead letters need, or that another step has yet to move or delete.
+func (j *Journal) waitToUnbind(ctx context.Context, view *rmqadmin.View, unbind Step) (Wait, error) {
+	b := *unbind.Binding
+	if !unbind.Transient && j.Has(func(s Step) bool { return s.Kind == Rename && s.renamed(b).Key() != b.Key() }) {
+		return Wait{Blocked: true}, nil // without it, the old exchange would accept messages and drop them
+	}
+	inherited, err := Inherited(ctx, view, j.vhost, j.Steps(func(s Step) bool { return s.To == b.Destination }))
+	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, inherited); len(missing) == 0 || err != nil {
+		return Wait{Blocked: true}, err
+	}
+	needing, err := j.Needing(ctx, view, b)
+	if len(needing) == 0 {
+		return Wait{}, err
+	}
+	return Wait{Blocked: true, Why: "these queues dead-letter through it: " + topology.QuotedList(needing)}, err
+}
+
+// Needing returns the queues whose dead letters need a binding.
+func (j *Journal) Needing(ctx context.Context, view *rmqadmin.View, b rmqtopology.Binding) ([]string, error) {
+	if passed, err := j.passesDeadLetters(ctx, b.Source); !passed {
+		return nil, err
+	}
+	all, err := view.Routes(ctx, j.vhost)
+	if err != nil {
+		return nil, err
+	}
+	_, settings, err := view.Follow(ctx, j.vhost)
+	if err != nil {
+		return nil, err
+	}
+	return all.Needing(b, settings), nil
+}
+
+// MayWait reports whether the removal of a binding could have to wait. It reads the vhost only once in a run.
+func (j *Journal) MayWait(ctx context.Context, b rmqtopology.Binding) (bool, error) {
+	if j.Has(func(s Step) bool { return s.Kind == Rename || s.Kind == Move && s.To == b.Destination }) {
+		return true, nil
+	}
+	return j.passesDeadLetters(ctx, b.Source)
+}
+
+// passesDeadLetters reports whether dead letters could pass an exchange when this run first asked.
+func (j *Journal) passesDeadLetters(ctx context.Context, exchange string) (bool, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.deadLetterExchanges == nil {
+		view := j.client.FreshView()
+		all, err := view.Routes(ctx, j.vhost)
+		if err != nil {
+			return false, fmt.Errorf("checking whether dead letters pass exchange %q: %w", exchange, err)
+		}
+		_, settings, err := view.Follow(ctx, j.vhost)
+		if err != nil {
+			return false, err
+		}
+		j.deadLetterExchanges = all.DeadLetterExchanges(settings)
+	}
+	return j.deadLetterExchanges[exchange], nil
+}
+
+// Inherited returns the bindings that moves have yet to give their new queues. Creating one now would deliver each
+// message to both queues.
+func Inherited(ctx context.Context, view *rmqadmin.View, vhost string, steps []Step) ([]rmqtopology.Binding, error) {
+	var inherited []rmqtopology.Binding
+	for _, s := range steps {
+		if s.Kind != Move {
+			continue
+		}
+		direct, err := view.QueueBindings(ctx, vhost, s.From)
+		if err != nil {
+			return nil, err
+		}
+		_, diverted, err := view.ExchangeBindings(ctx, vhost, rmqtopology.Queue{Name: s.From}.Migrating().Switch)
+		if err != nil {
+			return nil, err
+		}
+		for _, b := range slices.Concat(direct, diverted) {
+			b.Destination, b.DestinationType = s.To, rmqtopology.BindingToQueue
+			inherited = append(inherited, b)
+		}
+	}
+	return inherited, nil
+}

@@ -1,0 +1,60 @@
+package migration
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// A queue is watched for messages by name for about this long before it is deleted: briefly if it has consumers, and
+// longer if there are signs of such messages.
+const briefWatch, longWatch = 2 * time.Second, 8 * time.Second
+
+// sentByName reports whether a client has published a message to its queue's name. It leaves out dead letters, whose
+// sources have their own check, and messages that consumers have requeued.
+func sentByName(d *amqp091.Delivery) bool {
+	return d.Exchange == "" && !d.Redelivered && d.Headers[topology.HeaderDeath] == nil
+}
+
+// guardsByName reports whether messages by name stop the migration. A renamed hold, dead-letter or parked queue is
+// exempt: only consumers publish to it, and they get the new name with their manifest.
+func (o Options) guardsByName() bool {
+	return !o.AllowDefaultExchangeLoss && (o.From == "" || o.Queue.Role == topology.RoleWork)
+}
+
+// watchTime returns how long to wait before the first attempt to delete. inBacklog is true if stored messages had come
+// by name.
+func (d *drain) watchTime(ctx context.Context, inBacklog, hasConsumers bool) time.Duration {
+	if !d.guardsByName() {
+		return 0
+	}
+	var wait time.Duration
+	published, _ := d.Client.PublishedByName(ctx, d.VHost) // the statistics are only a hint
+	switch {
+	case inBacklog, published > 0 && d.Queue.Role == topology.RoleWork:
+		wait = longWatch
+	case hasConsumers:
+		wait = briefWatch
+	}
+	if live, _ := d.Client.Queue(ctx, d.VHost, d.queue); live.Type == rmqtopology.Quorum && hasConsumers {
+		return wait / 3 // the watch goes on while the delete waits 5 to 10 s for a new count
+	}
+	return wait
+}
+
+// checkByName refuses the delete if a message has arrived by name.
+func (d *drain) checkByName() error {
+	n := d.byName.Load()
+	if n == 0 || !d.guardsByName() {
+		return nil
+	}
+	return &ByNameError{
+		Queue: d.queue, Senders: fmt.Sprintf("%d arrived after its bindings were diverted", n),
+		Fix: "Publish through an exchange, or stop those publishers during the apply",
+	}
+}

@@ -1,0 +1,56 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+)
+
+// ErrNoAMQP says that messages cannot be moved, because the client has no AMQP address.
+var ErrNoAMQP = errors.New("moving messages needs AMQP, but no amqp_endpoints are configured: " +
+	"set the provider's rabbitmq.amqp_endpoints")
+
+// heartbeat is short, so that the broker soon releases the lock of a run whose machine is gone. The client closes a
+// silent connection after 1.5 heartbeats and the broker after 2 to 3, so a run stops before another can start.
+const heartbeat = 8 * time.Second
+
+// Broker returns the client's broker at its configured AMQP endpoints. It does not connect.
+func Broker(client *rmqadmin.Client, vhost string) (*amqp.Broker, error) {
+	endpoints, _, _ := client.AMQP()
+	return brokerAt(client, vhost, endpoints)
+}
+
+// connect sets m.broker if AMQP is configured or found on the management API's host.
+func (m *run) connect(ctx context.Context) error {
+	endpoints, err := m.Client.AMQPEndpoints(ctx, m.VHost, m.old())
+	if len(endpoints) > 0 {
+		m.broker, err = brokerAt(m.Client, m.VHost, endpoints)
+	}
+	return err
+}
+
+func brokerAt(client *rmqadmin.Client, vhost string, endpoints []*url.URL) (*amqp.Broker, error) {
+	if len(endpoints) == 0 {
+		return nil, ErrNoAMQP
+	}
+	_, secure, sasl := client.AMQP()
+	at := *endpoints[0]
+	query := at.Query()
+	query.Set("heartbeat", strconv.Itoa(int(heartbeat/time.Second)))
+	at.RawQuery = query.Encode()
+	cfg := amqp.Config{URL: at.String(), SASL: sasl, VHost: vhost, Name: "redeliver"}
+	if at.Scheme == "amqps" {
+		cfg.TLS = secure
+	}
+	for _, other := range endpoints[1:] {
+		if other.Scheme == at.Scheme {
+			cfg.Addresses = append(cfg.Addresses, other.Host)
+		}
+	}
+	return amqp.NewBroker(cfg)
+}

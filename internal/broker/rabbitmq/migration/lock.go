@@ -1,0 +1,144 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+const (
+	// lockPatience is how long a run waits for the lock. The broker closes the connection of a dead run by then.
+	lockPatience = 4 * heartbeat
+	lockPause    = 500 * time.Millisecond
+)
+
+// LockedError says that another run works on the queue.
+type LockedError struct {
+	Queue, Lock string
+	// Holder is the host and process, and From the connection. Each is "" if it is unknown.
+	Holder, From string
+}
+
+func (e *LockedError) Error() string {
+	by := ""
+	if e.Holder != "" {
+		by = " (on " + e.Holder
+		if e.From != "" {
+			by += ", from " + e.From
+		}
+		by += ")"
+	}
+	return fmt.Sprintf("another run%s is migrating queue %q: it has held the lock queue %q for at least %s. "+
+		"Concurrent migrations would duplicate messages. Wait for it to end and apply again, "+
+		"and use a backend with state locking to prevent this", by, e.Queue, e.Lock, lockPatience)
+}
+
+// LockLostError says that a run has stopped because another one may have begun.
+type LockLostError struct {
+	Lock string
+	Err  error
+}
+
+func (e *LockLostError) Error() string {
+	return fmt.Sprintf("the migration's lock queue %q was lost: %v. The run has stopped. Apply again to resume", e.Lock, e.Err)
+}
+
+// Unwrap returns the cause.
+func (e *LockLostError) Unwrap() error { return e.Err }
+
+// lock declares a queue that is exclusive to a new connection. The returned context ends with a [LockLostError] if the
+// lock is lost.
+func (m *run) lock(ctx context.Context) (held context.Context, release func(), err error) {
+	conn, err := m.broker.Dial(ctx, " (migration of "+m.old()+")")
+	if err != nil {
+		return nil, nil, err
+	}
+	shut := func() { _ = conn.Close(context.WithoutCancel(ctx)) }
+	ch, err := m.declareLock(ctx, conn)
+	if err != nil {
+		shut()
+		return nil, nil, err
+	}
+	closed := ch.NotifyClose(make(chan *amqp091.Error, 1))
+	// A consumer is also told if the queue is deleted.
+	deliveries, err := conn.Consume(ch, m.names.Lock, "lock")
+	if err != nil {
+		shut()
+		return nil, nil, fmt.Errorf("consuming from lock queue %q: %w", m.names.Lock, amqp.Said(err))
+	}
+	held, lose := context.WithCancelCause(ctx)
+	go func() {
+		for d := range deliveries.Chan() { // discard whatever another client publishes here
+			_ = d.Ack(false) // a failure ends the deliveries
+		}
+		reason := errors.New("it was deleted")
+		select {
+		case reply := <-closed:
+			if reply != nil {
+				reason = amqp.Said(reply)
+			}
+		default:
+		}
+		lose(&LockLostError{Lock: m.names.Lock, Err: reason})
+	}()
+	return held, func() {
+		lose(nil)
+		shut()
+	}, nil
+}
+
+// declareLock declares the lock. It waits for another holder, whose process may be dead.
+func (m *run) declareLock(ctx context.Context, conn *amqp.Conn) (*amqp091.Channel, error) {
+	args := amqp091.Table{}
+	for key, value := range m.names.LockArguments(holder()) {
+		args[key] = value
+	}
+	for end := time.Now().Add(lockPatience); ; {
+		ch, err := conn.Channel()
+		if err != nil {
+			return nil, err
+		}
+		_, err = ch.QueueDeclare(m.names.Lock, false, true, true, false, args)
+		switch {
+		case err == nil:
+			return ch, nil
+		case amqp.ReplyCode(err) != amqp091.ResourceLocked:
+			return nil, fmt.Errorf("declaring lock queue %q: %w", m.names.Lock, amqp.Said(err))
+		}
+		locked := m.locked(ctx)
+		if time.Now().After(end) {
+			return nil, locked
+		}
+		m.step = StepLock
+		m.progress(Progress{Waiting: locked.Error()})
+		if err := sleep.For(ctx, lockPause); err != nil {
+			return nil, fmt.Errorf("%w: %w", locked, err)
+		}
+	}
+}
+
+// locked identifies the holder of the lock.
+func (m *run) locked(ctx context.Context) *LockedError {
+	e := &LockedError{Queue: m.old(), Lock: m.names.Lock}
+	if live, err := m.findQueue(ctx, m.names.Lock); err == nil && live != nil {
+		e.Holder, e.From = rmqtopology.Holder(live.Arguments), live.Owner
+	}
+	return e
+}
+
+// holder identifies this process to other runs.
+func holder() string {
+	host, err := os.Hostname()
+	if err != nil {
+		host = "a host without a name"
+	}
+	return fmt.Sprintf("%s, process %d", host, os.Getpid())
+}

@@ -1,0 +1,246 @@
+package migration
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Options describe one migration.
+type Options struct {
+	// Client and VHost are required.
+	Client *rmqadmin.Client
+	VHost  string
+	// Queue is the queue that results: its name, its type and all of its arguments.
+	Queue rmqtopology.Queue
+	// Ignore lists arguments that keep their old values.
+	Ignore []string
+	// Keep only finishes or rolls back an interrupted run. Queue then needs only a name.
+	Keep bool
+	// Hurry routes new messages to Queue before it moves stored ones there, at the cost of their order.
+	Hurry bool
+
+	// From is the queue that Queue succeeds. Queue must exist. It gets From's bindings and messages, and From is
+	// deleted. If From is "", Queue is recreated under its own name.
+	From string
+	// KeepOld leaves From on the broker.
+	KeepOld bool
+	// Returning lists queues that dead-letter to From by name and are about to be deleted. From is deleted only while
+	// they are empty. Drain, if set, moves their messages away before each attempt. If publishers keep filling them,
+	// it is told to delete them, once From's consumers have settled every message.
+	Returning []string
+	Drain     func(ctx context.Context, andDelete bool) error
+
+	// Ordered refuses a queue that is in use, because a migration can reorder its messages.
+	Ordered bool
+	// Feeders lists work queues whose consumers publish to the queue. Without a binding, they use its name.
+	Feeders []string
+	// PlannedSources lists queues that will dead-letter to the queue by name once the plan's earlier steps are applied.
+	PlannedSources []rmqadmin.NameSource
+	// AllowDefaultExchangeLoss accepts the loss of messages that are sent by name while the queue does not exist.
+	AllowDefaultExchangeLoss bool
+	// AllowOverflow lets a full queue drop its oldest messages for moved ones. Otherwise those wait for capacity.
+	AllowOverflow bool
+	// Discard deletes the old queue with its messages, and accepts every other loss.
+	Discard bool
+	// ReadOnly makes [Check] skip what depends on the user, because another user applies the change.
+	ReadOnly bool
+
+	// Replaced, if set, is called once the new queue exists and before messages return, to write its policy. created is
+	// false if an earlier run created the queue, which may then hold messages.
+	Replaced func(ctx context.Context, created bool) error
+	// Progress, if set, is called a few times a second. The run waits for it.
+	Progress func(Progress)
+}
+
+// old returns the name of the queue that is deleted.
+func (o Options) old() string { return cmp.Or(o.From, o.Queue.Name) }
+
+// Step is what a run is doing.
+type Step string
+
+// The steps, in order. A redirect has StepForward in place of the four before it.
+const (
+	StepLock    Step = "waiting for another run"
+	StepDivert  Step = "routing new messages to the migrating queue"
+	StepEmpty   Step = "moving messages to the migrating queue"
+	StepReplace Step = "replacing the queue"
+	StepReturn  Step = "moving messages back"
+	StepForward Step = "moving bindings and messages to the new queue"
+	StepRestore Step = "restoring bindings"
+	StepRest    Step = "letting consumers continue before the next attempt"
+)
+
+// Progress says how far a run is.
+type Progress struct {
+	Step Step
+	// Moved counts the messages that this run has moved in the step's direction. Left counts those that remain.
+	Moved, Left int
+	// Waiting says what the run waits for, or is "".
+	Waiting string
+}
+
+// Report says what a run did.
+type Report struct {
+	// Resumed is true if the run continued an earlier one.
+	Resumed bool
+	// Out counts the messages moved out of the old queue, and Back those moved back from the temporary queue.
+	Out, Back int
+	// Unconfirmed counts messages that may be duplicated, because this run lost a connection while it moved them.
+	Unconfirmed int
+	// ByName counts the messages that arrived by name just before the delete. Later ones may be lost.
+	ByName int
+}
+
+// Run migrates a queue, or resumes an interrupted run. It does nothing if there is nothing to change. After an
+// [*UndoneError] the queue is as it was. After any other error the next run resumes.
+func Run(ctx context.Context, o Options) (Report, error) {
+	m := newRun(o, exact{o.Client})
+	err := m.connect(ctx)
+	if err == nil {
+		err = m.runLocked(ctx)
+	}
+	var undone *UndoneError
+	if err != nil && !errors.As(err, &undone) {
+		err = fmt.Errorf("migrating queue %q in vhost %q: %w", o.old(), o.VHost, err)
+	}
+	return m.report, err
+}
+
+// run is one migration.
+type run struct {
+	Options
+	// names.Queue is the queue on the other side of the switch: the temporary queue, or From.
+	names rmqtopology.Migrating
+	// broker is nil if AMQP is not available.
+	broker *amqp.Broker
+	reader reader
+	report Report
+	step   Step
+	// created is true if this run declared the new queue.
+	created bool
+	// capacity is that of Queue.
+	capacity rmqtopology.Capacity
+	// late are the bindings that another client added just before the old queue was deleted.
+	late []rmqtopology.Binding
+	// unpin releases the pinned hold queues.
+	unpin func()
+	// byName counts the moved messages that were sent by name. It restarts when the old queue is detached and empty.
+	byName atomic.Int64
+	// begun is when the attempt began to move messages. patience is how long it waits while no message is settled.
+	begun    time.Time
+	patience time.Duration
+}
+
+func newRun(o Options, r reader) *run {
+	if o.Discard {
+		o.AllowOverflow, o.AllowDefaultExchangeLoss = true, true
+	}
+	m := &run{Options: o, names: o.Queue.Migrating(), reader: r, unpin: func() {}}
+	if o.From != "" {
+		m.names = rmqtopology.Queue{Name: o.From}.Migrating()
+		m.names.Queue = rmqtopology.Queue{Name: o.From}
+	}
+	return m
+}
+
+// runLocked runs under the lock, and stops at once if the lock is lost.
+func (m *run) runLocked(ctx context.Context) error {
+	if m.broker == nil {
+		return m.run(ctx)
+	}
+	held, release, err := m.lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	err = m.run(held)
+	var lost *LockLostError
+	var undone *UndoneError
+	if err == nil || errors.As(err, &undone) || errors.As(err, &lost) || !errors.As(context.Cause(held), &lost) {
+		return err
+	}
+	if errors.Is(err, context.Canceled) {
+		return lost
+	}
+	return fmt.Errorf("%w: %w", lost, err)
+}
+
+func (m *run) run(ctx context.Context) error {
+	if err := m.finishOther(ctx); err != nil {
+		return err
+	}
+	if m.From != "" {
+		return m.redirect(ctx)
+	}
+	return m.recreateInAttempts(ctx)
+}
+
+// finishOther finishes an interrupted run that had another target, so that this one can use the switch.
+func (m *run) finishOther(ctx context.Context) error {
+	s, err := m.readSwitch(ctx)
+	if err != nil || !s.begun || s.successor == m.successor() {
+		return err
+	}
+	o := Options{
+		Client: m.Client, VHost: m.VHost, Queue: rmqtopology.Queue{Name: m.old()}, Keep: true, Hurry: m.Hurry,
+		AllowOverflow: m.AllowOverflow, Progress: m.Progress,
+	}
+	if s.successor != "" {
+		o.From, o.Queue.Name, o.KeepOld = m.old(), s.successor, true
+	}
+	other := newRun(o, m.reader)
+	other.broker = m.broker
+	if err := other.run(ctx); err != nil || m.From != "" || m.Keep {
+		return err
+	}
+	return m.declareAgain(ctx)
+}
+
+// declareAgain declares the queue if an interrupted redirect has deleted it.
+func (m *run) declareAgain(ctx context.Context) error {
+	if live, err := m.findQueue(ctx, m.Queue.Name); live != nil || err != nil {
+		return err
+	}
+	if created, err := m.declare(ctx, m.Queue); err != nil || !created || m.Replaced == nil {
+		return err
+	}
+	return m.Replaced(ctx, true)
+}
+
+// successor returns the queue that takes over from another, or "" for a recreate.
+func (m *run) successor() string {
+	if m.From == "" {
+		return ""
+	}
+	return m.Queue.Name
+}
+
+func (m *run) enter(step Step) {
+	m.step = step
+	m.progress(Progress{})
+}
+
+// progress reports p. p.Moved counts messages that are not in the report yet.
+func (m *run) progress(p Progress) {
+	if m.Progress != nil {
+		p.Step = m.step
+		p.Moved += *m.counter()
+		m.Progress(p)
+	}
+}
+
+// counter returns the report's count for the current direction.
+func (m *run) counter() *int {
+	if m.From == "" && (m.step == StepReturn || m.step == StepRestore) {
+		return &m.report.Back
+	}
+	return &m.report.Out
+}

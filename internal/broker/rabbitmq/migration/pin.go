@@ -1,0 +1,76 @@
+package migration
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+)
+
+// pinSources keeps the messages of hold queues that return by name unacked, until m.unpin. An unacked message does not
+// expire, and it keeps its expiry time when it is requeued.
+//
+// Without a pin, a message that expires while the queue is missing waits three more minutes. If its hold queue
+// dead-letters at most once, it is lost, and the checks require the user's consent. So a failed pin is no error.
+func (m *run) pinSources(ctx context.Context) error {
+	m.unpin()
+	sources, err := m.Client.DeadLetteringByName(ctx, m.VHost, m.Queue.Name)
+	sources = slices.DeleteFunc(sources, func(s rmqadmin.NameSource) bool { return !s.Expires })
+	if err != nil || len(sources) == 0 || m.broker == nil {
+		return err
+	}
+	conn, err := m.broker.Dial(ctx, " (migration of "+m.Queue.Name+", hold queues)")
+	if err != nil {
+		return err
+	}
+	var releases []func()
+	for _, source := range sources {
+		if q, err := conn.FindQueue(source.Queue); err == nil && q.Consumers == 0 {
+			releases = append(releases, pin(conn, source.Queue))
+		}
+	}
+	m.unpin = func() {
+		m.unpin = func() {}
+		for _, release := range releases {
+			release()
+		}
+		detached := context.WithoutCancel(ctx)
+		_ = sleep.For(detached, amqp.SettleGrace)
+		_ = conn.Close(detached) // this requeues whatever a nack did not
+	}
+	return nil
+}
+
+// pin consumes a queue without acking. release requeues with a nack, which RabbitMQ 4.3 does not count as a delivery.
+func pin(conn *amqp.Conn, queue string) (release func()) {
+	ch, err := conn.Channel()
+	if err == nil {
+		err = ch.Qos(math.MaxUint16, 0, false)
+	}
+	var deliveries *amqp.Subscription
+	if err == nil {
+		deliveries, err = conn.Consume(ch, queue, queue)
+	}
+	if err != nil {
+		return func() {}
+	}
+	last := make(chan uint64, 1)
+	go func() {
+		var tag uint64
+		for d := deliveries.Next(); d != nil; d = deliveries.Next() {
+			tag = d.DeliveryTag
+		}
+		last <- tag
+	}()
+	return func() {
+		if ch.Cancel(queue, false) != nil {
+			return
+		}
+		if tag := <-last; tag > 0 {
+			_ = ch.Nack(tag, true, true)
+		}
+	}
+}

@@ -1,0 +1,378 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// UndoneError says that a migration was rolled back.
+type UndoneError struct {
+	VHost, Queue string
+	// Other is true if another client declared the queue meanwhile, with other arguments.
+	Other bool
+	Err   error
+}
+
+func (e *UndoneError) Error() string {
+	arguments := "its old arguments"
+	if e.Other {
+		arguments = "the arguments that another client declared meanwhile"
+	}
+	return fmt.Sprintf("changing the arguments of queue %q in vhost %q: %v. The migration was rolled back: "+
+		"the queue has %s, its bindings and its messages", e.Queue, e.VHost, e.Err, arguments)
+}
+
+// Unwrap returns the cause.
+func (e *UndoneError) Unwrap() error { return e.Err }
+
+// recreate gives a queue new arguments.
+func (m *run) recreate(ctx context.Context) error {
+	s, err := m.readState(ctx)
+	if err != nil {
+		return err
+	}
+	m.report.Resumed = m.report.Resumed || s.begun
+	if s.begun {
+		m.keepIgnored(s.replacing)
+		if s, err = m.resume(ctx, s); err != nil {
+			return err
+		}
+	}
+	if !s.begun {
+		switch {
+		case s.queue == nil && m.Keep, s.queue != nil && m.isWanted(*s.queue):
+			return nil
+		case s.queue == nil:
+			return errors.New("the queue was deleted outside Terraform; the next apply recreates it")
+		}
+		if err := m.begin(ctx, &s); err != nil {
+			return err
+		}
+	}
+	var cause error
+	if s.queue == nil || !m.isWanted(*s.queue) {
+		if cause, err = m.replaceUnlessRefused(ctx, s); err != nil {
+			return err
+		}
+	}
+	replacing := s.replacing
+	if s, err = m.readState(ctx); err == nil {
+		err = m.moveBack(ctx, s)
+	}
+	switch {
+	case cause == nil:
+		return err
+	case err != nil:
+		return fmt.Errorf("%w; the rollback also failed, and the next apply retries it: %w", cause, err)
+	default:
+		return m.undone(ctx, replacing, cause)
+	}
+}
+
+// dropHalfDeclared deletes a temporary queue whose declaration was cut off by a kill. Nothing was routed to it yet. The
+// queue itself gets messages by name, so without a leader it may be recovering, and is never deleted.
+func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
+	if !s.temp || s.returning() || s.branchToTemp || s.queue == nil || differs(m.oldQueue(s.replacing), *s.queue) {
+		return nil
+	}
+	deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.names.Queue.Name)
+	s.temp = !deleted
+	return err
+}
+
+// resume ends an interrupted run, unless that run was still moving messages out.
+func (m *run) resume(ctx context.Context, s state) (state, error) {
+	err := errors.Join(m.dropHalfDeclared(ctx, &s), m.dropProbe(ctx, &s))
+	if err == nil {
+		err = m.Client.RequireLeaders(ctx, m.VHost, m.Queue.Name, m.names.Queue.Name)
+	}
+	switch {
+	case err != nil:
+	case s.returning(): // the queue was replaced, perhaps with other arguments than are wanted now
+		err = m.moveBack(ctx, s)
+	case !s.temp && s.queue != nil: // the run had barely begun or almost ended, so the switch's record may be stale
+		err = m.restore(ctx)
+	default:
+		return s, nil
+	}
+	if err != nil {
+		return s, err
+	}
+	return m.readState(ctx)
+}
+
+// begin checks the migration and declares the switch, which tells later runs to resume.
+func (m *run) begin(ctx context.Context, s *state) error {
+	s.replacing = argumentsOf(*s.queue)
+	m.keepIgnored(s.replacing)
+	if err := m.checkStart(ctx, *s.queue); err != nil {
+		return err
+	}
+	temp, err := m.findQueue(ctx, m.names.Queue.Name)
+	if err != nil {
+		return err
+	}
+	if temp != nil {
+		return fmt.Errorf("queue %q already exists, and the migration needs that name: delete the queue", temp.Name)
+	}
+	if err := m.declareSwitch(ctx, s.replacing); err != nil {
+		return err
+	}
+	return m.probe(ctx)
+}
+
+// probe declares an unbound queue with the new arguments, to find out whether the broker accepts them.
+func (m *run) probe(ctx context.Context) error {
+	q := m.Queue
+	q.Name = m.names.Queue.Name
+	err := m.Client.CreateQueue(ctx, m.VHost, q)
+	if err == nil {
+		return m.Client.DeleteQueue(ctx, m.VHost, q.Name)
+	}
+	if refusesArguments(err) {
+		err = fmt.Errorf("nothing was changed, because the broker refuses the new arguments: %w", err)
+		return errors.Join(err, m.restore(ctx))
+	}
+	return err
+}
+
+// dropProbe deletes a probe that an interrupted run left. An unbound temporary queue with messages is not a probe.
+func (m *run) dropProbe(ctx context.Context, s *state) error {
+	if !s.temp || s.branchToTemp || s.returning() {
+		return nil
+	}
+	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, Queues: []string{m.names.Queue.Name}})
+	var notEmpty *rmqadmin.NotEmptyError
+	if errors.As(err, &notEmpty) {
+		return nil
+	}
+	s.temp = err != nil
+	return err
+}
+
+// replaceUnlessRefused is replace after a new check, because a resumed run may have a new target.
+func (m *run) replaceUnlessRefused(ctx context.Context, s state) (cause, err error) {
+	if s.temp && !m.Keep {
+		live := rmqadmin.LiveQueue{Name: m.Queue.Name, Type: m.oldQueue(s.replacing).Type, Arguments: s.replacing}
+		if s.queue != nil {
+			live = *s.queue
+		}
+		var refused refusal
+		switch err := m.check(ctx, live); {
+		case errors.As(err, &refused) && s.queue == nil:
+			return err, m.declareOld(ctx, s.replacing, err)
+		case errors.As(err, &refused):
+			return err, nil
+		case err != nil:
+			return nil, err
+		}
+	}
+	return m.replace(ctx, s)
+}
+
+// replaceTries is how often a queue is deleted again if another client redeclares it.
+const replaceTries = 3
+
+// replace empties the queue, deletes it and declares the new one. If cause is set, the old queue exists instead.
+func (m *run) replace(ctx context.Context, s state) (cause, err error) {
+	defer func() { m.unpin() }()
+	exists := s.queue != nil
+	for range replaceTries {
+		if exists {
+			if err := m.moveOut(ctx, s); err != nil {
+				var changed *BindingsChangedError
+				if ctx.Err() != nil || errors.As(err, &changed) {
+					return nil, err
+				}
+				return err, nil
+			}
+		}
+		m.enter(StepReplace)
+		switch m.created, err = m.declare(ctx, m.targetQueue(s.replacing)); {
+		case m.created:
+			return nil, m.rebindLate(ctx)
+		case refusesArguments(err):
+			return err, m.declareOld(ctx, s.replacing, err)
+		case err != nil:
+			return nil, err
+		}
+		exists, s.temp = true, true // an application declared the queue first
+	}
+	return fmt.Errorf("another client redeclared the queue with other arguments each time it was deleted: "+
+		"stop the applications that declare queue %q, or make them declare the new arguments", m.Queue.Name), m.rebindLate(ctx)
+}
+
+// moveOut routes new messages to the temporary queue, empties the queue and deletes it. It uses at most half of the
+// remaining time, which leaves the rest for a rollback.
+func (m *run) moveOut(ctx context.Context, s state) error {
+	temp := m.names.Queue
+	if err := m.declareBranch(ctx); err != nil {
+		return err
+	}
+	if !s.temp { // an earlier run's queue stays, even if its type differs
+		if err := m.Client.CreateQueue(ctx, m.VHost, temp); err != nil {
+			return err
+		}
+	}
+	if err := m.bind(ctx, m.names.Branch, temp.Name); err != nil {
+		return err
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	m.enter(StepDivert)
+	m.begun = time.Now()
+	if err := m.divert(ctx, m.Queue.Name); err != nil {
+		return err
+	}
+	m.enter(StepEmpty)
+	if err := m.moveMost(ctx, m.Queue.Name, nil); err != nil {
+		return err
+	}
+	if err := m.pinSources(ctx); err != nil {
+		return err
+	}
+	return m.drainAndDelete(ctx, m.Queue.Name, func() error { return m.detach(ctx, m.Queue.Name) })
+}
+
+// moveBack returns the messages and bindings to the queue, new or old, and deletes the migration's objects.
+func (m *run) moveBack(ctx context.Context, s state) error {
+	if err := m.prepareReturn(ctx, s); err != nil {
+		return err
+	}
+	if !s.temp {
+		return m.restore(ctx)
+	}
+	m.enter(StepReturn)
+	temp := m.names.Queue.Name
+	if switched := s.branchToQueue && !s.branchToTemp && !s.switchToTemp; !switched {
+		if err := m.reverse(ctx, s); err != nil {
+			return err
+		}
+		if err := m.moveMost(ctx, temp, m.divertLate); err != nil {
+			return err
+		}
+	}
+	if err := m.drainAndDelete(ctx, temp, func() error { return m.unbind(ctx, m.names.Switch, temp) }); err != nil {
+		return err
+	}
+	return m.restore(ctx)
+}
+
+// prepareReturn makes sure that the queue exists and has its policy.
+func (m *run) prepareReturn(ctx context.Context, s state) error {
+	q := m.targetQueue(s.replacing)
+	if s.queue != nil {
+		q = m.oldQueue(argumentsOf(*s.queue))
+	} else if created, err := m.declare(ctx, q); err != nil || !created {
+		return errors.Join(err, errors.New("the queue was deleted and could not be recreated"))
+	}
+	if m.Replaced != nil && (s.queue == nil || m.isWanted(*s.queue)) {
+		if err := m.Replaced(ctx, m.created); err != nil {
+			return err
+		}
+	}
+	return m.readCapacity(ctx, q)
+}
+
+// declare declares the queue. created is false if another client has declared a different one.
+func (m *run) declare(ctx context.Context, q rmqtopology.Queue) (created bool, err error) {
+	outcome, err := m.Client.DeclareQueue(ctx, m.VHost, q)
+	var other *rmqadmin.InequivalentError
+	switch {
+	case errors.As(err, &other):
+		return false, nil
+	case err != nil || outcome == rmqadmin.Created:
+		return err == nil, err
+	}
+	live, err := m.Client.Queue(ctx, m.VHost, q.Name) // the broker does not compare every argument
+	return err == nil && m.isWanted(live), err
+}
+
+// declareOld declares the queue with its old arguments, after a refusal of the new ones.
+func (m *run) declareOld(ctx context.Context, replacing topology.Arguments, refusal error) error {
+	if err := m.Client.CreateQueue(ctx, m.VHost, m.oldQueue(replacing)); err != nil {
+		return fmt.Errorf("the broker refused the new arguments (%w), and recreating the old queue also failed: %w. "+
+			"Its messages, and newly published ones, are in queue %q", refusal, err, m.names.Queue.Name)
+	}
+	return m.rebindLate(ctx)
+}
+
+// undone returns the error for a rollback.
+func (m *run) undone(ctx context.Context, replacing topology.Arguments, cause error) error {
+	undone := &UndoneError{VHost: m.VHost, Queue: m.Queue.Name, Err: cause}
+	live, err := m.Client.Queue(ctx, m.VHost, m.Queue.Name)
+	switch {
+	case err != nil:
+		return errors.Join(undone, err)
+	case !m.Keep && m.isWanted(live):
+		return nil // the delete succeeded, but its response was lost
+	}
+	undone.Other = differs(m.oldQueue(replacing), live)
+	return undone
+}
+
+// isWanted reports whether the live queue can stay.
+func (m *run) isWanted(live rmqadmin.LiveQueue) bool {
+	return m.Keep || !differs(m.Queue, live, m.Ignore...)
+}
+
+func differs(want rmqtopology.Queue, live rmqadmin.LiveQueue, ignore ...string) bool {
+	return topology.Breaking(rmqtopology.DiffQueue(want, rmqtopology.LiveQueue{
+		Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive,
+		Arguments: live.Arguments,
+	}), ignore...)
+}
+
+// argumentsOf returns the arguments that would recreate a live queue.
+func argumentsOf(live rmqadmin.LiveQueue) topology.Arguments {
+	args := topology.Arguments{}
+	maps.Copy(args, live.Arguments)
+	args[rmqtopology.ArgQueueType] = string(live.Type)
+	return args
+}
+
+// keepIgnored gives the new queue the old values of its ignored arguments.
+func (m *run) keepIgnored(old topology.Arguments) {
+	m.Queue.Arguments = maps.Clone(m.Queue.Arguments)
+	for _, key := range m.Ignore {
+		delete(m.Queue.Arguments, key)
+		if value, ok := old[key]; ok {
+			m.Queue.Arguments[key] = value
+		}
+		if key == rmqtopology.ArgQueueType {
+			m.Queue.Type = m.oldQueue(old).Type
+		}
+	}
+	m.names = m.Queue.Migrating()
+}
+
+// oldQueue returns the queue's definition from before the migration.
+func (m *run) oldQueue(replacing topology.Arguments) rmqtopology.Queue {
+	kind, _ := replacing[rmqtopology.ArgQueueType].(string)
+	return rmqtopology.Queue{Name: m.old(), Type: topology.QueueType(kind), Arguments: replacing}
+}
+
+// targetQueue returns the new definition, or the old one during a rollback.
+func (m *run) targetQueue(replacing topology.Arguments) rmqtopology.Queue {
+	if m.Keep {
+		return m.oldQueue(replacing)
+	}
+	return m.Queue
+}
+
+// refusesArguments reports whether the broker answered 400. Other errors, such as an expired token, are no refusal.
+func refusesArguments(err error) bool {
+	var answer *rmqadmin.Error
+	return errors.As(err, &answer) && answer.Status == http.StatusBadRequest
+}

@@ -1,0 +1,169 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+const fanout = "fanout"
+
+func (m *run) declareSwitch(ctx context.Context, replacing topology.Arguments) error {
+	return m.Client.CreateExchange(ctx, m.VHost, rmqadmin.LiveExchange{
+		Name: m.names.Switch, Type: fanout, Durable: true, Arguments: m.names.SwitchArguments(replacing, m.successor()),
+	})
+}
+
+func (m *run) declareBranch(ctx context.Context) error {
+	return m.Client.CreateExchange(ctx, m.VHost, rmqadmin.LiveExchange{Name: m.names.Branch, Type: fanout, Durable: true})
+}
+
+// bind binds a queue to the switch or the branch. It is idempotent, like unbind.
+func (m *run) bind(ctx context.Context, exchange, queue string) error {
+	return m.Client.Bind(ctx, m.VHost, binding(exchange, queue))
+}
+
+func (m *run) unbind(ctx context.Context, exchange, queue string) error {
+	return m.Client.Unbind(ctx, m.VHost, binding(exchange, queue))
+}
+
+func binding(exchange, queue string) rmqtopology.Binding {
+	return rmqtopology.Binding{Source: exchange, Destination: queue, DestinationType: rmqtopology.BindingToQueue}
+}
+
+// directBindings returns a queue's bindings, except those to the switch and the branch.
+func (m *run) directBindings(ctx context.Context, queue string) ([]rmqtopology.Binding, error) {
+	all, err := m.Client.QueueBindings(ctx, m.VHost, queue)
+	return slices.DeleteFunc(all, func(b rmqtopology.Binding) bool {
+		return b.Source == m.names.Switch || b.Source == m.names.Branch
+	}), err
+}
+
+// divert routes a queue's bindings through the switch, which routes to the queue.
+func (m *run) divert(ctx context.Context, queue string) error {
+	for {
+		bindings, err := m.directBindings(ctx, queue)
+		if err != nil || len(bindings) == 0 {
+			return err
+		}
+		// If the queue was already detached, this attaches it again while bindings that were added since are diverted.
+		if err := m.bind(ctx, m.names.Switch, queue); err != nil {
+			return err
+		}
+		if err := m.rebind(ctx, bindings, m.names.Switch, rmqtopology.BindingToExchange); err != nil {
+			return err
+		}
+	}
+}
+
+// detach sends a queue's new messages to the branch.
+func (m *run) detach(ctx context.Context, queue string) error {
+	if err := m.divert(ctx, queue); err != nil {
+		return err
+	}
+	return m.unbind(ctx, m.names.Switch, queue)
+}
+
+// rebind gives bindings another destination. Each new binding is created before the old one is removed.
+func (m *run) rebind(ctx context.Context, bindings []rmqtopology.Binding, to, kind string) error {
+	for _, b := range bindings {
+		moved := b
+		moved.Destination, moved.DestinationType = to, kind
+		err := m.Client.Bind(ctx, m.VHost, moved)
+		if rmqadmin.IsMissingExchange(err) {
+			if _, gone := m.Client.Exchange(ctx, m.VHost, b.Source); errors.Is(gone, rmqadmin.ErrNotFound) {
+				continue // the binding was deleted with its exchange
+			}
+		}
+		if err == nil {
+			err = m.Client.Unbind(ctx, m.VHost, b)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reverse binds the switch to the temporary queue and the branch to the queue. New messages still reach the temporary
+// queue, until one request unbinds it.
+func (m *run) reverse(ctx context.Context, s state) error {
+	temp := m.names.Queue.Name
+	if !s.returning() {
+		if err := m.declareBranch(ctx); err != nil { // a killed run may not have declared it
+			return err
+		}
+		if err := m.bind(ctx, m.names.Branch, temp); err != nil {
+			return err
+		}
+		if err := m.detach(ctx, m.Queue.Name); err != nil {
+			return err
+		}
+		if err := m.bind(ctx, m.names.Switch, temp); err != nil {
+			return err
+		}
+	} else if s.switchToQueue { // another client added this binding, which duplicates messages
+		if err := m.unbind(ctx, m.names.Switch, m.Queue.Name); err != nil {
+			return err
+		}
+	}
+	if err := m.unbind(ctx, m.names.Branch, temp); err != nil {
+		return err
+	}
+	return m.bind(ctx, m.names.Branch, m.Queue.Name)
+}
+
+// divertLate diverts bindings that are added while messages move back, such as by a consumer that resubscribes. They
+// would duplicate messages, because the switch routes to the temporary queue.
+func (m *run) divertLate(ctx context.Context) error {
+	bindings, err := m.directBindings(ctx, m.Queue.Name)
+	if err != nil || len(bindings) == 0 {
+		return err
+	}
+	if err := m.unbind(ctx, m.names.Switch, m.names.Queue.Name); err != nil {
+		return err
+	}
+	if err := m.rebind(ctx, bindings, m.names.Switch, rmqtopology.BindingToExchange); err != nil {
+		return err
+	}
+	return m.bind(ctx, m.names.Switch, m.names.Queue.Name)
+}
+
+// rebindLate recreates, at the switch, the bindings that were deleted with the old queue.
+func (m *run) rebindLate(ctx context.Context) error {
+	for _, b := range m.late {
+		b.Destination, b.DestinationType = m.names.Switch, rmqtopology.BindingToExchange
+		if err := m.Client.Bind(ctx, m.VHost, b); err != nil && !rmqadmin.IsMissingExchange(err) {
+			return err
+		}
+	}
+	m.late = nil
+	return nil
+}
+
+// restore moves the bindings from the switch to the queue, and deletes the branch and the switch.
+func (m *run) restore(ctx context.Context) error { return m.restoreTo(ctx, m.Queue.Name) }
+
+func (m *run) restoreTo(ctx context.Context, queue string) error {
+	m.enter(StepRestore)
+	for {
+		_, inbound, err := m.Client.ExchangeBindings(ctx, m.VHost, m.names.Switch)
+		if err != nil {
+			return err
+		}
+		if len(inbound) == 0 {
+			break
+		}
+		if err := m.rebind(ctx, inbound, queue, rmqtopology.BindingToQueue); err != nil {
+			return err
+		}
+	}
+	if err := m.Client.DeleteExchange(ctx, m.VHost, m.names.Branch); err != nil {
+		return err
+	}
+	return m.Client.DeleteExchange(ctx, m.VHost, m.names.Switch) // last, because it tells later runs to resume
+}

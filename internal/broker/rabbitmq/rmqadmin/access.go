@@ -1,0 +1,85 @@
+package rmqadmin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+)
+
+// Vhosts, users and permissions are read from lists. A 404 for a single one proves nothing: a wrong path gets the same answer.
+
+// opWrite is the [Error.Op] of a request that creates or updates.
+const opWrite = "write"
+
+// accessView is the part of a [View] that takes the tag "administrator". Writes do not update it.
+type accessView struct {
+	self        *readCache[User]
+	vhosts      *readCache[map[string]LiveVHost]
+	users       *readCache[map[string]User]
+	permissions *readCache[map[UserInVHost]Permissions]
+}
+
+func newAccessView(c *Client) accessView {
+	return accessView{self: readOnce(c.whoami), vhosts: readOnce(c.LiveVHosts), users: readOnce(c.Users), permissions: readOnce(c.Permissions)}
+}
+
+func readOnce[T any](read func(context.Context) (T, error)) *readCache[T] {
+	return newReadCache(never, func(ctx context.Context, _ string) (T, error) { return read(ctx) }, nil)
+}
+
+func (c *Client) whoami(ctx context.Context) (User, error) {
+	return get[User](c.newCall(ctx, opRead, "the current user", ""), nil, "whoami")
+}
+
+// Administrator returns the name of the client's own user. It fails with [ErrPermission] if that user is not an administrator.
+// The broker is asked once.
+func (c *Client) Administrator(ctx context.Context) (string, error) {
+	self, _, err := c.view.access.self.get(ctx, everything)
+	if err == nil && !self.IsAdministrator() {
+		err = &Error{
+			Op: "manage", Object: "vhosts, users and permissions", kinds: []error{ErrUnauthorized, ErrPermission},
+			Reason: fmt.Sprintf("%s is not an administrator", c.cfg.identity()),
+			Advice: fmt.Sprintf("give it the tag %q%s", tagAdministrator, c.cfg.scope("tag:"+tagAdministrator)),
+		}
+	}
+	return self.Name, err
+}
+
+// IsAdministrator reports whether the user may manage vhosts, users and permissions.
+func (u User) IsAdministrator() bool { return slices.Contains(u.Tags, tagAdministrator) }
+
+// listAll reads a list as an administrator. Other users get a partial list of vhosts.
+func listAll[T any](ctx context.Context, c *Client, kind, columns string) ([]T, error) {
+	if _, err := c.Administrator(ctx); err != nil {
+		return nil, err
+	}
+	return getExisting[T](c.newCall(ctx, opList, "the "+kind, ""), query("columns", columns), kind)
+}
+
+func put[T any](ctx context.Context, c *Client, object string, body T, path ...string) error {
+	text, err := json.Marshal(body)
+	if err != nil {
+		return err
+	}
+	return c.newCall(ctx, opWrite, object, "").send(http.MethodPut, nil, text, path...)
+}
+
+// remove deletes an object. It may be gone already.
+func (c *Client) remove(ctx context.Context, object string, path ...string) error {
+	x := c.newCall(ctx, opDelete, object, "")
+	err := x.send(http.MethodDelete, nil, nil, path...)
+	if hasStatus(err, http.StatusNotFound) {
+		if _, own := parseBrokerError(x.answer.body); own {
+			return nil
+		}
+	}
+	return err
+}
+
+func hasStatus(err error, status int) bool {
+	var e *Error
+	return errors.As(err, &e) && e.Status == status
+}

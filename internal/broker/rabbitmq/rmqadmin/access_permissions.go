@@ -1,0 +1,62 @@
+package rmqadmin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+)
+
+// UserInVHost identifies [Permissions].
+type UserInVHost struct {
+	User  string `json:"user"`
+	VHost string `json:"vhost"`
+}
+
+func (at UserInVHost) object() string {
+	return fmt.Sprintf("the permissions of user %q in vhost %q", at.User, at.VHost)
+}
+
+// Permissions are a user's three patterns in a vhost.
+type Permissions struct {
+	Configure string `json:"configure"`
+	Write     string `json:"write"`
+	Read      string `json:"read"`
+}
+
+// Permissions lists the permissions of all users in all vhosts.
+func (c *Client) Permissions(ctx context.Context) (map[UserInVHost]Permissions, error) {
+	type entry struct {
+		UserInVHost
+		Permissions
+	}
+	all, err := listAll[entry](ctx, c, "permissions", "user,vhost,configure,write,read")
+	out := make(map[UserInVHost]Permissions, len(all))
+	for _, e := range all {
+		out[e.UserInVHost] = e.Permissions
+	}
+	return out, err
+}
+
+// Permissions is [Client.Permissions].
+func (v *View) Permissions(ctx context.Context) (map[UserInVHost]Permissions, error) {
+	all, _, err := v.access.permissions.get(ctx, everything)
+	return all, err
+}
+
+// PutPermissions sets a user's permissions in a vhost. If either is missing, the error is [ErrNotFound].
+func (c *Client) PutPermissions(ctx context.Context, at UserInVHost, p Permissions) error {
+	err := put(ctx, c, at.object(), p, "permissions", at.VHost, at.User)
+	if hasStatus(err, http.StatusBadRequest) && strings.Contains(err.Error(), "vhost_or_user_not_found") {
+		return &Error{
+			Op: opWrite, Object: at.object(), kinds: []error{ErrNotFound},
+			Reason: "the user or the vhost does not exist", Advice: "correct the name, or take it from the resource that creates it",
+		}
+	}
+	return err
+}
+
+// DeletePermissions removes a user's access to a vhost. It may be gone already.
+func (c *Client) DeletePermissions(ctx context.Context, at UserInVHost) error {
+	return c.remove(ctx, at.object(), "permissions", at.VHost, at.User)
+}

@@ -1,0 +1,226 @@
+package rmqadmin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// The two kinds of binding, as the API calls them.
+const (
+	toQueue    = "queue"
+	toExchange = "exchange"
+)
+
+type wireBinding struct {
+	Source          string             `json:"source"`
+	VHost           string             `json:"vhost"`
+	Destination     string             `json:"destination"`
+	DestinationType string             `json:"destination_type"`
+	RoutingKey      string             `json:"routing_key"`
+	Arguments       topology.Arguments `json:"arguments"`
+	// PropertiesKey addresses the binding among those between the same two objects. RabbitMQ percent-encodes the routing
+	// key in it, so that it is encoded twice in a path.
+	PropertiesKey string `json:"properties_key"`
+}
+
+func (w wireBinding) binding() rmqtopology.Binding {
+	args := w.Arguments
+	if args == nil {
+		args = topology.Arguments{}
+	}
+	return rmqtopology.Binding{
+		Source: w.Source, Destination: w.Destination, DestinationType: w.DestinationType, RoutingKey: w.RoutingKey, Arguments: args,
+	}
+}
+
+func bindingObject(b rmqtopology.Binding) string {
+	text := fmt.Sprintf("binding from %s to %s %q with routing key %q", exchangeObject(b.Source), destinationType(b), b.Destination, b.RoutingKey)
+	if len(b.Arguments) > 0 {
+		text += " and arguments " + topology.CanonicalJSON(b.Arguments)
+	}
+	return text
+}
+
+func destinationType(b rmqtopology.Binding) string { return cmp.Or(b.DestinationType, toQueue) }
+
+// sameBinding compares by value: source, destination, key and arguments.
+func sameBinding(a, b rmqtopology.Binding) bool {
+	return a.Source == b.Source && a.Destination == b.Destination && destinationType(a) == destinationType(b) &&
+		a.RoutingKey == b.RoutingKey && sameArguments(a.Arguments, b.Arguments)
+}
+
+func sameArguments(a, b topology.Arguments) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	return len(a) == 0 || topology.CanonicalJSON(a) == topology.CanonicalJSON(b)
+}
+
+// bindingsOf turns the API's list into bindings in a fixed order, without those of the default exchange, which every
+// queue has and nobody can remove.
+func bindingsOf(wire []wireBinding) []rmqtopology.Binding {
+	out := make([]rmqtopology.Binding, 0, len(wire))
+	for _, w := range wire {
+		if w.Source != "" {
+			out = append(out, w.binding())
+		}
+	}
+	slices.SortFunc(out, func(a, b rmqtopology.Binding) int {
+		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.DestinationType, b.DestinationType),
+			cmp.Compare(a.Destination, b.Destination), cmp.Compare(a.RoutingKey, b.RoutingKey),
+			cmp.Compare(topology.CanonicalJSON(a.Arguments), topology.CanonicalJSON(b.Arguments)))
+	})
+	return out
+}
+
+// QueueBindings lists what leads to a queue, without the binding to the default exchange that every queue has. A queue
+// that does not exist has none: RabbitMQ does not say that it is missing.
+func (c *Client) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error) {
+	return c.readBindings(ctx, opRead, "the bindings of "+queueObject(queue), vhost, "queues", vhost, queue, "bindings")
+}
+
+// ExchangeBindings lists the bindings that start at an exchange and those that lead to it. An exchange that does not
+// exist has none: RabbitMQ does not say that it is missing.
+func (c *Client) ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error) {
+	if source, err = c.BindingsFrom(ctx, vhost, exchange); err == nil {
+		destination, err = c.exchangeBindings(ctx, vhost, exchange, toExchange)
+	}
+	return source, destination, err
+}
+
+// BindingsFrom lists the bindings that start at an exchange, none where it does not exist.
+func (c *Client) BindingsFrom(ctx context.Context, vhost, exchange string) ([]rmqtopology.Binding, error) {
+	return c.exchangeBindings(ctx, vhost, exchange, fromExchange)
+}
+
+// exchangeBindings lists the bindings of which an exchange is this end: fromExchange or toExchange.
+func (c *Client) exchangeBindings(ctx context.Context, vhost, exchange, end string) ([]rmqtopology.Binding, error) {
+	side := rabbithole.BindingDestination
+	if end == fromExchange {
+		side = rabbithole.BindingSource
+	}
+	return c.readBindings(ctx, opRead, "the bindings of "+exchangeObject(exchange), vhost, "exchanges", vhost, exchange, "bindings", side.String())
+}
+
+// listBindings lists the bindings of a vhost, without those to the default exchange.
+func (c *Client) listBindings(ctx context.Context, vhost string) ([]rmqtopology.Binding, error) {
+	return c.readBindings(ctx, opList, "the bindings", vhost, "bindings", vhost)
+}
+
+func (c *Client) readBindings(ctx context.Context, op, what, vhost string, path ...string) ([]rmqtopology.Binding, error) {
+	got, err := get[[]wireBinding](c.newCall(ctx, op, what, vhost), nil, path...)
+	return bindingsOf(got), err
+}
+
+// Bind creates a binding; one that exists with the same key and arguments is fine (RabbitMQ answers 201 both times). A
+// missing exchange or queue is [ErrNotFound]: [Error.MissingExchange] tells which.
+func (c *Client) Bind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
+	if err := checkBinding(vhost, b); err != nil {
+		return err
+	}
+	unlock, err := c.exchanges.bind(ctx, vhost, bindingExchanges(b)...)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return c.bind(ctx, vhost, b)
+}
+
+func (c *Client) bind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
+	x := c.newCall(ctx, opBind, bindingObject(b), vhost)
+	defer c.view.bound(vhost, b)
+	defer c.bindingList.outdated(vhost)
+	err := x.done(x.api().DeclareBinding(vhost, bindingInfo(b)))
+	if errors.Is(err, ErrNotFound) {
+		return fmt.Errorf("%w. Check the names in the binding. If Terraform manages the exchange, refer to its name attribute", err)
+	}
+	return err
+}
+
+func bindingInfo(b rmqtopology.Binding) rabbithole.BindingInfo {
+	return rabbithole.BindingInfo{
+		Source: b.Source, Destination: b.Destination, DestinationType: destinationType(b), RoutingKey: b.RoutingKey,
+		Arguments: b.Arguments,
+	}
+}
+
+func bindingExchanges(b rmqtopology.Binding) []string {
+	if destinationType(b) == toExchange {
+		return []string{b.Source, b.Destination}
+	}
+	return []string{b.Source}
+}
+
+// checkBinding refuses what RabbitMQ takes and its API cannot handle afterwards (measured on 3.10 and 4.3).
+func checkBinding(vhost string, b rmqtopology.Binding) error {
+	var problem string
+	switch kind := destinationType(b); {
+	case kind != toQueue && kind != toExchange:
+		problem = fmt.Sprintf("a binding's destination is a %q or an %q, not a %q", toQueue, toExchange, kind)
+	case b.Source == "":
+		problem = "RabbitMQ binds every queue to the default exchange and allows no other bindings to it; remove the binding"
+	case strings.Contains(b.RoutingKey, "~") && len(b.Arguments) > 0:
+		problem = "a binding with arguments and a \"~\" in its routing key makes RabbitMQ's management API fail with 500 when it lists bindings; " +
+			"use another key, or no arguments"
+	case (b.RoutingKey == "." || b.RoutingKey == "..") && len(b.Arguments) == 0:
+		problem = "RabbitMQ's management API cannot address a binding with this routing key, so it could never be removed; use another key"
+	default:
+		return nil
+	}
+	return fmt.Errorf("cannot create %s in vhost %q: %s", bindingObject(b), vhost, problem)
+}
+
+// Unbind removes the binding that has the same source, destination, routing key and arguments. One that is gone is
+// fine, and so is one whose exchange or queue is gone.
+func (c *Client) Unbind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
+	_, err := c.unbind(ctx, vhost, b, false)
+	return err
+}
+
+// plainKey matches routing keys that are also the properties key of a binding without arguments.
+var plainKey = regexp.MustCompile(`^\w[\w.-]*$`)
+
+// unbind is Unbind that also reports whether it may have removed the binding. If the binding is likely to exist, unbind
+// tries to delete it without reading it first.
+func (c *Client) unbind(ctx context.Context, vhost string, b rmqtopology.Binding, likely bool) (was bool, err error) {
+	unlock, err := c.exchanges.bind(ctx, vhost, bindingExchanges(b)...)
+	if err != nil {
+		return false, err
+	}
+	defer unlock()
+	defer c.view.bound(vhost, b)
+	x, info := c.newCall(ctx, opUnbind, bindingObject(b), vhost), bindingInfo(b)
+	if likely && len(b.Arguments) == 0 && plainKey.MatchString(b.RoutingKey) {
+		info.PropertiesKey = b.RoutingKey
+		if x.done(x.api().DeleteBinding(vhost, info)) == nil {
+			return true, nil
+		}
+	}
+	live, found, err := c.findBinding(ctx, vhost, b)
+	if err != nil || !found {
+		return x.unconfirmed, err
+	}
+	info.PropertiesKey = live.PropertiesKey
+	return true, gone(x.done(x.api().DeleteBinding(vhost, info)))
+}
+
+func (c *Client) findBinding(ctx context.Context, vhost string, b rmqtopology.Binding) (wireBinding, bool, error) {
+	got, err := get[[]wireBinding](c.newCall(ctx, opRead, bindingObject(b), vhost), nil,
+		"bindings", vhost, "e", b.Source, destinationType(b)[:1], b.Destination)
+	for _, w := range got {
+		if sameBinding(w.binding(), b) {
+			return w, true, nil
+		}
+	}
+	return wireBinding{}, false, gone(err)
+}

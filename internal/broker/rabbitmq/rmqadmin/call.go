@@ -1,0 +1,263 @@
+package rmqadmin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
+)
+
+const (
+	// base stands for the endpoint, which is chosen for each try.
+	base = "http://rabbitmq.invalid"
+	// maxErrorBody and maxBody bound what is read of an answer.
+	maxErrorBody = 64 << 10
+	maxBody      = 1 << 30
+	anyEndpoint  = -1
+)
+
+// call is one request, and what its errors say was being done. It is the http.RoundTripper under rabbit-hole ([call.api])
+// and under plain requests ([call.send]): it adds the context, other endpoints, retries and typed errors.
+type call struct {
+	client            *Client
+	ctx               context.Context //nolint:containedctx // rabbit-hole takes none; this is how it gets through
+	op, object, vhost string
+	// endpoint is the only one to use; anyEndpoint for all in turn.
+	endpoint int
+	// accept is the media type to accept, if it is not JSON.
+	accept string
+
+	// answer is what came of it; nil before.
+	answer *answer
+	// unconfirmed is set if an earlier try may have reached the broker although no answer came back.
+	unconfirmed bool
+}
+
+func (c *Client) newCall(ctx context.Context, op, object, vhost string) *call {
+	return &call{client: c, ctx: ctx, op: op, object: object, vhost: vhost, endpoint: anyEndpoint}
+}
+
+// api is rabbit-hole's client for this call. Its errors go through [call.failed].
+func (x *call) api() *rabbithole.Client {
+	rh := &rabbithole.Client{Endpoint: base, Username: x.client.cfg.Username, Password: x.client.cfg.Password}
+	rh.SetTransport(x)
+	return rh
+}
+
+// done closes a response of rabbit-hole's.
+func (x *call) done(res *http.Response, err error) error {
+	if err != nil {
+		return x.failed(err)
+	}
+	return res.Body.Close()
+}
+
+// failed returns the error of this package that net/http has wrapped, or what rabbit-hole made of an answer.
+func (x *call) failed(err error) error {
+	var wrapped *url.Error
+	switch {
+	case errors.As(err, &wrapped):
+		return wrapped.Err
+	case x.answer != nil:
+		return x.strange(x.answer, err)
+	default:
+		return x.failure(nil, 0, err)
+	}
+}
+
+// get reads JSON into a type of this package: rabbit-hole's round large integers and lack fields.
+func get[T any](x *call, params url.Values, path ...string) (got T, err error) {
+	if err = x.send(http.MethodGet, params, nil, path...); err != nil {
+		if x.op == opList && errors.Is(err, ErrVHostGone) {
+			return got, nil // nothing is in it
+		}
+		return got, err
+	}
+	if err = json.Unmarshal(x.answer.body, &got); err != nil {
+		return got, x.strange(x.answer, err)
+	}
+	return got, nil
+}
+
+// getExisting is get for a list in which RabbitMQ writes [] for an object that was deleted meanwhile, as it does for vhosts.
+func getExisting[T any](x *call, params url.Values, path ...string) ([]T, error) {
+	items, err := get[[]json.RawMessage](x, params, path...)
+	var all []T
+	for _, item := range items {
+		if string(item) == "[]" {
+			continue
+		}
+		var one T
+		if err := json.Unmarshal(item, &one); err != nil {
+			return nil, x.strange(x.answer, err)
+		}
+		all = append(all, one)
+	}
+	return all, err
+}
+
+// send makes a request that rabbit-hole has no method or no field for.
+func (x *call) send(method string, params url.Values, body []byte, path ...string) error {
+	target := base + "/api"
+	for _, part := range path {
+		target += "/" + url.PathEscape(part)
+	}
+	req, err := http.NewRequestWithContext(x.ctx, method, target+"?"+params.Encode(), bytes.NewReader(body))
+	if err != nil {
+		return x.failure(nil, 0, err)
+	}
+	req.SetBasicAuth(x.client.cfg.Username, x.client.cfg.Password)
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Accept", x.accept)
+	return x.exchange(req)
+}
+
+// RoundTrip implements http.RoundTripper. Every answer but a success is an error here: rabbit-hole takes a 404 to a DELETE
+// for a success, whoever it came from.
+func (x *call) RoundTrip(req *http.Request) (*http.Response, error) {
+	if err := x.exchange(req); err != nil {
+		return nil, err
+	}
+	return &http.Response{
+		StatusCode: x.answer.status, Header: x.answer.header, Body: io.NopCloser(bytes.NewReader(x.answer.body)), Request: req,
+	}, nil
+}
+
+// exchange sends the request and judges the answer.
+func (x *call) exchange(req *http.Request) error {
+	a, err := x.retry(req)
+	if err != nil {
+		return err
+	}
+	x.answer = a
+	switch {
+	case a.status >= http.StatusMultipleChoices:
+		return x.refused(a)
+	case x.writes(req) && a.status != http.StatusCreated && a.status != http.StatusNoContent:
+		return x.strange(a, nil)
+	}
+	return nil
+}
+
+// writes reports whether a request changes the broker. A basic.get is a POST, but reads.
+func (x *call) writes(req *http.Request) bool {
+	return req.Method != http.MethodGet && req.Method != http.MethodHead && x.op != opRead
+}
+
+// answer is what one endpoint said.
+type answer struct {
+	endpoint    int
+	method, url string
+	status      int
+	header      http.Header
+	body        []byte
+}
+
+// try sends the request to one endpoint and reads the whole answer, within the request timeout. A write that is under way
+// is not cut off when x.ctx ends: RabbitMQ 3.10 stops in the middle of a declaration, and leaves a quorum queue without a
+// leader, which takes no message and cannot be measured.
+func (x *call) try(req *http.Request, at int) (*answer, error) {
+	c := x.client
+	if err := x.ctx.Err(); err != nil {
+		return nil, err
+	}
+	whole := x.ctx
+	if x.writes(req) {
+		whole = context.WithoutCancel(x.ctx)
+	}
+	ctx, cancel := context.WithTimeout(whole, c.cfg.RequestTimeout)
+	defer cancel()
+	out, err := c.request(ctx, req, at)
+	if err != nil {
+		return nil, err
+	}
+	start := time.Now()
+	c.requests.Add(1)
+	got, err := c.send(out)
+	fields := map[string]any{"method": out.Method, "url": out.URL.Redacted(), "duration_ms": time.Since(start).Milliseconds()}
+	if err != nil {
+		x.unconfirmed = x.unconfirmed || !notDelivered(err)
+		if x.ctx.Err() == nil && ctx.Err() != nil {
+			err = fmt.Errorf("no answer within %s: %w", c.cfg.RequestTimeout, ctx.Err())
+		}
+		fields["error"] = err.Error()
+		c.cfg.Logf(x.ctx, "RabbitMQ did not answer", fields)
+		return nil, err
+	}
+	x.unconfirmed = x.unconfirmed || got.status >= http.StatusInternalServerError
+	got.endpoint = at
+	fields["status"] = got.status
+	c.cfg.Logf(x.ctx, "RabbitMQ answered", fields)
+	return got, nil
+}
+
+// request is a request that is addressed to an endpoint and has the configured headers. Unlike rabbit-hole's own it leaves
+// the connection open for the next.
+func (c *Client) request(ctx context.Context, req *http.Request, at int) (*http.Request, error) {
+	target, err := url.Parse(string(c.endpoints[at]) + req.URL.EscapedPath())
+	if err != nil {
+		return nil, err
+	}
+	target.RawQuery = req.URL.RawQuery
+	out := req.Clone(ctx)
+	out.URL, out.Host, out.Close = target, target.Host, false
+	if req.GetBody != nil {
+		if out.Body, err = req.GetBody(); err != nil {
+			return nil, err
+		}
+	}
+	out.Header.Set("Accept", cmp.Or(req.Header.Get("Accept"), "application/json"))
+	out.Header.Set("User-Agent", c.cfg.UserAgent)
+	for name, values := range c.cfg.Headers {
+		out.Header[http.CanonicalHeaderKey(name)] = values
+		if http.CanonicalHeaderKey(name) == "Host" && len(values) > 0 {
+			out.Host = values[0]
+		}
+	}
+	return out, nil
+}
+
+// send sends one request and reads the answer. Redirects are not followed: the credentials are not for others.
+func (c *Client) send(req *http.Request) (*answer, error) {
+	res, err := c.http.RoundTrip(req)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	limit := int64(maxErrorBody)
+	if res.StatusCode < http.StatusMultipleChoices {
+		limit = maxBody
+	}
+	body, err := io.ReadAll(io.LimitReader(res.Body, limit))
+	if err != nil {
+		return nil, fmt.Errorf("reading the answer: %w", err)
+	}
+	// What is asked for in the query is no help to a reader of errors.
+	shown := *req.URL
+	shown.RawQuery = ""
+	return &answer{method: req.Method, url: shown.Redacted(), status: res.StatusCode, header: res.Header, body: body}, nil
+}
+
+// failure is an error without an answer.
+func (x *call) failure(req *http.Request, status int, cause error) *Error {
+	e := &Error{Op: x.op, Object: x.object, VHost: x.vhost, Status: status, cause: cause}
+	if req != nil {
+		e.Method, e.URL = req.Method, strings.TrimPrefix(req.URL.Redacted(), base)
+	}
+	switch {
+	case errors.Is(cause, context.Canceled):
+		e.Reason = "stopped before RabbitMQ answered: " + cause.Error()
+	case errors.Is(cause, context.DeadlineExceeded):
+		e.Reason = "timed out before RabbitMQ answered: " + cause.Error()
+	}
+	return e
+}

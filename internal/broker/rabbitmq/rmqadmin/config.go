@@ -1,0 +1,160 @@
+package rmqadmin
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// DefaultRequestTimeout bounds one try of one request.
+	DefaultRequestTimeout = 30 * time.Second
+	// DefaultMaxRetries is how often a request is tried again.
+	DefaultMaxRetries = 4
+
+	defaultUserAgent = "terraform-provider-redeliver"
+)
+
+// Config says which broker a [Client] talks to, and how.
+type Config struct {
+	// Endpoints are the addresses of the management API, "http://host:15672" or "https://...", with or without a path
+	// prefix (what is in front of "/api") and a trailing slash. All must belong to one cluster: the first that answers
+	// is used, the others when it fails. Credentials in them are refused.
+	Endpoints []string
+	// AMQPEndpoints are "amqp://host:5672" or "amqps://host:5671", of the same cluster and for the same user. With them
+	// [Client.SafeDelete] asks for exact depths. Without them it looks for AMQP beside the management API. Optional.
+	AMQPEndpoints []string
+	// Username and Password authenticate every request and connection. An empty Username sends no basic authentication:
+	// Headers may carry another one, or the server in front of the management API add one.
+	Username, Password string
+	// Token returns an OAuth 2 access token, which authenticates instead of a user and a password. It is asked before
+	// every request and connection, so that one which was renewed is used at once. Its error is shown, and ends the call.
+	Token func() (string, error)
+	// External authenticates AMQP connections by the client certificate in TLS (the SASL mechanism EXTERNAL), and not by
+	// what authenticates requests to the management API, which knows no certificates.
+	External bool
+	// Proxy is the HTTP proxy that requests to the management API take; nil is what HTTP_PROXY, HTTPS_PROXY and NO_PROXY
+	// of the environment say. AMQP takes none.
+	Proxy *url.URL
+	// TLS is used for https and amqps; nil verifies against the system's roots. It is copied.
+	TLS *tls.Config
+	// Headers are sent with every request to the management API, in addition to the client's own and instead of them
+	// where the names are the same. Their values count as secrets.
+	Headers http.Header
+	// RequestTimeout bounds every try of every request, its body included; 0 is [DefaultRequestTimeout].
+	RequestTimeout time.Duration
+	// MaxRetries is how often a request that failed on every endpoint is tried again: after a broken or refused
+	// connection, a timeout, a 429 and a 5xx. 0 is [DefaultMaxRetries]; negative is none (other endpoints are still
+	// tried).
+	MaxRetries int
+	// UserAgent is sent with every request; "" is the provider's name.
+	UserAgent string
+	// Logf is told what the client does: requests, retries, waits. Neither credentials nor header values nor bodies are
+	// in it. Optional. It is called from several goroutines.
+	Logf func(ctx context.Context, msg string, fields map[string]any)
+}
+
+// withDefaults fills in what is left out.
+func (cfg Config) withDefaults() Config {
+	if cfg.RequestTimeout == 0 {
+		cfg.RequestTimeout = DefaultRequestTimeout
+	}
+	switch {
+	case cfg.MaxRetries == 0:
+		cfg.MaxRetries = DefaultMaxRetries
+	case cfg.MaxRetries < 0:
+		cfg.MaxRetries = 0
+	}
+	if cfg.UserAgent == "" {
+		cfg.UserAgent = defaultUserAgent
+	}
+	if cfg.Logf == nil {
+		cfg.Logf = func(context.Context, string, map[string]any) {}
+	}
+	cfg.Headers = cfg.Headers.Clone()
+	return cfg
+}
+
+// SettingError says which setting cannot be used, by the name that the provider's attribute has. It quotes no secret.
+type SettingError struct {
+	Setting string
+	Err     error
+}
+
+func (e *SettingError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *SettingError) Unwrap() error { return e.Err }
+
+func invalid(setting, format string, args ...any) error {
+	return &SettingError{Setting: setting, Err: fmt.Errorf(format, args...)}
+}
+
+// Anonymous reports whether nothing authenticates requests to the management API, as far as can be known here.
+func (cfg Config) Anonymous() bool {
+	return cfg.Username == "" && cfg.Token == nil && cfg.Headers == nil && !cfg.External
+}
+
+// validate refuses what cannot work. No value that may be secret is quoted.
+func (cfg Config) validate() error {
+	switch {
+	case len(cfg.Endpoints) == 0:
+		return invalid("endpoints", "no management API endpoint is set: set at least one, such as \"http://localhost:15672\"")
+	case cfg.RequestTimeout < 0:
+		return invalid("request_timeout", "the request timeout is %s: it has to be positive, or 0 for %s", cfg.RequestTimeout, DefaultRequestTimeout)
+	case strings.Contains(cfg.Username, ":"):
+		return invalid("username", "the user name contains a colon, which basic authentication does not allow: use another user")
+	case cfg.Username == "" && cfg.Password != "":
+		return invalid("username", "a password is given without a user name: set both, or neither")
+	case cfg.Token != nil && cfg.Username != "":
+		return invalid("token", "both a token and a user name are set: set only one of them")
+	case cfg.External && len(cfg.AMQPEndpoints) > 0 && (cfg.TLS == nil || len(cfg.TLS.Certificates) == 0):
+		return invalid("auth_mechanism", "EXTERNAL needs a client certificate: set one, with its key")
+	case cfg.External && slices.ContainsFunc(cfg.AMQPEndpoints, func(a string) bool { return !strings.HasPrefix(a, "amqps://") }):
+		return invalid("auth_mechanism", "EXTERNAL needs TLS: every AMQP endpoint must begin with amqps://")
+	case cfg.Proxy != nil && (cfg.Proxy.Host == "" || cfg.Proxy.Scheme != "http" && cfg.Proxy.Scheme != "https"):
+		return invalid("http_proxy", "the HTTP proxy has to be an address like http://HOST:PORT or https://HOST:PORT")
+	case !validHeaderValue(cfg.UserAgent):
+		return errors.New("the user agent has a line break or another control character in it: remove it")
+	}
+	for name, values := range cfg.Headers {
+		if !validHeaderName(name) {
+			return invalid("headers", "header %q: this is not a valid HTTP header name; use letters, digits and hyphens", name)
+		}
+		for _, value := range values {
+			if !validHeaderValue(value) {
+				return invalid("headers", "header %q: its value contains a line break or another control character; "+
+					"remove it (if it comes from a file, check for a trailing newline)", name)
+			}
+		}
+	}
+	return nil
+}
+
+// validHeaderName reports whether name is a token as RFC 9110 has it.
+func validHeaderName(name string) bool {
+	for _, r := range name {
+		switch {
+		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', strings.ContainsRune("!#$%&'*+-.^_`|~", r):
+		default:
+			return false
+		}
+	}
+	return name != ""
+}
+
+// validHeaderValue keeps a value from ending its header and starting another.
+func validHeaderValue(value string) bool {
+	for i := range len(value) {
+		if c := value[i]; c < ' ' && c != '\t' || c == 0x7f {
+			return false
+		}
+	}
+	return true
+}

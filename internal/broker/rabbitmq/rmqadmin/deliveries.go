@@ -1,0 +1,42 @@
+package rmqadmin
+
+import (
+	"context"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Deliveries is what decides how often the live queue delivers a message. With an error it is what the manifest says.
+func (v *View) Deliveries(ctx context.Context, vhost string, q topology.ManifestQueue) (rmqtopology.Deliveries, error) {
+	live, err := v.Queue(ctx, vhost, q.Name)
+	if err != nil {
+		return rmqtopology.DeliveriesOf(q), err
+	}
+	policies, err := v.Policies(ctx, vhost)
+	if err != nil {
+		return rmqtopology.DeliveriesOf(q), err
+	}
+	queue := rmqtopology.Queue{Name: q.Name, Type: live.Type, Arguments: live.Arguments}
+	return rmqtopology.Deliveries{VHost: vhost, Queue: queue, Policies: policies, Policy: live.Policy}, nil
+}
+
+// IsMigrating reports whether a queue has an unfinished migration. It does not use the cache.
+func (v *View) IsMigrating(ctx context.Context, vhost, queue string) (bool, error) {
+	return IsMigrating(ctx, v.c, vhost, queue)
+}
+
+// Unacked counts a queue's unacked messages. It returns nil if the count is unknown, and does not use the cache.
+func (v *View) Unacked(ctx context.Context, vhost, queue string) *int64 {
+	depths, err := v.c.DepthsNow(ctx, vhost, []string{queue})
+	if err != nil || !depths[0].Known {
+		return nil
+	}
+	return &depths[0].Unacknowledged
+}
+
+// Version is RabbitMQ's, such as "3.10.8". The broker is asked once.
+func (v *View) Version(ctx context.Context) (string, error) {
+	broker, err := v.c.Ping(ctx)
+	return broker.Version, err
+}

@@ -1,0 +1,36 @@
+package rmqadmin
+
+import (
+	"testing"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// TestLiveRecreateTellsConsumers: a consumer whose queue is deleted and made again at once learns of it, and does not wait for
+// ever at a queue that is not the one it subscribed to.
+func TestLiveRecreateTellsConsumers(t *testing.T) {
+	t.Parallel()
+	c, b, vhost := live(t, nil)
+	for _, kind := range bothTypes {
+		name := string(kind)
+		makeQueue(t, c, vhost, name, kind, nil)
+		deliveries, err := rmqtest.Channel(t, b, vhost).Consume(name, "", true, false, false, false, nil)
+		must(t, err)
+		rmqtest.Publish(t, b, vhost, "", name, amqp091.Publishing{})
+		<-deliveries // it consumes
+		must(t, c.DeleteQueue(t.Context(), vhost, name))
+		makeQueue(t, c, vhost, name, kind, topology.Arguments{rmqtopology.ArgMessageTTL: int64(3_600_000)})
+		rmqtest.WaitFor(t, func() (bool, string) {
+			select {
+			case _, more := <-deliveries:
+				return !more, name + ": it was sent a message"
+			default:
+				return false, name + ": the consumer was told nothing"
+			}
+		})
+	}
+}

@@ -1,0 +1,13 @@
+package rmqadmin
+
+import (
+	"os"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+)
+
+func TestMain(m *testing.M) {
+	rmqtest.AtOnce(16) // most of their time they wait for the broker's statistics
+	os.Exit(m.Run())
+}

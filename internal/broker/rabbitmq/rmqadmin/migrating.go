@@ -1,0 +1,29 @@
+package rmqadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// ExchangeReader is a [Client] or a [View].
+type ExchangeReader interface {
+	Exchange(ctx context.Context, vhost, name string) (LiveExchange, error)
+}
+
+// IsMigrating reports whether a migration of a queue was begun and not finished. Where that cannot be told, nothing may be
+// concluded from a queue that is not there: its messages may be in another one.
+func IsMigrating(ctx context.Context, at ExchangeReader, vhost, queue string) (bool, error) {
+	hub, err := at.Exchange(ctx, vhost, rmqtopology.Queue{Name: queue}.Migrating().Switch)
+	switch {
+	case errors.Is(err, ErrNotFound):
+		return false, nil
+	case err != nil:
+		return false, fmt.Errorf("cannot check whether a migration of queue %q was interrupted: %w. Nothing was changed. "+
+			"Try again when the broker is reachable", queue, err)
+	}
+	_, begun := rmqtopology.Replacing(hub.Arguments)
+	return begun, nil
+}

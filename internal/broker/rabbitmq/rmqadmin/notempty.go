@@ -1,0 +1,91 @@
+package rmqadmin
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// NotEmptyError says that [Client.SafeDelete] deleted nothing because queues hold messages, or may hold some.
+type NotEmptyError struct {
+	VHost string
+	// Depths are those of the queues that are not known to be empty.
+	Depths []Depth
+	// Evidence says why a count is missing and what would give one; "" where none is.
+	Evidence string
+}
+
+func (e *NotEmptyError) Error() string {
+	parts := make([]string, len(e.Depths))
+	for i, d := range e.Depths {
+		parts[i] = d.String()
+	}
+	text := fmt.Sprintf("refusing to delete from vhost %q: %s; every message would be lost. Pause publishers and let consumers drain %s, move or purge the messages, or set delete_non_empty = true to lose them",
+		e.VHost, strings.Join(parts, ", "), plural(len(e.Depths), "it", "them"))
+	if e.Evidence != "" {
+		text += ". " + e.Evidence
+	}
+	return text
+}
+
+// String says how many messages the queue holds, in words.
+func (d Depth) String() string {
+	switch {
+	case !d.Exists:
+		return queueObject(d.Queue) + " does not exist"
+	case !d.Known:
+		return queueObject(d.Queue) + " may hold messages (no count)"
+	}
+	text := fmt.Sprintf("%s holds %d %s (%d ready, %d unacknowledged", queueObject(d.Queue), d.Total,
+		plural(int(d.Total), "message", "messages"), d.Ready, d.Unacknowledged)
+	if waiting := d.Total - d.Ready - d.Unacknowledged; waiting > 0 {
+		text += fmt.Sprintf(", %d waiting to be dead-lettered or redelivered", waiting)
+	}
+	return text + ")"
+}
+
+func plural(n int, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}
+
+// PointedAtError says that [Client.SafeDelete] deleted nothing because other queues dead-letter to one of its queues.
+type PointedAtError struct {
+	VHost, Queue string
+	// By are the queues whose dead letters would be lost.
+	By []string
+}
+
+func (e *PointedAtError) Error() string {
+	quoted := make([]string, len(e.By))
+	for i, name := range e.By {
+		quoted[i] = fmt.Sprintf("%q", name)
+	}
+	return fmt.Sprintf("refusing to delete %s from vhost %q: %s %s %s to it, and those dead letters would be lost; delete or change %s first",
+		queueObject(e.Queue), e.VHost, plural(len(e.By), "queue", "queues"), strings.Join(quoted, ", "),
+		plural(len(e.By), "dead-letters", "dead-letter"), plural(len(e.By), "that queue", "those queues"))
+}
+
+// RestoreError says that bindings which [Client.SafeDelete] had removed are missing now.
+type RestoreError struct {
+	VHost   string
+	Missing []rmqtopology.Binding
+	// Refusal is why nothing was deleted; Cause is why the first of the bindings could not be restored.
+	Refusal, Cause error
+}
+
+func (e *RestoreError) Error() string {
+	missing := make([]string, len(e.Missing))
+	for i, b := range e.Missing {
+		missing[i] = bindingObject(b)
+	}
+	return fmt.Sprintf("%v. Bindings that were removed for the emptiness check could not be restored, "+
+		"so messages are not routed until you apply again: %s in vhost %q: %v",
+		e.Refusal, strings.Join(missing, "; "), e.VHost, e.Cause)
+}
+
+// Unwrap returns both errors.
+func (e *RestoreError) Unwrap() []error { return []error{e.Refusal, e.Cause} }

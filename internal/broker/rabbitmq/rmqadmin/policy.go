@@ -1,0 +1,110 @@
+package rmqadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"html"
+	"net/http"
+	"slices"
+	"strings"
+
+	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+)
+
+type wirePolicy struct {
+	Name       string             `json:"name"`
+	Pattern    string             `json:"pattern"`
+	ApplyTo    string             `json:"apply-to"`
+	Priority   int                `json:"priority"`
+	Definition topology.Arguments `json:"definition"`
+}
+
+// policyWritesAtOnce is how many policies are written at the same time. For each of them the broker compares every queue of
+// the vhost with every policy, one write after the other: those that wait there would run out of time.
+const policyWritesAtOnce = 1
+
+func policyObject(name string) string { return fmt.Sprintf("policy %q", name) }
+
+// PutPolicy makes a policy or changes the one of its name, which must be no operator policy. The queues that it matches
+// have its settings when it returns. It takes the tag "policymaker".
+func (c *Client) PutPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) (err error) {
+	x := c.newCall(ctx, opCreate, policyObject(p.Name), vhost)
+	if p.Operator {
+		return fmt.Errorf("cannot create operator policy %q in vhost %q as a policy", p.Name, vhost)
+	}
+	if err := take(ctx, c.policyWrites); err != nil {
+		return x.failure(nil, 0, err)
+	}
+	defer release(c.policyWrites, 1)
+	defer func() { c.view.wrotePolicy(vhost, p.Name, &p, err) }()
+	return x.done(x.api().PutPolicy(vhost, p.Name, rabbithole.Policy{
+		Vhost: vhost, Name: p.Name, Pattern: p.Pattern, ApplyTo: p.ApplyTo, Priority: p.Priority, Definition: rabbithole.PolicyDefinition(p.Definition),
+	}))
+}
+
+// DeletePolicy deletes a policy; one that is gone is fine. It takes the tag "policymaker".
+func (c *Client) DeletePolicy(ctx context.Context, vhost, name string) (err error) {
+	x := c.newCall(ctx, opDelete, policyObject(name), vhost)
+	if err := take(ctx, c.policyWrites); err != nil {
+		return x.failure(nil, 0, err)
+	}
+	defer release(c.policyWrites, 1)
+	defer func() { c.view.wrotePolicy(vhost, name, nil, err) }()
+	return gone(x.done(x.api().DeletePolicy(vhost, name)))
+}
+
+// MayWritePolicies reports whether the user has a tag that policies are written with. The broker is asked once.
+func (c *Client) MayWritePolicies(ctx context.Context) (bool, error) {
+	tags, _, err := c.view.user.get(ctx, everything)
+	return slices.Contains(tags, "policymaker") || slices.Contains(tags, "administrator"), err
+}
+
+// Policies lists the policies of a vhost, and its operator policies after them. Every user with the tag "management"
+// and a permission in the vhost may see both, so that a refusal is an error like any other: who takes it for "there are
+// none" overlooks where queues dead-letter to.
+func (c *Client) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
+	var out []rmqtopology.Policy
+	for _, operator := range []bool{false, true} {
+		what, path := "the policies", "policies"
+		if operator {
+			what, path = "the operator policies", "operator-policies"
+		}
+		got, err := get[[]wirePolicy](c.newCall(ctx, opList, what, vhost), nil, path, vhost)
+		if err != nil {
+			return nil, err
+		}
+		for _, w := range got {
+			out = append(out, rmqtopology.Policy{
+				Name: w.Name, Pattern: w.Pattern, ApplyTo: w.ApplyTo, Priority: w.Priority, Definition: w.Definition, Operator: operator,
+			}.Compiled(definitions.ReadPattern))
+		}
+	}
+	return out, nil
+}
+
+// ValidatePolicy returns the reasons why RabbitMQ would refuse a policy, or "". It writes nothing: the request has an
+// invalid priority, and RabbitMQ lists every mistake in its answer (measured on 3.10 and 4.3).
+func (c *Client) ValidatePolicy(ctx context.Context, vhost string, p rmqtopology.Policy) (refusal string, err error) {
+	body := struct {
+		wirePolicy
+		Priority string `json:"priority"`
+	}{wirePolicy{Name: p.Name, Pattern: p.Pattern, ApplyTo: p.ApplyTo, Definition: p.Definition}, "invalid"}
+	err = put(ctx, c, policyObject(p.Name), body, "policies", vhost, p.Name)
+	var answer *Error
+	if !errors.As(err, &answer) || answer.Status != http.StatusBadRequest {
+		return "", err
+	}
+	var reasons []string
+	for line := range strings.Lines(strings.ReplaceAll(html.UnescapeString(answer.Reason), "\n ", " ")) {
+		line = strings.Join(strings.Fields(line), " ")
+		if line != "" && line != "Validation failed" && !strings.HasPrefix(line, "priority ") {
+			reasons = append(reasons, line)
+		}
+	}
+	return strings.NewReplacer(`<<"`, `"`, `">>`, `"`).Replace(strings.Join(reasons, "; ")), nil
+}

@@ -1,0 +1,34 @@
+package rmqadmin
+
+import (
+	"context"
+	"net/url"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Queues lists the queues of a vhost with their arguments, without counts and consumers. It reads no statistics, so
+// that it is cheap (a second for 10,000 queues) and never late.
+func (c *Client) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
+	wire, err := c.listQueues(ctx, vhost, query("disable_stats", "true", "columns", columnsList))
+	if err != nil {
+		return nil, err
+	}
+	out := make([]LiveQueue, len(wire))
+	for i, w := range wire {
+		if w.VHost == "" {
+			w.VHost = vhost
+		}
+		if w.Arguments == nil {
+			w.Arguments = topology.Arguments{}
+		}
+		out[i] = w.live()
+	}
+	return out, nil
+}
+
+func (c *Client) listQueues(ctx context.Context, vhost string, params url.Values) ([]wireQueue, error) {
+	return listing[wireQueue]{
+		c: c, kind: "queues", vhost: vhost, params: params, total: func(b Broker) int { return b.Queues },
+	}.read(ctx)
+}

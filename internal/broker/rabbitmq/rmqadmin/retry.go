@@ -1,0 +1,143 @@
+package rmqadmin
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+const (
+	firstBackoff = 250 * time.Millisecond
+	maxBackoff   = 5 * time.Second
+	// maxRetryAfter is the longest Retry-After that is obeyed. A longer one ends the call: a run that seems to hang
+	// helps nobody.
+	maxRetryAfter = 30 * time.Second
+)
+
+// retry sends the request until an endpoint gives an answer that counts: in rounds over all endpoints, starting
+// with the one that answered last, with a pause between rounds.
+func (x *call) retry(req *http.Request) (*answer, error) {
+	c := x.client
+	for round := 0; ; round++ {
+		// Each time: a token may expire while a broker is waited for.
+		if err := c.cfg.authorize(req.Header); err != nil {
+			return nil, x.failure(req, 0, err)
+		}
+		outcome, wait := x.round(req)
+		switch {
+		case outcome.answer != nil && !retryStatus(outcome.answer.status):
+			return outcome.answer, nil
+		case x.ctx.Err() != nil:
+			return nil, x.failure(req, 0, x.ctx.Err())
+		case round >= c.cfg.MaxRetries, outcome.permanent, wait > maxRetryAfter:
+			return nil, x.givenUp(outcome, round+1, wait)
+		}
+		wait = max(wait, backoff(round))
+		if deadline, ok := x.ctx.Deadline(); ok && time.Until(deadline) < wait {
+			return nil, x.givenUp(outcome, round+1, 0)
+		}
+		c.cfg.Logf(x.ctx, "waiting to retry the request to RabbitMQ", map[string]any{
+			"object": x.object, "retry": round + 1, "wait_ms": wait.Milliseconds(),
+		})
+		if err := c.pause(x.ctx, wait); err != nil {
+			return nil, x.failure(req, 0, err)
+		}
+	}
+}
+
+// roundOutcome is what a round over the endpoints gave: an answer, or the reasons for none.
+type roundOutcome struct {
+	answer    *answer
+	endpoints []string
+	causes    []error
+	// permanent: every connection failed in a way that trying again does not change.
+	permanent bool
+}
+
+// round tries the endpoints in turn until one gives an answer that is not to be retried. wait is what the server asked for.
+func (x *call) round(req *http.Request) (out roundOutcome, wait time.Duration) {
+	c := x.client
+	first, n := int(c.current.Load()), len(c.endpoints)
+	if x.endpoint != anyEndpoint {
+		first, n = x.endpoint, 1
+	}
+	out.permanent = true
+	for i := range n {
+		at := (first + i) % len(c.endpoints)
+		got, err := x.try(req, at)
+		if err != nil {
+			out.endpoints = append(out.endpoints, string(c.endpoints[at]))
+			out.causes = append(out.causes, err)
+			out.permanent = out.permanent && permanentFailure(err)
+			if x.ctx.Err() != nil {
+				return out, 0
+			}
+			continue
+		}
+		out.answer, out.permanent = got, false
+		if !retryStatus(got.status) {
+			c.current.Store(int64(at))
+			return out, 0
+		}
+		wait = max(wait, retryAfter(got.header, time.Now()))
+		if got.status == http.StatusTooManyRequests {
+			// Asking its neighbours at once is not what it meant.
+			return out, wait
+		}
+	}
+	return out, wait
+}
+
+// givenUp is the error after the last round.
+func (x *call) givenUp(out roundOutcome, tries int, wait time.Duration) error {
+	if out.answer == nil {
+		return &UnreachableError{Op: x.op, Object: x.object, VHost: x.vhost, Endpoints: out.endpoints, Causes: out.causes, Tries: tries}
+	}
+	e := x.answerError(out.answer)
+	e.Advice = fmt.Sprintf("server error on attempt %d: check the server's log, and try again", tries)
+	if out.answer.status == http.StatusTooManyRequests {
+		e.Advice = fmt.Sprintf("rate limited on attempt %d: lower the parallelism, or try again later", tries)
+	}
+	if wait > maxRetryAfter {
+		e.Advice = fmt.Sprintf("the server asks for a pause of %s: try again after that", wait.Round(time.Second))
+	}
+	return e
+}
+
+// backoff is how long to wait before retry number n, from 0: doubling, and between half and all of it, so that
+// clients which failed together do not come back together.
+func backoff(n int) time.Duration {
+	d := maxBackoff
+	if n < 10 {
+		d = min(maxBackoff, firstBackoff<<n)
+	}
+	return d/2 + rand.N(d/2+1)
+}
+
+// retryStatus reports whether an answer may be another one next time. No 4xx but 429 may: it is about the request.
+func retryStatus(status int) bool {
+	return status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
+}
+
+// retryAfter reads a Retry-After header, in either of its forms; 0 without one.
+func retryAfter(header http.Header, now time.Time) time.Duration {
+	text := header.Get("Retry-After")
+	if seconds, err := strconv.Atoi(text); err == nil && seconds > 0 {
+		return time.Duration(seconds) * time.Second
+	}
+	if at, err := http.ParseTime(text); err == nil {
+		return max(0, at.Sub(now))
+	}
+	return 0
+}
+
+// notDelivered reports whether a request that failed with err cannot have reached the broker. Everything but a failed
+// dial may have: the connection can break between the broker's work and its answer.
+func notDelivered(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && (op.Op == "dial" || op.Op == "proxyconnect")
+}

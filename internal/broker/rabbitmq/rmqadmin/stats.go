@@ -1,0 +1,117 @@
+package rmqadmin
+
+import (
+	"context"
+	"encoding/json"
+	"net/url"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Stats are the broker's statistics of a queue, up to 10 s old. A value that the broker does not report is nil.
+type Stats struct {
+	// State is that of the queue's process, and "running" if it is healthy.
+	State string
+	// Messages includes Ready and Unacknowledged.
+	Messages, Ready, Unacknowledged *int64
+	Consumers                       *int
+	// In, Out and Acked are the messages per second that are published, delivered and acked.
+	In, Out, Acked *float64
+	// Oldest is the timestamp property of the first message. Only classic queues report it. It is zero if it is unknown.
+	Oldest time.Time
+	// NoCapacity says that an argument or a policy sets a length limit of 0.
+	NoCapacity bool
+	// History is empty for a stream, whose consumers remove nothing.
+	History History
+}
+
+const columnsStats = "name,vhost,type,state,consumers,messages,messages_ready,messages_unacknowledged," +
+	"arguments,effective_policy_definition," +
+	"head_message_timestamp,messages_details.samples,messages_ready_details.samples," +
+	"message_stats.publish_details,message_stats.deliver_get_details.rate,message_stats.ack_details," +
+	"message_stats.deliver_details.samples,message_stats.deliver_no_ack_details.samples," +
+	"message_stats.get_no_ack_details.samples"
+
+type rate struct {
+	Rate    *float64 `json:"rate"`
+	Samples Series   `json:"samples"`
+}
+
+// limits is what [Stats] needs of a queue's arguments or policy.
+type limits struct{ zero bool }
+
+// UnmarshalJSON ignores anything but an object, because some brokers send an empty one as a list.
+func (l *limits) UnmarshalJSON(data []byte) error {
+	var settings map[string]json.RawMessage
+	if json.Unmarshal(data, &settings) == nil {
+		for _, key := range []string{rmqtopology.ArgMaxLength, rmqtopology.ArgMaxLengthBytes} {
+			l.zero = l.zero || string(settings[key]) == "0" || string(settings[rmqtopology.PolicyKey(key)]) == "0"
+		}
+	}
+	return nil
+}
+
+type wireStats struct {
+	Name           string `json:"name"`
+	VHost          string `json:"vhost"`
+	State          string `json:"state"`
+	Consumers      *int   `json:"consumers"`
+	Messages       *int64 `json:"messages"`
+	Ready          *int64 `json:"messages_ready"`
+	Unacknowledged *int64 `json:"messages_unacknowledged"`
+	Head           any    `json:"head_message_timestamp"`
+	Type           string `json:"type"`
+	Arguments      limits `json:"arguments"`
+	Policy         limits `json:"effective_policy_definition"`
+	Depths         rate   `json:"messages_details"`
+	ReadyDepths    rate   `json:"messages_ready_details"`
+	Rates          struct {
+		Publish    rate `json:"publish_details"`
+		Deliver    rate `json:"deliver_get_details"`
+		Ack        rate `json:"ack_details"`
+		ToAck      rate `json:"deliver_details"`
+		AutoAck    rate `json:"deliver_no_ack_details"`
+		GetAutoAck rate `json:"get_no_ack_details"`
+	} `json:"message_stats"`
+}
+
+// statsQuery asks for a range of samples. Without one, a broker that collects statistics often reports most rates as 0.
+func statsQuery() url.Values {
+	const age, step = "60", "5" // seconds
+	return query("columns", columnsStats,
+		"msg_rates_age", age, "msg_rates_incr", step, "lengths_age", age, "lengths_incr", step)
+}
+
+// Stats reads the statistics of one queue. A missing queue is [ErrNotFound].
+func (c *Client) Stats(ctx context.Context, vhost, name string) (Stats, error) {
+	x := c.newCall(ctx, opRead, queueObject(name), vhost)
+	got, err := get[wireStats](x, statsQuery(), "queues", vhost, name)
+	if err != nil {
+		return Stats{}, err
+	}
+	if got.Name != name || got.VHost != vhost {
+		return Stats{}, x.somethingElse(got.Name, got.VHost)
+	}
+	c.sawVHost(x.answer.endpoint, vhost)
+	return got.stats(), nil
+}
+
+func (got wireStats) stats() Stats {
+	s := Stats{
+		State: got.State, Messages: got.Messages, Ready: got.Ready, Unacknowledged: got.Unacknowledged, Consumers: got.Consumers,
+		In: got.Rates.Publish.Rate, Out: got.Rates.Deliver.Rate, Acked: got.Rates.Ack.Rate,
+		NoCapacity: got.Arguments.zero || got.Policy.zero,
+	}
+	if r := got.Rates; got.Type != "stream" {
+		s.History = History{
+			Messages: got.Depths.Samples, Ready: got.ReadyDepths.Samples, Published: r.Publish.Samples,
+			Delivered: r.ToAck.Samples,
+			Acked:     r.Ack.Samples.Increase() + r.AutoAck.Samples.Increase() + r.GetAutoAck.Samples.Increase(),
+		}
+	}
+	if seconds, ok := got.Head.(float64); ok && seconds > 0 { // "" or null if there is none
+		s.Oldest = time.Unix(int64(seconds), 0)
+	}
+	return s
+}

@@ -1,0 +1,125 @@
+package rmqadmin
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+const (
+	// trialTimeout bounds the removal of what a trial declared, which does not end with the caller's context. A queue whose removal
+	// failed expires after trialExpiry.
+	trialTimeout = 30 * time.Second
+	trialExpiry  = int64(time.Minute / time.Millisecond)
+	maxName      = 255
+)
+
+// TryQueue declares a queue like q under a temporary name, and deletes it at once. refusal is why RabbitMQ does not take its
+// arguments, in RabbitMQ's words; "" if it does. The error is [ErrUnauthorized] if this user may not try.
+func (c *Client) TryQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (refusal string, err error) {
+	trial := rmqtopology.Queue{Name: trialName(q.Name), Type: q.Type, Arguments: topology.Arguments{rmqtopology.ArgExpires: trialExpiry}}
+	maps.Copy(trial.Arguments, q.Arguments)
+	for _, key := range []string{rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey} {
+		if _, ok := trial.Arguments[key].(string); ok { // it is to point nowhere, which would also take permissions on the exchange
+			delete(trial.Arguments, key)
+		}
+	}
+	_, err = c.DeclareQueue(ctx, vhost, trial)
+	return outcomeOfTrial(ctx, err, trial.Name, q.Name, func(ctx context.Context) error { return c.DeleteQueue(ctx, vhost, trial.Name) })
+}
+
+// TryExchange is [Client.TryQueue] for an exchange: its type may not be installed.
+func (c *Client) TryExchange(ctx context.Context, vhost string, e LiveExchange) (refusal string, err error) {
+	trial := e
+	trial.Name = trialName(e.Name)
+	err = c.CreateExchange(ctx, vhost, trial)
+	return outcomeOfTrial(ctx, err, trial.Name, e.Name, func(ctx context.Context) error { return c.DeleteExchange(ctx, vhost, trial.Name) })
+}
+
+// CheckPermissions returns [ErrUnauthorized] unless the user has the configure, write and read permissions on a name.
+func (c *Client) CheckPermissions(ctx context.Context, vhost, name string) error {
+	if c.allowsAnyName(ctx, vhost) {
+		return nil
+	}
+	return c.tryPermissions(ctx, vhost, name)
+}
+
+// CheckBind returns [ErrUnauthorized] unless the user may read a binding's source and write to its destination. It
+// creates nothing: it binds each end to a missing exchange, and RabbitMQ checks the permissions first. That exchange is
+// named like the migrating objects of own. Without permissions on such names, nothing is checked.
+func (c *Client) CheckBind(ctx context.Context, vhost, own string, b rmqtopology.Binding) error {
+	if b.Source == "" || c.allowsAnyName(ctx, vhost) {
+		return nil
+	}
+	missing := trialName(own) + topology.MigratingSuffix
+	from, to := b, b
+	from.Destination, from.DestinationType, to.Source = missing, rmqtopology.BindingToExchange, missing
+	for _, trial := range []rmqtopology.Binding{from, to} {
+		x := c.newCall(ctx, opBind, bindingObject(b), vhost)
+		err := x.done(x.api().DeclareBinding(vhost, bindingInfo(trial)))
+		if errors.Is(err, ErrUnauthorized) && c.tryPermissions(ctx, vhost, missing) == nil {
+			return fmt.Errorf("the change rebinds %q to %q, which needs the read permission on the first and the write "+
+				"permission on the second: %w", b.Source, b.Destination, err)
+		}
+	}
+	return ctx.Err()
+}
+
+// allowsAnyName reports whether the user has all permissions on a random name, as most users do. It asks once a vhost.
+func (c *Client) allowsAnyName(ctx context.Context, vhost string) bool {
+	once, _ := c.anyName.LoadOrStore(vhost, sync.OnceValue(func() bool {
+		return c.tryPermissions(ctx, vhost, strings.ToLower(rand.Text())) == nil
+	}))
+	allowed, ok := once.(func() bool)
+	return ok && allowed()
+}
+
+// tryPermissions creates nothing: it declares a queue with an invalid TTL, and RabbitMQ checks the permissions first.
+func (c *Client) tryPermissions(ctx context.Context, vhost, name string) error {
+	_, err := c.DeclareQueue(ctx, vhost, rmqtopology.Queue{Name: name, Arguments: topology.Arguments{
+		rmqtopology.ArgQueueType: string(rmqtopology.Classic), rmqtopology.ArgDeadLetterExchange: name,
+		rmqtopology.ArgMessageTTL: int64(-1),
+	}})
+	if errors.Is(err, ErrUnauthorized) {
+		return err
+	}
+	return ctx.Err()
+}
+
+// trialName begins like the name that it stands for, so that the same permissions apply as far as possible. It is ASCII:
+// RabbitMQ 4.0 answers 500 instead of 400 if its refusal names a queue that is not.
+func trialName(name string) string {
+	if i := strings.IndexFunc(name, func(r rune) bool { return r > unicode.MaxASCII }); i >= 0 {
+		name = name[:i]
+	}
+	suffix := "-trial-" + strings.ToLower(rand.Text()[:12])
+	return name[:min(len(name), maxName-len(suffix))] + suffix
+}
+
+// outcomeOfTrial says what a trial declaration proved, and removes what it made.
+func outcomeOfTrial(ctx context.Context, declared error, trial, name string, remove func(context.Context) error) (refusal string, err error) {
+	var e *Error
+	// How many objects a vhost may have says nothing of one that replaces another.
+	if errors.As(declared, &e) && e.Status == http.StatusBadRequest && !strings.Contains(e.Reason, "limit in vhost") {
+		return strings.ReplaceAll(e.Reason, trial, name), nil
+	}
+	if errors.As(declared, &e) && e.Status >= http.StatusBadRequest && e.Status < http.StatusInternalServerError && !e.Is(ErrUnauthorized) {
+		return "", nil // the vhost does not exist yet, or is full
+	}
+	if declared != nil {
+		return "", declared
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), trialTimeout)
+	defer cancel()
+	return "", remove(ctx)
+}

@@ -1,0 +1,85 @@
+package rmqadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// ExchangeUser is one reason not to delete an exchange. One of its fields is set.
+type ExchangeUser struct {
+	// Binding is one from the exchange or to it.
+	Binding *rmqtopology.Binding
+	// Queue dead-letters to the exchange.
+	Queue string
+	// Exchange has it as its alternate.
+	Exchange string
+	// Policy makes it the alternate of other exchanges.
+	Policy string
+}
+
+func (u ExchangeUser) String() string {
+	switch {
+	case u.Binding != nil:
+		return bindingObject(*u.Binding)
+	case u.Queue != "":
+		return fmt.Sprintf("%s, as its %s", queueObject(u.Queue), rmqtopology.ArgDeadLetterExchange)
+	case u.Policy != "":
+		return fmt.Sprintf("%s, as its %s", policyObject(u.Policy), argAlternateExchange)
+	default:
+		return fmt.Sprintf("%s, as its %s", exchangeObject(u.Exchange), argAlternateExchange)
+	}
+}
+
+// ExchangeUsers are everything for which [Client.DeleteExchangeIfUnused] keeps an exchange, as the view knows it.
+func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]ExchangeUser, error) {
+	var users []ExchangeUser
+	from, to, err := v.ExchangeBindings(ctx, vhost, name)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range slices.Concat(from, to) {
+		users = append(users, ExchangeUser{Binding: &b})
+	}
+	queues, err := v.Queues(ctx, vhost)
+	if err != nil {
+		return nil, err
+	}
+	routes, err := deadLetterRoutes(ctx, v, vhost, queues)
+	if err != nil {
+		return nil, err
+	}
+	for _, q := range queues {
+		if route, ok := routes[q.Name]; ok && route.Exchange == name {
+			users = append(users, ExchangeUser{Queue: q.Name})
+		}
+	}
+	alternates, err := alternateUsers(ctx, v, vhost, name)
+	return append(users, alternates...), err
+}
+
+// alternateUsers returns the exchanges and policies that name an exchange as their alternate.
+func alternateUsers(ctx context.Context, at reader, vhost, name string) (users []ExchangeUser, err error) {
+	exchanges, err := at.exchanges(ctx, vhost)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range exchanges {
+		if e.Arguments[argAlternateExchange] == name {
+			users = append(users, ExchangeUser{Exchange: e.Name})
+		}
+	}
+	policies, err := at.cachedPolicies(ctx, vhost)
+	for _, p := range policies {
+		if p.Definition[argAlternateExchange] == name {
+			users = append(users, ExchangeUser{Policy: p.Name})
+		}
+	}
+	if errors.Is(err, ErrUnauthorized) {
+		return users, nil
+	}
+	return users, err
+}

@@ -1,0 +1,134 @@
+package rmqadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// vhostAt is a vhost as seen through one endpoint. They are told apart because one endpoint of several may have a
+// wrong path prefix, behind which everything is "not found".
+type vhostAt struct {
+	endpoint int
+	vhost    string
+}
+
+// vhostObject is the object of a question about the vhost itself.
+const vhostObject = "its contents"
+
+// everyVHostHas is an exchange that RabbitMQ makes in every vhost and lets nobody delete. GET /api/vhosts/NAME would be
+// the obvious question, but only administrators may ask it.
+const everyVHostHas = "amq.direct"
+
+// vhostReadable succeeds when the endpoint lets the user read the vhost. A success is remembered, and concurrent callers
+// share one request.
+func (c *Client) vhostReadable(ctx context.Context, endpoint int, vhost string) error {
+	_, err, _ := c.vhostChecks.Do(fmt.Sprint(endpoint, " ", vhost), func() (any, error) { return nil, c.checkVHost(ctx, endpoint, vhost) })
+	return err
+}
+
+func (c *Client) checkVHost(ctx context.Context, endpoint int, vhost string) error {
+	c.mu.Lock()
+	known := c.readable[vhostAt{endpoint, vhost}]
+	c.mu.Unlock()
+	if known {
+		return nil
+	}
+	x := c.newCall(ctx, opRead, vhostObject, vhost)
+	x.endpoint = endpoint
+	got, err := get[wireExchange](x, nil, "exchanges", vhost, everyVHostHas)
+	if err != nil {
+		return err
+	}
+	if got.Name != everyVHostHas || got.VHost != vhost {
+		return fmt.Errorf("asked for exchange %q in vhost %q, %s answered about %q in %q: is that RabbitMQ's management API?",
+			everyVHostHas, vhost, c.endpoints[endpoint], got.Name, got.VHost)
+	}
+	c.sawVHost(endpoint, vhost)
+	return nil
+}
+
+// sawVHost remembers that an endpoint showed an object of the vhost.
+func (c *Client) sawVHost(endpoint int, vhost string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.readable[vhostAt{endpoint, vhost}] = true
+	delete(c.gone, vhost)
+}
+
+// The tags of users to whom RabbitMQ shows what is not their own: all connections, and vhosts in which they have no permission
+// (3.10 and 4.3).
+const (
+	tagMonitoring    = "monitoring"
+	tagAdministrator = "administrator"
+)
+
+// VHostGone reports whether the vhost is known not to exist. It is false where that cannot be told.
+func (c *Client) VHostGone(ctx context.Context, vhost string) bool {
+	c.mu.Lock()
+	known := c.gone[vhost]
+	for at := range c.readable {
+		if at.vhost == vhost {
+			c.mu.Unlock()
+			return false
+		}
+	}
+	c.mu.Unlock()
+	if known {
+		return true
+	}
+	_, err, _ := c.vhostChecks.Do("gone "+vhost, func() (any, error) { return c.Exchange(ctx, vhost, everyVHostHas) })
+	return errors.Is(err, ErrVHostGone)
+}
+
+// isGone asks for the list of all vhosts, of a vhost that cannot be read. A list without any is believed no more than a
+// refusal: a proxy may have made it.
+func (c *Client) isGone(ctx context.Context, vhost string) bool {
+	c.mu.Lock()
+	known := c.gone[vhost]
+	c.mu.Unlock()
+	if known {
+		return true
+	}
+	if sees, err := c.seesAll(ctx); err != nil || !sees {
+		return false
+	}
+	all, err := c.listVHosts(ctx)
+	delete(all, "")
+	if _, listed := all[vhost]; err != nil || listed || len(all) == 0 {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.gone[vhost] = true
+	return true
+}
+
+// VHost is what the broker says about a vhost.
+type VHost struct {
+	// DefaultQueueType is what a queue becomes that is declared without a type; "" is a classic queue.
+	DefaultQueueType topology.QueueType
+	// Nodes are the nodes of the cluster that run the vhost or should.
+	Nodes int
+}
+
+// listVHosts lists the vhosts that the user may see, by name. Of a single one only administrators may read this.
+func (c *Client) listVHosts(ctx context.Context) (map[string]VHost, error) {
+	type wireVHost struct {
+		Name             string            `json:"name"`
+		DefaultQueueType string            `json:"default_queue_type"`
+		ClusterState     map[string]string `json:"cluster_state"`
+	}
+	got, err := getExisting[wireVHost](c.newCall(ctx, opList, "the vhosts", ""), query("columns", "name,default_queue_type,cluster_state"), "vhosts")
+	out := make(map[string]VHost, len(got))
+	for _, w := range got {
+		v := VHost{Nodes: len(w.ClusterState)}
+		if w.DefaultQueueType != "undefined" { // what brokers before 4.0 say
+			v.DefaultQueueType = topology.QueueType(w.DefaultQueueType)
+		}
+		out[w.Name] = v
+	}
+	return out, err
+}

@@ -1,0 +1,195 @@
+package rmqtransfer
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// The keys of [topology.HeaderOriginal].
+const (
+	keyRun          = "run"
+	keyExchange     = "exchange"
+	keyRoutingKey   = "routing-key"
+	keyUserID       = "user-id"
+	keyDeliveryMode = "delivery-mode"
+)
+
+// lowLimitPrefetch is the largest prefetch on a queue with a low delivery limit.
+const lowLimitPrefetch = 64
+
+// lowLimit is the state of a run whose source drops a message after a few requeues. A message that has used half of the
+// limit is not requeued: it is copied to the back of the queue, and acked when the copy is confirmed. Every requeued
+// message therefore survives, also if the process is killed.
+type lowLimit struct {
+	limit int64
+	// requeueCounts says that a nack counts as a delivery, as it does before RabbitMQ 4.3.
+	requeueCounts bool
+	// copies is false if copying is impossible, and the user has accepted the loss.
+	copies bool
+	// streak counts the deliveries since the last one that was at the limit.
+	streak int
+	// copied and dropped count messages.
+	copied, dropped int
+}
+
+func deliveryCount(d *amqp091.Delivery) int64 {
+	n, _ := topology.HeaderInteger(d.Headers[topology.HeaderDeliveryCount])
+	return max(0, n)
+}
+
+// drops reports whether the queue drops a message when it is requeued.
+func (l *lowLimit) drops(d *amqp091.Delivery) bool {
+	return deliveryCount(d) > l.limit || l.requeueCounts && deliveryCount(d) == l.limit
+}
+
+// prefetch is the most messages that may be in flight. A kill requeues them, which drops those at the limit. So the
+// prefetch falls to 1 at such a message, and grows with each other one.
+func (m *mover) prefetch() int {
+	most := m.o.Prefetch
+	if m.growth != nil {
+		most = min(most, growthPrefetch)
+	}
+	if m.low != nil && m.low.copies {
+		most = min(most, lowLimitPrefetch, 1+m.low.streak)
+	}
+	return most
+}
+
+// take counts a delivery, and restores it if it is a copy. It returns false for a copy that this run made, which comes
+// early if it has a high priority or another consumer takes messages too.
+func (m *mover) take(d *amqp091.Delivery) bool {
+	m.source.take(d)
+	run := restoreOriginal(d)
+	if m.low == nil {
+		return true
+	}
+	if m.low.streak++; deliveryCount(d) >= m.low.limit {
+		m.low.streak = 0
+	}
+	if run != m.source.name {
+		return true
+	}
+	m.most++
+	m.requeue(d)
+	return false
+}
+
+// needsCopy reports whether a message is too close to the delivery limit to be requeued.
+func (m *mover) needsCopy(d *amqp091.Delivery) bool {
+	return m.low != nil && m.low.copies && deliveryCount(d) >= m.low.limit/2
+}
+
+// keep leaves a message in the source.
+func (m *mover) keep(d *amqp091.Delivery) {
+	if !m.needsCopy(d) {
+		m.requeue(d)
+		return
+	}
+	msg := copyForSource(d, m.source.name)
+	if m.source.conn.CheckSendable("", m.o.Source, &msg) != nil {
+		if !m.low.drops(d) {
+			m.requeue(d)
+			return
+		}
+		m.trim(&msg)
+	}
+	m.flying++
+	m.publishToSource(d, msg)
+}
+
+// requeue holds a message until the end of the run.
+func (m *mover) requeue(d *amqp091.Delivery) {
+	if m.low != nil && m.low.drops(d) {
+		m.low.dropped++
+	}
+	m.source.hold(d.DeliveryTag)
+}
+
+func (m *mover) publishToSource(d *amqp091.Delivery, msg amqp091.Publishing) {
+	m.publisher.Publish("", m.o.Source, msg, func(err error) { m.results <- result{of: d, kept: &msg, err: err} })
+}
+
+// settleKept acts on the result of a copy to the source. A failure ends the run. If a requeue would drop the message,
+// the copy is retried until [mover.finish] closes the publisher.
+func (m *mover) settleKept(r result) error {
+	switch {
+	case r.err == nil:
+		m.low.copied++
+		m.ack(settled{tag: r.of.DeliveryTag})
+		return nil
+	case m.low.drops(r.of) && !errors.Is(r.err, amqp.ErrClosed):
+		m.flying++
+		time.AfterFunc(quiet, func() { m.publishToSource(r.of, *r.kept) })
+	default:
+		m.requeue(r.of)
+	}
+	return fmt.Errorf("copying message %q to the back of queue %q: %w", r.of.MessageId, m.o.Source, r.err)
+}
+
+// trim removes a copy's largest headers until it fits in a frame. The alternative is to lose the message.
+func (m *mover) trim(msg *amqp091.Publishing) {
+	for len(msg.Headers) > 0 && m.source.conn.CheckSendable("", m.o.Source, msg) != nil {
+		largest, size := "", int64(-1)
+		for name, value := range msg.Headers {
+			if n := amqp.Size(amqp091.Publishing{Headers: amqp091.Table{name: value}}); n > size {
+				largest, size = name, n
+			}
+		}
+		delete(msg.Headers, largest)
+		m.warn("header %q was removed from message %q, whose copy would not fit in a frame.", largest, msg.MessageId)
+	}
+}
+
+// copyForSource returns a copy from which [restoreOriginal] recovers the delivery, except for its counts.
+func copyForSource(d *amqp091.Delivery, run string) amqp091.Publishing {
+	original := amqp091.Table{
+		keyRun: run, keyExchange: d.Exchange, keyRoutingKey: d.RoutingKey, keyUserID: d.UserId,
+		keyDeliveryMode: int32(d.DeliveryMode),
+	}
+	msg := amqp.Copy(d, nil, nil)
+	msg.Expiration, msg.Headers = d.Expiration, amqp091.Table{topology.HeaderOriginal: original}
+	maps.Copy(msg.Headers, amqp.Table(d.Headers))
+	delete(msg.Headers, topology.HeaderDeliveryCount)
+	delete(msg.Headers, topology.HeaderAcquiredCount)
+	for _, name := range routingHeaders {
+		if value, ok := msg.Headers[name]; ok {
+			original[name] = value
+			delete(msg.Headers, name)
+		}
+	}
+	return msg
+}
+
+// routingHeaders would deliver a copy to other queues too.
+var routingHeaders = []string{topology.HeaderCC, topology.HeaderBCC}
+
+// restoreOriginal undoes [copyForSource], and returns the run that made the copy. It returns "" for other deliveries.
+func restoreOriginal(d *amqp091.Delivery) (run string) {
+	value, isCopy := d.Headers[topology.HeaderOriginal]
+	if !isCopy {
+		return ""
+	}
+	delete(d.Headers, topology.HeaderOriginal)
+	original, ok := value.(amqp091.Table)
+	if !ok {
+		return ""
+	}
+	text := func(key string) string { return topology.HeaderText(original[key]) }
+	d.Exchange, d.RoutingKey, d.UserId = text(keyExchange), text(keyRoutingKey), text(keyUserID)
+	if mode, ok := original[keyDeliveryMode].(int32); ok && mode >= 0 && mode < int32(amqp091.Persistent) {
+		d.DeliveryMode = uint8(mode)
+	}
+	for _, name := range routingHeaders {
+		if value, ok := original[name]; ok {
+			d.Headers[name] = value
+		}
+	}
+	return text(keyRun)
+}

@@ -1,0 +1,135 @@
+package rmqtransfer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+)
+
+var priorityKinds = map[string]amqp091.Table{
+	"classic": {"x-queue-type": "classic", "x-max-priority": 9},
+	"quorum":  queueKinds["quorum"],
+}
+
+// onFirst selects every message, and calls do at the first one. No other message is in flight then.
+func onFirst(do func()) func(*amqp091.Delivery) bool {
+	do = sync.OnceFunc(do)
+	return func(*amqp091.Delivery) bool { do(); return true }
+}
+
+func (y *yard) arrive(id string, priority uint8) {
+	rmqtest.Publish(y.t, y.b, y.vhost, "", "dlq", amqp091.Publishing{MessageId: id, Priority: priority})
+}
+
+// rest takes all messages out of the queue "dlq".
+func (y *yard) rest() (ids []string) {
+	for _, d := range rmqtest.Drain(y.t, y.b, y.vhost, "dlq") {
+		ids = append(ids, d.MessageId)
+	}
+	return ids
+}
+
+func TestPurgeSparesLateArrival(t *testing.T) {
+	t.Parallel()
+	for kind, args := range priorityKinds {
+		for _, priority := range []uint8{0, 9} {
+			t.Run(fmt.Sprint(kind, priority), func(t *testing.T) {
+				t.Parallel()
+				y := newYard(t, rmqtest.Shared(t))
+				y.declare("dlq", args)
+				y.fill("dlq", 10)
+				s := Selection{Discard: true, Own: onFirst(func() { y.arrive("late", priority) })}
+				r, err := y.open("dlq", nil, nil).Run(t.Context(), transfer.Target{}, s)
+				left := y.rest()
+				if !slices.Contains(left, "late") || len(left) != 11-r.Moved || (err == nil) != (r.Moved == 10) ||
+					priority == 0 && err != nil {
+					t.Errorf("left %q: %+v, %v", left, r, err)
+				}
+			})
+		}
+	}
+}
+
+func TestPurgeDeletesPrioritiesIfNothingArrives(t *testing.T) {
+	t.Parallel()
+	for kind, args := range priorityKinds {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			y := newYard(t, rmqtest.Shared(t))
+			y.declare("dlq", args)
+			msgs := slices.Repeat([]amqp091.Publishing{{Priority: 9}, {}}, 300)
+			msgs[2].MessageId = "stays"
+			rmqtest.Publish(t, y.b, y.vhost, "", "dlq", msgs...)
+			rmqtest.WaitDepth(t, y.b, y.vhost, "dlq", 600)
+			s := Selection{Discard: true, Own: func(d *amqp091.Delivery) bool { return d.MessageId == "" }}
+			r, err := y.open("dlq", nil, nil).Run(t.Context(), transfer.Target{}, s)
+			if err != nil || r.Moved != 599 || r.Skipped != 1 || r.Missed != 0 {
+				t.Errorf("%+v, %v", r, err)
+			}
+			same(t, "left", y.ids("dlq", 1), []string{"stays"})
+		})
+	}
+}
+
+func TestPurgeBesideAnotherConsumer(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, rmqtest.Shared(t))
+	y.declare("dlq", queueKinds["classic"])
+	y.fill("dlq", 10)
+	ch := rmqtest.Channel(t, y.b, y.vhost)
+	if err := ch.Qos(1, 0, false); err != nil {
+		t.Fatal(err)
+	}
+	deliveries, err := ch.Consume("dlq", "", false, false, false, false, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first := <-deliveries
+	s := Selection{Discard: true, Own: onFirst(func() {
+		if err := first.Ack(false); err != nil {
+			t.Error(err)
+		}
+		<-deliveries
+		y.arrive("late", 0)
+		y.arrive("later", 0)
+	})}
+	r, err := y.open("dlq", nil, nil).Run(t.Context(), transfer.Target{}, s)
+	if left := y.rest(); len(left) != 10 || r.Moved != 0 || !strings.Contains(fmt.Sprint(err), "arrived") {
+		t.Errorf("left %q: %+v, %v", left, r, err)
+	}
+}
+
+func TestOvertakenMessagesAreReported(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, rmqtest.Shared(t))
+	y.declare("dlq", priorityKinds["classic"])
+	y.declare("to", queueKinds["classic"])
+	ids := y.fill("dlq", 10)
+	s := Selection{Own: onFirst(func() { y.arrive("late", 9) })}
+	r, err := y.open("dlq", nil, nil).Run(t.Context(), transfer.Target{Queue: "to"}, s)
+	if err != nil || r.Missed != 1 || !strings.Contains(r.Advice, "priority") {
+		t.Errorf("%+v, %v", r, err)
+	}
+	same(t, "left", y.ids("dlq", 1), ids[9:])
+}
+
+// The messages that a purge keeps may be at the queue's delivery limit.
+func TestPurgeKeepsSuspectsAtTheLimit(t *testing.T) {
+	t.Parallel()
+	y, ids := lowLimitYard(t)
+	q := y.open("from", limitOf4, nil)
+	s := Selection{Discard: true, Filter: func(d *amqp091.Delivery) bool { return d.Priority > 0 }}
+	s.Own = onFirst(func() { rmqtest.Publish(t, y.b, y.vhost, "", "from", amqp091.Publishing{MessageId: "z"}) })
+	r, err := q.Run(t.Context(), transfer.Target{}, s)
+	if r.Moved != 0 || r.Lost != 0 || !strings.Contains(fmt.Sprint(err), "arrived") {
+		t.Errorf("%+v, %v", r, err)
+	}
+	y.has(append(ids, "z"), 0)
+}

@@ -1,0 +1,102 @@
+package rmqtransfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// Management provides the facts that AMQP does not show.
+type Management interface {
+	// Deliveries returns a queue's live type, arguments and policies.
+	Deliveries(ctx context.Context, vhost string, q topology.ManifestQueue) (rmqtopology.Deliveries, error)
+	// ReplaysSafely reports whether a message that is published by the work queue's name is known to survive a reject.
+	ReplaysSafely(ctx context.Context, m topology.Manifest) bool
+	// Follow returns the vhost's routes.
+	Follow(ctx context.Context, vhost string) (*routes.Map, routes.SettingsOf, error)
+	// IsMigrating reports whether a queue has an unfinished migration.
+	IsMigrating(ctx context.Context, vhost, queue string) (bool, error)
+	// Unacked counts a queue's unacked messages. It returns nil if the count is unknown.
+	Unacked(ctx context.Context, vhost, queue string) *int64
+}
+
+// Config says how a queue is reached.
+type Config struct {
+	Dial Dial
+	// Management connects to the management API, once for each run. If it is nil, the guards use the manifest. If it
+	// fails, they do so too, but refuse a dry run, a filter or another exchange than the topic's with [ErrUnchecked].
+	Management func(context.Context) (Management, error)
+	// NeedsManagement also refuses a move if the management API cannot show the target's limits.
+	NeedsManagement bool
+	// EmptyKey publishes to an exchange with an empty routing key if the target has none. The default is each message's
+	// original key.
+	EmptyKey bool
+}
+
+// Queue is a topic's dead-letter or parked queue.
+type Queue struct {
+	cfg    Config
+	m      topology.Manifest
+	source topology.ManifestQueue
+}
+
+var (
+	_ transfer.Queue[*amqp091.Delivery] = Queue{}
+	_ transfer.Purger                   = Queue{}
+)
+
+// Open opens a topic's dead-letter or parked queue. It does not connect.
+func Open(cfg Config, m topology.Manifest, source topology.ManifestQueue) Queue {
+	return Queue{cfg, m, source}
+}
+
+// Abilities implements [transfer.Queue].
+func (Queue) Abilities() transfer.Abilities {
+	return transfer.Abilities{Broker: "RabbitMQ", Exchanges: true, RoutingKeys: true, KeepCount: true}
+}
+
+// Run implements [transfer.Queue]. A refusal wraps [rmqtopology.ErrMayLose], and has touched no message.
+func (q Queue) Run(ctx context.Context, to transfer.Target, s Selection) (transfer.Report, error) {
+	o := q.Resolve(to)
+	o.Selection = s
+	g := &guard{Queue: q, acceptLoss: to.AcceptLoss}
+	r, err := move(ctx, o, g)
+	if errors.Is(err, rmqtopology.ErrMayLose) {
+		return transfer.Report{Left: -1, Exchange: o.Exchange, RoutingKey: o.RoutingKey}, err
+	}
+	return r, err
+}
+
+// Purge implements [transfer.Purger]. Unacked messages stay.
+func (q Queue) Purge(ctx context.Context) (transfer.Report, error) {
+	r := transfer.Report{Left: -1}
+	s, err := openSource(ctx, Options{Dial: q.cfg.Dial, Source: q.source.Name})
+	if err != nil {
+		return r, err
+	}
+	defer s.conn.Close(ctx)
+	counts, err := s.inspect()
+	if err != nil {
+		return r, err
+	}
+	r.Found, r.Consumers = counts.Messages, counts.Consumers
+	if ctx.Err() != nil {
+		return r, interrupted(ctx)
+	}
+	err = s.ask(func() (err error) {
+		r.Moved, err = s.ch.QueuePurge(s.queue, false)
+		return err
+	})
+	if err != nil {
+		return r, fmt.Errorf("purging queue %q: %w", s.queue, err)
+	}
+	r.Unacked = q.facts(ctx, s, false).unacked(ctx, q.source, r.Consumers)
+	return r, nil
+}

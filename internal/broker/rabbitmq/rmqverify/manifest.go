@@ -1,0 +1,221 @@
+package rmqverify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Manifest holds a manifest against the broker behind view. What the user may not see is unknown, and no error; an error
+// is that nobody answered.
+func Manifest(ctx context.Context, view *rmqadmin.View, m topology.Manifest) (verify.Report, error) {
+	v := verification{ctx: ctx, view: view, vhost: m.VHost, convention: m.Convention, report: verify.Report{VHost: m.VHost, Topic: m.Topic}}
+	objects := rmqtopology.ObjectsOf(m)
+	for _, e := range objects.Exchanges {
+		if err := v.exchange(e); err != nil {
+			return verify.Report{}, err
+		}
+	}
+	if err := v.queues(objects.Queues); err != nil {
+		return verify.Report{}, err
+	}
+	for _, b := range objects.Bindings {
+		if err := v.binding(b, objects.Queues); err != nil {
+			return verify.Report{}, err
+		}
+	}
+	if err := v.routes(m); err != nil {
+		return verify.Report{}, err
+	}
+	v.waiting(objects)
+	return v.report, nil
+}
+
+// verification is one comparison on its way.
+type verification struct {
+	ctx   context.Context //nolint:containedctx // it lives as long as one call of Manifest
+	view  *rmqadmin.View
+	vhost string
+	// convention is the manifest's.
+	convention topology.Convention
+	report     verify.Report
+}
+
+// refused notes what the broker does not show, once for each kind of thing, with the first reason; any other error is handed
+// back.
+func (v *verification) refused(what string, err error) (unseen bool, failed error) {
+	switch {
+	case err == nil:
+		return false, nil
+	case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable):
+		if !slices.ContainsFunc(v.report.Unseen, func(said string) bool { return strings.HasPrefix(said, what+": ") }) {
+			v.report.Unseen = append(v.report.Unseen, fmt.Sprintf("%s: %v", what, err))
+		}
+		return true, nil
+	default:
+		return false, err
+	}
+}
+
+func (v *verification) exchange(want rmqtopology.Exchange) error {
+	o := verify.Object{Kind: verify.Exchange, Name: want.Name, Status: verify.Present}
+	live, err := v.view.Exchange(v.ctx, v.vhost, want.Name)
+	if errors.Is(err, rmqadmin.ErrNotFound) {
+		o.Status, err = verify.Missing, nil
+	} else if err == nil {
+		o.Differences = exchangeDifferences(want, live)
+		if topology.Breaking(o.Differences) {
+			o.Status = verify.Drifted
+		}
+	}
+	unseen, err := v.refused("exchanges", err)
+	if unseen {
+		o.Status = verify.Unknown
+	}
+	v.report.Objects = append(v.report.Objects, o)
+	return err
+}
+
+// exchangeDifferences are the properties in which an exchange is not the contract's. Arguments that the contract does not
+// have, such as an alternate exchange, do not change where its bindings lead.
+func exchangeDifferences(want rmqtopology.Exchange, live rmqadmin.LiveExchange) []topology.Difference {
+	var out []topology.Difference
+	differ := func(key, want, live, meaning string) {
+		if want != live {
+			out = append(out, topology.Difference{Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: meaning})
+		}
+	}
+	differ(verify.KeyType, topology.CanonicalJSON(want.Type), topology.CanonicalJSON(live.Type), "the exchange routes by different rules, so messages may reach other queues or none")
+	differ(rmqtopology.KeyDurable, "true", strconv.FormatBool(live.Durable), "the exchange and its bindings do not survive a restart of the broker")
+	differ(rmqtopology.KeyAutoDelete, "false", strconv.FormatBool(live.AutoDelete), "RabbitMQ deletes the exchange with its last binding")
+	differ(verify.KeyInternal, "false", strconv.FormatBool(live.Internal), "clients cannot publish to the exchange")
+	return out
+}
+
+// queues looks at all queues, whose policies, consumers and depths are read together.
+func (v *verification) queues(want []rmqtopology.Queue) error {
+	policies, err := v.view.Policies(v.ctx, v.vhost)
+	if _, err := v.refused("policies and their overrides", err); err != nil {
+		return err
+	}
+	names := make([]string, len(want))
+	for i, q := range want {
+		names[i] = q.Name
+	}
+	depths, err := v.view.Depths(v.ctx, v.vhost, names)
+	if _, err := v.refused("message counts", err); err != nil {
+		return err
+	}
+	for i, q := range want {
+		o := verify.Object{Kind: verify.Queue, Name: q.Name, Role: q.Role, Status: verify.Present}
+		if i < len(depths) && depths[i].Exists && depths[i].Known {
+			o.Messages = (*verify.Depth)(&depths[i])
+		}
+		if err := v.queue(&o, q, policies); err != nil {
+			return err
+		}
+		if err := v.migration(&o); err != nil {
+			return err
+		}
+		v.report.Objects = append(v.report.Objects, o)
+	}
+	return nil
+}
+
+func (v *verification) queue(o *verify.Object, want rmqtopology.Queue, policies []rmqtopology.Policy) error {
+	live, err := v.view.Queue(v.ctx, v.vhost, want.Name)
+	if errors.Is(err, rmqadmin.ErrNotFound) {
+		o.Status, o.Messages = verify.Missing, nil
+		return nil
+	}
+	if unseen, err := v.refused("queues", err); unseen || err != nil {
+		o.Status = verify.Unknown
+		return err
+	}
+	consumers, err := v.view.Consumers(v.ctx, v.vhost, want.Name)
+	unseen, err := v.refused("consumers", err)
+	if err != nil {
+		return err
+	}
+	if n := len(consumers); !unseen {
+		o.Consumers = &n
+	}
+	o.Differences, o.OverriddenBy = want.Drift(v.convention, rmqtopology.LiveQueue{
+		Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive, Arguments: live.Arguments,
+	}, policies, live.Policy)
+	if o.Role == topology.RoleHold && len(consumers) > 0 {
+		o.Differences = append(o.Differences, topology.Difference{
+			Key: verify.KeyConsumers, Want: "0", Live: strconv.Itoa(len(consumers)), Meaning: topology.ChangesBehaviour,
+			Explanation: "consumed messages skip the delay, and acknowledged ones never return to the work queue",
+		})
+	}
+	if topology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {
+		o.Status = verify.Drifted
+	}
+	return v.deliveryLimit(rmqtopology.Deliveries{
+		Queue: rmqtopology.Queue{Role: want.Role, Name: live.Name, Type: live.Type, Arguments: live.Arguments}, Policies: policies, Policy: live.Policy,
+	})
+}
+
+// deliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
+func (v *verification) deliveryLimit(d rmqtopology.Deliveries) error {
+	if d.Policy != "" && len(d.Policies) == 0 {
+		return nil // the user cannot read the policy, which may raise the limit
+	}
+	version, err := v.view.Version(v.ctx)
+	if unseen, err := v.refused("the broker's version", err); unseen || err != nil {
+		return err
+	}
+	if text := d.Warning(version); text != "" {
+		v.report.Warnings = append(v.report.Warnings, text)
+	}
+	return nil
+}
+
+func (v *verification) binding(want rmqtopology.Binding, queues []rmqtopology.Queue) error {
+	o := verify.Object{Kind: verify.Binding, Name: describe(want), Binding: &want, Status: verify.Present}
+	for _, q := range queues {
+		if q.Name == want.Destination && want.DestinationType != rmqtopology.BindingToExchange {
+			o.Role = q.Role
+		}
+	}
+	var found []rmqtopology.Binding
+	var err error
+	if want.DestinationType == rmqtopology.BindingToExchange {
+		_, found, err = v.view.ExchangeBindings(v.ctx, v.vhost, want.Destination)
+	} else {
+		found, err = v.view.QueueBindings(v.ctx, v.vhost, want.Destination)
+	}
+	if errors.Is(err, rmqadmin.ErrNotFound) {
+		err = nil
+	}
+	unseen, err := v.refused("bindings", err)
+	// A queue that may or may not be there, as in a vhost that nobody has seen, says nothing about its bindings either.
+	unseen = unseen || slices.ContainsFunc(v.report.Objects, func(other verify.Object) bool {
+		return other.Kind == verify.Queue && other.Name == want.Destination && other.Status == verify.Unknown
+	})
+	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{want}, found); unseen {
+		o.Status = verify.Unknown
+	} else if len(missing) > 0 {
+		o.Status = verify.Missing
+	}
+	v.report.Objects = append(v.report.Objects, o)
+	return err
+}
+
+// describe writes a binding for people.
+func describe(b rmqtopology.Binding) string {
+	parts := []string{b.Source, "->", b.Destination, fmt.Sprintf("(%s)", b.RoutingKey)}
+	if len(b.Arguments) > 0 {
+		parts = append(parts, topology.CanonicalJSON(b.Arguments))
+	}
+	return strings.Join(parts, " ")
+}

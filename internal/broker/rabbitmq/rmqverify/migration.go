@@ -1,0 +1,37 @@
+package rmqverify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Migration says, in words, that a migration of a queue is not finished; "" where none is seen.
+func Migration(ctx context.Context, at rmqadmin.ExchangeReader, vhost, queue string) (string, error) {
+	switch migrating, err := rmqadmin.IsMigrating(ctx, at, vhost, queue); {
+	case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable):
+		return "", nil
+	case !migrating:
+		return "", err
+	}
+	m := rmqtopology.Queue{Name: queue}.Migrating()
+	return fmt.Sprintf("the migration of queue %q is not finished, and messages may be waiting in queue "+
+		"%q: if no apply is running, run terraform apply to finish it", queue, m.Queue.Name), nil
+}
+
+func (v *verification) migration(o *verify.Object) error {
+	text, err := Migration(v.ctx, v.view, v.vhost, o.Name)
+	if text == "" {
+		return err
+	}
+	if o.Status != verify.Missing {
+		o.Status = verify.Drifted
+	}
+	o.Differences = append(o.Differences, topology.Difference{Key: verify.KeyMigrating, Want: "false", Live: "true", Meaning: topology.ChangesBehaviour, Explanation: text})
+	return nil
+}

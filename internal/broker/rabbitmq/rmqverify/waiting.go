@@ -1,0 +1,61 @@
+package rmqverify
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// waiting finds queues whose messages wait to be dead-lettered where the target is not there. A quorum queue that
+// dead-letters at least once keeps them and tries again, every three minutes: they are neither ready nor handed out, and
+// only the total has them.
+func (v *verification) waiting(objects rmqtopology.Objects) {
+	for i := range v.report.Objects {
+		o := &v.report.Objects[i]
+		if o.Kind != verify.Queue || o.Messages == nil {
+			continue
+		}
+		n := o.Messages.Total - o.Messages.Ready - o.Messages.Unacknowledged
+		at := slices.IndexFunc(objects.Queues, func(q rmqtopology.Queue) bool { return q.Name == o.Name })
+		if n <= 0 || at < 0 {
+			continue
+		}
+		missing := v.missingTarget(objects.Queues[at], objects)
+		if missing == "" {
+			continue
+		}
+		o.Status = verify.Drifted
+		o.Differences = append(o.Differences, topology.Difference{
+			Key: verify.KeyWaiting, Want: "0", Live: strconv.FormatInt(n, 10), Meaning: topology.ChangesBehaviour,
+			Explanation: fmt.Sprintf("these messages are being dead-lettered to %s, which does not exist: no consumer "+
+				"receives them, and RabbitMQ retries every few minutes until it exists", missing),
+		})
+	}
+}
+
+// missingTarget names what a queue dead-letters to, or through, and is missing; "" where nothing is known to be.
+func (v *verification) missingTarget(q rmqtopology.Queue, objects rmqtopology.Objects) string {
+	exchange, routed := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
+	key, _ := q.Arguments[rmqtopology.ArgDeadLetterKey].(string)
+	missing := func(kind verify.Kind, name string) bool {
+		return slices.ContainsFunc(v.report.Objects, func(o verify.Object) bool { return o.Kind == kind && o.Name == name && o.Status == verify.Missing })
+	}
+	switch {
+	case !routed:
+		return ""
+	case exchange != "" && missing(verify.Exchange, exchange):
+		return fmt.Sprintf("exchange %q", exchange)
+	case missing(verify.Queue, key):
+		return fmt.Sprintf("queue %q", key)
+	}
+	for _, b := range objects.Bindings {
+		if b.Source == exchange && b.RoutingKey == key && missing(verify.Binding, describe(b)) {
+			return fmt.Sprintf("queue %q through a binding of exchange %q", b.Destination, exchange)
+		}
+	}
+	return ""
+}

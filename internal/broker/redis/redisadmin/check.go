@@ -1,0 +1,244 @@
+package redisadmin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+)
+
+// Change turns one queue into another. From is nil if it creates a queue, and To if it deletes one.
+type Change struct {
+	From, To *topology.RedisQueue
+	// Origin is the queue that the resource had until now. It is From, unless the resource moves to another stream.
+	Origin *topology.RedisQueue
+	// Replace deletes From and then creates To. Without it, both have the same stream.
+	Replace bool
+	// Start is where the group starts if it is created on an existing stream.
+	Start string
+	// FailureQueue says that every entry counts as a message, because handlers delete what they ack.
+	FailureQueue bool
+	// AcceptLoss allows what [Report.Losses] lists.
+	AcceptLoss bool
+	// Applying says that the change was planned, and is about to be written.
+	Applying bool
+}
+
+// Deletes reports whether From is deleted.
+func (c Change) Deletes() bool { return c.From != nil && (c.To == nil || c.Replace) }
+
+// Report is what the server has against a change, in sentences.
+type Report struct {
+	// Taken names a stream or group that the change would take over.
+	Taken string
+	// NoStream says that the existing stream is missing.
+	NoStream bool
+	// NothingToDelete says that the change deletes a queue whose stream is missing.
+	NothingToDelete bool
+	// Use describes the clients of a queue that the change deletes; "" if it has none.
+	Use string
+	// OtherGroups read the stream that the change deletes.
+	OtherGroups []string
+	// Conflicts always forbid the change, Losses do unless they are accepted, and Notes do not.
+	Conflicts, Losses, Notes []string
+	// Repeats says which messages may be handled twice; "" if none.
+	Repeats string
+}
+
+// Check reads what a change would do. It changes nothing.
+func Check(ctx context.Context, conn *redisapi.Conn, c Change) (r Report, err error) {
+	if c, err = c.resume(ctx, conn); err != nil {
+		return r, err
+	}
+	if c.Deletes() {
+		if err := r.checkDelete(ctx, conn, c); err != nil {
+			return r, err
+		}
+	}
+	if c.To == nil {
+		return r, nil
+	}
+	key, err := conn.Inspect(ctx, c.To.Stream)
+	switch {
+	case err != nil:
+	case key.Type == redisapi.TypeNone:
+		r.NoStream = c.To.Existing
+	case key.Type != redisapi.TypeStream:
+		r.Conflicts = append(r.Conflicts, fmt.Sprintf("Key %q is a %s, so nothing can be added to it or read from it as a stream. "+
+			"The provider deletes no such key: rename or delete it, or choose another name.", key.Name, key.Type))
+	case c.From == nil || c.Replace:
+		r.checkCreate(key, c)
+	default:
+		err = r.checkUpdate(ctx, conn, key, c)
+	}
+	return r, err
+}
+
+func (r *Report) checkDelete(ctx context.Context, conn *redisapi.Conn, c Change) error {
+	key, err := conn.Inspect(ctx, c.From.Stream)
+	if err != nil || key.Type != redisapi.TypeStream {
+		r.NothingToDelete = err == nil
+		return err
+	}
+	r.checkUse(ctx, conn, *c.From)
+	if !c.From.Existing {
+		for _, g := range key.Groups {
+			if g.Name != c.From.Group {
+				r.OtherGroups = append(r.OtherGroups, g.Name)
+			}
+		}
+		if _, found := key.Group(c.From.Group); key.Length > 0 && (!found || c.FailureQueue) {
+			r.Losses = append(r.Losses, fmt.Sprintf("Stream %q holds %s.", key.Name, messages(key.Length)))
+			return nil
+		}
+	}
+	return r.checkBacklog(ctx, conn, key, c.From.Group)
+}
+
+// checkUse finds running consumers. Publishers without any leave a backlog.
+func (r *Report) checkUse(ctx context.Context, conn *redisapi.Conn, q topology.RedisQueue) {
+	consumers := conn.XInfoConsumers(ctx, q.Stream, q.Group).Val() // a user who may not list them gets no warning
+	if slices.ContainsFunc(consumers, func(c redis.XInfoConsumer) bool {
+		return c.Idle < time.Minute && !strings.HasPrefix(c.Name, redistopology.WaitingPrefix)
+	}) {
+		r.Use = fmt.Sprintf("Consumers have read from group %q in the last minute.", q.Group)
+	}
+}
+
+// checkBacklog counts unread entries itself: a stream's length includes acked ones, and a group's lag can be unknown.
+func (r *Report) checkBacklog(ctx context.Context, conn *redisapi.Conn, key redisapi.Key, name string) error {
+	const limit = 100
+	group, found := key.Group(name)
+	if !found {
+		return nil
+	}
+	entries, err := conn.XRangeN(ctx, key.Name, "("+group.LastDeliveredID, "+", limit).Result()
+	if err != nil {
+		return fmt.Errorf("reading stream %q: %w", key.Name, err)
+	}
+	unread := strconv.Itoa(len(entries))
+	if len(entries) == limit {
+		unread = "at least " + unread
+	}
+	if len(entries) > 0 || group.Pending > 0 {
+		r.Losses = append(r.Losses, fmt.Sprintf("Group %q of stream %q has messages: %s unread, and %d in progress or waiting for a retry.",
+			name, key.Name, unread, group.Pending))
+	}
+	return nil
+}
+
+func (r *Report) checkCreate(key redisapi.Key, c Change) {
+	_, found := key.Group(c.To.Group)
+	sameStream := c.From != nil && c.From.Stream == key.Name
+	switch {
+	case sameStream && !c.From.Existing: // the stream is deleted first
+		r.NoStream = c.To.Existing
+	case !c.To.Existing && len(key.Groups) > 0:
+		r.Taken = fmt.Sprintf("Stream %q", key.Name)
+	case !c.To.Existing && key.Length > 0:
+		r.Taken = fmt.Sprintf("Stream %q with %s and no group", key.Name, messages(key.Length))
+	case !c.To.Existing: // an empty stream without groups has nothing to lose
+	case found && (!sameStream || c.From.Group != c.To.Group):
+		r.Taken = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
+	case c.Start == StartAtEnd && sameStream:
+		r.Losses = append(r.Losses, fmt.Sprintf("Group %q would skip the messages that arrive while it is replaced, because it starts at the end.", c.To.Group))
+	case c.Start != StartAtEnd:
+		r.noteRepeats(key, c.To.Group)
+	}
+}
+
+func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redisapi.Key, c Change) error {
+	old, hadGroup := key.Group(c.From.Group)
+	renames := c.From.Group != c.To.Group
+	switch _, found := key.Group(c.To.Group); {
+	case found && renames && hadGroup:
+		r.Taken = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
+		return nil
+	case found && renames: // a killed apply has renamed it, and consumers have deleted the marker
+		r.Notes = append(r.Notes, fmt.Sprintf("Group %q exists and group %q does not, so it counts as renamed.",
+			c.To.Group, c.From.Group))
+	case !hadGroup:
+		r.noteRepeats(key, c.To.Group)
+	}
+	adopts := c.From.Existing && !c.To.Existing
+	if adopts {
+		r.Notes = append(r.Notes, fmt.Sprintf("Stream %q becomes the topic's own: consumers trim its acked entries, and a destroy deletes it.", key.Name))
+	}
+	if adopts && hadGroup {
+		last := old.LastDeliveredID
+		recent := fmt.Sprintf("%d-0", time.Now().Add(-time.Hour).UnixMilli())
+		if c.Applying && redisapi.CompareIDs(recent, last) < 0 { // consumers have acked entries since the plan
+			last = recent
+		}
+		read, err := countEntries(ctx, conn, key.Name, last, old.Pending+1)
+		if err != nil {
+			return fmt.Errorf("reading stream %q: %w", key.Name, err)
+		}
+		if read > old.Pending {
+			r.Losses = append(r.Losses, fmt.Sprintf("Without existing_stream, consumers trim stream %q. It has entries that group %q "+
+				"has acked or skipped, and readers without a group would lose them.", key.Name, old.Name))
+		}
+	}
+	if renames && hadGroup {
+		return r.checkRename(ctx, conn, key.Name, old, c.To.Group)
+	}
+	return nil
+}
+
+func (r *Report) checkRename(
+	ctx context.Context, conn *redisapi.Conn, stream string, old redis.XInfoGroup, to string,
+) error {
+	r.Repeats = fmt.Sprintf("Consumers of group %q stop at the apply. Group %q receives the messages that their "+
+		"handlers are working on again.", old.Name, to)
+	if old.Pending == 0 {
+		return nil
+	}
+	allowed, err := conn.Eval(ctx, "return ("+mayMovePending+") and 1 or 0", []string{stream}).Bool()
+	if redisapi.IsDenied(err) { // a user who only plans; the write checks its own permissions
+		allowed = true
+	} else if err != nil {
+		return fmt.Errorf("checking the permissions on stream %q: %w", stream, err)
+	}
+	moves := fmt.Sprintf("Group %q takes over the %d pending entries of group %q", to, old.Pending, old.Name)
+	if allowed {
+		r.Notes = append(r.Notes, moves+".")
+	} else {
+		r.Conflicts = append(r.Conflicts, moves+". Allow Terraform's user +xpending +xclaim, or drain the group first.")
+	}
+	return nil
+}
+
+// countEntries counts a stream's entries up to the id last, and stops once it has enough. Its replies are small.
+func countEntries(ctx context.Context, conn *redisapi.Conn, stream, last string, enough int64) (n int64, err error) {
+	const pageSize = 64
+	for from := "-"; n < enough; {
+		page, err := conn.XRangeN(ctx, stream, from, last, pageSize).Result()
+		if n += int64(len(page)); len(page) < pageSize {
+			return n, err
+		}
+		from = "(" + page[len(page)-1].ID
+	}
+	return n, nil
+}
+
+func (r *Report) noteRepeats(key redisapi.Key, group string) {
+	if key.Length > 0 {
+		r.Notes = append(r.Notes, fmt.Sprintf("Group %q starts at the first entry, so it skips nothing. It receives the %s in the stream, "+
+			"and repeats any that were already handled.", group, messages(key.Length)))
+	}
+}
+
+func messages(n int64) string {
+	if n == 1 {
+		return "1 message"
+	}
+	return fmt.Sprintf("%d messages", n)
+}

@@ -1,0 +1,111 @@
+package redisadmin
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+)
+
+// sample is the most pending entries that one request counts.
+const sample = 100
+
+// Read reads a stream with its groups. If the key's type is not [redisapi.TypeStream], the stream has only its name.
+func Read(ctx context.Context, conn *redisapi.Conn, name string) (s redistopology.Stream, keyType string, err error) {
+	key, err := conn.Inspect(ctx, name)
+	if s.Name = name; err != nil || key.Type != redisapi.TypeStream {
+		return s, key.Type, err
+	}
+	info, err := conn.XInfoStream(ctx, name).Result()
+	if err != nil {
+		return s, key.Type, fmt.Errorf("reading stream %q: %w", name, err)
+	}
+	var fields []string
+	for field, value := range info.LastEntry.Values {
+		text, _ := value.(string)
+		fields = append(fields, field, text)
+	}
+	key.Length, key.LastID = info.Length, info.LastGeneratedID
+	s.Expiry, s.Length, s.FirstID, s.BodyField = key.Expiry, info.Length, info.FirstEntry.ID, redistopology.GuessBodyField(fields)
+	s.Gaps = redisapi.CompareIDs(info.MaxDeletedEntryID, s.FirstID) > 0
+	for _, live := range key.Groups {
+		g, err := readGroup(ctx, conn, key, s.FirstID, live)
+		if err != nil && !redis.HasErrorPrefix(err, "NOGROUP") {
+			return s, key.Type, fmt.Errorf("reading group %q of stream %q: %w", live.Name, name, err)
+		} else if err == nil {
+			s.Groups = append(s.Groups, g)
+		}
+	}
+	if err := countMissed(ctx, conn, &s, key.Groups, info); err != nil {
+		return s, key.Type, fmt.Errorf("reading stream %q: %w", name, err)
+	}
+	return s, key.Type, nil
+}
+
+func readGroup(ctx context.Context, conn *redisapi.Conn, key redisapi.Key, first string, live redis.XInfoGroup) (redistopology.Group, error) {
+	g := redistopology.Group{
+		Name: live.Name, LastDeliveredID: live.LastDeliveredID, Unread: min(live.Lag, key.Length), Skips: key.Skips(live),
+	}
+	readFirst := first != "" && redisapi.CompareIDs(live.LastDeliveredID, first) >= 0
+	switch { // the server's lag can be unknown, and counts trimmed entries
+	case first == "" || redisapi.CompareIDs(live.LastDeliveredID, key.LastID) >= 0:
+		g.Unread = 0
+	case !readFirst:
+		g.Unread, g.OldestID = key.Length, first
+	}
+	pending := func(from, to string, count int64) *redis.XPendingExtArgs {
+		return &redis.XPendingExtArgs{Stream: key.Name, Group: live.Name, Start: from, End: to, Count: count}
+	}
+	gone, kept := pending("-", "("+first, sample), pending(first, "+", 1)
+	if first == "" {
+		gone.End, kept.Start = key.LastID, key.LastID
+	}
+	pipe := conn.Pipeline()
+	consumers, trimmed, oldest := pipe.XInfoConsumers(ctx, key.Name, live.Name), pipe.XPendingExt(ctx, gone), pipe.XPendingExt(ctx, kept)
+	if _, err := pipe.Exec(ctx); err != nil {
+		return g, err
+	}
+	for _, p := range oldest.Val() {
+		g.OldestID = p.ID
+	}
+	g.Trimmed, g.AckedFirst = len(trimmed.Val()), readFirst && g.OldestID != first
+	var abandoned []*redis.XPendingExtCmd
+	for _, c := range consumers.Val() {
+		if strings.HasPrefix(c.Name, redistopology.WaitingPrefix) {
+			g.Waiting += c.Pending
+			due := time.UnixMilli(lastNumber(c.Name))
+			g.Overdue = g.Overdue || c.Pending > 0 && time.Since(due) > redistopology.ActiveWithin
+			continue
+		}
+		var lease time.Duration // a busy consumer is seen only when it renews its lease
+		if c.Pending > 0 && strings.HasPrefix(c.Name, redistopology.ConsumerPrefix) {
+			lease = time.Duration(lastNumber(c.Name)) * time.Millisecond
+		}
+		if c.Idle < max(redistopology.ActiveWithin, lease) {
+			g.Active++
+		}
+		if c.Pending > 0 {
+			idle := pending(kept.Start, "+", sample)
+			idle.Consumer, idle.Idle = c.Name, redistopology.AbandonedAfter
+			abandoned = append(abandoned, pipe.XPendingExt(ctx, idle))
+		}
+	}
+	g.InFlight = max(0, live.Pending-g.Waiting) // XNACK leaves entries without an owner
+	_, err := pipe.Exec(ctx)
+	for _, entries := range abandoned {
+		g.Abandoned += len(entries.Val())
+	}
+	return g, err
+}
+
+// lastNumber is the number that ends a consumer's name, or 0. It is a lease or a due time, in milliseconds.
+func lastNumber(name string) int64 {
+	n, _ := strconv.ParseInt(name[strings.LastIndex(name, "-")+1:], 10, 64)
+	return n
+}

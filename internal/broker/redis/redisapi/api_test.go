@@ -1,0 +1,90 @@
+package redisapi_test
+
+import (
+	"crypto/tls"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+)
+
+func TestConsumerInspectsAndCannotPublishWork(t *testing.T) {
+	t.Parallel()
+	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+		t.Helper()
+		server := redistest.New(t, opts)
+		m := server.Provision(t, redistopology.Spec{Identity: redistopology.Identity{Names: topology.Names{Topic: "orders"}}, DeadLetterQueue: "{orders}-dlq"})
+		conn, err := redisapi.Dial(t.Context(), redisapi.Config{URL: server.As(t, m, topology.AccessConsumer)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		key, err := conn.Inspect(t.Context(), "orders")
+		if _, found := key.Group("redeliver"); err != nil || !found || conn.Cluster != opts.Cluster {
+			t.Errorf("got %+v, cluster %v: %v", key, conn.Cluster, err)
+		}
+		add := redis.NewScript(`return redis.call('XADD', KEYS[tonumber(ARGV[1])], '*', 'a', 'b')`)
+		keys := []string{"orders", "{orders}-dlq"}
+		if err := add.Run(t.Context(), conn, keys, 1).Err(); !redisapi.IsDenied(err) {
+			t.Errorf("publishing work: %v", err)
+		}
+		if err := add.Run(t.Context(), conn, keys, 2).Err(); err != nil {
+			t.Errorf("publishing a dead letter: %v", err)
+		}
+		if settings, err := conn.ServerSettings(t.Context()); err != nil || len(settings[server.Address()]) > 0 {
+			t.Errorf("a forbidden CONFIG gave %v, %v", settings, err)
+		}
+		if settings, err := server.Connect(t).ServerSettings(t.Context()); err != nil || settings[server.Address()][redistopology.AppendOnly] != "yes" {
+			t.Errorf("got %v, %v", settings, err)
+		}
+	})
+}
+
+func TestInvalidURLIsNotQuoted(t *testing.T) {
+	t.Parallel()
+	for _, url := range []string{
+		"", "redis://u:secret/x@host", "redis://u:1#secret@host", "u:secret@host", "redis://u:secret%zz@host",
+		"redis://host?secret=1", "redis://u:p@secret#x@host",
+		"redis+sentinel://u:secret/x@host/m", "redis+sentinel://u:secret@host",
+		"redis+sentinel://u:secret/m", "redis+sentinel://u:secret@a,/m",
+	} {
+		if _, err := (redisapi.Config{URL: url}).Options(); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%q: %v", url, err)
+		}
+	}
+}
+
+func TestSettingsAddToTheURL(t *testing.T) {
+	t.Parallel()
+	o, err := redisapi.Config{URL: "rediss://app@redis.test", Password: "p", TLS: &tls.Config{MinVersion: tls.VersionTLS12}}.Options()
+	if err != nil || o.Username != "app" || o.Password != "p" || o.TLSConfig.ServerName != "redis.test" {
+		t.Errorf("got %+v, %v", o, err)
+	}
+}
+
+func TestSentinelURL(t *testing.T) {
+	t.Parallel()
+	o, err := redisapi.Config{URL: "rediss+sentinel://app:p%40@a.test,[::1]:5000/main/2"}.Options()
+	if err != nil || o.Addr != "a.test:26379,[::1]:5000/main" || o.Password != "p@" || o.DB != 2 || o.TLSConfig == nil {
+		t.Errorf("got %+v, %v", o, err)
+	}
+}
+
+type reply string
+
+func (r reply) Error() string { return string(r) }
+func (reply) RedisError()     {}
+
+func TestAdviceIsGivenOnce(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[reply]int{"NOPERM no": 1, "OOM full": 0} {
+		if got := redisapi.AdviseOperator(redisapi.AdviseOperator(text)).Error(); strings.Count(got, "redeliver permissions") != want {
+			t.Errorf("got %q", got)
+		}
+	}
+}

@@ -1,0 +1,214 @@
+// Package redisapi is a connection to Redis or Valkey for consumers, publishers and administration. It keeps secrets out of
+// errors, and finds out by itself whether the server is a cluster.
+package redisapi
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-version"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+)
+
+// RequestTimeout bounds a command that does not block.
+const RequestTimeout = 15 * time.Second
+
+// Config says how to connect.
+type Config struct {
+	// URL is a redis://, rediss:// or unix:// URL, and may hold credentials. In a cluster it names any node. With
+	// Sentinel it is redis+sentinel://HOST,HOST/MASTER[/DATABASE] or rediss+sentinel://, with the master's credentials.
+	URL string
+	// Username and Password, if set, replace those in URL.
+	Username, Password string
+	// SentinelUsername and SentinelPassword are for sentinels that need credentials.
+	SentinelUsername, SentinelPassword string
+	// TLS, if set, makes TLS mandatory.
+	TLS *tls.Config
+	// PoolSize and PipelinePoolSize bound the connections outside a cluster, unless URL does. 0 is the default.
+	PoolSize, PipelinePoolSize int
+}
+
+// Conn is a pool of connections. It is safe for concurrent use.
+type Conn struct {
+	redis.UniversalClient
+	// Address is the server's, without credentials.
+	Address string
+	// Cluster says that the keys of one command must have the same hash tag.
+	Cluster bool
+	// Replica says that the server is a replica outside a cluster, and refuses writes.
+	Replica bool
+
+	borrowed bool
+}
+
+// Options reads the configuration. Its error quotes nothing of the URL, because any part may be a password.
+// With Sentinel, Addr only describes the master.
+func (cfg Config) Options() (*redis.Options, error) {
+	plain, found := splitSentinels(cfg.URL)
+	o, err := redis.ParseURL(plain)
+	if u, _ := url.Parse(plain); err != nil || u.Fragment != "" || u.Scheme != "unix" && u.Host == "" ||
+		u.User == nil && strings.Contains(cfg.URL, "@") {
+		return nil, errors.New("the Redis URL is empty or invalid: use redis://HOST:6379, rediss://HOST:6379 or " +
+			sentinelForm + ", and percent-encode special characters in a user or password")
+	}
+	o.Username, o.Password = cmp.Or(cfg.Username, o.Username), cmp.Or(cfg.Password, o.Password)
+	if cfg.TLS != nil {
+		host, _, _ := net.SplitHostPort(o.Addr) // a cluster's nodes have the URL's name in their certificates, not their addresses
+		o.TLSConfig = cfg.TLS.Clone()
+		o.TLSConfig.ServerName = cmp.Or(cfg.TLS.ServerName, host)
+	}
+	if found.master != "" {
+		o.Addr = found.String()
+	}
+	// A command that is sent twice could add an entry twice, so callers decide what to repeat.
+	o.MaxRetries, o.DialerRetries, o.DisableIdentity, o.ContextTimeoutEnabled, o.Protocol = -1, 1, true, true, 2
+	o.PoolSize = cmp.Or(o.PoolSize, cfg.PoolSize)
+	o.PipelinePoolSize = cmp.Or(o.PipelinePoolSize, cfg.PipelinePoolSize)
+	if o.ReadTimeout == 0 {
+		o.ReadTimeout = RequestTimeout
+	}
+	return o, nil
+}
+
+// Addresses lists the server or the sentinels as HOST:PORT. A Unix socket has none.
+func (cfg Config) Addresses() ([]string, error) {
+	o, err := cfg.Options()
+	if _, found := splitSentinels(cfg.URL); err != nil || found.master != "" || o.Network == "unix" {
+		return found.addresses, err
+	}
+	return []string{o.Addr}, nil
+}
+
+// Dial connects, and refuses a server that is too old.
+func Dial(ctx context.Context, cfg Config) (*Conn, error) {
+	o, err := cfg.Options()
+	if err != nil {
+		return nil, err
+	}
+	o.Dialer = quietDialer(o)
+	var single *redis.Client
+	if _, found := splitSentinels(cfg.URL); found.master != "" {
+		single = found.client(cfg, o)
+	} else {
+		single = redis.NewClient(o)
+	}
+	c, err := Wrap(ctx, single, o.Addr)
+	if err != nil || c.Cluster {
+		_ = single.Close()
+	}
+	if err == nil && c.Cluster {
+		c.UniversalClient = redis.NewClusterClient(&redis.ClusterOptions{
+			Addrs: []string{o.Addr}, Username: o.Username, Password: o.Password, TLSConfig: o.TLSConfig, ReadTimeout: o.ReadTimeout,
+			MaxRetries: -1, DialerRetries: 1, DisableIdentity: true, ContextTimeoutEnabled: true, Protocol: o.Protocol,
+			Dialer: o.Dialer,
+		})
+	}
+	return c, err
+}
+
+// Wrap asks the server behind a client what it is. HELLO needs no permission.
+func Wrap(ctx context.Context, client redis.UniversalClient, address string) (*Conn, error) {
+	hello := redis.NewMapStringInterfaceCmd(ctx, "hello")
+	if err := client.Process(ctx, hello); err != nil {
+		return nil, fmt.Errorf("cannot connect to Redis at %s: %w%s", address, err, hint(err))
+	}
+	if hello.Val()["mode"] == "sentinel" {
+		return nil, fmt.Errorf("the server at %s is a sentinel: use a URL such as %s", address, sentinelForm)
+	}
+	text, _ := hello.Val()["version"].(string)
+	if have, err := version.NewVersion(text); err == nil && have.LessThan(version.Must(version.NewVersion(redistopology.MinServerVersion))) {
+		return nil, fmt.Errorf("the Redis server at %s has version %s: upgrade it to %s or later", address, have, redistopology.MinServerVersion)
+	}
+	cluster := hello.Val()["mode"] == "cluster"
+	return &Conn{
+		UniversalClient: client, Address: address, Cluster: cluster, Replica: !cluster && hello.Val()["role"] == "replica",
+	}, nil
+}
+
+// Borrow is [Wrap] for a client that [Conn.Close] leaves open.
+func Borrow(ctx context.Context, client redis.UniversalClient, address string) (*Conn, error) {
+	c, err := Wrap(ctx, client, address)
+	if err == nil {
+		c.borrowed = true
+	}
+	return c, err
+}
+
+// Close closes the client, unless it is borrowed.
+func (c *Conn) Close() error {
+	if c.borrowed {
+		return nil
+	}
+	return c.UniversalClient.Close()
+}
+
+// Master returns a client of the server that has a key. Its pipelines use one connection, and follow no redirection.
+func (c *Conn) Master(ctx context.Context, key string) (redis.UniversalClient, error) {
+	if cluster, ok := c.UniversalClient.(*redis.ClusterClient); ok {
+		return cluster.MasterForKey(ctx, key)
+	}
+	return c.UniversalClient, nil
+}
+
+// Refresh has a cluster's client look up the masters again, in the background. A dead master sends no redirection, so the
+// client would try it for a minute.
+func (c *Conn) Refresh(ctx context.Context) {
+	if cluster, ok := c.UniversalClient.(*redis.ClusterClient); ok {
+		cluster.ReloadState(ctx)
+	}
+}
+
+func hint(err error) string {
+	text := err.Error()
+	sentinels := strings.Contains(text, "all sentinels")
+	refused := strings.Contains(text, "WRONGPASS") || strings.Contains(text, "NOAUTH")
+	switch {
+	case sentinels && strings.Contains(text, redis.Nil.Error()):
+		return "; the sentinels know no such master, so check its name"
+	case sentinels && refused:
+		return "; check sentinel_username and sentinel_password (REDELIVER_REDIS_SENTINEL_USERNAME and _PASSWORD)"
+	case refused:
+		return "; check the user and password"
+	case strings.Contains(text, "unknown authority"):
+		return "; provide the server's CA certificate"
+	case strings.Contains(text, "certificate required"):
+		return "; provide a client certificate"
+	case strings.Contains(text, "connection refused"):
+		return "; check the host and port"
+	}
+	return ""
+}
+
+// IsDenied reports whether an ACL refused a command, also one inside a script.
+func IsDenied(err error) bool {
+	var reply redis.Error
+	return errors.As(err, &reply) && (strings.Contains(reply.Error(), "NOPERM") || strings.Contains(reply.Error(), "ACL failure") ||
+		strings.Contains(reply.Error(), "The user executing the script can't"))
+}
+
+var errOperatorRules = errors.New(`give the user what "redeliver permissions --role operator" prints for each topic involved`)
+
+// AdviseOperator adds the fix to the error of an operator's command that an ACL refused, unless the error has it.
+func AdviseOperator(err error) error {
+	if !IsDenied(err) || errors.Is(err, errOperatorRules) {
+		return err
+	}
+	return fmt.Errorf("%w; %w", err, errOperatorRules)
+}
+
+// EachMaster calls do for the server, or concurrently for every master of a cluster.
+func (c *Conn) EachMaster(ctx context.Context, do func(ctx context.Context, node redis.UniversalClient, address string) error) error {
+	if cluster, ok := c.UniversalClient.(*redis.ClusterClient); ok {
+		return cluster.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error { return do(ctx, node, node.Options().Addr) })
+	}
+	return do(ctx, c.UniversalClient, c.Address)
+}

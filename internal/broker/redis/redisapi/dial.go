@@ -1,0 +1,35 @@
+package redisapi
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// quietDialer dials like the client, but reports a failure at the connection's first use. The client writes failed
+// dials to stderr through a global logger, which belongs to the application.
+func quietDialer(o *redis.Options) func(ctx context.Context, network, address string) (net.Conn, error) {
+	dial := redis.NewDialer(o)
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			conn = failedConn{fmt.Errorf("%w", err)} // the client unwraps the error of a handshake once
+		}
+		return conn, nil
+	}
+}
+
+// failedConn is a connection that could not be dialed.
+type failedConn struct{ err error }
+
+func (c failedConn) Read([]byte) (int, error)       { return 0, c.err }
+func (c failedConn) Write([]byte) (int, error)      { return 0, c.err }
+func (failedConn) Close() error                     { return nil }
+func (failedConn) LocalAddr() net.Addr              { return &net.TCPAddr{} }
+func (failedConn) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
+func (failedConn) SetDeadline(time.Time) error      { return nil }
+func (failedConn) SetReadDeadline(time.Time) error  { return nil }
+func (failedConn) SetWriteDeadline(time.Time) error { return nil }

@@ -1,0 +1,57 @@
+package redisapi
+
+import (
+	"cmp"
+	"net"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+)
+
+const sentinelForm = "redis+sentinel://HOST:26379,HOST:26379/MASTER"
+
+// sentinelURL matches the scheme, the credentials, the hosts, the master's name, and the database with any options.
+var sentinelURL = regexp.MustCompile(`^(rediss?)\+sentinel://([^/?#]*@)?([^/?#@]+)/([^/?#@]+)([^@]*)$`)
+
+// sentinels are the servers that know the address of a master.
+type sentinels struct {
+	addresses []string
+	master    string
+}
+
+func (s sentinels) String() string { return strings.Join(s.addresses, ",") + "/" + s.master }
+
+// splitSentinels takes the sentinels out of a URL, and leaves a plain URL with the master's settings. It returns any
+// other URL as it is.
+func splitSentinels(text string) (plain string, found sentinels) {
+	parts := sentinelURL.FindStringSubmatch(text)
+	if parts == nil {
+		return text, found
+	}
+	for host := range strings.SplitSeq(parts[3], ",") {
+		u, err := url.Parse("//" + host)
+		if err != nil || u.Hostname() == "" {
+			return text, sentinels{}
+		}
+		found.addresses = append(found.addresses, net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "26379")))
+	}
+	found.master = parts[4]
+	return parts[1] + "://" + parts[2] + found.addresses[0] + parts[5], found
+}
+
+// client connects to the current master, and follows a failover. o are the options of the plain URL.
+func (s sentinels) client(cfg Config, o *redis.Options) *redis.Client {
+	if o.TLSConfig != nil && (cfg.TLS == nil || cfg.TLS.ServerName == "") {
+		o.TLSConfig.ServerName = "" // each server is verified by the name under which it is dialed
+	}
+	return redis.NewFailoverClient(&redis.FailoverOptions{
+		MasterName: s.master, SentinelAddrs: s.addresses,
+		SentinelUsername: cfg.SentinelUsername, SentinelPassword: cfg.SentinelPassword,
+		Username: o.Username, Password: o.Password, DB: o.DB, TLSConfig: o.TLSConfig, ClientName: o.ClientName,
+		DialTimeout: o.DialTimeout, ReadTimeout: o.ReadTimeout, WriteTimeout: o.WriteTimeout, PoolSize: o.PoolSize,
+		MaxRetries: o.MaxRetries, DialerRetries: o.DialerRetries, Protocol: o.Protocol,
+		DisableIdentity: true, ContextTimeoutEnabled: true, Dialer: o.Dialer, PipelinePoolSize: o.PipelinePoolSize,
+	})
+}

@@ -1,0 +1,104 @@
+package redistransfer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+)
+
+// Window is the most entries that are in memory. Fewer are read at once if they would exceed windowBytes.
+const (
+	Window      = 64
+	windowBytes = 4 << 20
+)
+
+// Entry is an entry of a stream.
+type Entry struct {
+	// ID is the entry's id in its stream.
+	ID string
+	// Fields are its names and values, alternating, in their order. A name can repeat.
+	Fields []string
+}
+
+// MessageID is the id that the message was first published with, or else the entry's.
+func (e *Entry) MessageID() string { return redistopology.Decode(e.ID, "", e.Fields).ID }
+
+// With returns a copy in which the first field of that name has the value. It adds a missing field.
+func (e *Entry) With(name, value string) *Entry {
+	fields := slices.Clone(e.Fields)
+	for pair := range slices.Chunk(fields, 2) {
+		if pair[0] == name {
+			pair[1] = value
+			return &Entry{e.ID, fields}
+		}
+	}
+	return &Entry{e.ID, append(fields, name, value)}
+}
+
+// copyFields returns the fields without the named ones. The copy keeps the message's id.
+func (e *Entry) copyFields(without []string) []any {
+	fields, hasID := make([]any, 0, len(e.Fields)+2), false
+	for pair := range slices.Chunk(e.Fields, 2) {
+		if pair[0] == "" || !slices.Contains(without, pair[0]) {
+			fields, hasID = append(fields, pair[0], pair[1]), hasID || pair[0] == topology.HeaderMessageID
+		}
+	}
+	if !hasID && e.ID != "" {
+		fields = append(fields, topology.HeaderMessageID, e.ID)
+	}
+	return fields
+}
+
+// source reads a stream from next to last.
+type source struct {
+	conn               *redisapi.Conn
+	stream, next, last string
+	// width follows the size of the entries.
+	width int
+}
+
+func (s *source) done() bool { return s.next == "("+s.last }
+
+// read does not use the client's XRange, whose maps lose the order of fields and those that repeat.
+func (s *source) read(ctx context.Context, n int) ([]*Entry, error) {
+	reply, err := s.conn.Do(ctx, "xrange", s.stream, s.next, s.last, "count", min(n, s.width)).Slice()
+	if err != nil {
+		return nil, fmt.Errorf("reading stream %q: %w", s.stream, err)
+	}
+	entries, largest := make([]*Entry, len(reply)), 1
+	for i, item := range reply {
+		var e Entry
+		e.ID, e.Fields = redisapi.EntryOf(item)
+		size := 0
+		for _, text := range e.Fields {
+			size += len(text)
+		}
+		entries[i], s.next, largest = &e, "("+e.ID, max(largest, size)
+	}
+	if len(entries) < min(n, s.width) {
+		s.next = "(" + s.last
+	}
+	s.width = max(1, min(Window, 4*s.width, windowBytes/largest))
+	return entries, nil
+}
+
+// removeScript deletes entries, also from the pending list of the queue's group, and returns how many existed.
+const removeScript = `
+redis.call('XACK', KEYS[1], unpack(ARGV))
+return redis.call('XDEL', KEYS[1], unpack(ARGV, 2))`
+
+func (s *source) remove(ctx context.Context, entries ...*Entry) (int, error) {
+	args := []any{redistopology.FailureGroup}
+	for _, e := range entries {
+		args = append(args, e.ID)
+	}
+	n, err := s.conn.Eval(ctx, removeScript, []string{s.stream}, args...).Int()
+	if err != nil {
+		err = fmt.Errorf("deleting from stream %q: %w", s.stream, explain(err))
+	}
+	return n, err
+}

@@ -1,0 +1,188 @@
+package redistransfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+)
+
+// ErrUnconfirmed says that a command got no answer, so the server may have carried it out.
+var ErrUnconfirmed = errors.New("the Redis server did not confirm the command")
+
+// errGone says that another client removed an entry after it was read.
+var errGone = errors.New("the entry no longer exists")
+
+// Target is where copies go.
+type Target struct {
+	Stream string
+	// Group must receive every copy. Set it if the target is a topic.
+	Group string
+	// Without names the fields that a copy does not have.
+	Without []string
+	// Replay counts the copy as a replay, in a field.
+	Replay bool
+	// AcceptLoss skips the checks that the stream does not expire and that Group receives the copies.
+	AcceptLoss bool
+}
+
+// Route is a target that passed its checks.
+type Route struct {
+	Target
+	// Warnings name the other groups that receive the copies.
+	Warnings []string
+	conn     *redisapi.Conn
+}
+
+// OpenRoute refuses a target that would lose messages.
+func OpenRoute(ctx context.Context, conn *redisapi.Conn, t Target) (*Route, error) {
+	key, err := conn.InspectStream(ctx, t.Stream)
+	if err != nil {
+		return nil, err
+	}
+	r := &Route{Target: t, conn: conn}
+	if err := r.loss(key); err != nil && !t.AcceptLoss {
+		return nil, fmt.Errorf("%w, or accept the loss (--accept-loss)", err)
+	}
+	var others []string
+	for _, g := range key.Groups {
+		if t.Group != "" && g.Name != t.Group {
+			others = append(others, g.Name)
+		}
+	}
+	if len(others) > 0 {
+		r.Warnings = []string{fmt.Sprintf("other groups of stream %q also receive these messages: %s.", t.Stream, topology.QuotedList(others))}
+	}
+	return r, nil
+}
+
+func (r *Route) loss(key redisapi.Key) error {
+	switch group, found := key.Group(r.Group); {
+	case key.Expiry > 0:
+		return fmt.Errorf("stream %q expires with all its messages: remove its expiry with PERSIST", r.Stream)
+	case r.Group != "" && !found:
+		return r.noGroup()
+	case found && key.Skips(group):
+		return fmt.Errorf("group %q is at id %s, beyond the end of stream %q, and would skip the messages: move it back with XGROUP SETID",
+			r.Group, group.LastDeliveredID, r.Stream)
+	}
+	return nil
+}
+
+func (r *Route) noGroup() error {
+	return fmt.Errorf("stream %q has no group %q, so the messages may never be delivered: run terraform apply", r.Stream, r.Group)
+}
+
+// addScript adds a copy to KEYS[1], and then deletes the original if there is a KEYS[2]. ARGV has the group that must
+// exist or "", the original's id, its queue's group, and the fields. A script is not rolled back, so it checks first.
+const addScript = `
+local from, id = KEYS[2], ARGV[2]
+if from and #redis.call('XRANGE', from, id, id) == 0 then return 'gone' end
+if redis.call('TYPE', KEYS[1]).ok ~= 'stream' then return 'no stream' end
+if ARGV[1] ~= '' then
+  local found
+  for _, group in ipairs(redis.call('XINFO', 'GROUPS', KEYS[1])) do found = found or group[2] == ARGV[1] end
+  if not found then return 'no group' end
+end
+if #ARGV == 3 then return 'ok' end
+if from and not (redis.acl_check_cmd('XDEL', from, id) and redis.acl_check_cmd('XACK', from, ARGV[3], id)) then
+  return redis.error_reply('NOPERM this user may not run XDEL and XACK on the source')
+end
+if not redis.call('XADD', KEYS[1], 'NOMKSTREAM', '*', unpack(ARGV, 4)) then return 'no stream' end
+if from then
+  redis.call('XDEL', from, id)
+  redis.call('XACK', from, ARGV[3], id)
+end
+return 'ok'`
+
+// maxScriptFields is the most names and values that a script can pass to a command. Lua's limit is near 8,000.
+const maxScriptFields = 7000
+
+// Add adds copies of entries in order, and returns nil for each that the stream has stored. It finishes even if ctx ends.
+func (r *Route) Add(ctx context.Context, entries []*Entry) []error { return r.add(ctx, entries, "") }
+
+// add also deletes the originals from a stream, if from names one.
+func (r *Route) add(ctx context.Context, entries []*Entry, from string) []error {
+	ctx = context.WithoutCancel(ctx)
+	keys, group := []string{r.Stream}, r.Group
+	if from != "" {
+		keys = append(keys, from)
+	}
+	if r.AcceptLoss {
+		group = ""
+	}
+	errs := make([]error, len(entries))
+	pipe, commands := r.conn.Pipeline(), make([]*redis.Cmd, len(entries))
+	for i, e := range entries {
+		head, fields := []any{group, e.ID, redistopology.FailureGroup}, e.copyFields(r.Without)
+		if r.Replay && len(fields) > 0 {
+			fields = countReplay(fields)
+		}
+		switch {
+		case len(fields) == 0:
+			errs[i] = errors.New("the message has neither a body nor a header, and an entry needs a field")
+		case r.Replay && !r.AcceptLoss && slices.ContainsFunc(e.Fields, hasSymfonyStamp):
+			errs[i] = topology.ErrSymfonyStamp
+		case len(e.Fields) <= maxScriptFields:
+			commands[i] = pipe.Eval(ctx, addScript, keys, append(head, fields...)...)
+		default:
+			if errs[i] = r.result(r.conn.Eval(ctx, addScript, keys, head...)); errs[i] == nil {
+				commands[i] = pipe.Do(ctx, append([]any{"xadd", r.Stream, "nomkstream", "*"}, fields...)...)
+			}
+		}
+	}
+	_, _ = pipe.Exec(ctx) // each command has its own error
+	for i, command := range commands {
+		if command != nil {
+			errs[i] = r.result(command)
+		}
+	}
+	return errs
+}
+
+func hasSymfonyStamp(field string) bool { return topology.HasSymfonyStamp([]byte(field)) }
+
+// countReplay counts a replay in the fields of a copy.
+func countReplay(fields []any) []any {
+	for i := 0; i < len(fields); i += 2 {
+		if fields[i] == topology.HeaderReplays {
+			fields[i+1] = topology.Replays(fields[i+1]) + 1
+			return fields
+		}
+	}
+	return append(fields, topology.HeaderReplays, 1)
+}
+
+func (r *Route) result(command *redis.Cmd) error {
+	switch text, err := command.Text(); {
+	case text == "gone":
+		return errGone
+	case text == "no stream", errors.Is(err, redis.Nil):
+		return redisapi.NoStream(r.Stream)
+	case text == "no group":
+		return r.noGroup()
+	case err != nil:
+		return fmt.Errorf("adding to stream %q: %w", r.Stream, explain(err))
+	}
+	return nil
+}
+
+// explain marks an error that is not the server's answer, and adds the fix to some that are.
+func explain(err error) error {
+	switch _, answered := errors.AsType[redis.Error](err); {
+	case !answered:
+		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
+	case redisapi.IsDenied(err):
+		return redisapi.AdviseOperator(err)
+	case strings.Contains(err.Error(), "OOM "):
+		return fmt.Errorf("%w; raise %s", err, redistopology.MaxMemory)
+	}
+	return err
+}

@@ -1,0 +1,243 @@
+package sqsadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+)
+
+// requestsAtOnce bounds the requests that one client has open.
+const requestsAtOnce = 10
+
+// Client is SQS as one identity reaches it in one region.
+type Client struct {
+	cfg      Config
+	aws      aws.Config
+	sqs      *sqs.Client
+	endpoint string
+	slots    chan struct{}
+	pace     pace
+	// answered: something has answered a request.
+	answered atomic.Bool
+	// unconfirmed: nothing has shown yet that the credentials belong to the configured account.
+	unconfirmed atomic.Bool
+	// tagged has the time at which this client last created or tagged a queue, by ARN.
+	tagged sync.Map
+
+	account struct {
+		sync.Mutex
+		id  string
+		err error
+	}
+	// dropped names the attributes that an emulator drops. It is nil on AWS.
+	dropped atomic.Pointer[[]string]
+	// regionless is true if an emulator ignores the region of requests.
+	regionless atomic.Bool
+}
+
+// pace is how long is waited between reads.
+type pace struct {
+	// between two reads that wait for a write to be seen, at first and at most.
+	first, longest time.Duration
+	// recreate is what is waited before a name that was deleted is tried again.
+	recreate time.Duration
+	// known is how long something may not be known that was just made.
+	known time.Duration
+	// count is what is waited between two counts of messages.
+	count time.Duration
+}
+
+// New makes a client. It reads configuration and makes no request.
+func New(ctx context.Context, cfg Config) (*Client, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	loaded, err := cfg.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	silence := func(context.Context, string, map[string]any) {}
+	if cfg.Logf == nil {
+		cfg.Logf = silence
+	}
+	if cfg.Progressf == nil {
+		cfg.Progressf = silence
+	}
+	c := &Client{
+		cfg: cfg, aws: loaded, slots: make(chan struct{}, requestsAtOnce),
+		pace: pace{first: 500 * time.Millisecond, longest: 5 * time.Second, recreate: 5 * time.Second, known: time.Minute, count: 5 * time.Second},
+	}
+	c.sqs = sqs.NewFromConfig(loaded, func(o *sqs.Options) {
+		if cfg.Endpoint != "" {
+			o.BaseEndpoint = aws.String(cfg.Endpoint)
+		}
+		o.Retryer = &patient{Retryer: o.Retryer, answered: &c.answered}
+		o.APIOptions = append(o.APIOptions, awsmiddleware.AddUserAgentKeyValue(defaultSession, cfg.UserAgentVersion), c.observe)
+	})
+	if endpoint := c.sqs.Options().BaseEndpoint; endpoint != nil {
+		c.endpoint = strings.TrimSuffix(*endpoint, "/")
+	}
+	return c, nil
+}
+
+// Region is the region that queues are in.
+func (c *Client) Region() string { return c.aws.Region }
+
+// Endpoint is the address of SQS where it is not the region's own; "" where it is.
+func (c *Client) Endpoint() string { return c.endpoint }
+
+// observe bounds the requests that are open, and logs each.
+func (c *Client) observe(stack *middleware.Stack) error {
+	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("redeliver",
+		func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+			select {
+			case c.slots <- struct{}{}:
+				defer func() { <-c.slots }()
+			case <-ctx.Done():
+				return middleware.InitializeOutput{}, middleware.Metadata{}, ctx.Err()
+			}
+			start := time.Now()
+			out, metadata, err := next.HandleInitialize(ctx, in)
+			var response *smithyhttp.ResponseError
+			if err == nil || errors.As(err, &response) && response.HTTPStatusCode() != 0 {
+				c.answered.Store(true)
+			}
+			fields := map[string]any{"operation": awsmiddleware.GetOperationName(ctx), "duration": time.Since(start).String()}
+			if err != nil {
+				fields["error"] = reason(err)
+			}
+			c.cfg.Logf(ctx, "SQS request", fields)
+			return out, metadata, err
+		}), middleware.Before)
+}
+
+// ErrNoAccount is that nobody can be asked for the id of the account.
+var ErrNoAccount = errors.New("the account id is not known")
+
+// Account is the id of the account that queues belong to: as the credentials say, or as STS says, which is asked once. A
+// configured one has to be the same: SQS lets nobody manage the queues of another account, says of most that they do not
+// exist, and makes new ones in that of the credentials.
+func (c *Client) Account(ctx context.Context) (string, error) {
+	c.account.Lock()
+	defer c.account.Unlock()
+	if c.account.id == "" && c.account.err == nil {
+		id, err := c.findAccount(ctx)
+		if err != nil && ctx.Err() != nil {
+			return "", err // which says nothing about the next one who asks
+		}
+		c.account.id, c.account.err = id, err
+	}
+	return c.account.id, c.account.err
+}
+
+// accountTimeout bounds the check of a configured account. Without an answer, [Client.checkAccount] asks SQS when it matters.
+const accountTimeout = 10 * time.Second
+
+// emulatorAccount is the usual account of emulators. No account of AWS has this id.
+const emulatorAccount = "000000000000"
+
+// accountError says that the credentials do not, or may not, belong to the configured account.
+type accountError string
+
+func (e accountError) Error() string { return string(e) }
+
+func (c *Client) wrongAccount(id string) error {
+	return accountError(fmt.Sprintf("the credentials belong to account %[1]s, but account_id is %[2]s, "+
+		"so nothing was read or changed; use credentials of account %[2]s (profile, assume_role), or set account_id to %[1]s", id, c.cfg.Account))
+}
+
+func (c *Client) findAccount(ctx context.Context) (string, error) {
+	configured := c.cfg.Account
+	if configured == "" {
+		return c.askAccount(ctx)
+	}
+	if c.isEmulator() {
+		c.unconfirmed.Store(configured != emulatorAccount) // the endpoint may be a proxy for AWS
+		return configured, nil
+	}
+	limited, cancel := context.WithTimeout(ctx, accountTimeout)
+	defer cancel()
+	switch id, err := c.askAccount(limited); {
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case err != nil:
+		c.unconfirmed.Store(true)
+		c.cfg.Logf(ctx, "the account of the credentials is not known; assuming account_id", map[string]any{"account_id": configured, "error": err.Error()})
+	case id != configured:
+		return "", c.wrongAccount(id)
+	}
+	return configured, nil
+}
+
+// checkAccount compares an unconfirmed account with the URL of any queue that the credentials own. If SQS lists none, that is an
+// error only if needsProof is true.
+func (c *Client) checkAccount(ctx context.Context, needsProof bool) error {
+	if !c.unconfirmed.Load() {
+		return nil
+	}
+	list, err := c.sqs.ListQueues(ctx, &sqs.ListQueuesInput{MaxResults: aws.Int32(1)})
+	switch {
+	case err == nil && len(list.QueueUrls) > 0:
+		if id, _, _ := strings.Cut(tail(list.QueueUrls[0]), "/"); id != c.cfg.Account {
+			return c.wrongAccount(id)
+		}
+		c.unconfirmed.Store(false)
+	case needsProof && c.unconfirmed.Load():
+		return accountError(fmt.Sprintf("SQS says that the queue does not exist, but it also says so to credentials of another account. "+
+			"Neither STS nor sqs:ListQueues confirmed that the credentials belong to account %s, so the queue does not count as deleted. "+
+			"Check the credentials and make STS reachable. If the queue is really gone, remove it from the state (terraform state rm)", c.cfg.Account))
+	}
+	return nil
+}
+
+// isEmulator reports whether the endpoint is outside AWS, and neither the credentials nor STS can be expected to know its account.
+func (c *Client) isEmulator() bool {
+	return c.endpoint != "" && !isAWS(c.endpoint) && (c.cfg.Account == emulatorAccount || sts.NewFromConfig(c.aws).Options().BaseEndpoint == nil)
+}
+
+func (c *Client) askAccount(ctx context.Context) (string, error) {
+	setIt := `set sqs = { account_id = "..." } in the provider block`
+	if c.endpoint != "" && !isAWS(c.endpoint) {
+		setIt += " (123456789012 on moto, and 000000000000 on most other emulators)"
+	}
+	if held, err := c.aws.Credentials.Retrieve(ctx); err == nil && held.AccountID != "" {
+		return held.AccountID, nil
+	}
+	if c.isEmulator() {
+		return "", fmt.Errorf("%w: %s is not an AWS endpoint, so STS cannot identify its account; %s",
+			ErrNoAccount, c.endpoint, setIt)
+	}
+	start := time.Now()
+	answer, err := sts.NewFromConfig(c.aws).GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
+	c.cfg.Logf(ctx, "STS request", map[string]any{"operation": "GetCallerIdentity", "duration": time.Since(start).String()})
+	if err != nil {
+		return "", fmt.Errorf("%w: the STS request failed: %w; %s", ErrNoAccount, failure("", err), setIt)
+	}
+	return aws.ToString(answer.Account), nil
+}
+
+// isAWS reports whether an endpoint is one of AWS, in whose stead its STS can be asked.
+func isAWS(endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return false
+	}
+	for _, domain := range []string{".amazonaws.com", ".amazonaws.com.cn", ".api.aws"} {
+		if strings.HasSuffix(u.Hostname(), domain) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,210 @@
+package sqsadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// ErrNotFound is that SQS says the queue does not exist.
+var ErrNotFound = errors.New("not found")
+
+// Error is an answer that is not the one that was asked for, or none.
+type Error struct {
+	// Op is what was being done: "read", "create", ...
+	Op string
+	// Queue names the queue: by its ARN.
+	Queue string
+	// Reason is what SQS said, or why it did not say anything.
+	Reason string
+	// Advice is what to do about it; it may be empty.
+	Advice string
+
+	cause error
+}
+
+// Error says what was being done to what, what SQS said, and what to do.
+func (e *Error) Error() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "cannot %s %s: %s", e.Op, e.Queue, e.Reason)
+	if e.Advice != "" {
+		b.WriteString("; " + e.Advice)
+	}
+	return b.String()
+}
+
+// Is makes errors.Is work with [ErrNotFound].
+func (e *Error) Is(target error) bool { return target == ErrNotFound && isMissing(e.cause) }
+
+// Unwrap returns what the AWS SDK returned.
+func (e *Error) Unwrap() error { return e.cause }
+
+// refused wraps an error of an operation on a queue. action is the IAM action that the operation takes.
+func refused(op, arn, action string, err error) error {
+	return &Error{Op: op, Queue: object(arn), Reason: reason(err), Advice: advice(action, arn, err), cause: err}
+}
+
+// failure wraps an error of an operation on no queue.
+func failure(action string, err error) error {
+	text := reason(err)
+	if more := advice(action, "", err); more != "" {
+		text += "; " + more
+	}
+	return &spoken{text: text, cause: err}
+}
+
+// spoken is an error with a text of its own.
+type spoken struct {
+	text  string
+	cause error
+}
+
+func (e *spoken) Error() string { return e.text }
+func (e *spoken) Unwrap() error { return e.cause }
+
+// object names a queue with where it is.
+func object(arn string) string {
+	id, queue, err := sqstopology.ParseARN(arn)
+	if err != nil {
+		return fmt.Sprintf("queue %q", arn)
+	}
+	return fmt.Sprintf("queue %q in region %s of account %s", queue, id.Region, id.Account)
+}
+
+// isMissing reports whether SQS says that a queue does not exist.
+func isMissing(err error) bool {
+	var missing *types.QueueDoesNotExist
+	return errors.As(err, &missing)
+}
+
+// nobody is the code that the SDK gives to an error of which the answer says none: something in between has answered.
+const nobody = "UnknownError"
+
+// reason is what the service said, without the SDK's wrapping; or else why it said nothing.
+func reason(err error) string {
+	var (
+		answer   smithy.APIError
+		response *smithyhttp.ResponseError
+		request  *smithyhttp.RequestSendError
+	)
+	var operation *smithy.OperationError
+	service := "SQS"
+	for next := err; errors.As(next, &operation); next = operation.Err { // the innermost: a request for credentials, say
+		service = operation.ServiceID
+	}
+	switch {
+	case errors.As(err, &answer) && answer.ErrorCode() != nobody:
+		return strings.TrimSuffix(fmt.Sprintf("%s said %s: %s", service, code(answer), oneLine(answer.ErrorMessage())), ": ")
+	case errors.Is(err, context.DeadlineExceeded):
+		return "the request timed out"
+	case errors.As(err, &request):
+		return "no response: " + request.Err.Error()
+	case errors.As(err, &response):
+		return fmt.Sprintf("the response with status %d did not come from %s", response.HTTPStatusCode(), service)
+	case operation != nil:
+		return operation.Err.Error()
+	}
+	return err.Error()
+}
+
+// code is the code of an error without the prefix of SQS's older protocol.
+func code(answer smithy.APIError) string {
+	text := answer.ErrorCode()
+	if kms, ok := strings.CutPrefix(text, "KMS."); ok {
+		return "Kms" + strings.TrimSuffix(kms, "Exception")
+	}
+	if i := strings.LastIndexAny(text, "#."); i >= 0 && i < len(text)-1 {
+		text = text[i+1:]
+	}
+	return text
+}
+
+// oneLine leaves the first line: a bad signature is answered with the whole request.
+func oneLine(text string) string {
+	first, _, _ := strings.Cut(text, "\n")
+	return strings.TrimSpace(strings.TrimSuffix(first, "."))
+}
+
+func isDenial(code string) bool {
+	return code == "AccessDenied" || code == "AccessDeniedException" || code == "AuthorizationError" ||
+		code == "UnauthorizedOperation"
+}
+
+// advice is what to do about an error.
+func advice(action, arn string, err error) string {
+	var answer smithy.APIError
+	if !errors.As(err, &answer) || answer.ErrorCode() == nobody {
+		var (
+			response *smithyhttp.ResponseError
+			request  *smithyhttp.RequestSendError
+		)
+		switch {
+		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.As(err, new(accountError)):
+			return ""
+		case errors.As(err, &request):
+			return "check sqs.region and sqs.endpoint, and that this machine can reach the endpoint"
+		case errors.As(err, &response):
+			return "check that sqs.endpoint points to SQS and that no proxy intercepts it"
+		}
+		return "check the credentials: set access_key and secret_key, or profile, in sqs = { } of the provider block, " +
+			"or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or AWS_PROFILE in the environment"
+	}
+	switch c := code(answer); {
+	case strings.HasPrefix(c, "Kms"):
+		return adviceKMS(c)
+	case isDenial(c):
+		if action == "" {
+			return ""
+		}
+		if arn == "" {
+			arn = "*"
+		}
+		return fmt.Sprintf("Terraform's identity lacks the IAM action %s on %s, "+
+			"or a policy denies it (a service control policy, a permissions boundary, or the queue's access policy)", action, arn)
+	case c == "ExpiredToken" || c == "ExpiredTokenException" || c == "RequestExpired":
+		return "the credentials expired: get new ones"
+	case c == "InvalidClientTokenId" || c == "UnrecognizedClientException" || c == "SignatureDoesNotMatch" || c == "InvalidAccessKeyId" ||
+		c == "InvalidSignatureException" || c == "IncompleteSignature" || c == "MissingAuthenticationToken" || c == "InvalidSecurity":
+		return "the credentials are not valid here: check that access_key, " +
+			"secret_key and session_token (or those of the environment or profile) belong to this account and " +
+			"partition, and check the system clock"
+	case c == "QueueDeletedRecently":
+		return "a deleted queue's name cannot be reused for a minute: raise timeouts.create, or apply again"
+	case c == "RequestThrottled" || c == "ThrottlingException" || c == "Throttling" || c == "TooManyRequestsException":
+		return "AWS is throttling the account's requests: raise sqs.max_retries, " +
+			"or lower the parallelism (terraform apply -parallelism=2)"
+	case c == "InvalidAttributeValue" && strings.Contains(answer.ErrorMessage(), "parameter Policy"):
+		return "check that the users and roles in policy exist, and that it allows only SQS actions"
+	case c == "InvalidAddress":
+		return "check account_id"
+	}
+	return ""
+}
+
+// adviceKMS is what to do about an error of the key service.
+func adviceKMS(code string) string {
+	switch code {
+	case "KmsAccessDenied":
+		return "allow kms:GenerateDataKey and kms:Decrypt on the key in kms_key, in the identity's policy and the key policy"
+	case "KmsDisabled":
+		return "the key in kms_key is disabled: enable it, or use another"
+	case "KmsNotFound":
+		return "the key in kms_key does not exist in this region: use its id, its ARN or alias/NAME"
+	case "KmsInvalidState":
+		return "the key in kms_key is not ready for use, or pending deletion: use another"
+	case "KmsInvalidKeyUsage":
+		return "the key in kms_key is not a symmetric encryption key: use a symmetric key"
+	case "KmsOptInRequired":
+		return "the account is not subscribed to KMS"
+	case "KmsThrottled", "KmsThrottling":
+		return "KMS is throttling the account's requests: apply again, or raise kms_data_key_reuse"
+	}
+	return ""
+}

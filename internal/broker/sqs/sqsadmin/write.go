@@ -1,0 +1,243 @@
+package sqsadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/aws/smithy-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// Queue is a queue as it is to be.
+type Queue struct {
+	Address
+	// Attributes are all that are managed; an empty one is unset.
+	Attributes sqstopology.Attributes
+	// Tags are all that the queue is to have.
+	Tags map[string]string
+	// DeleteNonEmpty lowers the retention of a queue that holds messages.
+	DeleteNonEmpty bool
+	// Former is the topic that the queue's consumers run with; nil if the queue is new or has another role.
+	Former *sqstopology.Spec
+}
+
+// CheckRetention refuses a shorter retention if the queue may hold older messages, which SQS would delete.
+func (q Queue) CheckRetention(live LiveQueue) error {
+	had, wanted := live.Attributes.Retention(), q.Attributes.Retention()
+	if q.DeleteNonEmpty || wanted >= had || !q.mayHoldOlder(live.Depth(), wanted) {
+		return nil
+	}
+	return fmt.Errorf("%s holds %s, and SQS silently deletes older messages if its retention is lowered from %s to %s. "+
+		"Drain it first, set retention = %[3]q, or set delete_non_empty = true to lose the messages",
+		object(q.ARN), live.Depth(), topology.FormatDuration(had), topology.FormatDuration(wanted))
+}
+
+// mayHoldOlder estimates the age of the oldest message, which SQS does not tell. If a topic's consumers have at least
+// half of its messages, they keep up, and the messages are as old as their retries take.
+func (q Queue) mayHoldOlder(depth Depth, retention time.Duration) bool {
+	keepsUp := q.Former != nil && depth.Visible <= depth.InFlight
+	return depth.Total() > 0 && (!keepsUp || !q.Former.RetriesEndWithin(retention))
+}
+
+// errTaken: a queue of the name is there.
+var errTaken = errors.New("another client created it at the same time; apply again to compare it with the configuration")
+
+// Create makes a queue and waits until it can be seen. made says that it is there, whatever became of the waiting. A name
+// that was deleted within the last minute is tried until ctx ends. SQS does not tell whether it made the queue or found
+// one with the same attributes: who must know looks first.
+func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
+	if err := c.checkAccount(ctx, false); err != nil {
+		return false, err
+	}
+	in := &sqs.CreateQueueInput{QueueName: aws.String(q.Name), Attributes: q.Attributes.Set(), Tags: q.Tags}
+	var recently *types.QueueDeletedRecently
+	for start := time.Now(); ; {
+		var answer *sqs.CreateQueueOutput
+		err := c.settle(ctx, q.ARN, q.Attributes, func(ctx context.Context) (err error) {
+			c.tagged.Store(q.ARN, time.Now())
+			answer, err = c.sqs.CreateQueue(ctx, in)
+			return err
+		})
+		var taken *types.QueueNameExists
+		switch {
+		case ctx.Err() != nil && recently != nil:
+			return false, refused("create", q.ARN, "", recently)
+		case err == nil:
+			// Where the configured account is not that of the credentials, everything else would look in the wrong place.
+			if url := aws.ToString(answer.QueueUrl); tail(url) != tail(q.URL) {
+				return false, fmt.Errorf("the provider requested %s, but SQS created %s in the account of the "+
+					"credentials. Delete that queue. Then set sqs.account_id to that account, "+
+					"or use credentials of the configured account",
+					object(q.ARN), url)
+			}
+			c.noteServer(answer.ResultMetadata)
+			if _, err := c.writeDropped(ctx, q.Address, in.Attributes); err != nil {
+				return true, err
+			}
+			return true, c.awaitWritten(ctx, q)
+		case errors.As(err, &taken):
+			return false, &Error{Op: "create", Queue: object(q.ARN), Reason: reason(err), Advice: errTaken.Error(), cause: err}
+		case !errors.As(err, &recently) && unanswered(err) && c.wasMade(ctx, q):
+			if ctx.Err() != nil {
+				return true, fmt.Errorf("%s was created, and then the apply was interrupted: %w", object(q.ARN), ctx.Err())
+			}
+			return true, c.awaitWritten(ctx, q)
+		case !errors.As(err, &recently):
+			return false, refused("create", q.ARN, sqstopology.ActionCreate+" (and "+sqstopology.ActionTag+
+				", if there are tags)", err)
+		}
+		c.cfg.Progressf(ctx, "waiting up to a minute until SQS allows reusing the name of a deleted queue",
+			map[string]any{"queue": q.ARN, "waited": time.Since(start).Round(time.Second).String()})
+		if sleep.For(ctx, c.pace.recreate) != nil {
+			return false, refused("create", q.ARN, "", recently)
+		}
+	}
+}
+
+// unanswered says that nobody knows what became of a request.
+func unanswered(err error) bool {
+	var answer smithy.APIError
+	return !errors.As(err, &answer) || answer.ErrorCode() == nobody
+}
+
+// lookTimeout bounds the look for a queue whose creation was not answered.
+const lookTimeout = 10 * time.Second
+
+// wasMade says whether a queue is there after a request to make it that was not answered. An apply that is interrupted in
+// it would leave the queue behind, unknown to the state, and the next one would refuse to make it.
+func (c *Client) wasMade(ctx context.Context, q Queue) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout)
+	defer cancel()
+	live, err := c.Attributes(ctx, q.Address)
+	return err == nil && len(sqstopology.DiffAttributes(q.Attributes, live.Attributes)) == 0
+}
+
+// tail is the account and the name that a queue's URL ends in.
+func tail(url string) string {
+	parts := strings.Split(url, "/")
+	return strings.Join(parts[max(0, len(parts)-2):], "/")
+}
+
+// retentionTries is how often an update counts the messages again before it refuses a shorter retention.
+const retentionTries = 40
+
+// Recount reads a queue again while [Queue.CheckRetention] refuses it, because consumers may catch up in a moment.
+func (c *Client) Recount(ctx context.Context, q Queue, live LiveQueue) (_ LiveQueue, err error) {
+	for try := 0; try < retentionTries && q.CheckRetention(live) != nil && sleep.For(ctx, c.pace.first) == nil; try++ {
+		if live, err = c.KnownQueue(ctx, q.Address); err != nil {
+			break
+		}
+	}
+	return live, err
+}
+
+// Update sets what differs from what the queue is to be, and waits until it can be seen.
+func (c *Client) Update(ctx context.Context, q Queue) error {
+	live, err := c.KnownQueue(ctx, q.Address)
+	if err != nil {
+		return err
+	}
+	if live, err = c.Recount(ctx, q, live); err != nil {
+		return err
+	}
+	if err := q.CheckRetention(live); err != nil {
+		return err
+	}
+	set := q.Attributes.Repair(live.Attributes)
+	if len(set) == 0 && maps.Equal(q.Tags, live.Tags) {
+		return nil
+	}
+	if set, err = c.writeDropped(ctx, q.Address, set); err != nil {
+		return err
+	}
+	if len(set) > 0 {
+		err := c.settle(ctx, q.ARN, set, func(ctx context.Context) error {
+			return c.insist(ctx, func(ctx context.Context) error {
+				_, err := c.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: aws.String(q.URL), Attributes: set})
+				return err
+			})
+		})
+		if err != nil {
+			return refused("set "+strings.Join(slices.Sorted(maps.Keys(set)), ", ")+" of", q.ARN, sqstopology.ActionSetAttributes, err)
+		}
+	}
+	if err := c.updateTags(ctx, q, live.Tags); err != nil {
+		return err
+	}
+	return c.awaitWritten(ctx, q)
+}
+
+func (c *Client) updateTags(ctx context.Context, q Queue, live map[string]string) error {
+	var remove []string
+	for key := range live {
+		if _, kept := q.Tags[key]; !kept {
+			remove = append(remove, key)
+		}
+	}
+	set := maps.Clone(q.Tags)
+	maps.DeleteFunc(set, func(key, value string) bool {
+		have, there := live[key]
+		return there && have == value
+	})
+	if len(remove) > 0 {
+		slices.Sort(remove)
+		err := c.insist(ctx, func(ctx context.Context) error {
+			_, err := c.sqs.UntagQueue(ctx, &sqs.UntagQueueInput{QueueUrl: aws.String(q.URL), TagKeys: remove})
+			return err
+		})
+		if err != nil {
+			return refused("remove tags of", q.ARN, sqstopology.ActionUntag, err)
+		}
+	}
+	if len(set) == 0 {
+		return nil
+	}
+	c.tagged.Store(q.ARN, time.Now())
+	return c.Tag(ctx, q.Address, set)
+}
+
+// Tag adds tags to a queue. It does not wait until they can be read.
+func (c *Client) Tag(ctx context.Context, q Address, tags map[string]string) error {
+	err := c.insist(ctx, func(ctx context.Context) error {
+		_, err := c.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: aws.String(q.URL), Tags: tags})
+		return err
+	})
+	if err != nil {
+		return refused("set tags of", q.ARN, sqstopology.ActionTag, err)
+	}
+	return nil
+}
+
+// awaitWritten waits until a queue shows as it is to be.
+func (c *Client) awaitWritten(ctx context.Context, q Queue) error {
+	return c.await(ctx, "the changes", q.ARN, func(ctx context.Context) (string, error) {
+		live, err := c.Queue(ctx, q.Address)
+		switch {
+		case errors.Is(err, ErrNotFound):
+			return "no such queue", nil
+		case err != nil:
+			return "", err
+		}
+		differences := sqstopology.DiffAttributes(q.Attributes, live.Attributes)
+		if len(differences) > 0 {
+			return differences[0].String(), nil
+		}
+		for key, value := range q.Tags { // others may tag the queue at any time
+			if live.Tags[key] != value {
+				return fmt.Sprintf("the tags %v", live.Tags), nil
+			}
+		}
+		return "", nil
+	})
+}

@@ -1,0 +1,36 @@
+package sqstransfer
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+)
+
+// dateLag is how far a Date header can be behind its server's clock: it has whole seconds, and servers cache it.
+const dateLag = 2 * time.Second
+
+// serviceClock estimates the clock that stamps messages, from the Date header of a response. A refusal has one too.
+type serviceClock struct {
+	next sqs.HTTPClient
+	// offset is the least correction that makes this machine's clock agree with the header.
+	offset time.Duration
+}
+
+// watch is the option of a request whose response sets the clock.
+func (c *serviceClock) watch(o *sqs.Options) { c.next, o.HTTPClient = o.HTTPClient, c }
+
+// Do implements [sqs.HTTPClient].
+func (c *serviceClock) Do(request *http.Request) (*http.Response, error) {
+	response, err := c.next.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	if date, err := http.ParseTime(response.Header.Get("Date")); err == nil {
+		ahead := time.Until(date)
+		c.offset = max(ahead, min(0, ahead+dateLag))
+	}
+	return response, nil
+}
+
+func (c *serviceClock) now() time.Time { return time.Now().Add(c.offset) }

@@ -1,0 +1,115 @@
+package sqstransfer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+const (
+	// lease is the visibility timeout of a received message.
+	lease = 5 * time.Minute
+	// parallelChanges is how many requests change visibility at once. At 50 ms each, 120,000 messages take 19 seconds.
+	parallelChanges = 32
+)
+
+// held are the messages that stay in the source. They are kept invisible, so that the run receives others.
+type held struct {
+	queue
+	// handles has the latest receipt handle of each message id.
+	handles map[string]*string
+	renewed time.Time
+}
+
+func (h *held) add(messages ...types.Message) {
+	if len(h.handles) == 0 {
+		h.handles, h.renewed = map[string]*string{}, time.Now()
+	}
+	for _, m := range messages {
+		h.handles[aws.ToString(m.MessageId)] = m.ReceiptHandle
+	}
+}
+
+// take returns the messages with these ids, which are then no longer held.
+func (h *held) take(ids []string) (messages []types.Message) {
+	for _, id := range ids {
+		messages = append(messages, types.Message{MessageId: &id, ReceiptHandle: h.handles[id]})
+		delete(h.handles, id)
+	}
+	return messages
+}
+
+// renew extends the leases when half of their time has passed.
+func (h *held) renew(ctx context.Context) error {
+	if time.Since(h.renewed) < lease/2 {
+		return nil
+	}
+	err := h.extend(ctx, slices.Collect(maps.Values(h.handles)))
+	h.renewed = time.Now() // counted from the end, so that slow renewals still leave time to receive
+	return err
+}
+
+func (q queue) extend(ctx context.Context, handles []*string) error {
+	if err := q.setVisibility(ctx, handles, lease); err != nil {
+		return requestError("extending the visibility timeout in", q.source, sqstopology.ActionChangeVisibility, err)
+	}
+	return nil
+}
+
+// release makes the messages visible again.
+func (h *held) release(ctx context.Context) error {
+	if err := h.setVisibility(ctx, slices.Collect(maps.Values(h.handles)), 0); err != nil {
+		return fmt.Errorf("%s may stay invisible for up to 5 minutes: %w", messageCount(len(h.handles)),
+			requestError("releasing messages in", h.source, sqstopology.ActionChangeVisibility, err))
+	}
+	return nil
+}
+
+// setVisibility starts no more requests after one has failed.
+func (q queue) setVisibility(ctx context.Context, handles []*string, d time.Duration) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(parallelChanges)
+	for batch := range slices.Chunk(handles, sqsapi.BatchMax) {
+		group.Go(func() error { return q.setBatchVisibility(ctx, batch, d) })
+	}
+	return group.Wait()
+}
+
+// setBatchVisibility ignores handles that SQS rejects: their messages are gone or visible again.
+func (q queue) setBatchVisibility(ctx context.Context, handles []*string, d time.Duration) error {
+	in := &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &q.source.URL}
+	for i, handle := range handles {
+		in.Entries = append(in.Entries, types.ChangeMessageVisibilityBatchRequestEntry{
+			Id: new(strconv.Itoa(i)), ReceiptHandle: handle, VisibilityTimeout: sqsapi.Seconds(d),
+		})
+	}
+	return retry(ctx, func(ctx context.Context) error {
+		out, err := q.client.ChangeMessageVisibilityBatch(ctx, in, sqsapi.Once)
+		if err != nil {
+			return err
+		}
+		var failure error
+		again := map[string]bool{}
+		for _, f := range out.Failed {
+			if denied, _ := sqsapi.Denied(sqsapi.EntryError(f)); denied || sqsapi.Again(f) {
+				failure, again[aws.ToString(f.Id)] = sqsapi.EntryError(f), true
+			}
+		}
+		// A released message must not be changed again, because another client may have received it.
+		in.Entries = slices.DeleteFunc(in.Entries, func(e types.ChangeMessageVisibilityBatchRequestEntry) bool {
+			return !again[*e.Id]
+		})
+		return failure
+	})
+}

@@ -1,0 +1,347 @@
+package sqstransfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"golang.org/x/time/rate"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+const (
+	// pollWait is how long a receive waits, in seconds.
+	pollWait = 2
+	// A receive can be empty although the queue is not. After minEmptyPolls in a row, a run ends if the queue's count
+	// agrees. After maxEmptyPolls it ends anyway: they take longer than the minute by which the count can lag.
+	minEmptyPolls = 2
+	maxEmptyPolls = 35
+	// maxLatePolls is how many receives in a row may return only late arrivals.
+	maxLatePolls = 100
+)
+
+// run is one run of the receive loop.
+type run struct {
+	options
+	transfer.Report
+	held held
+	// seen has the ids of the messages that were counted or arrived late.
+	seen map[string]bool
+	late int
+	// pending has the ids of the held messages that a purge deletes after its scan.
+	pending []string
+	// blocked has the FIFO groups in which a message could not be moved.
+	blocked map[string]bool
+	copier  Copier
+	told    time.Time
+	pace    *rate.Limiter
+	next    time.Time // when the rate allows the next receive
+}
+
+// move receives the messages, and copies, deletes or only counts the selected ones. It releases the others at the end.
+func move(ctx context.Context, o options) (transfer.Report, error) {
+	r := &run{
+		options: o, Report: o.newReport(), held: held{queue: o.queue}, seen: map[string]bool{}, blocked: map[string]bool{},
+		copier: Copier{Manifest: o.m, To: o.to, Queue: o.target.Name, MaxSize: o.maxSize, Origin: o.impliedOrigin()},
+		pace:   rate.NewLimiter(rate.Limit(o.Rate), sqsapi.BatchMax),
+	}
+	r.pace.AllowN(time.Now(), sqsapi.BatchMax) // a run does not begin with a burst
+	err := withCause(ctx, r.rounds(ctx))
+	if released := r.held.release(context.WithoutCancel(ctx)); released != nil {
+		err = errors.Join(err, released)
+	}
+	r.finish()
+	r.Tell(r.Report)
+	return r.Report, err
+}
+
+// loop runs until the limit is reached or the queue has no more messages for this run.
+func (r *run) loop(ctx context.Context) error {
+	for empty, late := 0, 0; !r.full(0); {
+		if err := r.pause(ctx); err != nil {
+			return err
+		}
+		messages, err := r.receive(ctx)
+		if sqsapi.OverLimit(err) {
+			_, err = r.ended(ctx, true, true)
+			return err
+		}
+		if err != nil {
+			return err
+		}
+		scannedBefore, lateBefore := r.Scanned(), r.late
+		if err := r.process(ctx, messages); err != nil {
+			return err
+		}
+		switch {
+		case r.Scanned() > scannedBefore:
+			empty, late = 0, 0
+		case r.late > lateBefore && r.Scanned() < r.Found: // older messages may be behind these
+			if late++; late == maxLatePolls {
+				return fmt.Errorf("queue %q keeps returning messages that arrived after the run started, so "+
+					"older ones may have been missed: run the command again", r.source.Name)
+			}
+		default:
+			empty++
+		}
+		r.Found = max(r.Found, r.Scanned())
+		if empty >= minEmptyPolls {
+			if done, err := r.ended(ctx, empty == maxEmptyPolls, false); done || err != nil {
+				return err
+			}
+		}
+		r.tell()
+	}
+	return nil
+}
+
+// tell reports the progress a few times a second.
+func (r *run) tell() {
+	if time.Since(r.told) >= transfer.ProgressEvery {
+		r.told = time.Now()
+		r.Tell(r.Report)
+	}
+}
+
+// ended decides by the queue's count whether a run ends after empty receives. If so, it sets Found, Missed and Advice.
+// last ends the run in any case, and overLimit says that SQS refused a receive at the in-flight quota.
+func (r *run) ended(ctx context.Context, last, overLimit bool) (bool, error) {
+	now, err := r.depth(ctx)
+	if err != nil {
+		return true, err
+	}
+	inQueue := now.inFlight // receives have shown that nothing waits, and the count of waiting messages lags
+	if last {
+		inQueue = now.total()
+	}
+	if err := r.checkGrowth(inQueue); err != nil {
+		return true, err
+	}
+	holding := len(r.held.handles)
+	var obstacle string // it lasts as long as the run, so more receives are useless
+	switch {
+	case overLimit, max(now.inFlight, holding) >= sqstopology.MaxInFlight:
+		obstacle = adviceQuota
+	case IsFIFO(r.source) && holding > 0 && r.DryRun:
+		obstacle = adviceFIFOScan
+	case IsFIFO(r.source) && holding > 0:
+		obstacle = adviceFIFOBlocked
+	}
+	if !now.known {
+		if obstacle != "" {
+			return true, fmt.Errorf("queue %q may have messages that were not scanned: %s; to count them, grant %s on %s",
+				r.source.Name, obstacle, sqstopology.ActionGetAttributes, r.source.ARN)
+		}
+		return last, nil
+	}
+	if r.late == 0 { // the first count may have lagged
+		r.Found = max(r.Found, now.waiting())
+	}
+	takenByOthers := max(0, now.inFlight-holding-r.start.inFlight)
+	missed := min(r.Found-r.Scanned(), now.waiting()+takenByOthers)
+	if missed > 0 && missed <= now.delayed {
+		obstacle = adviceDelayed
+	}
+	// The count can show messages in flight that an earlier scan has released.
+	mayReturn := !r.DryRun && r.unacked() > 0 && now.inFlight > holding
+	if (missed > 0 || mayReturn) && obstacle == "" && !last {
+		return false, nil
+	}
+	if r.Found, r.Missed = r.Scanned()+missed, missed; missed > 0 {
+		r.Advice = fmt.Sprintf("about %s could not be scanned: %s", messageCount(missed), cmp.Or(obstacle, adviceEmpty))
+	}
+	return true, nil
+}
+
+// Why a run missed messages, and what to do.
+const (
+	adviceQuota = "SQS allows 120,000 messages in flight, and the messages that stay count until the run ends; " +
+		"move some to another queue first (move --to QUEUE --other-topics --limit N)"
+	adviceFIFOScan = "in a FIFO queue, a scan reaches at most the first 10 messages of a group; replay, move and " +
+		"purge --yes reach the rest if they remove the messages ahead, so run them without a filter"
+	adviceFIFOBlocked = "in a FIFO queue, a message that stays blocks the rest of its group; replay, move or purge " +
+		"those first, or run without a filter and with --other-topics (and --yes for a purge)"
+	adviceDelayed = "SQS does not deliver a delayed message; run the command again after the queue's delay"
+	adviceEmpty   = "SQS counts them, but did not deliver them for a minute, and another client may have them; " +
+		"run the command again"
+)
+
+// finish computes Left, because the queue's own count lags. It also adds the side effects to the report.
+func (r *run) finish() {
+	r.Found = max(r.Found, r.Scanned())
+	removed, requeued := r.Moved, r.Skipped
+	if r.DryRun {
+		removed, requeued = 0, r.Scanned()
+	}
+	inFlight := r.unacked()
+	if r.start.known {
+		r.Left, r.Unacked = r.Found-removed+r.late, new(int64(inFlight))
+	}
+	if inFlight > 0 && !r.to.IsSet() { // the report of a move shows them
+		r.warn(fmt.Sprintf("about %s in flight could not be scanned.", messageCount(inFlight)))
+	}
+	if requeued == 0 {
+		return
+	}
+	r.warn(fmt.Sprintf("SQS counts a scan as a receive: the receive count of %s increased by one.",
+		messageCount(requeued)))
+	if IsFIFO(r.source) {
+		r.warn("a scan blocks each message group for other consumers while it runs, and reads at most the first 10 " +
+			"messages of a group.")
+	} else {
+		r.warn("a standard queue is unordered: another scan may show different messages, or a different order.")
+	}
+}
+
+// unacked counts the messages that other clients had at the start. Those found beyond the first count have come back.
+func (r *run) unacked() int { return max(0, r.start.inFlight-max(0, r.Found-r.start.waiting())) }
+
+func (r *run) warn(sentence string) {
+	if !slices.Contains(r.Warnings, sentence) {
+		r.Warnings = append(r.Warnings, sentence)
+	}
+}
+
+// pause waits for the rate, and renews the leases meanwhile. It comes before a receive, so that no lease ends between
+// a receive and its send.
+func (r *run) pause(ctx context.Context) error {
+	for {
+		if err := r.held.renew(ctx); err != nil || !time.Now().Before(r.next) {
+			return err
+		}
+		if err := sleep.For(ctx, min(time.Until(r.next), lease/4)); err != nil {
+			return err
+		}
+	}
+}
+
+// full reports whether the limit is reached with so many more messages.
+func (r *run) full(more int) bool { return r.Limit > 0 && r.Moved+r.Doubtful+more >= r.Limit }
+
+// batchSize is how many messages the next receive asks for.
+func (r *run) batchSize() int {
+	n := sqsapi.BatchMax
+	if r.Rate > 0 && !r.DryRun {
+		n = int(min(float64(n), max(1, r.Rate)))
+	}
+	// A FIFO group ends at the first receive that has a skipped message, so a filter needs the whole batch.
+	if r.Limit > 0 && (r.Filter == nil || !IsFIFO(r.source)) {
+		n = min(n, r.Limit-r.Moved-r.Doubtful)
+	}
+	return n
+}
+
+func (r *run) receive(ctx context.Context) (messages []types.Message, err error) {
+	in := &sqs.ReceiveMessageInput{
+		QueueUrl: &r.source.URL, WaitTimeSeconds: pollWait, VisibilityTimeout: sqsapi.Seconds(lease),
+		MaxNumberOfMessages:         int32(r.batchSize()), //nolint:gosec // at most 10
+		MessageAttributeNames:       []string{"All"},
+		MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameAll},
+	}
+	err = retry(ctx, func(ctx context.Context) error {
+		out, err := r.client.ReceiveMessage(ctx, in, sqsapi.Once)
+		if err == nil {
+			messages = out.Messages
+		}
+		return err
+	})
+	if err != nil {
+		return nil, requestError("receiving from", r.source, sqstopology.ActionReceive, err)
+	}
+	return messages, nil
+}
+
+var errNoGroup = errors.New("it has no message group, which a FIFO queue requires: move it to a standard queue")
+
+// process moves the selected messages of a receive, and holds the others.
+func (r *run) process(ctx context.Context, messages []types.Message) error {
+	var chosen []types.Message
+	for i, m := range messages {
+		if r.full(0) || !r.selects(&m) {
+			r.held.add(m)
+			continue
+		}
+		var unfit error
+		if IsFIFO(r.target) && groupOf(&m) == "" { // SQS would refuse its whole batch
+			unfit = errNoGroup
+		} else if r.to.IsSet() {
+			unfit = r.rewrite(&m)
+		}
+		if unfit == nil {
+			chosen = append(chosen, m)
+		}
+		if unfit == nil && !r.full(len(chosen)) {
+			continue
+		}
+		// Move now: a failure frees a place under the limit, and an unfit message blocks only those behind it.
+		err := r.moveAll(ctx, chosen)
+		if chosen = nil; unfit != nil {
+			r.fail(m, unfit, false)
+		}
+		if err != nil {
+			r.held.add(messages[i+1:]...)
+			return err
+		}
+	}
+	return r.moveAll(ctx, chosen)
+}
+
+// rewrite turns a message into its copy.
+func (r *run) rewrite(m *types.Message) error {
+	edited, err := r.Edited(m)
+	if err != nil {
+		return err
+	}
+	note, err := r.copier.Rewrite(edited)
+	switch {
+	case err != nil:
+		return err
+	case len(edited.MessageAttributes) > sqsapi.AttributesMax && edited != m:
+		return errors.New("the copy has no free attribute to record the edit: export, edit and import the message")
+	case Size(edited) > r.maxSize && edited != m:
+		return fmt.Errorf("the edited copy exceeds the target's limit of %d bytes: use a smaller patch", r.maxSize)
+	case note != "":
+		r.warn(note)
+	}
+	*m = *edited
+	return nil
+}
+
+// selects reports whether the run takes a message, and counts it if not.
+func (r *run) selects(m *types.Message) bool {
+	id := aws.ToString(m.MessageId)
+	if r.seen[id] { // its lease ended, or SQS delivered it twice
+		return false
+	}
+	r.seen[id] = true
+	r.readOriginLabel(m)
+	switch {
+	case r.arrivedLate(m):
+		r.late++
+	case r.Own != nil && !r.Own(m):
+		r.Skipped++
+		r.Others++
+	case r.Filter != nil && !r.Filter(m):
+		r.Skipped++
+	default:
+		return true
+	}
+	return false
+}
+
+// arrivedLate reports whether a message was sent after the run began. It may be a replayed one that failed again.
+func (r *run) arrivedLate(m *types.Message) bool {
+	ms, err := strconv.ParseInt(m.Attributes[string(types.MessageSystemAttributeNameSentTimestamp)], 10, 64)
+	return err == nil && ms > r.begun.UnixMilli()
+}

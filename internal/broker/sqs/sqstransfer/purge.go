@@ -1,0 +1,82 @@
+package sqstransfer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// purgesUncounted reports whether a run could delete a message that is redriven after its start. A standard queue keeps
+// the timestamps of such a message, so only the number of messages shows it.
+func (o options) purgesUncounted() bool { return o.Discard && !o.Counted && !IsFIFO(o.source) }
+
+// checkCountable refuses such a run if it cannot count the queue.
+func (o options) checkCountable() error {
+	if o.start.known || !o.purgesUncounted() {
+		return nil
+	}
+	return fmt.Errorf("a purge needs the count of queue %q to keep the messages that arrive meanwhile: grant %s on %s, "+
+		"%s", o.source.Name, sqstopology.ActionGetAttributes, o.source.ARN, adviceConfirm)
+}
+
+const adviceConfirm = "confirm the purge at its prompt (without --yes), or pass --accept-loss"
+
+// rounds runs the receive loop, and then deletes the messages that it has postponed. Another round follows if some were
+// missed, because the postponed ones may have filled the in-flight quota.
+func (r *run) rounds(ctx context.Context) error {
+	for {
+		if err := r.loop(ctx); err != nil || len(r.pending) == 0 {
+			return err
+		}
+		if err := r.deletePending(ctx); err != nil || r.Missed == 0 {
+			return err
+		}
+		r.Missed, r.Advice = 0, ""
+	}
+}
+
+// postpone holds selected messages, which count as skipped until they are deleted.
+func (r *run) postpone(messages []types.Message) {
+	for _, m := range messages {
+		r.pending = append(r.pending, *m.MessageId)
+	}
+	r.Skipped += len(messages)
+}
+
+// checkGrowth ends a purge if the queue has had more messages than at the start. inQueue is its current count, or 0.
+func (r *run) checkGrowth(inQueue int) error {
+	switch total := max(r.Scanned(), inQueue+r.Moved-r.late); {
+	case len(r.pending) == 0 || !r.start.known || total <= r.start.total():
+		return nil
+	case r.to.AcceptLoss:
+		r.warn("the purge may have deleted messages that arrived after it started.")
+		return nil
+	default:
+		return fmt.Errorf("the purge stopped, because messages have arrived and SQS does not show which ones: the queue "+
+			"had %s at the start, and the scan found %d; run the command again, %s",
+			messageCount(r.start.total()), total, adviceConfirm)
+	}
+}
+
+func (r *run) deletePending(ctx context.Context) error {
+	for ids := range slices.Chunk(r.pending, sqsapi.BatchMax) {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := r.held.renew(ctx); err != nil {
+			return err
+		}
+		r.Skipped -= len(ids)
+		if err := r.remove(ctx, r.held.take(ids)); err != nil {
+			return err
+		}
+		r.tell()
+	}
+	r.pending = nil
+	return nil
+}

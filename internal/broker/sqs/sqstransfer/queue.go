@@ -1,0 +1,141 @@
+package sqstransfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// Selection says which messages a run takes.
+type Selection = transfer.Selection[*types.Message]
+
+type queue struct {
+	client *sqs.Client
+	m      topology.Manifest
+	source topology.ManifestQueue
+}
+
+var _ transfer.Purger = queue{}
+
+// options describe one run.
+type options struct {
+	Selection
+	queue
+	to transfer.Target
+	// target has no name in a scan or a purge. maxSize is its limit for a message, in bytes.
+	target  topology.ManifestQueue
+	maxSize int
+	// start has the source's counts at the time begun, which is by the service's clock.
+	start depth
+	begun time.Time
+}
+
+// Open opens a topic's dead-letter or parked queue.
+func Open(client *sqs.Client, m topology.Manifest, source topology.ManifestQueue) transfer.Queue[*types.Message] {
+	return queue{client, m, source}
+}
+
+// Sibling is the queue of that name in the account and region of q.
+func Sibling(q topology.ManifestQueue, name string) topology.ManifestQueue {
+	return topology.ManifestQueue{
+		Name: name, URL: strings.TrimSuffix(q.URL, q.Name) + name, ARN: strings.TrimSuffix(q.ARN, q.Name) + name,
+	}
+}
+
+// IsFIFO reports whether a queue is a FIFO queue, which SQS requires its name to say.
+func IsFIFO(q topology.ManifestQueue) bool { return strings.HasSuffix(q.Name, ".fifo") }
+
+func (queue) Abilities() transfer.Abilities { return transfer.Abilities{Broker: "Amazon SQS"} }
+
+func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transfer.Report, error) {
+	o := options{Selection: s, queue: q, to: to}
+	if to.IsSet() {
+		o.target = Sibling(q.m.WorkQueue, cmp.Or(to.Queue, q.m.WorkQueue.Name))
+	}
+	if err := o.check(ctx); err != nil {
+		return transfer.Report{Left: -1, RoutingKey: o.target.Name}, withCause(ctx, err)
+	}
+	if o.suitsTask(ctx) {
+		return replayByTask(ctx, o)
+	}
+	return move(ctx, o)
+}
+
+// check reads both queues and runs the guards. It skips a guard whose read is denied.
+func (o *options) check(ctx context.Context) error {
+	if err := transfer.ValidatePace(o.Limit, o.Rate); err != nil {
+		return err
+	}
+	if o.target.Name == o.source.Name {
+		return errors.New("the target is the source queue: choose another queue")
+	}
+	var clock serviceClock
+	live, err := o.attributes(ctx, o.source, clock.watch)
+	if err != nil {
+		return err
+	}
+	o.start, o.begun = depthOf(live), clock.now()
+	if o.to.IsSet() {
+		target, err := o.attributes(ctx, o.target)
+		if err != nil {
+			return err
+		}
+		o.maxSize = MaxSize(target)
+	}
+	if o.to.AcceptLoss {
+		return nil
+	}
+	if err := o.checkCountable(); err != nil {
+		return err
+	}
+	if next, receives, ok := live.RedriveTarget(); ok && (o.DryRun || o.Filter != nil || o.Patch != nil) {
+		return fmt.Errorf("a scan may move messages out of queue %q: its redrive policy moves a message to %s after %d "+
+			"receives, and a scan counts as a receive; remove that policy, or accept the loss (--accept-loss)",
+			o.source.Name, next, receives)
+	}
+	if d := o.m.Discovery; d != nil && d.WholeQueue && len(d.ByName) > 0 && o.start.inFlight > 0 {
+		return fmt.Errorf("queue %q may be a work queue in use: no queue redrives to it, and it has messages in "+
+			"flight. A scan would hide messages from its consumers. Stop them, or pass --accept-loss", o.source.Name)
+	}
+	return nil
+}
+
+// newReport is the report of a run that has not read a message yet.
+func (o options) newReport() transfer.Report {
+	r := transfer.Report{Found: o.start.waiting(), Left: -1, RoutingKey: o.target.Name, Observer: o.Observer}
+	if o.start.known {
+		r.Unacked = new(int64(o.start.inFlight))
+	}
+	return r
+}
+
+// Purge also deletes the messages that are in flight or delayed.
+func (q queue) Purge(ctx context.Context) (transfer.Report, error) {
+	live, err := q.attributes(ctx, q.source)
+	if err != nil {
+		return transfer.Report{}, err
+	}
+	if _, err := q.client.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: &q.source.URL}); err != nil {
+		if _, busy := errors.AsType[*types.PurgeQueueInProgress](err); busy {
+			return transfer.Report{}, fmt.Errorf("purging queue %q: %w; SQS allows one purge per queue every 60 "+
+				"seconds: try again in a minute", q.source.Name, sqsapi.Said(err))
+		}
+		return transfer.Report{}, requestError("purging", q.source, sqstopology.ActionPurge, err)
+	}
+	d := depthOf(live)
+	return transfer.Report{
+		Moved: d.total(), Approximate: true, Unacked: new(int64(d.inFlight)),
+		Warnings: []string{"SQS takes up to 60 seconds to purge a queue, and may delete messages that arrive meanwhile."},
+	}, nil
+}

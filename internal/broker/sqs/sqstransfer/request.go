@@ -1,0 +1,118 @@
+package sqstransfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// tries is how often a request may fail before the run ends.
+const tries = 8
+
+// finalError marks an error whose request must not be repeated.
+type finalError struct{ error }
+
+func (f *finalError) Unwrap() error { return f.error }
+
+// retry repeats a request until it succeeds, fails permanently or has failed too often.
+func retry(ctx context.Context, request func(context.Context) error) error {
+	var pauses sqsapi.Backoff
+	for try := 1; ; try++ {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		// A request is not cancelled with ctx. A cancelled receive would hide messages without returning their handles,
+		// and the result of a cancelled send would be unknown.
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqsapi.Timeout)
+		err := request(limited)
+		cancel()
+		_, final := errors.AsType[*finalError](err)
+		switch {
+		case err == nil, final, sqsapi.Hopeless(err), try == tries:
+			return err
+		case sleep.For(ctx, pauses.Next()) != nil:
+			return ctx.Err()
+		}
+	}
+}
+
+// requestError describes a failed request, and names the IAM action if it was denied.
+func requestError(doing string, q topology.ManifestQueue, action string, err error) error {
+	if denied, key := sqsapi.Denied(err); denied && !key {
+		return fmt.Errorf("%s queue %q: %w; grant %s on %s", doing, q.Name, sqsapi.Said(err), action, q.ARN)
+	}
+	return fmt.Errorf("%s queue %q: %w", doing, q.Name, sqsapi.Said(err))
+}
+
+// withCause replaces the error of a finished context with its cause.
+func withCause(ctx context.Context, err error) error {
+	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// attributes reads a queue. It returns none if the read is denied, because moving messages does not need it.
+func (q queue) attributes(
+	ctx context.Context, of topology.ManifestQueue, with ...func(*sqs.Options),
+) (live sqstopology.Attributes, err error) {
+	err = retry(ctx, func(ctx context.Context) error {
+		out, err := q.client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
+			QueueUrl: &of.URL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
+		}, append(with, sqsapi.Once)...)
+		if err == nil {
+			live = out.Attributes
+		}
+		return err
+	})
+	if denied, _ := sqsapi.Denied(err); err != nil && !denied {
+		return nil, requestError("reading", of, sqstopology.ActionGetAttributes, err)
+	}
+	return live, nil
+}
+
+// MaxSize is the largest message that a queue with these attributes accepts, in bytes.
+func MaxSize(live sqstopology.Attributes) int {
+	size, _ := strconv.Atoi(live[sqstopology.AttrMaxMessageSize])
+	return cmp.Or(size, sqsapi.BytesMax)
+}
+
+// depth has the message counts of a queue. They can be a minute old.
+type depth struct {
+	known                    bool
+	ready, inFlight, delayed int
+}
+
+func depthOf(live sqstopology.Attributes) depth {
+	ready, inFlight, delayed := live.Messages()
+	return depth{len(live) > 0, ready, inFlight, delayed}
+}
+
+// waiting counts the messages that no client has.
+func (d depth) waiting() int { return d.ready + d.delayed }
+
+func (d depth) total() int { return d.waiting() + d.inFlight }
+
+// depth reads the source's counts.
+func (q queue) depth(ctx context.Context) (depth, error) {
+	live, err := q.attributes(ctx, q.source)
+	return depthOf(live), err
+}
+
+// messageCount is "1 message" or "2 messages".
+func messageCount(n int) string {
+	if n == 1 {
+		return "1 message"
+	}
+	return strconv.Itoa(n) + " messages"
+}

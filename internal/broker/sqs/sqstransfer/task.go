@@ -1,0 +1,253 @@
+package sqstransfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+const (
+	// checkEvery is how often a task's state is read.
+	checkEvery = time.Second
+	// listedWithin is how long SQS may take to list a new task.
+	listedWithin = 10 * time.Second
+	// cancelledWithin is how long a run waits for the end of a task that it has cancelled.
+	cancelledWithin = 30 * time.Second
+	// returnedWithin is how long a run waits for messages that a task received and did not move.
+	returnedWithin = time.Minute
+)
+
+// The states of a task.
+const (
+	taskRunning    = "RUNNING"
+	taskCompleted  = "COMPLETED"
+	taskCancelling = "CANCELLING"
+	taskCancelled  = "CANCELLED"
+)
+
+type task = types.ListMessageMoveTasksResultEntry
+
+// errTaskFailed says that a task met a message that it could not move.
+var errTaskFailed = errors.New("SQS stopped the message move task")
+
+var errTaskCancelled = errors.New("another client cancelled the message move task; replay again to resume")
+
+// errNoTasks says that the caller may not use tasks, or that the server has none.
+var errNoTasks = errors.New("message move tasks are not available")
+
+// lacksTasks reports whether a request for tasks is denied or unsupported. Emulators agree on no code for that, and
+// some answer with a bare 500.
+func lacksTasks(err error) bool {
+	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	if !ok || sqsapi.Throttled(err) {
+		return false
+	}
+	status := answer.HTTPStatusCode()
+	return status/100 == 4 || status == http.StatusNotImplemented ||
+		status == http.StatusInternalServerError && sqsapi.Unanswered(err)
+}
+
+// suitsTask reports whether the run is a replay of the whole dead-letter queue at full speed. A paced run is left to
+// the receive loop, because a task may also move the messages that arrive while it runs. So is a topic of shove,
+// because a task keeps the attribute with the retry count.
+func (o options) suitsTask(ctx context.Context) bool {
+	whole := o.to.Replay && o.to.Queue == "" && o.Limit == 0 && o.Rate == 0 && o.Filter == nil && !o.DryRun &&
+		o.Patch == nil && o.Observer == nil
+	redriven := o.m.Final == topology.FinalBroker && o.m.DeadLetter != nil && o.m.DeadLetter.Name == o.source.Name
+	return whole && redriven && !sqstopology.MayUseShove(o.m) && (o.Own == nil || o.isOnlySource(ctx))
+}
+
+// isOnlySource reports whether SQS lists the target as the only queue that redrives to the source.
+func (o options) isOnlySource(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
+	defer cancel()
+	in := &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: &o.source.URL}
+	out, err := o.client.ListDeadLetterSourceQueues(ctx, in, sqsapi.Once)
+	return err == nil && len(out.QueueUrls) == 1 && out.NextToken == nil &&
+		strings.HasSuffix(out.QueueUrls[0], "/"+o.target.Name)
+}
+
+// replayByTask runs a task. The receive loop then moves what the task left, such as messages that were not redriven.
+func replayByTask(ctx context.Context, o options) (transfer.Report, error) {
+	r := o.newReport()
+	err := o.runTask(ctx, &r)
+	if errors.Is(err, errNoTasks) {
+		return move(ctx, o)
+	}
+	if extra := r.Moved - r.Found; extra > 0 && o.start.known {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the message move task moved %s more than SQS counted at the "+
+			"start: a task may also move messages that arrive while it runs.", messageCount(extra)))
+	}
+	r.Found = max(r.Found, r.Moved)
+	if o.start.known {
+		r.Left = r.Found - r.Moved
+	}
+	failed := errors.Is(err, errTaskFailed)
+	if err != nil && !failed {
+		return r, err
+	}
+	now, err := o.depth(ctx)
+	for begun := time.Now(); now.inFlight > o.start.inFlight && time.Since(begun) < returnedWithin; {
+		_ = sleep.For(ctx, checkEvery) // the read reports the end of ctx
+		now, err = o.depth(ctx)
+	}
+	if err != nil {
+		return r, withCause(ctx, err)
+	}
+	// Messages that the task still hides count too, so that they are moved or reported as missed.
+	remaining := now.waiting() + max(0, now.inFlight-o.start.inFlight)
+	o.start.ready, o.start.delayed = min(remaining, r.Found-r.Moved), 0 // more than that arrived late
+	if !failed && remaining == 0 {
+		r.Found, r.Left = r.Moved, min(r.Left, 0)
+		return r, nil
+	}
+	withTask := func(rest transfer.Report) transfer.Report {
+		rest.Found, rest.Moved = rest.Found+r.Moved, rest.Moved+r.Moved
+		rest.Warnings = append(rest.Warnings, r.Warnings...)
+		return rest
+	}
+	if tell := o.Progress; tell != nil {
+		o.Progress = func(rest transfer.Report) { tell(withTask(rest)) }
+	}
+	rest, err := move(ctx, o)
+	return withTask(rest), err
+}
+
+// runTask starts a task and follows it. With Own, each message goes to the queue that it failed in; without, all go
+// to the target. If ctx ends, the task is cancelled.
+func (o options) runTask(ctx context.Context, r *transfer.Report) error {
+	in := &sqs.StartMessageMoveTaskInput{SourceArn: &o.source.ARN}
+	if o.Own == nil {
+		in.DestinationArn = &o.target.ARN
+	}
+	earlier, err := o.tasks(ctx)
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	if lacksTasks(err) {
+		return errNoTasks
+	} else if err != nil {
+		return requestError("listing the message move tasks of", o.source, sqstopology.ActionListMoves, err)
+	}
+	newest, _ := taskOf(earlier, nil, 0)
+	before := newest.StartedTimestamp
+	// The request is not cancelled with ctx, because its answer has the handle that cancels the task.
+	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqsapi.Timeout)
+	started, err := o.client.StartMessageMoveTask(limited, in, sqsapi.Once)
+	cancel()
+	if err != nil {
+		denied, _ := sqsapi.Denied(err)
+		err = requestError("starting a message move task from", o.source, sqstopology.ActionStartMove, err)
+		other := o.newestTask(ctx)
+		if status := aws.ToString(other.Status); status == taskRunning || status == taskCancelling {
+			err = fmt.Errorf("%w; a queue can have only one active task, and that one has moved %d of about %d "+
+				"messages: wait for it to finish and replay again, or cancel it first (CancelMessageMoveTask)",
+				err, other.ApproximateNumberOfMessagesMoved, aws.ToInt64(other.ApproximateNumberOfMessagesToMove))
+		} else if denied {
+			return errNoTasks
+		}
+		return err
+	}
+	err = o.follow(ctx, r, started.TaskHandle, before)
+	if ctx.Err() != nil {
+		return errors.Join(context.Cause(ctx), o.cancelTask(ctx, r, started.TaskHandle, before))
+	}
+	return err
+}
+
+// follow reports a task's progress until it ends.
+func (o options) follow(ctx context.Context, r *transfer.Report, handle *string, before int64) error {
+	for begun := time.Now(); sleep.For(ctx, checkEvery) == nil; {
+		tasks, err := o.tasks(ctx)
+		if sqsapi.Hopeless(err) {
+			return requestError("checking the running message move task of", o.source, sqstopology.ActionListMoves, err)
+		}
+		t, found := taskOf(tasks, handle, before)
+		if err != nil || !found && time.Since(begun) < listedWithin {
+			continue
+		}
+		if !found {
+			return fmt.Errorf("the message move task of queue %q was started, but SQS does not list it: "+
+				"check the queue's message count", o.source.Name)
+		}
+		r.Found = max(r.Found, int(aws.ToInt64(t.ApproximateNumberOfMessagesToMove)))
+		r.Moved = max(r.Moved, int(t.ApproximateNumberOfMessagesMoved))
+		o.Tell(*r)
+		switch status := aws.ToString(t.Status); status {
+		case taskRunning, taskCancelling:
+		case taskCompleted:
+			return nil
+		case taskCancelled:
+			return errTaskCancelled
+		default:
+			return errTaskFailed
+		}
+	}
+	return ctx.Err()
+}
+
+func (o options) tasks(ctx context.Context) ([]task, error) {
+	ctx, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
+	defer cancel()
+	out, err := o.client.ListMessageMoveTasks(ctx, &sqs.ListMessageMoveTasksInput{SourceArn: &o.source.ARN}, sqsapi.Once)
+	if err != nil {
+		return nil, err
+	}
+	return out.Results, nil
+}
+
+// newestTask is empty if the source has had no task, or the list cannot be read.
+func (o options) newestTask(ctx context.Context) task {
+	tasks, _ := o.tasks(ctx)
+	newest, _ := taskOf(tasks, nil, 0)
+	return newest
+}
+
+// taskOf finds the task with a handle. A finished task has none, so it is the newest that started after before.
+func taskOf(tasks []task, handle *string, before int64) (found task, ok bool) {
+	for _, t := range tasks {
+		if t.TaskHandle != nil && *t.TaskHandle == aws.ToString(handle) {
+			return t, true
+		}
+		if t.StartedTimestamp > max(before, found.StartedTimestamp) {
+			found, ok = t, true
+		}
+	}
+	return found, ok
+}
+
+// cancelTask cancels a task and follows it to its end, because it moves messages for some more seconds.
+func (o options) cancelTask(ctx context.Context, r *transfer.Report, handle *string, before int64) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelledWithin)
+	defer cancel()
+	out, err := o.client.CancelMessageMoveTask(ctx, &sqs.CancelMessageMoveTaskInput{TaskHandle: handle}, sqsapi.Once)
+	if err != nil {
+		tasks, _ := o.tasks(ctx) // it may have ended by itself
+		if t, found := taskOf(tasks, handle, before); !found || aws.ToString(t.Status) == taskRunning {
+			return fmt.Errorf("cancelling the message move task of queue %q, which may still be running: %w",
+				o.source.Name, sqsapi.Said(err))
+		}
+	} else {
+		r.Moved = max(r.Moved, int(out.ApproximateNumberOfMessagesMoved))
+	}
+	err = o.follow(ctx, r, handle, before)
+	if err == nil || errors.Is(err, errTaskCancelled) || errors.Is(err, errTaskFailed) {
+		return nil
+	}
+	return fmt.Errorf("the message move task of queue %q is cancelled, but SQS has not reported its end, so it may "+
+		"move more messages: check the queue's message count", o.source.Name)
+}

@@ -1,0 +1,166 @@
+package kafkatransport
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+)
+
+// commitEvery is the pause between commits. A crash repeats the work of about this long.
+const commitEvery = 200 * time.Millisecond
+
+// snapshot is the state of a partition at one version.
+type snapshot struct {
+	*partition
+	state progress.State
+	of    uint64
+}
+
+// commitRegularly commits the partitions that have changed, until the session ends.
+func (m *member) commitRegularly() {
+	s := m.s
+	ticker := time.NewTicker(commitEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-s.alive.Done():
+			return
+		case <-ticker.C:
+		case <-m.urgent:
+		}
+		if err := m.commitChanges(); kafkaapi.IsDenied(err) {
+			s.fail(err)
+		} else if err != nil {
+			s.b.log.Debug("a commit failed; will try again", "group", m.group, "error", err)
+			_ = sleep.For(s.alive, commitEvery) // the next select sees the end
+		}
+	}
+}
+
+func (m *member) commitChanges() error {
+	m.turn <- struct{}{}
+	defer func() { <-m.turn }()
+	// The end of the session does not cancel the request, because it could then overtake the last commit.
+	ctx, cancel := context.WithTimeout(context.Background(), kafkaapi.RequestTimeout)
+	defer cancel()
+	var changed []snapshot
+	m.s.mu.Lock()
+	m.endCommit = cancel
+	for _, p := range m.partitions {
+		if p.version != p.committed {
+			changed = append(changed, snapshot{p, p.state(false), p.version})
+		}
+	}
+	m.s.mu.Unlock()
+	err := m.commit(ctx, changed)
+	m.s.mu.Lock()
+	defer m.s.mu.Unlock()
+	m.committing.note(err)
+	return err
+}
+
+// handOver drops partitions, and commits their last state.
+func (m *member) handOver(ctx context.Context, parts []*partition) {
+	if len(parts) == 0 {
+		return
+	}
+	m.s.change(func() {
+		for _, p := range parts {
+			p.phase.CompareAndSwap(owned, leaving)
+		}
+	})
+	defer context.AfterFunc(ctx, func() { m.s.change(func() { m.endCommit() }) })()
+	m.turn <- struct{}{}
+	defer func() { <-m.turn }()
+	var last []snapshot
+	m.s.change(func() {
+		for _, p := range parts {
+			if p.phase.Load() == gone {
+				continue
+			}
+			if p.version > 0 {
+				last = append(last, snapshot{p, p.state(true), p.version})
+			}
+			m.drop(p)
+		}
+	})
+	if err := m.commit(ctx, last); err != nil {
+		m.s.b.log.Warn("the last commit of some partitions failed, so their next consumer repeats some messages",
+			"group", m.group, "error", err)
+	}
+}
+
+// commit commits snapshots. The caller has the turn.
+func (m *member) commit(ctx context.Context, snapshots []snapshot) error {
+	if len(snapshots) == 0 {
+		return nil
+	}
+	err := m.send(ctx, snapshots)
+	for errors.Is(err, kerr.OffsetMetadataTooLarge) && m.metadataLimit > 0 {
+		m.s.change(func() { m.metadataLimit /= 2 })
+		err = m.send(ctx, snapshots)
+	}
+	if err != nil {
+		m.s.b.requestsFailed.Add(1)
+	}
+	return err
+}
+
+// send sends one request, and notes which snapshots the broker has.
+func (m *member) send(ctx context.Context, snapshots []snapshot) (failure error) {
+	type encoded struct {
+		snapshot
+		metadata string
+		lowered  int64
+	}
+	sent, offsets := map[position]encoded{}, map[string]map[int32]kgo.EpochOffset{}
+	for _, x := range snapshots {
+		metadata, lowered := x.state.Encode(m.metadataLimit)
+		if lowered > 0 && !m.s.b.work { // a cursor's marks matter more than the handler's counts
+			metadata, lowered = x.state.WithoutHistory().Encode(m.metadataLimit)
+		}
+		sent[position{x.topic, x.number}] = encoded{x, metadata, lowered}
+		if offsets[x.topic] == nil {
+			offsets[x.topic] = map[int32]kgo.EpochOffset{}
+		}
+		offsets[x.topic][x.number] = kgo.EpochOffset{Epoch: -1, Offset: x.state.Offset()}
+	}
+	ctx = kgo.PreCommitFnContext(ctx, func(request *kmsg.OffsetCommitRequest) error {
+		for _, t := range request.Topics {
+			for i, p := range t.Partitions {
+				t.Partitions[i].Metadata = new(sent[position{t.Topic, p.Partition}].metadata)
+			}
+		}
+		return nil
+	})
+	var response *kmsg.OffsetCommitResponse
+	m.client.CommitOffsetsSync(ctx, offsets,
+		func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, r *kmsg.OffsetCommitResponse, err error) {
+			response, failure = r, err
+		})
+	if failure != nil {
+		return failure
+	}
+	m.s.mu.Lock()
+	defer m.s.mu.Unlock()
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			x, asked := sent[position{m.nameOf(t.Topic, t.TopicID), p.Partition}]
+			if err := kerr.ErrorForCode(p.ErrorCode); err == nil && asked {
+				x.committed, x.open, x.overflow = x.of, true, x.lowered > 0
+			} else if !errors.Is(failure, err) {
+				failure = errors.Join(failure, err)
+			}
+		}
+	}
+	m.announce()
+	return failure
+}

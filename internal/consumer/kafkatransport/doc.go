@@ -1,0 +1,23 @@
+// Package kafkatransport is the engine's transport for Apache Kafka. A failed record waits in the engine while later ones run.
+// Each commit names the lowest unsettled offset, and its metadata lists the unsettled records after it.
+//
+//	broker.go     subscribing, and health
+//	session.go    deliveries: receive, begin, wait, settle
+//	partition.go  the records of one partition, and the state to commit
+//	backlog.go    when a sequenced partition has too many unsettled records
+//	balance.go    which member gets which partition
+//	member.go     the membership in one group: partitions come and go
+//	fetch.go      polling, and pausing full partitions
+//	commit.go     commits, one at a time
+//	watch.go      what a fetch does not report: deleted records and topics, and partitions without a leader
+//	producer.go   confirmed writes to one topic
+//	publisher.go  copies for hold, dead-letter and parked queues
+//	sender.go     new messages
+//	errors.go     checks and errors of binding
+//
+// # Crashes
+//
+// A partition's first commit marks it as open, and a clean handover clears the mark. An owner that finds the mark is
+// careful with the records that the last owner may have reached: it commits each handler call before the call begins.
+// A record that crashes the process thus collects a count, by which the engine isolates and finally dead-letters it.
+package kafkatransport

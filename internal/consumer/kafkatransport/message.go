@@ -1,0 +1,21 @@
+package kafkatransport
+
+import (
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// MessageOf is a record as a handler gets it. The routing key is the record's key. The body of a tombstone is nil.
+func MessageOf(r *kgo.Record) (m redeliver.Message) {
+	fill(&m, r)
+	m.Tombstone = r.Value == nil
+	return m
+}
+
+// fill sets the fields that a record has. A message is too large to copy for each delivery.
+func fill(m *redeliver.Message, r *kgo.Record) {
+	m.ID, m.Body, m.Headers = record.ID(r), r.Value, record.Headers(r)
+	m.RoutingKey, m.Timestamp = string(r.Key), r.Timestamp
+}

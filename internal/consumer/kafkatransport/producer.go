@@ -1,0 +1,153 @@
+package kafkatransport
+
+import (
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+)
+
+// maxRecordBytes is just below the largest request that Kafka accepts by default.
+const maxRecordBytes = 99 << 20
+
+// aloneOptions are tried in turn for a record that is too large. A topic's limit applies after compression, and the
+// original may have had a better one than the client's.
+var aloneOptions = [...][]kgo.Opt{
+	nil,
+	{kgo.ProducerBatchCompression(kgo.GzipCompression().WithLevel(gzip.BestCompression))},
+	{kafkaapi.BestZstd()},
+}
+
+// producer writes to one Kafka topic. A write is confirmed once all in-sync replicas have it.
+type producer struct {
+	cfg Config
+	// defaults are options that the application's own override.
+	defaults []kgo.Opt
+	// alone is held while single writes its one record.
+	alone sync.Mutex
+
+	mu sync.Mutex
+	// batching and single are nil until they are needed. single has a client for each of aloneOptions.
+	batching *kgo.Client
+	single   [len(aloneOptions)]*kgo.Client
+	closed   bool
+}
+
+// checkWritable checks that Kafka topics exist, and that the user may write to them. Hold topics may be gone.
+func (cfg Config) checkWritable(ctx context.Context, topics ...string) error {
+	client, err := kafkaapi.Dial(ctx, cfg.Connection)
+	if err != nil {
+		return cfg.BindError(cfg.Manifest.WorkQueue.Kafka.Topic, err)
+	}
+	defer client.Close()
+	for _, topic := range topics {
+		id, err := require(ctx, client, topic, kmsg.ACLOperationWrite)
+		if err != nil && !cfg.isRemovedHold(topic, id, err) {
+			return cfg.BindError(topic, err)
+		}
+	}
+	return nil
+}
+
+// client returns the client in a slot, and makes it if necessary.
+func (p *producer) client(slot **kgo.Client, more ...kgo.Opt) (*kgo.Client, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed {
+		return nil, kgo.ErrClientClosed
+	}
+	if *slot != nil {
+		return *slot, nil
+	}
+	defaults := []kgo.Opt{kgo.ProducerLinger(0), kgo.RecordDeliveryTimeout(kafkaapi.RequestTimeout)}
+	opts, err := p.cfg.withDefaults(append(defaults, p.defaults...)...).Opts()
+	if err != nil {
+		return nil, err
+	}
+	opts = append(opts, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.AllowIdempotentProduceCancellation())
+	if *slot, err = kgo.NewClient(append(opts, more...)...); err != nil {
+		return nil, fmt.Errorf("the options for Kafka are invalid: %w", err)
+	}
+	return *slot, nil
+}
+
+// produce writes a record and does not block. It calls done on another goroutine, which must not block after a success.
+func (p *producer) produce(r *kgo.Record, done func(error)) {
+	client, err := p.client(&p.batching)
+	if err != nil {
+		go done(err)
+		return
+	}
+	client.TryProduce(context.Background(), r, func(_ *kgo.Record, err error) {
+		if err == nil {
+			done(nil)
+			return
+		}
+		go func() {
+			if isTooLarge(err) {
+				done(p.produceAlone(r))
+			} else {
+				done(p.reset(&p.batching, client, err))
+			}
+		}()
+	})
+}
+
+// produceAlone writes a record in a batch of its own. The topic's size limit is unknown, and applies to whole batches.
+func (p *producer) produceAlone(r *kgo.Record) (err error) {
+	p.alone.Lock()
+	defer p.alone.Unlock()
+	for i, options := range aloneOptions {
+		var client *kgo.Client
+		options = append(slices.Clone(options), kgo.ProducerBatchMaxBytes(maxRecordBytes))
+		if client, err = p.client(&p.single[i], options...); err != nil {
+			return err
+		}
+		fresh := &kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers}
+		err = p.reset(&p.single[i], client, client.ProduceSync(context.Background(), fresh).FirstErr())
+		if !isTooLarge(err) {
+			break
+		}
+	}
+	return err
+}
+
+func isTooLarge(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
+}
+
+// reset discards a client whose topic is missing, because it would not write to a recreated one. It returns err.
+func (p *producer) reset(slot **kgo.Client, client *kgo.Client, err error) error {
+	if !kafkaapi.IsMissing(err) {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if *slot == client {
+		*slot = nil
+		go client.Close()
+	}
+	return err
+}
+
+// close fails the writes that are not confirmed.
+func (p *producer) close() {
+	p.mu.Lock()
+	clients := append([]*kgo.Client{p.batching}, p.single[:]...)
+	p.batching, p.closed = nil, true
+	clear(p.single[:])
+	p.mu.Unlock()
+	for _, client := range clients {
+		if client != nil {
+			client.Close()
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package kafkatransport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Publisher writes a consumer's copies. Each target has its own producer, so a missing one delays no other.
+type Publisher struct {
+	cfg       Config
+	producers map[string]*producer
+}
+
+var _ consumer.Publisher = (*Publisher)(nil)
+
+// holdLinger batches the copies for a hold queue, which halves the broker's work if many records fail. It delays no
+// retry, because a copy has its timestamp before it lingers.
+const holdLinger = 20 * time.Millisecond
+
+// NewPublisher connects to nothing.
+func NewPublisher(cfg Config, targets []*topology.ManifestTarget, settings redeliver.Config) *Publisher {
+	p := &Publisher{cfg: cfg, producers: map[string]*producer{}}
+	for _, target := range targets {
+		p.producers[target.Kafka.Topic] = &producer{cfg: cfg}
+	}
+	// If a hold topic is missing, the retry can wait in the consumer at once.
+	forHolds := []kgo.Opt{kgo.UnknownTopicRetries(0)}
+	if settings.Prefetch == 0 && settings.MaxHeld == 0 && !settings.NoPrefetch { // else new records wait for each copy
+		forHolds = append(forHolds, kgo.ProducerLinger(holdLinger))
+	}
+	for _, hold := range cfg.Manifest.HoldQueues {
+		if one := p.producers[hold.Kafka.Topic]; one != nil {
+			one.defaults = forHolds
+		}
+	}
+	return p
+}
+
+// Check implements consumer.Publisher.
+func (p *Publisher) Check(ctx context.Context, _ []*topology.ManifestTarget) error {
+	return p.cfg.checkWritable(ctx, slices.Sorted(maps.Keys(p.producers))...)
+}
+
+// Publish implements consumer.Publisher. The copy is made from the record, so it keeps what a message cannot express.
+func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
+	m, e, topic := &p.cfg.Manifest, c.Entry.(*entry), c.Target.Kafka.Topic
+	maps.DeleteFunc(c.Set, func(_ string, value any) bool { return value == "" })
+	if work := m.WorkQueue.Kafka; e.topic == work.Topic || !record.HasOrigin(e.record) {
+		record.SetOrigin(c.Set, e.record, work.Group, m.Convention)
+	}
+	waits := false
+	for _, hold := range m.HoldQueues {
+		if waits = waits || hold.Kafka.Topic == topic; m.Convention == topology.Spring && hold.Kafka.Topic == topic {
+			c.Set[record.HeaderSpringDue] = time.Now().Add(time.Duration(hold.Delay)).UnixMilli()
+		}
+	}
+	made, err := record.Copy(e.record, topic, c.Set, c.Unset)
+	if err != nil {
+		go done(fmt.Errorf("%w: %w", consumer.ErrUnpublishable, err))
+		return
+	}
+	r := e.record
+	e.member.s.countCopy(1)
+	p.producers[topic].produce(made, func(err error) {
+		defer e.member.s.countCopy(-1)
+		if isTooLarge(err) && !waits { // without our headers it is no larger than the original
+			err = p.producers[topic].produceAlone(&kgo.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: r.Headers})
+		}
+		switch {
+		case kafkaapi.IsMissing(err), errors.Is(err, kgo.ErrClientClosed) && waits: // the producer discarded its client
+			err = consumer.ErrNoQueue
+		case kafkaapi.IsDenied(err) && waits: // the ACLs of a removed hold topic may be gone too
+			err = fmt.Errorf("%w: %w", consumer.ErrNoQueue, err)
+		case isTooLarge(err):
+			err = fmt.Errorf("%w: %w; raise the topic's max.message.bytes", consumer.ErrUnpublishable, err)
+		}
+		if err != nil {
+			err = fmt.Errorf("writing to Kafka topic %q: %w", topic, err)
+		}
+		done(err)
+	})
+}
+
+// Blocked implements consumer.Publisher. Kafka refuses a record instead of blocking it.
+func (*Publisher) Blocked() (string, bool) { return "", false }
+
+// Close implements consumer.Publisher.
+func (p *Publisher) Close(context.Context) error {
+	for _, one := range p.producers {
+		one.close()
+	}
+	return nil
+}

@@ -1,0 +1,104 @@
+package kafkatransport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+const watchEvery = 5 * time.Second
+
+var errRecreated = fmt.Errorf("a Kafka topic was deleted and created again: %w", kerr.UnknownTopicID)
+
+// watch checks the member's topics until the session ends. The client retries failed fetches without a word.
+func (m *member) watch() {
+	s := m.s
+	for sleep.For(s.alive, watchEvery) == nil {
+		err := m.check()
+		if errors.Is(err, errRecreated) || kafkaapi.IsDenied(err) {
+			s.fail(err)
+		}
+		s.change(func() { m.watching.note(err) })
+		if m == s.members[0] && err == nil {
+			s.readRetention(s.alive, m.client)
+		}
+	}
+}
+
+// check asks each partition's leader where the log starts.
+func (m *member) check() error {
+	ctx, cancel := context.WithTimeout(m.s.alive, patience)
+	defer cancel()
+	for _, topic := range m.s.absent {
+		if _, err := require(ctx, m.client, topic, kmsg.ACLOperationRead); err == nil {
+			return errRecreated
+		}
+	}
+	admin := kadm.NewClient(m.client)
+	topics, err := admin.ListTopics(ctx, m.topics()...)
+	if err != nil {
+		return err
+	}
+	var present []string
+	for _, t := range topics.Sorted() {
+		if t.Err != nil {
+			err = cmp.Or(err, fmt.Errorf("topic %q: %w", t.Topic, t.Err))
+		} else if present = append(present, t.Topic); m.names[t.ID] == "" {
+			return errRecreated
+		}
+	}
+	if len(present) == 0 {
+		return err
+	}
+	starts, failure := admin.ListStartOffsets(ctx, present...)
+	err = cmp.Or(err, failure)
+	deleted := map[*partition]int64{}
+	m.s.change(func() {
+		starts.Each(func(start kadm.ListedOffset) {
+			switch p := m.partitions[position{start.Topic, start.Partition}]; {
+			case p == nil:
+			case start.Err != nil:
+				err = cmp.Or(err, fmt.Errorf("partition %d of %q: %w", p.number, p.topic, start.Err))
+			default:
+				deleted[p] = p.skipTo(start.Offset)
+			}
+		})
+	})
+	for p, n := range deleted {
+		m.s.b.reportDeleted(p, n)
+	}
+	return err
+}
+
+// readRetention reads how long the work topic keeps a record that waits in place. A failure keeps the last value.
+func (s *session) readRetention(ctx context.Context, client *kgo.Client) {
+	if !s.b.work || s.b.cfg.Manifest.Retry.Strategy == topology.Republish {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
+	defer cancel()
+	described, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, s.b.sources[0].topic)
+	if err != nil || len(described) == 0 || described[0].Err != nil {
+		return
+	}
+	configs := map[string]string{}
+	for _, c := range described[0].Configs {
+		configs[c.Key] = c.MaybeValue()
+	}
+	if configs[kafkatopology.CleanupPolicy] == "compact" {
+		clear(configs)
+	}
+	s.retention.Store(int64(kafkatopology.RetentionOf(configs)))
+}

@@ -1,0 +1,174 @@
+package natstransport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Config says how to reach a topic.
+type Config struct {
+	Connection natsapi.Config
+	Manifest   topology.Manifest
+}
+
+// Broker is one queue: a stream and its durable consumer.
+type Broker struct {
+	cfg     Config
+	queue   topology.ManifestQueue
+	workers int
+	log     *slog.Logger
+
+	session atomic.Pointer[session]
+	// live is what the server said last about the queue.
+	live atomic.Pointer[live]
+	// orphans are the naks that the last session could not send.
+	orphans atomic.Pointer[[]settlement]
+	// refusal is why the last pull was refused; nil after one that was not.
+	refusal      atomic.Pointer[string]
+	inFlight     atomic.Int64
+	lost, failed atomic.Uint64
+}
+
+var (
+	_ consumer.Transport = (*Broker)(nil)
+	_ consumer.Monitor   = (*Broker)(nil)
+)
+
+// NewBroker connects to nothing.
+func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Config) *Broker {
+	settings = settings.WithDefaults()
+	log := settings.Logger.With("topic", cfg.Manifest.Topic, "queue", queue.Name)
+	return &Broker{cfg: cfg, queue: queue, workers: settings.Workers, log: log}
+}
+
+// live is the state of a queue on the server.
+type live struct {
+	// created is when the durable consumer was. Recreating its stream deletes it.
+	created                     time.Time
+	stream                      jetstream.StreamState
+	ackWait, maxAge, maxExpires time.Duration
+	maxBatch                    int
+	maxBytes                    int64
+	degraded                    []string
+}
+
+// inspect reads the queue's live state, and refuses harmful settings.
+func (b *Broker) inspect(ctx context.Context, conn *natsapi.Share) (*live, error) {
+	q := b.queue.JetStream
+	stream, err := conn.Stream(ctx, q.Stream)
+	if err != nil {
+		return nil, err
+	}
+	durable, err := conn.Consumer(ctx, q.Stream, q.Consumer)
+	if err != nil {
+		return nil, err
+	}
+	settings := durable.Settings()
+	var problems settingsError
+	for _, d := range natstopology.Consumer.Diff(topology.JetStreamSettings{natstopology.AckPolicy: natstopology.AckExplicit}, settings) {
+		if slices.Contains(natstopology.RefusedSettings(), d.Key) {
+			problems = append(problems, fmt.Sprintf("consumer %q has %s = %s (%s)", q.Consumer, d.Key, d.Live, d.Explanation))
+		}
+	}
+	if problems != nil {
+		return nil, problems
+	}
+	l := &live{
+		created: durable.Created, ackWait: natstopology.DurationOf(settings, natstopology.AckWait),
+		maxAge:     natstopology.DurationOf(stream.Settings(), natstopology.MaxAge),
+		maxExpires: natstopology.DurationOf(settings, natstopology.MaxExpires), maxBatch: durable.Config.MaxBatch(),
+		maxBytes: natstopology.LimitOf(settings, natstopology.MaxBytes), stream: stream.State,
+	}
+	if paused := durable.Pause(); paused != "" {
+		l.degraded = append(l.degraded, paused)
+	}
+	if limit := durable.Config.Number(natstopology.MaxAckPending); limit > 0 && int64(durable.NumAckPending) >= limit {
+		l.degraded = append(l.degraded, fmt.Sprintf("consumer %q has %d messages that are unacked or wait for a retry, which is its %s, so NATS delivers "+
+			"no new ones; raise it, shorten the delays, or Reject messages that keep failing", q.Consumer, durable.NumAckPending, natstopology.MaxAckPending))
+	}
+	if m := b.cfg.Manifest; l.maxAge > 0 && b.queue.Name == m.WorkQueue.Name && m.Retry.LongestLife(0, 0) > float64(topology.WaitsUntil(l.maxAge)) {
+		l.degraded = append(l.degraded, fmt.Sprintf("stream %q deletes messages after %s, so they are dead-lettered before their retries are spent; "+
+			"raise its %s, or shorten the delays", q.Stream, topology.FormatDuration(l.maxAge), natstopology.MaxAge))
+	}
+	return l, nil
+}
+
+// Subscribe implements consumer.Transport.
+func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
+	conn, err := b.cfg.dial(ctx, forSessions)
+	if err != nil {
+		return nil, b.cfg.BindError(b.queue, err)
+	}
+	s, err := b.subscribe(ctx, conn, prefetch)
+	if err != nil {
+		conn.Close()
+		return nil, b.cfg.BindError(b.queue, err)
+	}
+	return s, nil
+}
+
+func (b *Broker) subscribe(ctx context.Context, conn *natsapi.Share, prefetch int) (*session, error) {
+	state, err := b.inspect(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
+	// These requests test the permissions and change nothing: a malformed pull, and a heartbeat for no message.
+	q := b.queue.JetStream
+	for _, probe := range []*nats.Msg{
+		{Subject: b.pullSubject(), Data: []byte("{")},
+		{Subject: fmt.Sprintf("%s%s.%s.1.%d.1.0.0", ackPrefix, q.Stream, q.Consumer, int64(math.MaxInt64/2)), Data: inProgress},
+	} {
+		if _, err := conn.Send(ctx, probe); err != nil && !errors.Is(err, nats.ErrNoResponders) {
+			return nil, err
+		}
+	}
+	b.live.Store(state)
+	return openSession(b, conn, prefetch)
+}
+
+func (b *Broker) pullSubject() string {
+	q := b.queue.JetStream
+	return natstopology.APIPrefix(b.cfg.Connection.Domain) + "CONSUMER.MSG.NEXT." + q.Stream + "." + q.Consumer
+}
+
+// subjects are those that a session publishes to. Acks have two formats.
+func (b *Broker) subjects(conn *natsapi.Share) []string {
+	q := b.queue.JetStream
+	durable := q.Stream + "." + q.Consumer
+	return []string{
+		b.pullSubject(), conn.API("STREAM.INFO." + q.Stream), conn.API("CONSUMER.INFO." + durable),
+		ackPrefix + durable + ".>", ackPrefix + "*.*." + durable + ".>",
+	}
+}
+
+// Monitor implements consumer.Monitor.
+func (b *Broker) Monitor() consumer.Monitored {
+	m := consumer.Monitored{InFlight: int(b.inFlight.Load()), LeasesLost: b.lost.Load(), RequestsFailed: b.failed.Load()}
+	if l := b.live.Load(); l != nil {
+		m.Degraded = slices.Clone(l.degraded)
+	}
+	if s := b.session.Load(); s != nil && s.alive.Err() == nil {
+		if why := s.outage.Load(); why != nil {
+			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to NATS: %v", b.queue.Name, *why)}
+		}
+	}
+	if why := b.refusal.Load(); why != nil {
+		m.Degraded = append(m.Degraded, fmt.Sprintf("NATS refuses pull requests for queue %q (%s); check the consumer and its leader", b.queue.Name, *why))
+	}
+	return m
+}

@@ -1,0 +1,57 @@
+package natstransport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// settingsError lists the live settings that a consumer cannot work with.
+type settingsError []string
+
+func (e settingsError) Error() string { return strings.Join(e, "; ") }
+
+// kindOf classifies an error as a kind of [redeliver.BindError].
+func kindOf(err error) error {
+	_, denied := errors.AsType[*natsapi.PermissionError](err)
+	_, refused := errors.AsType[*jetstream.APIError](err)
+	_, unsafe := errors.AsType[settingsError](err)
+	switch {
+	case denied:
+		return redeliver.ErrPermission
+	case natsapi.IsMissing(err):
+		return redeliver.ErrQueueNotFound
+	case errors.Is(err, nats.ErrAuthorization), errors.Is(err, nats.ErrAuthExpired), errors.Is(err, nats.ErrAuthRevoked):
+		return redeliver.ErrCredentials
+	case refused, unsafe, errors.Is(err, nats.ErrNoResponders):
+		return redeliver.ErrRefused
+	default:
+		return redeliver.ErrUnreachable
+	}
+}
+
+// BindError says why a queue cannot be used.
+func (cfg Config) BindError(queue topology.ManifestQueue, err error) error {
+	if errors.Is(err, context.Canceled) { // that says nothing about the server
+		return fmt.Errorf("binding to queue %q: %w", queue.Name, err)
+	}
+	hosts, invalid := natsapi.Hosts(cfg.Connection.URL)
+	if invalid != nil {
+		return invalid
+	}
+	e := &redeliver.BindError{Kind: kindOf(err), Topic: cfg.Manifest.Topic, Queue: queue.Name, Stream: queue.JetStream.Stream, Address: hosts, Err: err}
+	if _, unsafe := errors.AsType[settingsError](err); unsafe {
+		e.Advice = "apply the Terraform configuration that has the topic, which repairs these settings"
+	} else if natsapi.IsMissing(err) {
+		e.Advice = "apply the Terraform configuration that has the topic, and check the account"
+	}
+	return e
+}

@@ -1,0 +1,86 @@
+package natstransport
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
+)
+
+var inProgress = []byte("+WPI")
+
+// delivered is a message with its number of deliveries, and the time when it was stored.
+type delivered struct {
+	msg                *nats.Msg
+	deliveries, stored int64
+	// asked is when the oldest unconfirmed heartbeat was sent, or zero.
+	asked time.Time
+}
+
+// lease is an unsettled delivery by its place in the stream. The server redelivers its message ack_wait after the last
+// heartbeat. It counts as renewed when the last confirmed heartbeat was sent.
+type lease = leases.Lease[int64, delivered]
+
+// admit starts the lease of a delivery. s.leases is locked.
+func (s *session) admit(m *nats.Msg, r receipt) {
+	if old := s.leases.ByKey(r.sequence); old != nil {
+		s.lose(old)
+	}
+	s.leases.Admit(r.sequence, delivered{msg: m, deliveries: r.deliveries, stored: r.stored}, time.Now())
+	s.b.inFlight.Add(1)
+	if r.sequence > s.newest.sequence {
+		s.newest = r
+	}
+}
+
+// forget ends a lease. s.leases is locked.
+func (s *session) forget(l *lease) {
+	s.leases.Forget(l)
+	s.b.inFlight.Add(-1)
+}
+
+// lose ends a lease whose message another consumer may have. s.leases is locked.
+func (s *session) lose(l *lease) {
+	s.forget(l)
+	s.b.lost.Add(1)
+	l.Interrupt()
+}
+
+// valid returns the lease of a tag; nil if it is lost. s.leases is locked.
+func (s *session) valid(tag uint64) *lease {
+	l := s.leases.ByTag(tag)
+	if l != nil && time.Since(l.Renewed) >= s.ackWait() {
+		s.lose(l)
+		return nil
+	}
+	return l
+}
+
+// renew sends a heartbeat for each lease that has used a third of its time. s.leases is locked.
+func (s *session) renew(now time.Time) {
+	for l := range s.leases.All() {
+		if now.Sub(l.Renewed) < s.ackWait()/3 || s.valid(l.Tag) == nil {
+			continue
+		}
+		if l.Own.asked.IsZero() {
+			l.Own.asked = now
+		}
+		s.send(l.Own.msg.Reply, s.inbox+kindHeartbeat+strconv.FormatUint(l.Tag, 10), inProgress)
+	}
+}
+
+// Lease implements consumer.Leaser.
+func (s *session) Lease(ctx context.Context, d *consumer.Delivery) (context.Context, func()) {
+	return s.leases.Lease(ctx, s.alive, d)
+}
+
+// Lost implements consumer.Leaser.
+func (s *session) Lost(d *consumer.Delivery) bool {
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	return s.valid(d.Tag) == nil
+}

@@ -1,0 +1,126 @@
+package natstransport
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// link publishes on a connection that it dials when it needs one.
+type link struct {
+	cfg Config
+	// open ends with Close.
+	open  context.Context //nolint:containedctx // it is the link's lifetime
+	close context.CancelFunc
+	conn  atomic.Pointer[natsapi.Share]
+
+	// dialing guards the result of the last dial, which all who waited for it share.
+	dialing sync.Mutex
+	dialed  time.Time
+	err     error
+}
+
+func newLink(cfg Config) *link {
+	l := &link{cfg: cfg}
+	l.open, l.close = context.WithCancel(context.Background())
+	return l
+}
+
+func (l *link) connect(ctx context.Context) (*natsapi.Share, error) {
+	if conn := l.conn.Load(); conn != nil && !conn.IsClosed() {
+		return conn, nil
+	}
+	asked := time.Now()
+	l.dialing.Lock()
+	defer l.dialing.Unlock()
+	if conn := l.conn.Load(); l.dialed.After(asked) || conn != nil && !conn.IsClosed() {
+		return conn, l.err
+	}
+	if err := l.open.Err(); err != nil {
+		return nil, err
+	}
+	conn, err := l.cfg.dial(ctx, forPublishers)
+	l.conn.Store(conn)
+	l.dialed, l.err = time.Now(), err
+	return conn, err
+}
+
+// errNoStream says that no stream answered a publish.
+var errNoStream = errors.New("no stream stores the subject, or the stream has no leader")
+
+// publish sends a message and waits until the stream has it. A duplicate is a success: the stream has stored it before.
+func (l *link) publish(ctx context.Context, stream string, msg *nats.Msg) error {
+	conn, err := l.connect(ctx)
+	if err != nil {
+		return err
+	}
+	reply, err := conn.Send(ctx, msg)
+	_, denied := errors.AsType[*natsapi.PermissionError](err)
+	switch {
+	case errors.Is(err, nats.ErrNoResponders):
+		return errNoStream
+	case denied, isInvalid(err):
+		return err
+	case err != nil:
+		return fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)
+	}
+	var answer struct {
+		Error    *jetstream.APIError `json:"error"`
+		Stream   string              `json:"stream"`
+		Sequence uint64              `json:"seq"`
+	}
+	switch {
+	case json.Unmarshal(reply.Data, &answer) != nil || answer.Error == nil && answer.Stream == "":
+		return fmt.Errorf("%w: a subscriber of subject %q answered instead of stream %q", redeliver.ErrUnconfirmed, msg.Subject, stream)
+	case answer.Error != nil:
+		return answer.Error
+	case answer.Sequence == 0: // a cluster can report a duplicate that it has not stored
+		return fmt.Errorf("%w: stream %q has not stored it yet", redeliver.ErrUnconfirmed, stream)
+	case answer.Stream != stream:
+		return settingsError{fmt.Sprintf("subject %q belongs to stream %q instead of %q", msg.Subject, answer.Stream, stream)}
+	}
+	return nil
+}
+
+// The server's error codes that the client has no names for.
+const (
+	codeMessageTooLarge jetstream.ErrorCode = 10054
+	codeWrongStream     jetstream.ErrorCode = 10060
+	codeHeadersTooLarge jetstream.ErrorCode = 10097
+)
+
+func hasCode(err error, code jetstream.ErrorCode) bool {
+	e, ok := errors.AsType[*jetstream.APIError](err)
+	return ok && e.ErrorCode == code
+}
+
+func isTooLarge(err error) bool {
+	return errors.Is(err, nats.ErrMaxPayload) || hasCode(err, codeMessageTooLarge) || hasCode(err, codeHeadersTooLarge)
+}
+
+// isInvalid reports whether a message can never be stored as it is.
+func isInvalid(err error) bool {
+	return isTooLarge(err) || errors.Is(err, nats.ErrBadHeaderMsg) || errors.Is(err, nats.ErrBadSubject)
+}
+
+// Close fails the unconfirmed messages and disconnects.
+func (l *link) Close(ctx context.Context) error {
+	l.close()
+	return within(ctx, func() {
+		l.dialing.Lock()
+		defer l.dialing.Unlock()
+		if conn := l.conn.Load(); conn != nil {
+			conn.Close()
+		}
+	})
+}

@@ -1,0 +1,109 @@
+package natstransport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// Publisher publishes copies to the dead-letter and parked queues.
+type Publisher struct {
+	*link
+	b *Broker
+}
+
+var _ consumer.Publisher = Publisher{}
+
+// NewPublisher connects to nothing.
+func NewPublisher(b *Broker) Publisher { return Publisher{newLink(b.cfg), b} }
+
+// Check implements consumer.Publisher.
+func (p Publisher) Check(ctx context.Context, targets []*topology.ManifestTarget) error {
+	for _, target := range targets {
+		if err := p.check(ctx, target); err != nil {
+			return p.cfg.BindError(target.ManifestQueue, err)
+		}
+	}
+	return nil
+}
+
+func (p Publisher) check(ctx context.Context, target *topology.ManifestTarget) error {
+	conn, err := p.connect(ctx)
+	if err != nil {
+		return err
+	}
+	name := target.JetStream.Stream
+	stream, err := conn.Stream(ctx, name)
+	if err != nil {
+		return err
+	}
+	settings := stream.Settings()
+	if !natstopology.OverlapsAny(natstopology.ListOf(settings, natstopology.Subjects), target.RoutingKey) {
+		return settingsError{fmt.Sprintf("stream %q does not store subject %q", name, target.RoutingKey)}
+	}
+	if settings[natstopology.Retention] == natstopology.RetentionInterest && stream.State.Consumers == 0 {
+		return settingsError{fmt.Sprintf("stream %q drops every message, because it has interest retention and no consumer", name)}
+	}
+	// This tests the permission. The stream refuses the message, because no stream can have that name.
+	err = p.publish(ctx, name, &nats.Msg{Subject: target.RoutingKey, Header: nats.Header{natstopology.HeaderExpectedStream: {"."}}})
+	if hasCode(err, codeWrongStream) || isTooLarge(err) {
+		return nil
+	}
+	return err
+}
+
+// Publish implements consumer.Publisher. A copy waits while the session reconnects: a failure would spend a delivery.
+func (p Publisher) Publish(c consumer.Copy, done func(error)) {
+	s := p.b.session.Load()
+	go func() {
+		err := s.awaitConnection()
+		if err == nil {
+			err = p.copy(c)
+		}
+		switch {
+		case errors.Is(err, errNoStream):
+			err = fmt.Errorf("%w: %w", consumer.ErrNoQueue, err)
+		case isTooLarge(err):
+			err = fmt.Errorf("%w: %w; raise the stream's %s", consumer.ErrUnpublishable, err, natstopology.MaxMessageSize)
+		}
+		if err != nil {
+			err = fmt.Errorf("publishing to stream %q: %w", c.Target.JetStream.Stream, err)
+		}
+		done(err)
+	}()
+}
+
+// essential are the headers that a copy which is too large gives up last, in this order.
+var essential = []string{topology.HeaderFailedIn, natstopology.HeaderMessageID, topology.HeaderOriginalRoutingKey, topology.HeaderMessageID}
+
+// copy publishes a copy. If it is too large, the headers that it has beyond the original's are left out one by one.
+func (p Publisher) copy(c consumer.Copy) error {
+	m := c.Message
+	r, _ := parseReceipt(c.Receipt) // it was parsed on arrival
+	header, err := natstopology.EncodeHeaders(r.copyID(), natstopology.CopyHeaders(m.ID, m.Topic, m.Headers, c.Set, c.Unset))
+	if err != nil {
+		return err
+	}
+	optional := slices.DeleteFunc(slices.Collect(maps.Keys(c.Set)), func(name string) bool { return slices.Contains(essential, name) })
+	slices.SortFunc(optional, func(a, b string) int { return len(nats.Header(header).Get(b)) - len(nats.Header(header).Get(a)) })
+	optional = append(optional, essential...)
+	for {
+		err := p.publish(p.open, c.Target.JetStream.Stream, &nats.Msg{Subject: c.Target.RoutingKey, Header: header, Data: m.Body})
+		if !isTooLarge(err) || len(optional) == 0 {
+			return err
+		}
+		delete(header, optional[0])
+		optional = optional[1:]
+	}
+}
+
+// Blocked implements consumer.Publisher. NATS refuses a message instead of blocking it.
+func (Publisher) Blocked() (string, bool) { return "", false }

@@ -1,0 +1,77 @@
+package natstransport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Sender publishes new messages to a topic's stream.
+type Sender struct{ *link }
+
+var _ publisher.Transport = Sender{}
+
+// OpenSender connects, and checks that the stream exists.
+func OpenSender(ctx context.Context, cfg Config) (Sender, error) {
+	s, queue := Sender{newLink(cfg)}, cfg.Manifest.WorkQueue
+	conn, err := s.connect(ctx)
+	if err == nil {
+		_, err = conn.Stream(ctx, queue.JetStream.Stream)
+	}
+	if err != nil {
+		_ = s.Close(ctx) // it has sent nothing
+		return s, cfg.BindError(queue, err)
+	}
+	return s, nil
+}
+
+// maxControlLine bounds a subject and the inbox prefix. It is the server's default, less the rest of a publish command.
+// The server does not announce its limit, and closes the connection of a client that exceeds it.
+const maxControlLine = 4096 - 64
+
+// Send implements publisher.Transport.
+func (s Sender) Send(msg *redeliver.Message, route topology.Destination, done func(error)) {
+	header, err := natstopology.EncodeHeaders(route.DeduplicationID, msg.Headers)
+	if limit := maxControlLine - len(s.cfg.Connection.Inbox); len(route.RoutingKey) > limit {
+		err = fmt.Errorf("its subject has %d bytes; shorten RoutingKey to %d", len(route.RoutingKey), limit)
+	}
+	if err != nil {
+		done(fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err))
+		return
+	}
+	out := &nats.Msg{Subject: route.RoutingKey, Header: header, Data: msg.Body}
+	go func() { done(classify(s.publish(s.open, s.cfg.Manifest.WorkQueue.JetStream.Stream, out))) }()
+}
+
+// statusBadRequest is the status of a request that the server will never accept.
+const statusBadRequest = 400
+
+// classify gives a failure its public kind, and marks it if another attempt may succeed.
+func classify(err error) error {
+	_, misrouted := errors.AsType[settingsError](err)
+	switch {
+	case err == nil:
+		return nil
+	case isInvalid(err):
+		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err)
+	case misrouted:
+		return fmt.Errorf("%w: %w", redeliver.ErrUnroutable, err)
+	case errors.Is(err, errNoStream):
+		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnroutable, err)}
+	}
+	kind := kindOf(err)
+	err = fmt.Errorf("%w: %w", kind, err)
+	refusal, refused := errors.AsType[*jetstream.APIError](err)
+	if errors.Is(kind, redeliver.ErrUnreachable) || refused && refusal.Code != statusBadRequest { // such as a full stream
+		return publisher.TemporaryError{Err: err}
+	}
+	return err
+}

@@ -1,0 +1,63 @@
+package natstransport
+
+import (
+	"context"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/shared"
+)
+
+// How many users a connection takes. The server drops a connection that lags by 64 MiB, and a session can account for
+// twice pullBytes. Publishers have another connection, so that large messages delay no ack.
+const (
+	forSessions   = 7
+	forPublishers = math.MaxInt
+)
+
+// connections are those of the process.
+var connections shared.Pool[*pooled]
+
+type pooled struct {
+	conn     *natsapi.Conn
+	capacity int
+	// status has an element once conn is closed. Asking conn would wait for a write that hangs.
+	status chan nats.Status
+}
+
+// Fits implements shared.Conn.
+func (p *pooled) Fits(users int) bool { return users <= p.capacity && len(p.status) == 0 }
+
+// dial returns a share of a connection that ends at its first failure. The caller dials again, so nothing is sent late
+// from a buffer.
+func (cfg Config) dial(ctx context.Context, capacity int) (*natsapi.Share, error) {
+	c := cfg.Connection
+	key := &shared.Key{
+		Settings: []string{c.URL, c.Domain, strconv.Itoa(capacity)}, Objects: []shared.Identity{shared.Pointer(c.TLS)},
+	}
+	for _, option := range c.Options {
+		key.Objects = append(key.Objects, shared.Func(option))
+	}
+	once := func(o *nats.Options) error {
+		o.AllowReconnect, o.RetryOnFailedConnect = false, false
+		return nil
+	}
+	c.Inbox = "" // each share has its own
+	c.Options = slices.Concat([]nats.Option{nats.PingInterval(15 * time.Second)}, c.Options, []nats.Option{once})
+	p, release, err := connections.Get(ctx, key, func(ctx context.Context) (*pooled, error) {
+		conn, err := natsapi.Dial(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		return &pooled{conn, capacity, conn.StatusChanged(nats.CLOSED)}, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return p.conn.Share(cfg.Connection.Inbox, release)
+}

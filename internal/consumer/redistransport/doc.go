@@ -1,0 +1,20 @@
+// Package redistransport is the transport of the engine and of the publisher for Redis Streams. It declares nothing.
+//
+//	link.go       the client that topics share, and the checks of keys and permissions
+//	errors.go     why binding or a session failed
+//	broker.go     one queue: binding, and its health
+//	session.go    a consumer of the group, and its window
+//	lease.go      the entries that the engine has
+//	turn.go       the session's loop: one round trip settles a batch and reads the next
+//	outage.go     how a session outlasts failed requests
+//	fetch.go      new entries, due retries and expired leases
+//	watcher.go    one XREAD for the idle streams of a client
+//	rest.go       what a session without entries sends
+//	settle.go     acks, retries and renewals, also those of an ended session
+//	publisher.go  copies for the dead-letter and parked queues
+//	sender.go     new messages
+//	scripts.go    the scripts in lua/; common.lua explains how retries wait
+//
+// No read that delivers entries ever blocks. An idle session waits with XREAD, which changes nothing in the group, so a
+// shutdown can abandon it.
+package redistransport

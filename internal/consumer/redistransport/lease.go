@@ -1,0 +1,110 @@
+package redistransport
+
+import (
+	"context"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
+)
+
+// entry is a delivered entry. count is the number of its deliveries, this one included.
+type entry struct {
+	id     string
+	fields []string
+	count  int64
+	// moved: a script has acked the entry and added its copy. deleted: another client has deleted it, so this process has the
+	// only copy. Neither is pending any more.
+	moved, deleted bool
+}
+
+func (e *entry) pending() bool { return !e.moved && !e.deleted }
+
+func (e *entry) size() int { return sizeOf(e.fields) }
+
+func sizeOf(fields []string) (bytes int) {
+	for _, text := range fields {
+		bytes += len(text)
+	}
+	return bytes
+}
+
+// lease is an unsettled delivery by its entry's id. Another consumer claims the entry if it is not renewed in time.
+type lease = leases.Lease[string, entry]
+
+// admit starts the leases of entries that were asked for at a time. s.leases is locked.
+func (s *session) admit(entries []entry, asked time.Time) {
+	switch {
+	case len(entries) == 0:
+	case !s.measured:
+		s.largest, s.measured = 0, true
+	default:
+		s.largest /= 2
+	}
+	for _, e := range entries {
+		if old := s.leases.ByKey(e.id); old != nil {
+			s.lose(old)
+		}
+		s.leases.Admit(e.id, e, asked)
+		s.restUntil = time.Time{}
+		s.bytes, s.largest = s.bytes+e.size(), max(s.largest, e.size())
+	}
+}
+
+// leaseOf returns the lease of a delivery; nil if it is lost. s.leases is locked.
+func (s *session) leaseOf(d *consumer.Delivery) *lease {
+	if s.alive.Err() != nil {
+		return nil
+	}
+	return s.leases.ByTag(d.Tag)
+}
+
+// forget ends a lease. s.leases is locked.
+func (s *session) forget(l *lease) {
+	s.leases.Forget(l)
+	s.bytes -= l.Own.size()
+}
+
+// lose ends a lease whose entry another consumer may have. s.leases is locked.
+func (s *session) lose(l *lease) {
+	if s.leases.ByTag(l.Tag) != nil {
+		s.forget(l)
+		s.b.leasesLost.Add(1)
+		l.Interrupt()
+	}
+}
+
+// renew queues a renewal for each lease that has used a third of its time. s.leases is locked.
+func (s *session) renew(now time.Time) {
+	for l := range s.leases.All() {
+		if now.Sub(l.Renewed) >= s.b.lease()/3 && l.Own.pending() {
+			l.Renewed = now
+			s.queue = append(s.queue, settlement{lease: l, verb: verbRenew})
+		}
+	}
+}
+
+// leaseLeft is the time until another consumer may claim the first of the session's entries.
+func (s *session) leaseLeft() time.Duration {
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	oldest := time.Now()
+	for l := range s.leases.All() {
+		if l.Own.pending() && l.Renewed.Before(oldest) {
+			oldest = l.Renewed
+		}
+	}
+	return s.b.lease() - time.Since(oldest)
+}
+
+// Lease implements consumer.Leaser.
+func (s *session) Lease(ctx context.Context, d *consumer.Delivery) (context.Context, func()) {
+	return s.leases.Lease(ctx, s.alive, d)
+}
+
+// Lost implements consumer.Leaser.
+func (s *session) Lost(d *consumer.Delivery) bool {
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	return s.leaseOf(d) == nil
+}

@@ -1,0 +1,204 @@
+package redistransport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+const (
+	// sendBytes bounds a batch of several messages. No server has a lower limit, so an oversized message fails alone.
+	sendBytes = 1 << 20
+	// replicasWithin is how long a batch waits for the replicas. It is below the client's default read timeout.
+	replicasWithin = time.Second
+)
+
+// Sender adds new messages to a topic's stream. Those that arrive during a request form the next batch.
+type Sender struct {
+	link
+	// replicas is how many must have a message. lagging: fewer had the last batch.
+	replicas int
+	lagging  bool
+
+	mu      sync.Mutex
+	queue   []outgoing
+	sending bool
+}
+
+type outgoing struct {
+	fields []string
+	size   int
+	done   func(error)
+}
+
+var _ publisher.Transport = (*Sender)(nil)
+
+// OpenSender connects, and checks the stream, its group and the permissions. replicas is how many must have a message
+// before it is confirmed.
+func OpenSender(ctx context.Context, cfg Config, replicas int) (*Sender, error) {
+	s, queue := &Sender{link: link{cfg: cfg}, replicas: replicas}, cfg.Manifest.WorkQueue
+	if replicas == 0 { // WAIT would block a connection that other topics need
+		s.key = cfg.key()
+	}
+	err := s.connect(ctx)
+	if err == nil {
+		err = s.require(ctx, queue.Redis.Stream, queue.Redis.Group, mayScript, mayAdd)
+	}
+	if err == nil && replicas > 0 {
+		if denied := s.conn.Do(ctx, "wait", 0, 1).Err(); redisapi.IsDenied(denied) {
+			err = fmt.Errorf("WaitForReplicas needs the additional ACL rule +wait: %w", denied)
+		}
+	}
+	if err != nil {
+		_ = s.Close(ctx) // it has sent nothing
+		return nil, cfg.BindError(queue, err)
+	}
+	return s, nil
+}
+
+// Send implements publisher.Transport.
+func (s *Sender) Send(msg *redeliver.Message, _ topology.Destination, done func(error)) {
+	fields, err := redistopology.Message{ID: msg.ID, Body: msg.Body, Headers: msg.Headers}.Encode(s.cfg.Manifest.WorkQueue.Redis.BodyField)
+	if len(fields) > maxFields {
+		err = fmt.Errorf("it has %d fields; send at most %d", len(fields)/2, maxFields/2)
+	}
+	if err != nil {
+		done(fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err))
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queue = append(s.queue, outgoing{fields, sizeOf(fields), done})
+	if !s.sending {
+		s.sending = true
+		go func() {
+			for batch := s.next(); len(batch) > 0; batch = s.next() {
+				s.send(batch)
+			}
+		}()
+	}
+}
+
+// next takes a batch from the queue. An empty one ends the sending.
+func (s *Sender) next() []outgoing {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := 0
+	for size := 0; n < min(len(s.queue), maxBatch) && (n == 0 || size+s.queue[n].size <= sendBytes); n++ {
+		size += s.queue[n].size
+	}
+	batch := s.queue[:n:n]
+	if s.queue, s.sending = s.queue[n:], n > 0; n == 0 {
+		s.queue = nil
+	}
+	return batch
+}
+
+func (s *Sender) send(batch []outgoing) {
+	ctx, cancel := context.WithTimeout(context.Background(), redisapi.RequestTimeout)
+	defer cancel()
+	q := s.cfg.Manifest.WorkQueue.Redis
+	args := []any{q.Group}
+	for _, m := range batch {
+		args = appendTexts(append(args, len(m.fields)), m.fields)
+	}
+	results, err := s.add(ctx, args)
+	if results == nil && batch[0].size > sendBytes && s.oversized(ctx, args, err) {
+		batch[0].done(fmt.Errorf("%w: Redis closes the connection on its %d bytes; send less, or raise the server's "+
+			"proto-max-bulk-len and client-query-buffer-limit", redeliver.ErrInvalidMessage, batch[0].size))
+		return
+	}
+	if err != nil {
+		s.conn.Refresh(ctx)
+	}
+	for i, m := range batch {
+		failure := err
+		if i < len(results) && results[i] != "" {
+			failure, _ = results[i].(error)
+		}
+		m.done(s.classify(failure))
+	}
+}
+
+// add runs add.lua, and waits for the replicas. With results, an error is that of the entries that were added.
+func (s *Sender) add(ctx context.Context, args []any) (results []any, err error) {
+	if s.closed.Load() {
+		return nil, redis.ErrClosed
+	}
+	keys := []string{s.cfg.Manifest.WorkQueue.Redis.Stream}
+	if s.replicas == 0 {
+		return addScript.Run(ctx, s.conn, keys, args...).Slice()
+	}
+	master, err := s.conn.Master(ctx, keys[0])
+	if err != nil {
+		return nil, err
+	}
+	wait := []any{"wait", s.replicas, replicasWithin.Milliseconds()}
+	if s.lagging { // otherwise every resend would add a duplicate
+		if n, err := master.Do(ctx, wait...).Int(); err == nil && n < s.replicas {
+			return nil, s.tooFew(n)
+		}
+	}
+	pipe := master.Pipeline() // WAIT covers the writes of its own connection
+	added, waited := addScript.Eval(ctx, pipe, keys, args...), pipe.Do(ctx, wait...)
+	_, _ = pipe.Exec(ctx) // each command has its own error
+	if results, err = added.Slice(); err != nil {
+		return nil, err
+	}
+	n, err := waited.Int()
+	if s.lagging = n < s.replicas; s.lagging {
+		err = fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, cmp.Or(err, s.tooFew(n)))
+	}
+	return results, err
+}
+
+func (s *Sender) tooFew(n int) error {
+	return problem{redeliver.ErrRefused, fmt.Sprintf("%d of %d replicas answered within %s; check the replicas of %s, "+
+		"or lower WaitForReplicas", n, s.replicas, replicasWithin, s.conn.Address)}
+}
+
+// oversized reports whether a request failed because of its size. The server does not announce its limits, and closes
+// the connection, mostly without a reason. So this compares a script that does nothing with and without the arguments.
+func (s *Sender) oversized(ctx context.Context, args []any, err error) bool {
+	cutOff := func(err error) bool {
+		timeout, _ := errors.AsType[net.Error](err)
+		return redis.HasErrorPrefix(err, "Protocol error") ||
+			err != nil && errors.Is(kindOf(err), redeliver.ErrUnreachable) && (timeout == nil || !timeout.Timeout())
+	}
+	try := func(args ...any) error {
+		return s.conn.Eval(ctx, "return 0", []string{s.cfg.Manifest.WorkQueue.Redis.Stream}, args...).Err()
+	}
+	return cutOff(err) && try() == nil && cutOff(try(args...)) && try() == nil
+}
+
+// classify gives a failure its public kind, and marks it if another attempt may succeed.
+func (s *Sender) classify(err error) error {
+	if err == nil {
+		return nil
+	}
+	kind := kindOf(err)
+	switch op, _ := errors.AsType[*net.OpError](err); {
+	case errors.Is(kind, redeliver.ErrQueueNotFound), redis.HasErrorPrefix(err, "WRONGTYPE"):
+		q := s.cfg.Manifest.WorkQueue.Redis
+		return fmt.Errorf("%w: stream %q or its group %q is missing; apply the Terraform configuration that has the topic: %w",
+			redeliver.ErrUnroutable, q.Stream, q.Group, err)
+	case errors.Is(kind, redeliver.ErrPermission), errors.Is(kind, redeliver.ErrCredentials):
+		return fmt.Errorf("%w: %w", kind, err)
+	case errors.Is(kind, redeliver.ErrRefused), errors.Is(err, redeliver.ErrUnconfirmed):
+	case op == nil || op.Op != "dial" || s.conn.Cluster: // a cluster's client may have sent it before
+		err = fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)
+	}
+	return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", kind, err)} // such as a failover or full memory
+}

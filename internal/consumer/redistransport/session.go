@@ -1,0 +1,147 @@
+package redistransport
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// session is one consumer of the group, under a name that is never used again. It outlasts failed requests for as long
+// as its leases do.
+type session struct {
+	b     *Broker
+	owner string
+	// alive ends with the session, and its cause says why. ended is closed when the loop has returned.
+	alive context.Context //nolint:containedctx // it is the session's lifetime
+	kill  context.CancelCauseFunc
+	ended chan struct{}
+	// wake tells the loop to plan again. idle tells the watcher that the group has no unread entry.
+	wake, idle chan struct{}
+	unsent     atomic.Int64
+	// outage is why the last turn failed; nil if it did not.
+	outage atomic.Pointer[error]
+
+	// leases has the lock for the fields below.
+	leases *leases.Table[string, entry]
+	schedule
+	// bytes is the size of all unsettled entries, and largest that of the largest recent one. Until one is measured, entries
+	// count as large.
+	bytes, largest int
+	measured       bool
+	// queue are the settlements that were not sent yet.
+	queue []settlement
+	// stopped: no more is fetched. fetching is how many entries may be in transit.
+	stopped  bool
+	fetching int
+}
+
+var (
+	_ consumer.Session = (*session)(nil)
+	_ consumer.Leaser  = (*session)(nil)
+	_ consumer.Batcher = (*session)(nil)
+)
+
+func openSession(ctx context.Context, b *Broker, prefetch int) (*session, error) {
+	// The name ends with the lease, which claim.lua reads.
+	owner := fmt.Sprintf("%s%s-%d", redistopology.ConsumerPrefix, rand.Text(), b.lease().Milliseconds())
+	s := &session{
+		b: b, owner: owner, ended: make(chan struct{}), wake: make(chan struct{}, 1), idle: make(chan struct{}, 1),
+		leases: leases.New[string, entry](prefetch), schedule: schedule{unread: true}, largest: fetchBytes,
+	}
+	// The first turn fetches nothing. It fails on a replica, and it finds out the queue's health.
+	s.startSweep(time.Now())
+	if err := s.take(ctx, turn{sweep: true, claim: true}); err != nil {
+		return nil, err
+	}
+	s.alive, s.kill = context.WithCancelCause(context.Background())
+	context.AfterFunc(s.alive, func() {
+		s.leases.Lock()
+		defer s.leases.Unlock()
+		for l := range s.leases.All() {
+			l.Interrupt()
+		}
+		s.leases.Changed.Broadcast()
+	})
+	b.session.Store(s)
+	go s.run()   //nolint:contextcheck // the session outlives the context
+	go s.watch() //nolint:contextcheck // the same
+	return s, nil
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Receive implements consumer.Session.
+func (s *session) Receive(d *consumer.Delivery) error {
+	l, err := s.leases.Next(s.alive, func() bool { return s.stopped && s.fetching == 0 })
+	if err != nil {
+		return err
+	}
+	*d = consumer.Delivery{Message: MessageOf(l.Key, s.b.queue.Redis.BodyField, l.Own.fields), Count: l.Own.count - 1, Tag: l.Tag, Receipt: l.Key, Received: l.Received}
+	d.Message.Redelivered = d.Count > 0
+	return nil
+}
+
+// MessageOf is an entry as a handler gets it.
+func MessageOf(entryID, bodyField string, fields []string) redeliver.Message {
+	m := redistopology.Decode(entryID, bodyField, fields)
+	return redeliver.Message{ID: m.ID, Body: m.Body, Headers: m.Headers, Timestamp: redistopology.AddedAt(entryID)}
+}
+
+// Resize implements consumer.Session.
+func (s *session) Resize(w consumer.Window) {
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	s.leases.Resize(w)
+	signal(s.wake)
+}
+
+// Stop implements consumer.Session.
+func (s *session) Stop(context.Context) error {
+	s.leases.Lock()
+	defer s.leases.Unlock()
+	s.stopped = true
+	s.leases.Changed.Broadcast()
+	return nil
+}
+
+var errClosed = errors.New("the session is closed")
+
+// Close implements consumer.Session. It sends the last settlements and releases the other entries. If that fails, the next
+// session tries again.
+func (s *session) Close(ctx context.Context) error {
+	s.kill(errClosed)
+	done := make(chan error, 1)
+	go func() { // a request in transit ignores its context
+		<-s.ended
+		r := s.remains()
+		s.unsent.Store(r.acks())
+		err := s.b.release(ctx, r)
+		s.unsent.Store(r.acks())
+		if err != nil {
+			s.b.orphan(r)
+		}
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Unsent implements consumer.Batcher.
+func (s *session) Unsent() int { return int(s.unsent.Load()) }

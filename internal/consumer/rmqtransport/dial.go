@@ -1,0 +1,102 @@
+package rmqtransport
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/shared"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Config says which broker and which queue.
+type Config struct {
+	// URL is the broker's, with credentials; its vhost, where it names one, is VHost.
+	URL string
+	// Credentials are asked for each connection, and before they expire; nil takes those in URL.
+	Credentials func(context.Context) (amqp.Credentials, error)
+	// Addresses are further nodes ("host" or "host:port") with the same credentials.
+	Addresses []string
+	// TLS is used with amqps; nil is the library's default.
+	TLS *tls.Config
+	// Name is shown for the connections in the management UI.
+	Name string
+	// Key says which brokers share connections; nil shares none.
+	Key *shared.Key
+	// Topic, VHost and Queue are the manifest's.
+	Topic, VHost, Queue string
+	// LoopQueue is the hold queue of a dead-letter loop; "" under other strategies.
+	LoopQueue string
+	// RejectQueue gets copies in place of rejects, if it is set. With RejectKeepsKey they keep their routing keys.
+	RejectQueue    string
+	RejectKeepsKey bool
+	// Headers are the manifest's. An error that a copy carries in one of them is cut where the copy would not fit a frame.
+	Headers topology.Headers
+	// Quorum says that the queue is a quorum queue.
+	Quorum bool
+	// SingleActive says that the queue sends its messages to one of its consumers, while the others stand by.
+	SingleActive bool
+	// AckEach sends every acknowledgement by itself.
+	AckEach bool
+	// Check, where it is set, refuses to consume from a broker of a version.
+	Check func(version string) error
+	// OnBlocked, where it is set, is told when the broker begins to take no copies, with its reason, and when it takes them
+	// again. It must return quickly.
+	OnBlocked func(reason string, blocked bool)
+	// Log receives warnings; nil discards them.
+	Log *slog.Logger
+}
+
+// Broker dials the nodes of one broker. It implements consumer.Transport.
+type Broker struct {
+	cfg   Config
+	nodes *amqp.Broker
+	// alone gives the next session a connection of its own: see endangers.
+	alone atomic.Bool
+}
+
+// NewBroker reads the configuration. It connects to nothing.
+func NewBroker(cfg Config) (*Broker, error) {
+	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
+	nodes, err := amqp.NewBroker(amqp.Config{
+		URL: cfg.URL, Credentials: cfg.Credentials, Addresses: cfg.Addresses, TLS: cfg.TLS,
+		VHost: cfg.VHost, Name: cfg.Name,
+		OnRenewalError: func(err error, expires time.Time) {
+			cfg.Log.Warn("the credentials could not be renewed, and the broker closes the connection when they expire; "+
+				"check Config.Credentials", "expires", expires, "error", err)
+		},
+	})
+	if err != nil {
+		return nil, fmt.Errorf("rabbitmq config: %w", err)
+	}
+	b := &Broker{cfg: cfg, nodes: nodes}
+	if named := nodes.VHost(); named != "" && named != cfg.VHost {
+		return nil, b.bindError(redeliver.ErrVHost, nodes.Address(), fmt.Sprintf(
+			"the URL names vhost %q, but the manifest names %q; remove the vhost from the URL, or use the manifest of that vhost", named, cfg.VHost), nil)
+	}
+	return b, nil
+}
+
+// Dial connects to the first node that answers. purpose becomes part of the
+// connection's name. The error is a *redeliver.BindError.
+func (b *Broker) Dial(ctx context.Context, purpose string) (*amqp.Conn, error) {
+	conn, err := b.nodes.Dial(ctx, purpose)
+	return conn, b.connectError(err)
+}
+
+// connectError words a failure for this broker's topic, whichever topic dialed.
+func (b *Broker) connectError(err error) error {
+	if failed, ok := errors.AsType[*amqp.DialError](err); ok {
+		return b.dialError(failed.Address, failed.Err)
+	} else if err != nil {
+		return b.dialError(b.nodes.Address(), err)
+	}
+	return nil
+}

@@ -1,0 +1,40 @@
+package rmqtransport
+
+import (
+	"context"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// AwaitMigration implements consumer.MigrationWatcher. A migration diverts new messages first, so a session that
+// receives deliveries does not poll.
+func (s *session) AwaitMigration(ctx context.Context, hasWaiting func() bool) bool {
+	for s.releases && !s.stopped.Load() {
+		last := s.delivered.Load()
+		if sleep.For(ctx, rmqtopology.PulsePoll) != nil {
+			break
+		}
+		if s.delivered.Load() != last || !hasWaiting() {
+			s.pulse = rmqtopology.PulseDetector{}
+		} else if s.pulse.Observe(s.countConsumers()) {
+			return true
+		}
+	}
+	return false
+}
+
+// countConsumers returns the queue's consumer count, or 0. It uses the consuming channel, because opening another could
+// exceed a channel limit and close the connection.
+func (s *session) countConsumers() int {
+	s.consuming.Lock()
+	defer s.consuming.Unlock()
+	if s.stopped.Load() || s.replacing.Load() {
+		return 0
+	}
+	// Stop and replace wait for the lock.
+	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop()
+	queue, _ := s.active.Load().ch.QueueDeclarePassive(s.queue, true, false, false, false, nil) // Receive reports errors
+	return queue.Consumers
+}

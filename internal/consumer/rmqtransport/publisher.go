@@ -1,0 +1,155 @@
+package rmqtransport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+var _ consumer.Publisher = (*Publisher)(nil)
+
+const (
+	// checkTimeout bounds the wait for the answer to a probe.
+	checkTimeout = 5 * time.Second
+	// targetChannels is how many channels the copies for one queue take at most, for 1,000 that are unconfirmed. They are in
+	// no order that could be kept: workers finish as they do, and a sequenced key has one copy on its way at a time.
+	targetChannels = 5
+)
+
+// Publisher publishes copies on a connection that never consumes: a broker that
+// blocks publishers must not hold up acknowledgements. Every target has
+// channels of its own, so that a hold queue that does not confirm holds up no
+// other. It implements consumer.Publisher.
+type Publisher struct {
+	broker *Broker
+	out    *amqp.Publisher
+	// rejectForbidden says that the broker has refused a copy in place of a reject since the last Check.
+	rejectForbidden atomic.Bool
+}
+
+// NewPublisher makes a publisher. It connects when it is first used.
+func NewPublisher(b *Broker) *Publisher {
+	return &Publisher{broker: b, out: amqp.NewPublisher(amqp.Options{
+		Dial: b.publisherDial(), PerKey: true, Channels: targetChannels, OnBlocked: b.cfg.OnBlocked,
+	})}
+}
+
+// Check implements consumer.Publisher. It fails only for a missing exchange or permission. A broker that blocks
+// publishers, refuses a further connection or does not answer can still be consumed from, and copies are tried later.
+func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarget) error {
+	p.rejectForbidden.Store(false)
+	checked := make(map[string]bool)
+	for _, target := range targets {
+		// The dead-letter route needs no permission, and its exchange may route a probe back to the work queue.
+		if checked[target.Exchange] || target.Name == p.broker.cfg.RejectQueue {
+			continue
+		}
+		checked[target.Exchange] = true
+		limited, cancel := context.WithTimeout(ctx, checkTimeout)
+		err := p.out.Probe(limited, target.Exchange)
+		cancel()
+		switch {
+		case errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrForbidden):
+			return p.broker.publishError(target, err)
+		case errors.Is(err, redeliver.ErrCredentials):
+			p.broker.cfg.Log.Warn("the connection for copies failed; it is opened again when needed", "error", err)
+			return nil
+		case err != nil:
+			return nil //nolint:nilerr // subscribing reports what keeps the consumer from working too
+		}
+	}
+	return nil
+}
+
+// Publish implements consumer.Publisher.
+func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
+	if c.Target.Name == p.broker.cfg.RejectQueue {
+		p.publishAsReject(c, done)
+		return
+	}
+	p.publish(p.out.Publish, c.Target, copyOf(c), done)
+}
+
+// publishAsReject publishes a copy by the route that a reject would take.
+func (p *Publisher) publishAsReject(c consumer.Copy, done func(error)) {
+	cfg, target := &p.broker.cfg, *c.Target
+	if cfg.RejectKeepsKey {
+		target.RoutingKey = c.Message.RoutingKey
+	}
+	// The broker also routes a reject by the keys in CC, which a copy does not have.
+	hasCC := cfg.RejectKeepsKey && c.Message.Headers[topology.HeaderCC] != nil
+	// An alarm ends only if consumers keep draining, so a dead letter does not wait for that.
+	_, blocked := p.out.Blocked()
+	if p.rejectForbidden.Load() || hasCC || blocked && cfg.LoopQueue == "" {
+		go done(consumer.ErrNoRejectCopy)
+		return
+	}
+	p.publish(p.out.PublishAnyKey, &target, copyOf(c), func(err error) {
+		if errors.Is(err, amqp.ErrForbidden) {
+			if !p.rejectForbidden.Swap(true) {
+				cfg.Log.Warn("the consumer may not publish by the dead-letter route, so it cannot confirm that a message arrives; "+
+					"grant write permission with the role confirming_consumer, and restart the consumer",
+					"queue", target.Name, "error", err)
+			}
+			err = consumer.ErrNoRejectCopy
+		}
+		done(err)
+	})
+}
+
+type sendFunc func(exchange, key string, msg amqp091.Publishing, done func(error))
+
+func (p *Publisher) publish(send sendFunc, target *topology.ManifestTarget, msg amqp091.Publishing, done func(error)) {
+	send(target.Exchange, target.RoutingKey, msg, func(err error) {
+		if err == nil {
+			done(nil)
+			return
+		}
+		var large *amqp.TooLargeError
+		if errors.As(err, &large) {
+			if msg := large.Message(); shorten(msg.Headers, p.broker.cfg.Headers.OfDeadLetter(), large.Size-large.Max) {
+				p.publish(send, target, msg, done)
+				return
+			}
+		}
+		switch {
+		case errors.Is(err, amqp.ErrUnsendable):
+			err = fmt.Errorf("%w: %w", consumer.ErrUnpublishable, err)
+		case errors.Is(err, amqp.ErrUnroutable), errors.Is(err, amqp.ErrNoExchange):
+			err = fmt.Errorf("%w: %w", consumer.ErrNoQueue, err)
+		case errors.Is(err, amqp.ErrNacked):
+			err = fmt.Errorf("%w: %w", redeliver.ErrRefused, err)
+		}
+		done(fmt.Errorf("publishing to queue %q through exchange %q with routing key %q: %w", target.Name, target.Exchange, target.RoutingKey, err))
+	})
+}
+
+// shorten takes so many bytes away from the error that a copy carries. It
+// returns false where the error has not so many.
+func shorten(headers amqp091.Table, names topology.Headers, over int) bool {
+	for _, name := range []string{names.Error, names.ErrorType} {
+		text, _ := headers[name].(string)
+		cut := min(over, len(text))
+		if cut > 0 {
+			headers[name] = strings.ToValidUTF8(text[:len(text)-cut], "")
+		}
+		over -= cut
+	}
+	return over <= 0
+}
+
+// Blocked implements consumer.Publisher.
+func (p *Publisher) Blocked() (reason string, blocked bool) { return p.out.Blocked() }
+
+// Close implements consumer.Publisher.
+func (p *Publisher) Close(ctx context.Context) error { return p.out.Close(ctx) }

@@ -1,0 +1,75 @@
+package rmqtransport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Sender sends an application's new messages. It implements publisher.Transport.
+type Sender struct{ out *amqp.Publisher }
+
+var _ publisher.Transport = (*Sender)(nil)
+
+// OpenSender connects. It does not probe exchanges, because an application's exchange may route a probe to consumers.
+func OpenSender(ctx context.Context, b *Broker) (*Sender, error) {
+	out := amqp.NewPublisher(amqp.Options{Dial: b.publisherDial(), Channels: targetChannels})
+	if err := out.Connect(ctx); err != nil {
+		_ = out.Close(ctx) // it has no connection
+		if bind, ok := errors.AsType[*redeliver.BindError](err); ok {
+			return nil, bind
+		}
+		return nil, err
+	}
+	return &Sender{out}, nil
+}
+
+// Send implements publisher.Transport.
+func (s *Sender) Send(msg *redeliver.Message, route topology.Destination, done func(error)) {
+	s.out.Publish(route.Exchange, route.RoutingKey, amqp091.Publishing{
+		Headers: amqp.Table(msg.Headers), Body: msg.Body, MessageId: msg.ID, Timestamp: msg.Timestamp, Type: msg.Type, ContentType: msg.ContentType,
+		ContentEncoding: msg.ContentEncoding, CorrelationId: msg.CorrelationID, ReplyTo: msg.ReplyTo, Priority: msg.Priority,
+	}, func(err error) { done(sendError(route, err)) })
+}
+
+// sendError translates the result of an attempt.
+func sendError(route topology.Destination, err error) error {
+	if err == nil {
+		return nil
+	}
+	if bind, ok := errors.AsType[*redeliver.BindError](err); ok {
+		if errors.Is(bind, redeliver.ErrUnreachable) || errors.Is(bind, redeliver.ErrRefused) {
+			return publisher.TemporaryError{Err: bind}
+		}
+		return bind
+	}
+	err = fmt.Errorf("exchange %q, routing key %q: %w", cmp.Or(route.Exchange, "amq.default"), route.RoutingKey, err)
+	switch {
+	case errors.Is(err, amqp.ErrUnroutable), errors.Is(err, amqp.ErrNoExchange):
+		return fmt.Errorf("%w: %w; apply the topic's Terraform configuration, or run redeliver verify to see what is missing", redeliver.ErrUnroutable, err)
+	case errors.Is(err, amqp.ErrForbidden):
+		return fmt.Errorf("%w: %w; grant what build_permissions returns for the role %s, or for %s if the message has a delay",
+			redeliver.ErrPermission, err, topology.AccessPublisher, topology.AccessDelayedPublisher)
+	case errors.Is(err, amqp.ErrUnsendable):
+		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err)
+	case errors.Is(err, amqp.ErrNacked): // a resend would duplicate the message in the other queues that it is routed to
+		return fmt.Errorf("%w: %w", redeliver.ErrRefused, err)
+	case errors.Is(err, amqp.ErrNotConnected):
+		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnreachable, err)}
+	case amqp.ReplyCode(err) == amqp091.PreconditionFailed: // one message closed the channel and would again
+		return fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)
+	default:
+		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)}
+	}
+}
+
+// Close implements publisher.Transport.
+func (s *Sender) Close(ctx context.Context) error { return s.out.Close(ctx) }

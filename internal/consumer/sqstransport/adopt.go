@@ -1,0 +1,83 @@
+package sqstransport
+
+import (
+	"context"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+)
+
+// longestBatchWindow is how long AWS Lambda may collect a batch. That time counts toward the 12 hours of a receive.
+const longestBatchWindow = 5 * time.Minute
+
+// Adopt returns a session of messages that AWS Lambda has received. The session delivers them and then ends with
+// io.EOF. It extends and settles them like messages that it received itself. If lambdaDeletes is true, it leaves
+// acked messages to Lambda, unless Flush is called.
+func (b *Broker) Adopt(messages []types.Message, lambdaDeletes bool) consumer.BatchSession {
+	s := newSession(b, len(messages))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.admit(messages) {
+		l.received = l.received.Add(-longestBatchWindow)
+		s.inbox <- l
+	}
+	close(s.inbox)
+	go s.keep()
+	if lambdaDeletes {
+		return &reportedSession{session: s}
+	}
+	return s
+}
+
+// reportedSession keeps the leases of acked messages until the invocation ends. Lambda then deletes the messages.
+type reportedSession struct {
+	*session
+	// acked has their tags. session.mu guards it.
+	acked []uint64
+}
+
+// Settle implements consumer.Session.
+func (s *reportedSession) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Duration) error {
+	if verb != consumer.VerbAck {
+		return s.session.Settle(d, verb, after)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.acked = append(s.acked, d.Tag)
+	return nil
+}
+
+// Flush implements consumer.BatchSession.
+func (s *reportedSession) Flush(ctx context.Context) {
+	s.takeAcked(func(l *lease) { s.deletes.add(l, false) })
+	s.session.Flush(ctx)
+}
+
+// Close implements consumer.Session.
+func (s *reportedSession) Close(ctx context.Context) error {
+	s.takeAcked(func(*lease) {})
+	return s.session.Close(ctx)
+}
+
+func (s *reportedSession) takeAcked(then func(*lease)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, tag := range s.acked {
+		if l := s.leases[tag]; l != nil {
+			s.take(l)
+			then(l)
+		}
+	}
+}
+
+// Flush implements consumer.BatchSession.
+func (s *session) Flush(ctx context.Context) { s.deletes.drain(ctx) }
+
+// NewPromptPublisher makes a publisher that hardly waits to fill a request, because its caller has a deadline.
+func NewPromptPublisher(b *Broker) *Publisher {
+	p := NewPublisher(b)
+	p.linger = sendLinger
+	return p
+}

@@ -1,0 +1,147 @@
+package sqstransport
+
+import (
+	"cmp"
+	"container/list"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+const (
+	// maxPendingRedrives bounds how many messages are remembered, and pendingRedriveTTL how long each is, after it was seen last.
+	maxPendingRedrives = 10_000
+	pendingRedriveTTL  = time.Hour
+	// unmovedPause is the wait between the receives of a failed message that no redrive policy moves.
+	unmovedPause = 5 * time.Minute
+)
+
+// pendingRedrives remembers messages that failed for good, until the redrive policy has
+// moved them: that takes as many more receives as they had left, and the handler
+// sees none of them.
+//
+// In a FIFO queue such a message would take those behind it along, each time, and
+// they would be spent too. So it is kept until none of its group is here, and only
+// then given back: whatever comes with it is handled, and was received once.
+type pendingRedrives struct {
+	mu    sync.Mutex
+	ids   map[string]*list.Element
+	order list.List // of *pendingRedrive, the one that was seen longest ago in front
+}
+
+type pendingRedrive struct {
+	id       string
+	receives int64
+	seen     time.Time
+}
+
+func newPendingRedrives() *pendingRedrives {
+	return &pendingRedrives{ids: make(map[string]*list.Element)}
+}
+
+// add remembers a message, which has been received so often.
+func (b *pendingRedrives) add(id string, receives int64, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.forget(id)
+	b.ids[id] = b.order.PushBack(&pendingRedrive{id, receives, now})
+	for first := b.order.Front(); first != nil; first = b.order.Front() {
+		g := first.Value.(*pendingRedrive)
+		if b.order.Len() <= maxPendingRedrives && now.Sub(g.seen) < pendingRedriveTTL {
+			return
+		}
+		b.forget(g.id)
+	}
+}
+
+// has says whether a message is remembered. One that has been received less
+// often than when it was seen last was moved, and has come back to be handled.
+func (b *pendingRedrives) has(id string, receives int64, now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.ids[id]
+	if e == nil {
+		return false
+	}
+	g := e.Value.(*pendingRedrive)
+	if receives <= g.receives || now.Sub(g.seen) >= pendingRedriveTTL {
+		b.forget(id)
+		return false
+	}
+	g.receives, g.seen = receives, now
+	b.order.MoveToBack(e)
+	return true
+}
+
+// redrive gives a message back that failed for good. s.mu is held.
+func (s *session) redrive(l *lease, now time.Time) {
+	s.b.redrives.add(l.id(), l.receives, now)
+	l.redriving = true
+	s.dig(l.group, l)
+}
+
+// dig gives back the messages of a group that are to be moved, when no others of
+// it are here: the first one last, as in Close. In a standard queue that is one,
+// at once. s.mu is held.
+func (s *session) dig(group string, only *lease) {
+	out := []*lease{only}
+	if s.b.fifo {
+		out = out[:0]
+		for _, l := range s.leases {
+			if l.group != group {
+				continue
+			}
+			if !l.redriving {
+				return
+			}
+			out = append(out, l)
+		}
+		slices.SortFunc(out, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) })
+	}
+	now := time.Now()
+	for _, l := range out {
+		s.drop(l)
+		s.b.redrives.add(l.id(), l.receives, now) // it was perhaps here for long
+		s.change(&change{lease: l, after: s.b.unmoved(l, now)}, s.b.fifo)
+	}
+}
+
+// unmoved returns how long a failed message stays hidden. The queue may allow more receives than the manifest says, and
+// a consumer may not read its policy. Only a count above every possible limit proves that the queue has no policy.
+func (b *Broker) unmoved(l *lease, now time.Time) (pause time.Duration) {
+	limit := b.maxReceives.Load()
+	if limit == 0 || l.receives <= limit {
+		return 0
+	}
+	finding := "allows more receives than the manifest's %d, so failed messages reach the dead-letter queue late; " +
+		"deploy the consumer with the current manifest"
+	if l.receives > sqstopology.MaxReceives {
+		pause = unmovedPause
+		finding = "lacks the redrive policy in the manifest (maxReceiveCount %d), so failed messages stay in it; " +
+			"deploy the current manifest or, if the consumer has it, apply the topic"
+	}
+	b.trouble.Lock()
+	defer b.trouble.Unlock()
+	until := now.Add(pause + problemLasts)
+	if until.Before(b.unmovedUntil) { // the graver finding stands
+		return pause
+	}
+	finding = fmt.Sprintf("queue %q "+finding, b.cfg.Queue.Name, limit)
+	if finding != b.unmovedWhy || now.After(b.unmovedUntil) {
+		b.cfg.Log.Error("a failed message is not in the dead-letter queue yet: "+finding,
+			"message_id", l.id(), "receives", l.receives, "max_receive_count", limit)
+	}
+	b.unmovedWhy, b.unmovedUntil = finding, until
+	return pause
+}
+
+// forget is called with b.mu held.
+func (b *pendingRedrives) forget(id string) {
+	if e := b.ids[id]; e != nil {
+		b.order.Remove(e)
+		delete(b.ids, id)
+	}
+}

@@ -1,0 +1,116 @@
+package sqstransport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// sendLinger is how long a new message waits for others to share its request. It is short because the caller waits too.
+const sendLinger = 2 * time.Millisecond
+
+// attributeName matches a name that SQS accepts, and reservedName one that it keeps for itself.
+var (
+	attributeName = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
+	reservedName  = regexp.MustCompile(`(?i)^(aws|amazon)\.`)
+)
+
+// Sender sends an application's new messages to the work queue. It implements publisher.Transport.
+type Sender struct {
+	out    *Publisher
+	target *topology.ManifestTarget
+}
+
+var _ publisher.Transport = (*Sender)(nil)
+
+// OpenSender checks that the broker's queue exists and that the caller may send to it.
+func OpenSender(ctx context.Context, b *Broker) (*Sender, error) {
+	s := &Sender{out: NewPromptPublisher(b), target: &topology.ManifestTarget{ManifestQueue: b.cfg.Queue}}
+	if err := s.out.Check(ctx, []*topology.ManifestTarget{s.target}); err != nil {
+		_ = s.Close(ctx) // it has sent nothing
+		return nil, err
+	}
+	return s, nil
+}
+
+// Send implements publisher.Transport.
+func (s *Sender) Send(msg *redeliver.Message, route topology.Destination, done func(error)) {
+	if err := checkHeaders(msg.Headers); err != nil {
+		done(fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err))
+		return
+	}
+	made, err := s.out.pack(consumer.Copy{Message: &redeliver.Message{Body: msg.Body, Headers: msg.Headers, RoutingKey: route.RoutingKey}, Target: s.target})
+	if err != nil {
+		done(fmt.Errorf("%w: its body and attributes exceed %d bytes; make it smaller", redeliver.ErrInvalidMessage, sqsapi.BytesMax))
+		return
+	}
+	made.entry.DelaySeconds, made.entry.MessageDeduplicationId = sqsapi.Seconds(route.Delay), nil
+	if route.DeduplicationID != "" {
+		made.entry.MessageDeduplicationId = aws.String(route.DeduplicationID)
+	}
+	made.done = func(err error) { done(s.sendError(err)) }
+	s.out.to(s.target).add(made, false)
+}
+
+// checkHeaders refuses headers that pack would drop or change, or that SQS would refuse.
+func checkHeaders(headers map[string]any) error {
+	n := 0
+	for name, value := range headers {
+		if name == headerTrace || name == consumer.HeaderDeadLetterSource { // these are system attributes
+			continue
+		}
+		n++
+		if len(name) > 256 || !attributeName.MatchString(name) || reservedName.MatchString(name) {
+			return fmt.Errorf("SQS does not accept the header name %q; use at most 256 letters, digits, '_', '-' and '.', without the prefix AWS. or Amazon.", name) //nolint:revive,staticcheck // the dot is part of the prefix
+		}
+		text, _ := value.(string)
+		if _, ok := attributeOf(value); !ok || legal(text) != text {
+			return fmt.Errorf("SQS does not accept the %T in header %q; use a number, a bool, bytes or printable text, and no empty value", value, name)
+		}
+	}
+	if n > maxAttributes {
+		return fmt.Errorf("it has %d headers including its id and trace context, and SQS allows %d; remove some", n, maxAttributes)
+	}
+	return nil
+}
+
+// sendError translates the result of an attempt.
+func (s *Sender) sendError(err error) error {
+	if err == nil {
+		return nil
+	}
+	said := fmt.Errorf("queue %q: %w", s.target.Name, sqsapi.Said(err))
+	response, answered := errors.AsType[*awshttp.ResponseError](err)
+	refused := answered && response.HTTPStatusCode() == http.StatusBadRequest && !sqsapi.Throttled(err) // the SDK knows only some codes as the client's fault
+	switch {
+	case sqsapi.Gone(err):
+		return fmt.Errorf("%w: %w; apply the topic's Terraform configuration", redeliver.ErrUnroutable, said)
+	case (refused || sqsapi.Hopeless(err)) && !sqsapi.TooLong(err):
+		return s.out.b.bindError(s.target.ManifestQueue, sqstopology.ActionSend, err)
+	case errors.Is(err, consumer.ErrUnpublishable):
+		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, said)
+	case sqsapi.Throttled(err):
+		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrRefused, said)}
+	default:
+		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, said)}
+	}
+}
+
+// Close implements publisher.Transport. It gives up the messages of cancelled calls.
+func (s *Sender) Close(ctx context.Context) error {
+	s.out.cancel()
+	return s.out.Close(ctx)
+}

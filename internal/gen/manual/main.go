@@ -1,0 +1,110 @@
+// Command manual writes the pages and the manual pages of the command, one for each of its commands.
+package main
+
+import (
+	"context"
+	"flag"
+	"log"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/cobra/doc"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/command"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+func main() {
+	markdown := flag.String("markdown", "", "the directory of the pages")
+	man := flag.String("man", "", "the directory of the manual pages")
+	flag.Parse()
+	if err := generate(*markdown, *man); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// picture adds to the page of the graph what it draws.
+func picture(page string) error {
+	id := rmqtopology.Identity{Topic: "orders", VHost: "shop"}
+	spec := rmqtopology.Spec{
+		Identity: id, DeadLetterQueue: id.DeadLetterQueueName(), ParkedQueue: id.ParkedQueueName(), Park: topology.ParkPublish,
+		HoldDelays: []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute},
+		Retry:      topology.RetryPolicy{Strategy: topology.Hybrid, MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter},
+		Bindings:   []rmqtopology.Binding{{Source: "shop.events", RoutingKey: "order.*"}},
+	}
+	m, err := spec.Manifest()
+	if err != nil {
+		return err
+	}
+	svg, err := command.Draw(context.Background(), brokers.All.Draw(m), "svg")
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(page+".svg", []byte(svg), 0o644); err != nil {
+		return err
+	}
+	text, err := os.ReadFile(page + ".md")
+	if err != nil {
+		return err
+	}
+	text = append(text, "### Example diagram\n\n"+
+		"A topic with the `hybrid` strategy, as SVG:\n\n"+
+		"![the topology of a topic](redeliver_graph.svg)\n"...)
+	return os.WriteFile(page+".md", text, 0o644)
+}
+
+func commands() *cobra.Command {
+	root := command.Root()
+	root.InitDefaultCompletionCmd()
+	return root
+}
+
+// sharePages lets the pages of dlq describe parked too, which has the same subcommands and flags.
+func sharePages(root *cobra.Command) {
+	for _, group := range root.Commands() {
+		switch group.Name() {
+		case "dlq":
+			for _, c := range group.Commands() {
+				c.Long += "\n\n`redeliver parked " + c.Name() + "` does the same for parked queues."
+			}
+		case "parked":
+			group.RemoveCommand(group.Commands()...)
+			group.Long = "Parked has the same subcommands and flags as [redeliver dlq](redeliver_dlq.md)."
+		}
+	}
+}
+
+func generate(markdown, man string) error {
+	// Pages of commands that are there no more go away.
+	for _, dir := range []string{markdown, man} {
+		if err := os.RemoveAll(dir); err != nil {
+			return err
+		}
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return err
+		}
+	}
+	// Where a page has a title, the registry's menu shows it.
+	title := func(file string) string {
+		name := strings.ReplaceAll(strings.TrimSuffix(filepath.Base(file), ".md"), "_", " ")
+		return "---\npage_title: \"" + name + "\"\n---\n\n"
+	}
+	link := func(name string) string { return name }
+	root := commands()
+	sharePages(root)
+	if err := doc.GenMarkdownTreeCustom(root, markdown, title, link); err != nil {
+		return err
+	}
+	if err := picture(filepath.Join(markdown, "redeliver_graph")); err != nil {
+		return err
+	}
+	// A date of its own would change the pages every day.
+	date := time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
+	header := doc.GenManHeader{Title: "REDELIVER", Section: "1", Source: "redeliver", Manual: "redeliver", Date: &date}
+	return doc.GenManTree(commands(), &header, man)
+}

@@ -1,0 +1,64 @@
+package kafkaops
+
+import (
+	"context"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+// Addresses implements [ops.Creator].
+func (b *Broker) Addresses(context.Context, topology.Manifest) ([]string, error) {
+	cfg, err := b.Config()
+	return cfg.Seeds(), err
+}
+
+// CreateMissing implements [ops.Creator].
+func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.Created)) error {
+	c, err := b.connect(ctx)
+	if err != nil {
+		return err
+	}
+	var (
+		derived []kafkatopology.Part
+		largest map[string]string // topics can share a dead-letter queue, which must accept the records of each
+	)
+	size := func(configs map[string]string) int64 {
+		return kafkatopology.Limit(configs[kafkatopology.MaxMessageBytes])
+	}
+	for _, m := range ops.StatedFirst(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Kafka.Existing }) {
+		parts := kafkatopology.Parts(m)
+		if err := c.create(ctx, parts[0].StandIn(nil), report); err != nil {
+			return err
+		}
+		live, err := kafkaadmin.ReadSettings(ctx, c.client, parts[0].Topic)
+		if err != nil {
+			return err
+		}
+		if configs := live[parts[0].Topic].Configs; largest == nil || size(configs) > size(largest) {
+			largest = configs
+		}
+		derived = append(derived, parts[1:]...)
+	}
+	for _, part := range derived {
+		if err := c.create(ctx, part.StandIn(largest), report); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *conn) create(ctx context.Context, q topology.KafkaQueue, report func(ops.Created)) error {
+	created, unknown, err := kafkaadmin.CreateMissing(ctx, c.client, q)
+	o := ops.Created{Kind: kafkaadmin.KindTopic, Name: q.Topic}
+	if len(unknown) > 0 {
+		o.Note = "without configs that this broker does not know: " + strings.Join(unknown, ", ")
+	}
+	if created {
+		report(o)
+	}
+	return err
+}

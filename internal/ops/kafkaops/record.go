@@ -1,0 +1,176 @@
+package kafkaops
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafkatransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+// messageOf is a record of a queue with what it says about its failure.
+func messageOf(m topology.Manifest, r *kgo.Record) ops.Message {
+	msg := kafkatransport.MessageOf(r)
+	if shove := kafkatopology.Headers(topology.Shove); m.Discovery != nil && msg.Headers[shove.OriginalQueue] != nil {
+		m.Headers = shove
+	}
+	dead := consumer.ParseDeadOf(m, msg)
+	if dead.FailedAt.IsZero() {
+		dead.FailedAt = r.Timestamp
+	}
+	next, bySpring := topology.HeaderInteger(msg.Headers[topology.Spring.Headers().RetryCount])
+	if bySpring && next > 1 && msg.Headers[topology.HeaderAttempts] == nil { // Spring counts the attempt that would follow
+		dead.Attempts, dead.RetryCount = int(next-1), int(next-2)
+	}
+	out := ops.NewMessage(m, dead)
+	for _, h := range r.Headers {
+		if h.Key == topology.HeaderMessageID { // handlers get it only as the id, but filters must see every header
+			if out.Headers == nil {
+				out.Headers = map[string]any{}
+			}
+			out.Headers[h.Key] = string(h.Value)
+		}
+	}
+	out.Group, out.OriginalRoutingKey = msg.RoutingKey, msg.RoutingKey // filters see the key as the routing key
+	out.Record = func() jsonl.Record { return exportOf(r) }
+	return out
+}
+
+// The properties of an exported record. An import ignores the first four, which say where the record was stored.
+const (
+	propertyTopic     = "topic"
+	propertyPartition = "partition"
+	propertyOffset    = "offset"
+	propertyTimestamp = "timestamp"
+	// propertyKey is absent if the key is null.
+	propertyKey = "key"
+	// propertyTombstone is "true" if the value is null.
+	propertyTombstone = "tombstone"
+	// propertyOrder lists the names of the headers, percent-encoded and separated by commas, unless they are sorted.
+	propertyOrder = "header_order"
+)
+
+// exportOf is a record as it is exported. A header that repeats is a list, and a null value is null.
+func exportOf(r *kgo.Record) jsonl.Record {
+	out := jsonl.Record{Broker: kafkatopology.Name, Headers: jsonl.Headers{}, Body: r.Value, Properties: map[string]string{
+		propertyTopic: r.Topic, propertyPartition: strconv.Itoa(int(r.Partition)),
+		propertyOffset: strconv.FormatInt(r.Offset, 10), propertyTimestamp: r.Timestamp.UTC().Format(time.RFC3339Nano),
+	}}
+	if r.Key != nil {
+		out.Properties[propertyKey] = jsonl.Escape(string(r.Key))
+	}
+	if r.Value == nil {
+		out.Properties[propertyTombstone] = "true"
+	}
+	values := map[string][]any{}
+	var names []string
+	for _, h := range r.Headers {
+		var value any
+		if h.Value != nil {
+			value = jsonl.Escape(string(h.Value))
+		}
+		name := jsonl.Escape(h.Key)
+		names, values[name] = append(names, name), append(values[name], value)
+	}
+	for name, list := range values {
+		if out.Headers[name] = list; len(list) == 1 {
+			out.Headers[name] = list[0]
+		}
+	}
+	if !slices.IsSorted(names) {
+		for i, name := range names {
+			names[i] = url.PathEscape(name)
+		}
+		out.Properties[propertyOrder] = strings.Join(names, ",")
+	}
+	return out
+}
+
+// importOf is the reverse of exportOf, as far as a producer can set it.
+func importOf(r *jsonl.Record) (*kgo.Record, error) {
+	if r.Broker != kafkatopology.Name {
+		return nil, r.OtherBroker(kafkatopology.Name, "Kafka")
+	}
+	err := r.CheckProperties("Kafka",
+		propertyTopic, propertyPartition, propertyOffset, propertyTimestamp, propertyKey, propertyTombstone, propertyOrder)
+	if err != nil {
+		return nil, err
+	}
+	out := &kgo.Record{Value: r.Body}
+	switch tombstone, set := r.Properties[propertyTombstone]; {
+	case set && (tombstone != "true" || len(r.Body) > 0):
+		return nil, fmt.Errorf(`property %q must be "true", with an empty body: remove it to import the body`,
+			propertyTombstone)
+	case set:
+		out.Value = nil
+	case r.Body == nil:
+		out.Value = []byte{}
+	}
+	if escaped, set := r.Properties[propertyKey]; set {
+		key, err := jsonl.Unescape(escaped)
+		if err != nil {
+			return nil, fmt.Errorf("property %q: %w", propertyKey, err)
+		}
+		out.Key = []byte(key)
+	}
+	out.Headers, err = headersOf(r)
+	return out, err
+}
+
+// headersOf follows the exported order. Headers that an edit added come last, by name.
+func headersOf(r *jsonl.Record) (headers []kgo.RecordHeader, err error) {
+	left := map[string][]kgo.RecordHeader{}
+	for name, value := range r.Headers {
+		if left[name], err = valuesOf(name, value); err != nil {
+			return nil, fmt.Errorf("header %.60q: %w", name, err)
+		}
+	}
+	for encoded := range strings.SplitSeq(r.Properties[propertyOrder], ",") {
+		if name, err := url.PathUnescape(encoded); err == nil && len(left[name]) > 0 {
+			headers, left[name] = append(headers, left[name][0]), left[name][1:]
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(left)) {
+		headers = append(headers, left[name]...)
+	}
+	return headers, nil
+}
+
+func valuesOf(escaped string, value any) ([]kgo.RecordHeader, error) {
+	name, err := jsonl.Unescape(escaped)
+	if err != nil {
+		return nil, err
+	}
+	list, repeated := value.([]any)
+	if !repeated {
+		list = []any{value}
+	}
+	headers := make([]kgo.RecordHeader, len(list))
+	for i, item := range list {
+		headers[i].Key = name
+		switch item := item.(type) {
+		case nil:
+		case string:
+			raw, err := jsonl.Unescape(item)
+			if err != nil {
+				return nil, err
+			}
+			headers[i].Value = []byte(raw)
+		default:
+			return nil, errors.New("the value is not text: write a string, null, or a list of those")
+		}
+	}
+	return headers, nil
+}

@@ -1,0 +1,102 @@
+// Package natsops operates topics on NATS JetStream. It reads messages by sequence, so a scan changes nothing.
+package natsops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"sync"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// Access is how NATS is reached. The environment has the other connection settings.
+type Access struct {
+	// URL replaces the one in the environment. It must have no credentials.
+	URL string
+	// Domain replaces the JetStream domain of a manifest and of the environment.
+	Domain string
+	// Prefix limits discovery to the streams whose names start with it.
+	Prefix string
+	// StatusOnly gets replies in a part of the operator's inbox. A user who may subscribe only to that part cannot see
+	// the messages that operators read.
+	StatusOnly bool
+}
+
+// Broker is one account on NATS. It is safe for concurrent use.
+type Broker struct {
+	access Access
+
+	mu sync.Mutex
+	// conns are the connections by their inbox prefix and domain.
+	conns map[[2]string]*natsapi.Conn
+}
+
+// New does not connect.
+func New(access Access) *Broker { return &Broker{access: access, conns: map[[2]string]*natsapi.Conn{}} }
+
+// Open binds a manifest to the connection.
+func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
+	inbox := natstopology.DiscoveryInbox
+	if m.Discovery == nil {
+		inbox = natstopology.InboxPrefix(m.Topic, topology.AccessOperator)
+	}
+	conn, err := b.connect(ctx, inbox, natstopology.DomainOf(m))
+	if err != nil {
+		return nil, err
+	}
+	return newTopic(conn, m), nil
+}
+
+// Close ends the connections.
+func (b *Broker) Close() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, conn := range b.conns {
+		conn.Close()
+	}
+}
+
+func (b *Broker) connect(ctx context.Context, inbox, domain string) (*natsapi.Conn, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.access.StatusOnly {
+		inbox += ".status"
+	}
+	key := [2]string{inbox, domain}
+	if conn := b.conns[key]; conn != nil && !conn.IsClosed() {
+		return conn, nil
+	}
+	cfg, err := b.Config(domain)
+	if err != nil {
+		return nil, err
+	}
+	cfg.Name, cfg.Inbox = "redeliver command", inbox
+	conn, err := natsapi.Dial(ctx, cfg)
+	if err == nil {
+		b.conns[key] = conn
+	}
+	return conn, err
+}
+
+// Config reads the connection settings from the flags and the environment. domain is the manifest's.
+func (b *Broker) Config(domain string) (natsapi.Config, error) {
+	given, err := ops.URLSetting("nats-url", b.access.URL, natsadmin.EnvName)
+	if err != nil {
+		return natsapi.Config{}, err
+	}
+	if domain = cmp.Or(b.access.Domain, domain); domain != "" {
+		given["domain"] = domain
+	}
+	settings := natsadmin.Settings{Given: given, Getenv: os.Getenv}
+	if settings.Text("url") == "" {
+		return natsapi.Config{}, fmt.Errorf("no NATS server is set: set --nats-url or %s, such as nats://localhost:4222",
+			natsadmin.EnvName("url"))
+	}
+	return settings.Read()
+}

@@ -1,0 +1,37 @@
+package natsops
+
+import (
+	"context"
+	"maps"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natstransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+type topic struct {
+	ops.Failed[*natstransfer.Message]
+	conn *natsapi.Conn
+	m    topology.Manifest
+}
+
+func newTopic(conn *natsapi.Conn, m topology.Manifest) *topic {
+	return &topic{conn: conn, m: m, Failed: ops.Failed[*natstransfer.Message]{
+		Manifest: m,
+		Message:  func(_ topology.ManifestQueue, from *natstransfer.Message) ops.Message { return messageOf(m, from) },
+		Edited:   edited,
+		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*natstransfer.Message], error) {
+			return natstransfer.Open(conn, m, q), nil
+		},
+	}}
+}
+
+func edited(_ topology.ManifestQueue, from *natstransfer.Message, body []byte, mark string) *natstransfer.Message {
+	made := *from
+	made.Data, made.Header = body, map[string][]string{}
+	maps.Copy(made.Header, from.Header)
+	made.Header.Set(topology.HeaderEdited, mark)
+	return &made
+}

@@ -1,0 +1,81 @@
+package natsops
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natstransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
+	return natsadmin.Verify(ctx, t.conn, t.m)
+}
+
+// Statuses returns the status of each topic.
+func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
+	return ops.EachStatus(ctx, b.Open, manifests)
+}
+
+func (t *topic) Status(ctx context.Context) (ops.Status, error) {
+	queues := ops.QueuesOf(t.m)
+	for i := range queues {
+		switch q, err := &queues[i], t.read(ctx, &queues[i]); {
+		case natsapi.IsMissing(err):
+			q.Missing = true
+		case natsapi.IsDenied(err):
+			q.Unseen = err.Error()
+		case err != nil:
+			return ops.Status{}, err
+		}
+	}
+	return ops.NewStatus(t.m, queues,
+		"On NATS, messages that wait for a retry count as unacked. Consumers are waiting pull requests, and are unknown under load."), nil
+}
+
+func (t *topic) read(ctx context.Context, q *ops.Queue) error {
+	js := q.Manifest.JetStream
+	q.Objects = []string{js.Stream, js.Stream + "/" + js.Consumer}
+	stream, err := t.conn.Stream(ctx, js.Stream)
+	if err != nil {
+		return err
+	}
+	if stream.Cluster != nil && len(stream.Cluster.Replicas) > 0 && stream.Cluster.Leader == "" {
+		q.State = "without a leader"
+		return nil
+	}
+	if natstopology.IsClosed(js.Stream, stream.Settings()) {
+		q.State = "closed by an interrupted delete (run terraform apply)"
+	}
+	if stream.State.Msgs > 0 && !js.Existing {
+		q.Oldest = stream.State.FirstTime
+	}
+	c, err := t.conn.Consumer(ctx, js.Stream, js.Consumer)
+	if err != nil && (q.Role == topology.RoleWork || !natsapi.IsMissing(err)) { // a dead-letter queue works without its consumer
+		return err
+	}
+	if stranded, err := t.conn.Stranded(ctx, stream, c); stranded > 0 && err == nil {
+		q.State = fmt.Sprintf("stuck with %d of its messages past max_deliver (remove it, and run terraform apply)",
+			stranded)
+	}
+	unacked, total := int64(c.NumAckPending), int64(natstransfer.Count(stream))
+	if q.Role == topology.RoleWork {
+		total = int64(c.NumPending) + unacked //nolint:gosec // no stream has 2^63 messages
+	}
+	q.Messages, q.Unacked, q.Ready = &total, &unacked, new(max(0, total-unacked))
+	f := flow{Consumer: c, oldest: q.Oldest}
+	if !f.isPulled() && f.isSilent() && (unacked == 0 || q.Role != topology.RoleWork) ||
+		c.NumWaiting > 0 && c.NumPending == 0 {
+		q.Consumers = &c.NumWaiting
+	}
+	if q.Role == topology.RoleWork {
+		q.Due = q.Ready
+		f.report(q)
+	}
+	return nil
+}

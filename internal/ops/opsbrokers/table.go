@@ -1,0 +1,141 @@
+package opsbrokers
+
+import (
+	"context"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/importconfig"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/kafkaops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/natsops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/redisops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqsops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/audit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// Kinds are the brokers that a flag selects. RabbitMQ is the default, and the command connects to it with prompts.
+var Kinds = []Kind{
+	{
+		Name: sqstopology.Name, Place: "an Amazon SQS region", ScopeFlag: "region",
+		Flags: []Flag{
+			{"region", "AWS region (default: from the manifest, the queue's URL or ARN, or the AWS configuration); the AWS SDK finds the credentials"},
+			{"profile", "AWS profile (or AWS_PROFILE)"},
+			{"endpoint", "Amazon SQS endpoint URL, for an emulator or a VPC endpoint (or AWS_ENDPOINT_URL_SQS)"},
+		},
+		New: func(s Settings) Broker {
+			return sqsops.New(sqsops.Access{Region: s.Flag("region"), Profile: s.Flag("profile"), Endpoint: s.Flag("endpoint"), Prefix: s.Prefix, Version: s.Version})
+		},
+		AuditRules: sqstopology.AuditRules(), ImportConfig: importer(sqsops.WriteConfig), Locate: sqsops.Locate,
+	},
+	{
+		Name: natstopology.Name, Place: "a NATS account", RoutesByKey: true,
+		Flags: []Flag{
+			{"nats-url", "NATS servers, such as nats://host:4222 (or REDELIVER_NATS_URL); credentials and TLS come from REDELIVER_NATS_* variables"},
+			{"nats-domain", "JetStream domain (default: from the manifest, or REDELIVER_NATS_DOMAIN)"},
+		},
+		New: func(s Settings) Broker {
+			return natsops.New(natsops.Access{
+				URL: s.Flag("nats-url"), Domain: s.Flag("nats-domain"), Prefix: s.Prefix, StatusOnly: s.StatusOnly,
+			})
+		},
+		AuditRules: natstopology.AuditRules(), ImportConfig: importer(natsops.WriteConfig),
+	},
+	{
+		Name: redistopology.Name, Place: "a Redis database",
+		Flags: []Flag{
+			{"redis-url", "Redis server, such as redis://host:6379/0 or redis+sentinel://a,b/master (or REDELIVER_REDIS_URL); credentials and TLS come from REDELIVER_REDIS_* variables"},
+		},
+		New: func(s Settings) Broker {
+			return redisops.New(redisops.Access{URL: s.Flag("redis-url"), Prefix: s.Prefix})
+		},
+		AuditRules: redistopology.AuditRules(), ImportConfig: importer(redisops.WriteConfig),
+	},
+	{
+		Name: kafkatopology.Name, Place: "a Kafka cluster",
+		Flags: []Flag{
+			{"kafka-brokers", "Kafka bootstrap servers, such as host:9092,other:9092 (or REDELIVER_KAFKA_BROKERS); " +
+				"credentials and TLS come from REDELIVER_KAFKA_* variables"},
+		},
+		New: func(s Settings) Broker {
+			return kafkaops.New(kafkaops.Access{Brokers: s.Flag("kafka-brokers"), Prefix: s.Prefix})
+		},
+		AuditRules: kafkatopology.AuditRules(), ImportConfig: importer(kafkaops.WriteConfig),
+	},
+}
+
+// Kind is what the command needs to know about a broker.
+type Kind struct {
+	// Name is the broker's name in manifests, and the flag that selects it.
+	Name string
+	// Place is what that flag selects, in words.
+	Place string
+	// Flags are the connection flags. The first one implies the selecting flag if a name is looked up.
+	Flags []Flag
+	// ScopeFlag is the flag whose value is the scope of an [ops.Place], if the broker has several.
+	ScopeFlag string
+	// RoutesByKey says that a routing key addresses a message without an exchange.
+	RoutesByKey bool
+	// New must not connect, or read the environment.
+	New          func(Settings) Broker
+	AuditRules   []topology.AuditRule
+	ImportConfig Importer
+	// Locate, if set, reads a queue's address that also names its broker.
+	Locate func(string) (ops.Name, bool)
+}
+
+// Flag is a command-line flag whose value is text.
+type Flag struct{ Name, Usage string }
+
+// Settings are what the command line says.
+type Settings struct {
+	// Flag returns the value of one of a kind's flags.
+	Flag func(name string) string
+	// Prefix limits discovery, audit and import to the names that start with it. Version is the product's.
+	Prefix, Version string
+	// StatusOnly says that the command needs only counts and settings.
+	StatusOnly bool
+}
+
+// Importer writes Terraform configuration for a broker that its kind's New returned.
+type Importer func(context.Context, Broker, importconfig.Options) (*importconfig.File, error)
+
+func importer[B Broker](write func(context.Context, B, importconfig.Options) (*importconfig.File, error)) Importer {
+	return func(ctx context.Context, b Broker, o importconfig.Options) (*importconfig.File, error) {
+		return write(ctx, b.(B), o)
+	}
+}
+
+// KindOf returns the table's entry for a broker; the zero value if it has none.
+func KindOf(name string) Kind {
+	if at := slices.IndexFunc(Kinds, func(k Kind) bool { return k.Name == name }); at >= 0 {
+		return Kinds[at]
+	}
+	return Kind{}
+}
+
+// AuditRules lists the audit rules of all brokers.
+func AuditRules() []topology.AuditRule {
+	rules := slices.Clone(audit.Rules())
+	for _, k := range Kinds {
+		rules = append(rules, k.AuditRules...)
+	}
+	return rules
+}
+
+// Locate reads a queue's address that also names its broker, such as an ARN.
+func Locate(text string) (ops.Name, bool) {
+	for _, k := range Kinds {
+		if k.Locate == nil {
+			continue
+		}
+		if name, ok := k.Locate(text); ok {
+			return name, true
+		}
+	}
+	return ops.Name{}, false
+}

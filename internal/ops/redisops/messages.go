@@ -1,0 +1,30 @@
+package redisops
+
+import (
+	"context"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redistransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+type topic struct {
+	ops.Failed[*redistransfer.Entry]
+	conn *redisapi.Conn
+	m    topology.Manifest
+}
+
+func newTopic(conn *redisapi.Conn, m topology.Manifest) *topic {
+	return &topic{conn: conn, m: m, Failed: ops.Failed[*redistransfer.Entry]{
+		Manifest: m,
+		Message:  func(q topology.ManifestQueue, e *redistransfer.Entry) ops.Message { return messageOf(m, *q.Redis, e) },
+		Edited: func(q topology.ManifestQueue, e *redistransfer.Entry, body []byte, mark string) *redistransfer.Entry {
+			return e.With(bodyFieldOf(m, *q.Redis, e), string(body)).With(topology.HeaderEdited, mark)
+		},
+		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*redistransfer.Entry], error) {
+			return redistransfer.Open(conn, m, q), nil
+		},
+	}}
+}

@@ -1,0 +1,121 @@
+package redisops
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+)
+
+func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
+	return redisadmin.Verify(ctx, t.conn, t.m)
+}
+
+// Statuses returns the status of each topic.
+func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
+	return ops.EachStatus(ctx, b.Open, manifests)
+}
+
+func (t *topic) Status(ctx context.Context) (ops.Status, error) {
+	queues := ops.QueuesOf(t.m)
+	notes := []string{"On Redis, delayed messages wait for a retry. " +
+		"Consumers are those seen in the last minute, and are unknown while a queue is idle."}
+	for i := range queues {
+		q := &queues[i]
+		want := q.Manifest.Redis
+		q.Objects = []string{want.Stream, redistopology.GroupObject(want.Stream, want.Group), t.conn.Address}
+		live, keyType, err := redisadmin.Read(ctx, t.conn, want.Stream)
+		switch group, found := live.Group(want.Group); {
+		case redisapi.IsDenied(err):
+			q.Unseen = err.Error()
+		case err != nil:
+			return ops.Status{}, err
+		case keyType != redisapi.TypeStream, !found && q.Role == topology.RoleWork: // a dead-letter queue works without its group
+			q.Missing = true
+		case q.Role != topology.RoleWork:
+			count(q, live, group)
+		default:
+			more, err := t.readWork(ctx, q, live, group)
+			if err != nil {
+				return ops.Status{}, fmt.Errorf("reading stream %q: %w", live.Name, err)
+			}
+			notes = append(notes, more...)
+		}
+	}
+	s := ops.NewStatus(t.m, queues, notes...)
+	s.CountsRunning = true
+	return s, nil
+}
+
+// readWork counts the messages of the work queue, and adds its problems.
+func (t *topic) readWork(
+	ctx context.Context, q *ops.Queue, s redistopology.Stream, g redistopology.Group,
+) (notes []string, err error) {
+	least := int64(-1) // of the unread entries, if they are too many to count
+
+	pastFirst := redisapi.CompareIDs(g.LastDeliveredID, s.FirstID) >= 0 // otherwise all entries are unread
+	if g.Unread < 0 || g.Unread > 0 && pastFirst && !redisadmin.CountersAreExact(ctx, t.conn) {
+		switch n, exact, err := redisadmin.CountUnread(ctx, t.conn, s.Name, g); {
+		case err != nil:
+			return nil, err
+		case exact:
+			g.Unread = n
+		case g.Unread < 0 && n > 0:
+			least = n
+		case g.Unread >= ops.ManyMessages:
+			notes = append(notes, fmt.Sprintf("After a restart, Redis before 7.4 can overstate the backlog of %q. "+
+				"With +xrange on its stream, status counts up to 10,000 entries itself.", q.Name))
+		}
+	}
+	count(q, s, g)
+	retries, err := redisadmin.CountDue(ctx, t.conn, s.Name, g)
+	if err != nil {
+		return nil, err
+	}
+	if unread := max(g.Unread, least); unread >= 0 {
+		q.Due = new(unread + g.InFlight + retries)
+	}
+	failing, err := redisadmin.LatestFailed(ctx, t.conn, s, g, ops.ManyMessages)
+	switch {
+	case q.Messages != nil && q.Consumers != nil && *q.Consumers == 0: // the status says that already
+	case g.Active == 0 && (g.InFlight > 0 || g.Overdue):
+		q.ReportStall(redistopology.ActiveWithin)
+	case failing:
+		q.ReportOutage(fmt.Sprintf("its last %d messages all failed", ops.ManyMessages))
+	}
+	for _, f := range redisadmin.Audit(s, t.m, topology.RoleWork) {
+		if f.Rule != redistopology.RuleExpires && f.Rule != redistopology.RulePendingAbandoned { // verify has these
+			q.Problems = append(q.Problems, f.Consequence+" "+f.Fix)
+		}
+	}
+	if note := redistopology.StaleCountersNote(s, g); note != "" {
+		notes = append(notes, note)
+	}
+	return notes, err
+}
+
+func count(q *ops.Queue, s redistopology.Stream, g redistopology.Group) {
+	ready, oldest := g.Unread, g.OldestID
+	if q.Role != topology.RoleWork { // its handlers delete what they ack
+		ready, oldest = max(0, s.Length-g.InFlight-g.Waiting), s.FirstID
+		q.Messages = &s.Length
+	} else if ready >= 0 {
+		q.Messages = new(ready + g.InFlight + g.Waiting)
+	}
+	q.Unacked, q.Delayed, q.Oldest = &g.InFlight, &g.Waiting, redistopology.AddedAt(oldest)
+	if ready >= 0 {
+		q.Ready = &ready
+	} else {
+		q.Unseen = fmt.Sprintf("Redis cannot count the unread messages of group %q until it has read to the end of stream %q, "+
+			"because entries were deleted or the group started midway; allow +xrange to count them", g.Name, s.Name)
+	}
+	// Redis 7.0 does not see a consumer that reads nothing, and another library's is not seen while it is busy.
+	if g.Active > 0 || ready > 0 && g.InFlight == int64(g.Abandoned) {
+		q.Consumers = &g.Active
+	}
+}

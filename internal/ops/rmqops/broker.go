@@ -1,0 +1,133 @@
+// Package rmqops operates topics on RabbitMQ: the management API tells how queues are, and messages are read and moved over
+// AMQP.
+//
+//	broker.go    the connections, which all topics share
+//	status.go    Verify and Status
+//	messages.go  Peek, Move and Purge
+//	advice.go    what to do about an error
+//	discover.go  the topics of a vhost
+//	audit.go     Audit, of a live broker or a definitions file
+package rmqops
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Access is how the broker is reached, and as whom.
+type Access struct {
+	Config rmqadmin.Config
+	// AMQP is how a vhost is reached over AMQP.
+	AMQP func(vhost string) (*amqp.Broker, error)
+}
+
+// Broker is a RabbitMQ broker. It is safe for concurrent use.
+type Broker struct {
+	find func(context.Context) (Access, error)
+
+	mu     sync.Mutex
+	access *Access          // nil until it is needed
+	client *rmqadmin.Client // as access
+}
+
+// New is the broker that find says how to reach. It is called when a topic is opened, and again only after an error.
+func New(find func(context.Context) (Access, error)) *Broker { return &Broker{find: find} }
+
+// Open binds a manifest to the broker.
+func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
+	access, err := b.reach(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t := &topic{Broker: b, access: access, m: m}
+	t.Failed = t.failed()
+	return t, nil
+}
+
+// AMQPConfig returns the settings of an AMQP connection to a vhost.
+func (b *Broker) AMQPConfig(ctx context.Context, vhost string) (amqp.Config, error) {
+	access, err := b.reach(ctx)
+	if err != nil {
+		return amqp.Config{}, err
+	}
+	broker, err := access.AMQP(vhost)
+	if err != nil {
+		return amqp.Config{}, err
+	}
+	return broker.Config(), nil
+}
+
+// Close ends connections that are idle.
+func (b *Broker) Close() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.client != nil {
+		b.client.Close()
+	}
+}
+
+func (b *Broker) reach(ctx context.Context) (Access, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.access == nil {
+		access, err := b.find(ctx)
+		if err != nil {
+			return Access{}, err
+		}
+		b.access = &access
+	}
+	return *b.access, nil
+}
+
+// Admin is the client of the management API. A broker that does not answer, or does not know the user, is said here and
+// not of every object.
+func (b *Broker) Admin(ctx context.Context) (*rmqadmin.Client, error) {
+	access, err := b.reach(ctx)
+	if err != nil {
+		return nil, err
+	}
+	client, err := b.shared(access.Config)
+	if err != nil {
+		return nil, err
+	}
+	_, err = client.Ping(ctx) // which asks until it was answered once
+	return client, err
+}
+
+// shared makes the client once. That takes no request.
+func (b *Broker) shared(cfg rmqadmin.Config) (*rmqadmin.Client, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.client != nil {
+		return b.client, nil
+	}
+	switch {
+	case len(cfg.Endpoints) == 0:
+		return nil, fmt.Errorf("no RabbitMQ management API URL is set: set --management-url or %s, such as http://localhost:15672; "+
+			"for another broker, pass its flag (see --help)", config.EnvName("endpoints"))
+	case cfg.Anonymous():
+		return nil, fmt.Errorf("no username is set: set --username, %s, or a token", config.EnvName("username"))
+	}
+	cfg.AMQPEndpoints = nil // nothing is deleted here
+	cfg.External = false
+	var err error
+	b.client, err = rmqadmin.New(cfg)
+	return b.client, err
+}
+
+// topic is one topic of the broker.
+type topic struct {
+	*Broker
+	ops.Failed[*amqp091.Delivery]
+	access Access
+	m      topology.Manifest
+}

@@ -1,0 +1,126 @@
+package rmqops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/importconfig"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/rmqdiscover"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// WriteConfig reads a live vhost and writes its configuration.
+func WriteConfig(ctx context.Context, broker *Broker, vhost string, o importconfig.Options) (*importconfig.File, error) {
+	if _, err := o.Chosen(topology.ConventionsAndCustom(), "RabbitMQ"); err != nil {
+		return nil, err
+	}
+	client, err := broker.Admin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if client.VHostGone(ctx, vhost) { // its lists are empty
+		return nil, fmt.Errorf("vhost %q does not exist", vhost)
+	}
+	snapshot, err := client.Snapshot(ctx, vhost)
+	if err != nil {
+		return nil, err
+	}
+	return WriteSnapshotConfig([]definitions.Snapshot{snapshot}, o)
+}
+
+// WriteSnapshotConfig writes one configuration for one or more vhosts. One without a name is the default vhost.
+func WriteSnapshotConfig(vhosts []definitions.Snapshot, o importconfig.Options) (*importconfig.File, error) {
+	chosen, err := o.Chosen(topology.ConventionsAndCustom(), "RabbitMQ")
+	if err != nil {
+		return nil, err
+	}
+	file := importconfig.NewFile()
+	var names []string
+	for _, s := range vhosts {
+		s.VHost = cmp.Or(s.VHost, rmqtopology.DefaultVHost)
+		skipped := len(file.Skipped)
+		w := &configWriter{
+			File: file, v: rmqdiscover.NewIndex(s), custom: adopt.New(s),
+			policies:  routes.New(routes.VHost{Policies: s.Policies}),
+			addresses: map[destination]address{}, owned: map[destination]bool{}, policyLabels: map[string]string{},
+		}
+		w.vhost(chosen, o.Group)
+		for i := skipped; i < len(file.Skipped) && len(vhosts) > 1; i++ {
+			file.Skipped[i].VHost = s.VHost
+		}
+		names = append(names, s.VHost)
+	}
+	file.Where, file.Place = "vhosts "+topology.QuotedList(names), map[string]any{"vhosts": names}
+	if len(names) == 1 {
+		file.Where, file.Place["vhost"] = fmt.Sprintf("vhost %q", names[0]), names[0]
+	}
+	return file, nil
+}
+
+// configWriter writes the configuration of one vhost.
+type configWriter struct {
+	*importconfig.File
+	v      *rmqdiscover.Index
+	custom *adopt.VHost
+	// owned are the queues and exchanges of the configuration. addresses has those that others can refer to by name.
+	owned     map[destination]bool
+	addresses map[destination]address
+	// policies finds policies by queue, and policyLabels has the names of their resources.
+	policies     *routes.Map
+	policyLabels map[string]string
+}
+
+// destination is a queue or an exchange.
+type destination struct {
+	name     string
+	exchange bool
+}
+
+func destinationOf(b rmqtopology.Binding) destination {
+	return destination{b.Destination, b.DestinationType == rmqtopology.BindingToExchange}
+}
+
+// fits reports whether a topic keeps its convention, and adds a note if drift prevents that.
+func (w *configWriter) fits(t rmqdiscover.Topic) bool {
+	fits, drift := w.v.Fit(t, w.custom)
+	if drift != "" {
+		w.Note(t.Topic, "it is imported as custom, because it differs from the %s convention: %s. With --convention %s the plan repairs it", t.Convention, drift, t.Convention)
+	}
+	return fits
+}
+
+// address is a resource's type and name.
+type address struct{ kind, label string }
+
+func (w *configWriter) vhost(chosen []topology.Convention, group string) {
+	withCustom := slices.Contains(chosen, topology.Custom)
+	naming := slices.DeleteFunc(slices.Clone(chosen), func(c topology.Convention) bool { return c == topology.Custom })
+	for _, r := range w.v.Topics(naming, group, func(r rmqdiscover.Topic) bool { return !withCustom || w.fits(r) }) {
+		w.topic(r)
+		w.Topics = append(w.Topics, r.Topic)
+	}
+	var rest []string
+	for _, q := range w.v.Queues {
+		switch why := w.leftOut(q.Name); {
+		case w.owned[destination{name: q.Name}]:
+			w.Adopted = append(w.Adopted, q.Name)
+		case why != "":
+			w.Skip(q.Name, why)
+		case !withCustom:
+			w.Skip(q.Name, "it follows none of the chosen conventions; add custom to --convention")
+		default:
+			rest = append(rest, q.Name)
+		}
+	}
+	w.customQueues(rest)
+	w.writePolicies(withCustom)
+	for _, b := range w.v.Dangling {
+		w.Notes = append(w.Notes, fmt.Sprintf("the binding of %q to %q with the key %q is skipped: the file does not define both of them", b.Source, b.Destination, b.RoutingKey))
+	}
+}

@@ -1,0 +1,95 @@
+package rmqops
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/importconfig"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// skipsPolicy says why no policy resource can have a policy, or "" if one can.
+func skipsPolicy(p rmqtopology.Policy) string {
+	all := p.Name + p.Pattern + topology.CanonicalJSON(p.Definition)
+	switch {
+	case p.Operator:
+		return "the provider does not manage operator policies"
+	case isOwn(p):
+		return "it belongs to a queue's resource"
+	case len(p.Definition) == 0:
+		return "it has no settings"
+	case importconfig.Text(all).AsString() != all:
+		return "Terraform would change its text to Unicode form NFC"
+	}
+	return ""
+}
+
+func isOwn(p rmqtopology.Policy) bool {
+	return !p.Operator && strings.HasPrefix(p.Name, rmqtopology.OwnPolicyName(""))
+}
+
+func (w *configWriter) policyLabel(name string) string {
+	if w.policyLabels[name] == "" {
+		w.policyLabels[name] = w.LabelOf("policy", name)
+	}
+	return w.policyLabels[name]
+}
+
+// dependsOn orders a resource after other resources, and after the policies that match its queues. Its plan then sees
+// the changes of those policies.
+func (w *configWriter) dependsOn(body *hclwrite.Body, queues []rmqtopology.Queue, others ...hclwrite.Tokens) {
+	var labels []string
+	for _, q := range queues {
+		for _, p := range q.Others(w.policies.Policies(q.Name), "") {
+			if skipsPolicy(p) == "" {
+				labels = append(labels, w.policyLabel(p.Name))
+			}
+		}
+	}
+	slices.Sort(labels)
+	for _, label := range slices.Compact(labels) {
+		others = append(others, hclwrite.TokensForTraversal(importconfig.Traversal(typePolicy, label)))
+	}
+	if len(others) > 0 {
+		body.SetAttributeRaw("depends_on", list(others))
+	}
+}
+
+// writePolicies writes all policies, or only those that the configuration's queues depend on.
+func (w *configWriter) writePolicies(all bool) {
+	sorted := slices.SortedFunc(slices.Values(w.v.Policies), func(a, b rmqtopology.Policy) int {
+		return strings.Compare(a.Name, b.Name)
+	})
+	for _, p := range sorted {
+		switch why := skipsPolicy(p); {
+		case isOwn(p):
+		case why != "":
+			w.Notes = append(w.Notes, fmt.Sprintf("%s is skipped: %s", p, why))
+		case all || w.policyLabels[p.Name] != "":
+			w.policy(p)
+		}
+	}
+}
+
+func (w *configWriter) policy(p rmqtopology.Policy) {
+	body := w.Import(
+		typePolicy,
+		w.policyLabel(p.Name),
+		importconfig.Encoded(w.v.VHost)+"/"+importconfig.Encoded(p.Name),
+	)
+	body.SetAttributeValue("name", importconfig.Text(p.Name))
+	body.SetAttributeValue("vhost", importconfig.Text(w.v.VHost))
+	body.SetAttributeValue("pattern", importconfig.Text(p.Pattern))
+	if p.ApplyTo != "all" {
+		importconfig.SetText(body, "apply_to", p.ApplyTo)
+	}
+	if p.Priority != 0 {
+		body.SetAttributeValue("priority", cty.NumberIntVal(int64(p.Priority)))
+	}
+	w.arguments(body, "definition", p.Definition)
+}

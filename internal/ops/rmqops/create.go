@@ -1,0 +1,209 @@
+package rmqops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqverify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/standin"
+)
+
+// Addresses implements [ops.Creator]. A proxy counts, because it has a loopback of its own.
+func (b *Broker) Addresses(ctx context.Context, _ topology.Manifest) (hosts []string, _ error) {
+	access, err := b.reach(ctx)
+	if err == nil {
+		_, err = b.shared(access.Config)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, endpoint := range access.Config.Endpoints {
+		u, err := url.Parse(endpoint)
+		if err != nil {
+			return nil, errors.New("a management API URL is not valid: write http://HOST:15672")
+		}
+		hosts = append(hosts, u.Host)
+	}
+	if proxy := access.Config.Proxy; proxy != nil {
+		hosts = append(hosts, proxy.Host)
+	}
+	return hosts, nil
+}
+
+// CreateMissing implements [ops.Creator].
+func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.Created)) error {
+	client, err := b.Admin(ctx)
+	if err != nil {
+		return err
+	}
+	byVHost := map[string][]topology.Manifest{}
+	for _, m := range manifests {
+		if err := checkSupport(ctx, client, m); err != nil {
+			return err
+		}
+		byVHost[m.VHost] = append(byVHost[m.VHost], m)
+	}
+	for _, vhost := range slices.Sorted(maps.Keys(byVHost)) {
+		c := creation{client, vhost, report}
+		unfinished := c.lacksUsers(ctx)
+		err := c.topics(ctx, byVHost[vhost])
+		if unfinished && (errors.Is(err, rmqadmin.ErrUnauthorized) || errors.Is(err, rmqadmin.ErrVHostUnreadable)) {
+			return ops.StartingError{Err: err}
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkSupport refuses a topic that cannot work on this broker.
+func checkSupport(ctx context.Context, client *rmqadmin.Client, m topology.Manifest) error {
+	broker, err := client.Ping(ctx)
+	sharded := m.Sequence != nil && m.Sequence.Exchange != ""
+	delayed := m.Retry.Strategy == topology.BrokerDelayed
+	switch {
+	case err != nil:
+		return err
+	case sharded && !slices.Contains(broker.ExchangeTypes, rmqtopology.ExchangeConsistentHash):
+		return fmt.Errorf("topic %q has shards, which need a plugin: "+
+			"run `rabbitmq-plugins enable rabbitmq_consistent_hash_exchange` on the broker", m.Topic)
+	case delayed && !rmqtopology.AtLeast(broker.Version, rmqtopology.BrokerDelayedSince):
+		return fmt.Errorf("topic %q has retry strategy %q, which RabbitMQ %s lacks: use RabbitMQ %s or later",
+			m.Topic, m.Retry.Strategy, broker.Version, rmqtopology.BrokerDelayedSince)
+	}
+	return nil
+}
+
+// creation creates the missing objects of one vhost.
+type creation struct {
+	client *rmqadmin.Client
+	vhost  string
+	report func(ops.Created)
+}
+
+// lacksUsers reports whether no user has permissions in the vhost, as while another run creates it.
+func (c creation) lacksUsers(ctx context.Context) bool {
+	all, err := c.client.Permissions(ctx)
+	for at := range all {
+		if at.VHost == c.vhost {
+			return false
+		}
+	}
+	return err == nil
+}
+
+func (c creation) topics(ctx context.Context, manifests []topology.Manifest) error {
+	if c.client.VHostGone(ctx, c.vhost) {
+		if err := c.client.CreateVHost(ctx, rmqadmin.LiveVHost{Name: c.vhost}); err != nil {
+			return err
+		}
+		c.report(ops.Created{Kind: "vhost", Name: c.vhost})
+	}
+	all, err := c.wanted(ctx, manifests)
+	if err != nil {
+		return err
+	}
+	for _, e := range all.Exchanges {
+		if err := c.exchange(ctx, e, ""); err != nil {
+			return err
+		}
+	}
+	statedElsewhere := func(q rmqtopology.Queue) bool {
+		return q.Role != topology.RoleWork &&
+			slices.ContainsFunc(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Name == q.Name })
+	}
+	for _, q := range ops.StatedFirst(all.Queues, statedElsewhere) {
+		if err := c.queue(ctx, q); err != nil {
+			return err
+		}
+	}
+	for _, b := range all.Bindings {
+		source := standin.Exchange(b.Source, all.Bindings)
+		if err := c.exchange(ctx, source, "guessed type: "+source.Type); err != nil {
+			return err
+		}
+		if err := c.binding(ctx, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wanted leaves out a custom topic that works, because its routes may differ from the guessed ones.
+func (c creation) wanted(ctx context.Context, manifests []topology.Manifest) (all rmqtopology.Objects, _ error) {
+	view := c.client.FreshView()
+	for _, m := range manifests {
+		if m.Convention == topology.Custom {
+			if r, err := rmqverify.Manifest(ctx, view, m); err != nil {
+				return all, err
+			} else if r.InOrder() {
+				continue
+			}
+		}
+		o := standin.Objects(m)
+		all.Exchanges = append(all.Exchanges, o.Exchanges...)
+		all.Queues = append(all.Queues, o.Queues...)
+		all.Bindings = append(all.Bindings, o.Bindings...)
+	}
+	return all, nil
+}
+
+func (c creation) exchange(ctx context.Context, e rmqtopology.Exchange, note string) error {
+	if _, err := c.client.Exchange(ctx, c.vhost, e.Name); !errors.Is(err, rmqadmin.ErrNotFound) {
+		return err
+	}
+	err := c.client.CreateExchange(ctx, c.vhost, rmqadmin.LiveExchange{Name: e.Name, Type: e.Type, Durable: true})
+	if err == nil {
+		c.report(ops.Created{Kind: verify.Exchange, Name: e.Name, Note: note})
+	}
+	return err
+}
+
+func (c creation) queue(ctx context.Context, q rmqtopology.Queue) error {
+	if _, err := c.client.Queue(ctx, c.vhost, q.Name); !errors.Is(err, rmqadmin.ErrNotFound) {
+		return err
+	}
+	if err := c.policy(ctx, q); err != nil {
+		return err
+	}
+	err := c.client.CreateQueue(ctx, c.vhost, q)
+	if err == nil {
+		c.report(ops.Created{Kind: verify.Queue, Name: q.Name})
+	}
+	return err
+}
+
+// policy creates the policy of a queue that does not exist yet.
+func (c creation) policy(ctx context.Context, q rmqtopology.Queue) error {
+	if q.Policy == nil {
+		return nil
+	}
+	policies, err := c.client.Policies(ctx, c.vhost)
+	if err != nil || rmqtopology.OwnPolicy(q.Name, policies) != nil {
+		return err
+	}
+	if err = c.client.PutPolicy(ctx, c.vhost, *q.Policy); err == nil {
+		c.report(ops.Created{Kind: "policy", Name: q.Policy.Name, Note: "sets the dead-letter route"})
+	}
+	return err
+}
+
+func (c creation) binding(ctx context.Context, b rmqtopology.Binding) error {
+	live, err := c.client.BindingsFrom(ctx, c.vhost, b.Source)
+	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, live); err != nil || len(missing) == 0 {
+		return err
+	}
+	if err = c.client.Bind(ctx, c.vhost, b); err == nil {
+		c.report(ops.Created{Kind: verify.Binding, Name: fmt.Sprintf("%s -> %s (%s)", b.Source, b.Destination, b.RoutingKey)})
+	}
+	return err
+}

@@ -1,0 +1,29 @@
+package rmqops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/rmqdiscover"
+)
+
+// Discover reads the topics of a vhost; "" is the default vhost.
+func (b *Broker) Discover(ctx context.Context, vhost string) (ops.Discovered, error) {
+	vhost = cmp.Or(vhost, rmqtopology.DefaultVHost)
+	client, err := b.Admin(ctx)
+	if err != nil {
+		return ops.Discovered{}, err
+	}
+	client.Forget(vhost)
+	if client.VHostGone(ctx, vhost) { // its lists are empty
+		return ops.Discovered{}, fmt.Errorf("vhost %q does not exist: check --vhost", vhost)
+	}
+	snapshot, err := client.Snapshot(ctx, vhost)
+	if err != nil {
+		return ops.Discovered{}, err
+	}
+	return ops.Discovered{Where: fmt.Sprintf("vhost %q", vhost), Manifests: rmqdiscover.Manifests(snapshot)}, nil
+}

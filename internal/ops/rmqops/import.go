@@ -1,0 +1,245 @@
+package rmqops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// closeWithin bounds the closing of an importer's connections.
+const closeWithin = 5 * time.Second
+
+// importer publishes records as a move with the same options publishes deliveries.
+type importer struct {
+	m     topology.Manifest
+	to    ops.ImportTarget
+	queue topology.ManifestQueue // the dead-letter or parked queue
+	move  rmqtransfer.Options
+	// limits are those of the target queues that drop their oldest messages.
+	limits map[string]rmqtopology.Capacity
+	// atStart has the counts of the target queues that may lose messages under AcceptLoss.
+	atStart   map[string]int
+	risks     []error    // those that do not depend on the number of messages
+	conn      *amqp.Conn // for counts: the broker may block the publisher's connection
+	publisher *amqp.Publisher
+}
+
+// Importer connects, and reads the limits of the target.
+func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportTarget) (ops.Importer, error) {
+	queue, err := ops.FailedQueue(t.m, role)
+	if err != nil {
+		return nil, err
+	}
+	source, err := t.open(queue)
+	if err != nil {
+		return nil, err
+	}
+	i := &importer{m: t.m, to: to, queue: queue, move: source.Resolve(to.Target(to.Queue))}
+	if !to.Replay && (to.Queue == "" || to.Queue == queue.Name) {
+		i.move.RoutingKey, i.move.Edit = queue.Name, restore
+	}
+	dial := i.move.Dial
+	if i.conn, err = dial(ctx, " (import)"); err != nil {
+		return nil, advised(t.m, queue, err)
+	}
+	i.publisher = amqp.NewPublisher(amqp.Options{Dial: func(ctx context.Context) (*amqp.Conn, error) { return dial(ctx, " (import, publisher)") }})
+	if err := i.inspect(ctx, t, source); err != nil {
+		i.Close(ctx)
+		return nil, advised(t.m, queue, err)
+	}
+	return i, nil
+}
+
+// inspect refuses a missing target, and sets limits and risks.
+func (i *importer) inspect(ctx context.Context, t *topic, source rmqtransfer.Queue) error {
+	targets := t.m.WorkQueues()
+	if i.move.Exchange == "" {
+		targets = []topology.ManifestQueue{{Name: i.move.RoutingKey}}
+		if _, err := i.count(ctx, i.move.RoutingKey); amqp.ReplyCode(err) == amqp091.NotFound {
+			return fmt.Errorf("queue %q does not exist in vhost %q: create it, or choose another queue with --to", i.move.RoutingKey, t.m.VHost)
+		}
+	}
+	i.limits, i.atStart = map[string]rmqtopology.Capacity{}, map[string]int{}
+	api, apiErr := t.management(ctx)
+	for _, q := range targets {
+		live, err := rmqtopology.Deliveries{}, apiErr
+		if err == nil {
+			live, err = api.Deliveries(ctx, t.m.VHost, q)
+		}
+		if err != nil {
+			i.risks = append(i.risks, fmt.Errorf("importing to queue %q %w: checking its length limit %w: %s",
+				q.Name, rmqtopology.ErrMayLose, rmqtransfer.ErrUnchecked, err.Error())) // its cause must not select advice
+			break
+		}
+		if c := live.Queue.Capacity(live.Policies); !c.Refuses && c.Below(rmqtopology.Boundless()) {
+			i.limits[q.Name] = c
+		}
+		_, limited := i.limits[q.Name]
+		if i.to.AcceptLoss && (limited || live.Setting(rmqtopology.ArgMessageTTL) != nil) && !live.DeadLetters() {
+			counts, _ := i.count(ctx, q.Name) // without a count, the next one fails too
+			i.atStart[q.Name] = counts.Messages
+		}
+	}
+	if !i.to.AcceptLoss {
+		source.WithSpringCheck(ctx, &i.move)
+		for _, q := range targets {
+			i.risks = append(i.risks, source.RouteRisks(ctx, i.conn, q.Name, i.move.Exchange == "")...)
+		}
+	}
+	return nil
+}
+
+// count returns a queue's ready messages and consumers.
+func (i *importer) count(ctx context.Context, queue string) (amqp091.Queue, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	q, err := ops.Await(ctx, func() (amqp091.Queue, error) { return i.conn.FindQueue(queue) })
+	return q, amqp.Said(err)
+}
+
+// restore gives a copy its dead-letter history back. It leaves out what would deliver the copy elsewhere, and the counts
+// of the old delivery.
+func restore(of *amqp091.Delivery, made *amqp091.Publishing) {
+	all := maps.Clone(of.Headers)
+	for _, name := range []string{topology.HeaderCC, topology.HeaderBCC, topology.HeaderDeliveryCount, topology.HeaderAcquiredCount} {
+		delete(all, name)
+	}
+	maps.Copy(all, made.Headers)
+	made.Headers = all
+}
+
+func (i *importer) Target() string {
+	if i.move.Exchange != "" {
+		return i.m.Topic
+	}
+	return i.move.RoutingKey
+}
+
+// copyOf is what is published for a delivery, and its routing key.
+func (i *importer) copyOf(d *amqp091.Delivery) (key string, msg amqp091.Publishing) {
+	key, msg = i.move.RoutingKey, amqp.Copy(d, nil, nil)
+	if i.move.Route != nil {
+		key = i.move.Route(d)
+	}
+	i.move.Edit(d, &msg)
+	return key, msg
+}
+
+func (i *importer) Check(r *jsonl.Record) (note string, err error) {
+	d, err := deliveryOf(r)
+	if err != nil {
+		return "", err
+	}
+	origin := rmqtopology.OriginOf(amqp.PlainHeaders(d.Headers), d.Body, i.m.Headers)
+	if err := i.to.CheckOrigin(i.m, origin.Queue); err != nil {
+		return "", err
+	}
+	if i.move.Check != nil {
+		err = i.move.Check(d)
+	}
+	if _, spring := errors.AsType[rmqtransfer.SpringRouteError](err); spring ||
+		errors.Is(err, topology.ErrSymfonyStamp) {
+		return "", err
+	} else if err != nil {
+		return "", errors.New("the headers do not record the routing key, which selects the shard: pass --to with a shard's queue")
+	}
+	key, msg := i.copyOf(d)
+	if err := i.conn.CheckSendable(i.move.Exchange, key, &msg); err != nil {
+		return "", fmt.Errorf("the message cannot be published: %w", err)
+	}
+	if d.Headers[topology.HeaderCC] != nil || d.Headers[topology.HeaderBCC] != nil {
+		note = "CC and BCC headers are left out, because the broker would deliver a copy to each queue that they name. "
+	}
+	if d.Expiration != "" || d.UserId != "" {
+		note += fmt.Sprintf("expiration and user_id become the headers %s and %s.", topology.HeaderOriginalExpiration, topology.HeaderOriginalUserID)
+	}
+	return strings.TrimSpace(note), nil
+}
+
+// Guard lists every risk. AcceptLoss accepts all but a target that is certain to overflow.
+func (i *importer) Guard(ctx context.Context, n int) error {
+	risks, overflows := slices.Clone(i.risks), []error(nil)
+	for _, queue := range slices.Sorted(maps.Keys(i.limits)) {
+		limit := i.limits[queue]
+		counts, err := i.count(ctx, queue)
+		has := counts.Messages
+		if err != nil {
+			risks = append(risks, fmt.Errorf("importing to queue %q %w: it has a length limit, and its message count "+
+				"cannot be read: %w", queue, rmqtopology.ErrMayLose, err))
+		} else if why := limit.Shortfall(rmqtopology.Boundless(), int64(has+n)); why != "" {
+			risk := fmt.Errorf("importing to queue %q %w: it has %d, %d would be added, and %s. Import fewer, or set the "+
+				"queue's overflow to reject-publish", queue, rmqtopology.ErrMayLose, has, n, why)
+			if risks = append(risks, risk); i.move.Exchange == "" && int64(has+n) > limit.Messages {
+				overflows = append(overflows, risk)
+			}
+		}
+	}
+	switch {
+	case i.to.AcceptLoss:
+		return rmqtransfer.JoinRisks(overflows)
+	case len(overflows) > 0:
+		return rmqtransfer.JoinRisks(risks)
+	default:
+		return advised(i.m, i.queue, rmqtransfer.JoinRisks(risks))
+	}
+}
+
+// Losses implements [ops.LossCounter]. Only a queue's count can show what it has dropped.
+func (i *importer) Losses(ctx context.Context, published int) (lost int, notes []string) {
+	for _, queue := range slices.Sorted(maps.Keys(i.atStart)) {
+		now, err := i.count(ctx, queue)
+		switch gone := i.atStart[queue] + published - now.Messages; {
+		case gone <= 0:
+		case err != nil || now.Consumers > 0 || i.move.Exchange != "":
+			notes = append(notes, fmt.Sprintf("queue %q may have dropped messages at its limits.", queue))
+		default:
+			lost += gone
+			notes = append(notes, fmt.Sprintf("queue %q dropped messages at its limits: %d lost.", queue, gone))
+		}
+	}
+	return lost, notes
+}
+
+func (i *importer) Publish(_ context.Context, records []*jsonl.Record) []error {
+	results := make([]error, len(records))
+	var confirms sync.WaitGroup
+	for n, r := range records {
+		d, err := deliveryOf(r)
+		if results[n] = err; err != nil {
+			continue
+		}
+		key, msg := i.copyOf(d)
+		confirms.Add(1)
+		i.publisher.Publish(i.move.Exchange, key, msg, func(err error) {
+			results[n] = advised(i.m, i.queue, err)
+			confirms.Done()
+		})
+	}
+	confirms.Wait() // the publisher has its own timeouts
+	return results
+}
+
+func (i *importer) Close(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeWithin)
+	defer cancel()
+	_, _ = i.publisher.Close(ctx), i.conn.Close(ctx) // every message has its result
+}
+
+func (i *importer) ID(r *jsonl.Record) string {
+	d, _ := deliveryOf(r) // it was checked
+	return d.MessageId
+}

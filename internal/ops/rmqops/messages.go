@@ -1,0 +1,96 @@
+package rmqops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/rmqtransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// messageOf is a delivery, with how it failed.
+func messageOf(m topology.Manifest, d *amqp091.Delivery) ops.Message {
+	msg := ops.NewMessage(m, consumer.ParseDead(rmqtransport.MessageOf(d), m.Headers))
+	msg.Record = func() jsonl.Record { return recordOf(d) }
+	return msg
+}
+
+// failed returns the topic's Peek, Move and Purge.
+func (t *topic) failed() ops.Failed[*amqp091.Delivery] {
+	return ops.Failed[*amqp091.Delivery]{
+		Manifest: t.m,
+		Message:  func(_ topology.ManifestQueue, d *amqp091.Delivery) ops.Message { return messageOf(t.m, d) },
+		Edited:   edited,
+		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*amqp091.Delivery], error) {
+			queue, err := t.open(q)
+			return advisedQueue{queue, func(err error) error { return advised(t.m, q, err) }}, err
+		},
+	}
+}
+
+func (t *topic) open(q topology.ManifestQueue) (rmqtransfer.Queue, error) {
+	broker, err := t.access.AMQP(t.m.VHost)
+	if err != nil {
+		return rmqtransfer.Queue{}, err
+	}
+	return rmqtransfer.Open(rmqtransfer.Config{Dial: broker.Dial, Management: t.management}, t.m, q), nil
+}
+
+// management returns an empty view, so that the guards of a long-lived process see the current limits and routes.
+func (t *topic) management(ctx context.Context) (rmqtransfer.Management, error) {
+	client, err := t.Admin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return client.FreshView(), nil
+}
+
+// advisedQueue adds the command's advice to a queue's errors.
+type advisedQueue struct {
+	rmqtransfer.Queue
+	advise func(error) error
+}
+
+func (q advisedQueue) Run(ctx context.Context, to transfer.Target, s rmqtransfer.Selection) (transfer.Report, error) {
+	r, err := q.Queue.Run(ctx, to, s)
+	for i := range r.Failures {
+		r.Failures[i].Err = q.advise(r.Failures[i].Err)
+	}
+	return r, q.advise(err)
+}
+
+func (q advisedQueue) Purge(ctx context.Context) (transfer.Report, error) {
+	r, err := q.Queue.Purge(ctx)
+	return r, q.advise(err)
+}
+
+// Purge implements [ops.Topic]. It adds the ways to purge a queue that cannot be scanned safely.
+func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+	purged, err := t.Failed.Purge(ctx, role, o)
+	switch {
+	case o.Filter != nil || !errors.Is(err, rmqtopology.ErrMayLose):
+	case o.Confirm != nil && (o.OtherTopics || errors.Is(err, rmqtransfer.ErrUnchecked)):
+		err = fmt.Errorf("%w; or pass --yes to delete the messages without counting them first", err)
+	default:
+		err = fmt.Errorf("%w; or pass --yes --other-topics to delete all messages, including those from other topics", err)
+	}
+	return purged, err
+}
+
+func edited(_ topology.ManifestQueue, from *amqp091.Delivery, body []byte, mark string) *amqp091.Delivery {
+	made := *from
+	made.Body, made.Headers = body, amqp091.Table{}
+	maps.Copy(made.Headers, from.Headers)
+	made.Headers[topology.HeaderEdited] = mark
+	return &made
+}

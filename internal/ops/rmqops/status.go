@@ -1,0 +1,142 @@
+package rmqops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqverify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
+	client, err := t.Admin(ctx)
+	if err != nil {
+		return verify.Report{}, err
+	}
+	return rmqverify.Manifest(ctx, client.View(), t.m)
+}
+
+func (t *topic) Status(ctx context.Context) (ops.Status, error) {
+	client, err := t.Admin(ctx)
+	if err != nil {
+		return ops.Status{}, err
+	}
+	return status(ctx, client, t.m)
+}
+
+// statsReader is a client, or the statistics of a vhost that were read in bulk.
+type statsReader interface {
+	rmqadmin.ExchangeReader
+	Stats(ctx context.Context, vhost, name string) (rmqadmin.Stats, error)
+	DepthsNow(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
+}
+
+// Statuses returns the status of each topic. It reads a vhost in bulk, unless only one of the topics is there.
+func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
+	client, err := b.Admin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	topics := map[string]int{}
+	for _, m := range manifests {
+		topics[m.VHost]++
+	}
+	readers := map[string]statsReader{}
+	for vhost, n := range topics {
+		client.Forget(vhost)
+		readers[vhost] = client
+		if n == 1 {
+			continue
+		}
+		if list, err := client.ListStats(ctx, vhost); err == nil { // otherwise each queue reports its own error
+			readers[vhost] = list
+		}
+	}
+	out := make([]ops.Status, len(manifests))
+	for i, m := range manifests {
+		if out[i], err = status(ctx, readers[m.VHost], m); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func status(ctx context.Context, client statsReader, m topology.Manifest) (ops.Status, error) {
+	queues := ops.QueuesOf(m)
+	histories := make([]rmqadmin.History, len(queues))
+	for i := range queues {
+		q := &queues[i]
+		q.DelaysRetries = q.Role == topology.RoleWork && m.Retry.Strategy == topology.BrokerDelayed
+		var err error
+		if q.Migration, err = rmqverify.Migration(ctx, client, m.VHost, q.Name); err != nil {
+			return ops.Status{}, err
+		}
+		stats, err := client.Stats(ctx, m.VHost, q.Name)
+		switch {
+		case errors.Is(err, rmqadmin.ErrNotFound):
+			q.Missing = true
+			continue
+		case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable):
+			q.Unseen = err.Error()
+			continue
+		case err != nil:
+			return ops.Status{}, err
+		}
+		q.Messages, q.Ready, q.Unacked, q.Consumers = stats.Messages, stats.Ready, stats.Unacknowledged, stats.Consumers
+		q.In, q.Out, q.Acked, q.Oldest = stats.In, stats.Out, stats.Acked, stats.Oldest
+		histories[i] = stats.History
+		if stats.NoCapacity && q.Role == topology.RoleWork {
+			q.Reportf("has a length limit of 0, so it drops or rejects every message that no consumer takes at once: " +
+				"raise or remove max-length or max-length-bytes in its arguments or policy")
+		}
+		if stats.State != "running" {
+			q.State = stats.State
+		}
+		if q.Messages == nil {
+			if err := count(ctx, client, m.VHost, q); err != nil {
+				return ops.Status{}, err
+			}
+		}
+		if q.Messages == nil {
+			q.Unseen = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, which is normal for a few seconds on a new queue", q.Name)
+		}
+		q.Due = due(m, *q)
+	}
+	reportFlow(queues, histories)
+	s := ops.NewStatus(m, queues)
+	s.CountsRunning = waitsOnBroker(m)
+	return s, nil
+}
+
+// waitsOnBroker reports whether long retries are known to leave the consumer. Otherwise they may be unacked.
+func waitsOnBroker(m topology.Manifest) bool {
+	return m.Discovery == nil && m.Retry.Strategy != topology.InPlace
+}
+
+func due(m topology.Manifest, q ops.Queue) *int64 {
+	switch {
+	case q.Ready == nil || q.Unacked == nil:
+		return nil
+	case q.Role != topology.RoleWork: // the broker moves a due message to the work queue
+		return new(int64(0))
+	case q.State != "" && q.State != "flow" && q.State != "idle": // its counts are from before it failed
+		return nil
+	case waitsOnBroker(m):
+		return new(*q.Ready + *q.Unacked)
+	}
+	return q.Ready
+}
+
+// count counts the messages of a queue that has no statistics yet.
+func count(ctx context.Context, client statsReader, vhost string, q *ops.Queue) error {
+	depths, err := client.DepthsNow(ctx, vhost, []string{q.Name})
+	if err == nil && len(depths) == 1 && depths[0].Known {
+		d := depths[0]
+		q.Messages, q.Ready, q.Unacked = &d.Total, &d.Ready, &d.Unacknowledged
+	}
+	return err
+}

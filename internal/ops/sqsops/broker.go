@@ -1,0 +1,150 @@
+// Package sqsops operates topics on Amazon SQS: the control plane tells how queues are, and messages are received, sent and
+// deleted.
+//
+//	broker.go    the clients, one for each region
+//	status.go    Verify and Status
+//	messages.go  Peek, Move and Purge
+//	read.go      the queues of a region
+//	discover.go  the topics of a region
+//	audit.go     Audit
+package sqsops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// maxRetries is how often a request of the control plane is sent again: somebody waits for it.
+const maxRetries = 3
+
+// Access is how Amazon SQS is reached. What it leaves out comes from where the AWS SDK looks for it.
+type Access struct {
+	// Region is the region of all topics; "" is each manifest's own.
+	Region, Profile, Endpoint string
+	// Prefix limits discovery to the queues whose names start with it, and their dead-letter queues.
+	Prefix string
+	// Version is the product's.
+	Version string
+}
+
+// Broker is Amazon SQS. It is safe for concurrent use.
+type Broker struct {
+	access Access
+
+	mu      sync.Mutex
+	regions map[string]*Region
+}
+
+// Region is Amazon SQS in one region.
+type Region struct {
+	Name   string
+	Client *sqs.Client
+	Admin  *sqsadmin.Client
+}
+
+// New looks for nothing of AWS before a topic is opened.
+func New(access Access) *Broker { return &Broker{access: access, regions: map[string]*Region{}} }
+
+// Open binds a manifest to its region.
+func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
+	r, err := b.Region(ctx, cmp.Or(b.access.Region, ops.PlaceOf(m).Scope))
+	if err != nil {
+		return nil, err
+	}
+	return newTopic(r, m), nil
+}
+
+// AWSConfig loads the settings for a consumer of a topic. The caller applies the endpoint.
+func (b *Broker) AWSConfig(ctx context.Context, m topology.Manifest) (aws.Config, Access, error) {
+	r, err := b.Region(ctx, cmp.Or(b.access.Region, ops.PlaceOf(m).Scope)) // it checks the settings
+	if err != nil {
+		return aws.Config{}, Access{}, err
+	}
+	settings, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithRegion(r.Name),
+		awsconfig.WithSharedConfigProfile(b.access.Profile), awsconfig.WithHTTPClient(sqstransport.PooledHTTPClient()))
+	if err != nil {
+		err = fmt.Errorf("cannot load the AWS configuration: %w", err)
+	}
+	return settings, b.access, err
+}
+
+// Close does nothing: the SDK's connections end by themselves.
+func (b *Broker) Close() {}
+
+// Region makes the clients of a region once. That takes no request. "" is the region that access names, or else that of the
+// environment or the profile.
+func (b *Broker) Region(ctx context.Context, name string) (*Region, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	name = cmp.Or(name, b.access.Region)
+	if r, ok := b.regions[name]; ok {
+		return r, nil
+	}
+	access, retries := b.access, maxRetries
+	settings, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithRegion(name), awsconfig.WithSharedConfigProfile(access.Profile))
+	if err != nil {
+		return nil, fmt.Errorf("cannot load the AWS configuration: %w", err)
+	}
+	if settings.Region == "" {
+		return nil, errors.New("no AWS region is set: pass --region, set AWS_REGION, or use a profile that has a region")
+	}
+	cfg := sqsadmin.Config{Region: settings.Region, Profile: access.Profile, Endpoint: access.Endpoint, MaxRetries: &retries, UserAgentVersion: access.Version}
+	admin, err := sqsadmin.New(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	client := sqs.NewFromConfig(settings, func(o *sqs.Options) {
+		if cfg.Endpoint != "" {
+			o.BaseEndpoint = aws.String(cfg.Endpoint)
+		}
+	})
+	r := &Region{Name: settings.Region, Admin: admin, Client: client}
+	b.regions[name] = r
+	return r, nil
+}
+
+// Attributes reads a queue. What to do about an error is said in the command's words.
+func (r *Region) Attributes(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
+	live, err := r.Admin.Attributes(ctx, sqsadmin.Address{Name: q.Name, URL: q.URL, ARN: q.ARN})
+	r.Admin.Relocate(live.Attributes, q.ARN)
+	return live, advise(ctx, q.ARN, err)
+}
+
+// advise replaces the provider's advice in an error.
+func advise(ctx context.Context, arn string, err error) error {
+	var refused *sqsadmin.Error
+	if errors.As(err, &refused) {
+		advised := *refused
+		advised.Advice = Advice(ctx, arn, err)
+		return &advised
+	}
+	return err
+}
+
+// Advice is what to do where a queue cannot be read.
+func Advice(ctx context.Context, arn string, err error) string {
+	denied, _ := sqsapi.Denied(err)
+	switch {
+	case denied:
+		return fmt.Sprintf("the credentials lack %s on %s, or a policy denies it; redeliver permissions --role operator prints what an operator needs", sqstopology.ActionGetAttributes, arn)
+	case sqsapi.BadCredentials(err):
+		return "the credentials are not valid: check --profile, AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+	case sqsapi.Unanswered(err) && ctx.Err() == nil:
+		return "check the credentials (--profile, AWS_PROFILE, AWS_ACCESS_KEY_ID), --region, --endpoint and the network connection"
+	}
+	return ""
+}

@@ -1,0 +1,216 @@
+package sqsops
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/importconfig"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology/sqsdiscover"
+)
+
+// resourceTypes are the provider's resources on Amazon SQS, by the role of their queue.
+var resourceTypes = map[topology.Role]string{
+	topology.RoleWork: "redeliver_sqs_topic", topology.RoleDeadLetter: "redeliver_sqs_dead_letter_queue", topology.RoleParked: "redeliver_sqs_parked_queue",
+}
+
+// WriteConfig reads the queues of a region and writes their configuration.
+func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*importconfig.File, error) {
+	chosen, err := o.Chosen(append(sqstopology.Conventions(), topology.Custom), "SQS: its queue names contain dots, which SQS does not allow")
+	if err != nil {
+		return nil, err
+	}
+	region, err := broker.Region(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	v, err := region.Read(ctx, o.Prefix, true)
+	if err != nil {
+		return nil, err
+	}
+	w := &configWriter{File: importconfig.NewFile(), v: v, written: map[string]address{}}
+	w.write(v.Resources(chosen, o.Group))
+	w.Where, w.Place = "region "+region.Name, map[string]any{"region": region.Name, "account": v.Where.Account}
+	if v.Where.Account != "" {
+		w.Where += " of account " + v.Where.Account
+	}
+	return w.File, nil
+}
+
+// configWriter writes resources of Amazon SQS.
+type configWriter struct {
+	*importconfig.File
+	v *sqsdiscover.Region
+	// written are the resources so far, by the name of their queue.
+	written map[string]address
+}
+
+// address is where a resource is in the configuration.
+type address struct {
+	role  topology.Role
+	label string
+}
+
+// write writes each group of resources under one label, and lists the queues that are left out.
+func (w *configWriter) write(groups [][]sqsdiscover.Resource) {
+	skipped := maps.Clone(w.v.Unread)
+	for name := range w.v.Queues {
+		skipped[name] = "it matches none of the chosen conventions; add --convention custom to adopt it"
+	}
+	for _, group := range groups {
+		first := group[0]
+		if first.Mismatch != nil {
+			skipped[first.Queue] = first.Mismatch.Error()
+			continue
+		}
+		label := w.Label(cmp.Or(first.ID.Topic, strings.TrimSuffix(first.Queue, ".fifo")))
+		for i, r := range group {
+			if i > 0 && group[i-1].Role == r.Role {
+				w.resource(r, w.Label(r.Queue))
+			} else {
+				w.resource(r, label)
+			}
+			delete(skipped, r.Queue)
+		}
+		if first.ID.Topic != "" {
+			w.Topics = append(w.Topics, first.ID.Topic)
+		}
+	}
+	w.Adopted = slices.Sorted(maps.Keys(w.written))
+	for _, name := range slices.Sorted(maps.Keys(skipped)) {
+		w.Skip(name, skipped[name])
+	}
+}
+
+// resource writes a resource and the block that imports it.
+func (w *configWriter) resource(r sqsdiscover.Resource, label string) {
+	topic := "" // which the import id needs if the queue's name does not tell it
+	if r.Failure.Name != "" {
+		topic = r.ID.Topic
+	}
+	body := w.Import(resourceTypes[r.Role], label, importconfig.ImportID(r.ID.ARN(r.Queue), r.ID.Convention, r.ID.ConsumerGroup, "topic", topic))
+	if r.Role == topology.RoleWork {
+		importconfig.SetText(body, "name", r.ID.Topic)
+	} else {
+		importconfig.SetText(body, "topic", r.ID.Topic)
+		importconfig.SetText(body, "name", r.Failure.Name)
+	}
+	w.Scheme(body, r.ID.Convention, r.ID.ConsumerGroup)
+	if r.ID.FIFO {
+		body.SetAttributeValue("fifo", cty.True)
+	}
+	if r.Role == topology.RoleWork {
+		w.topic(body, r.Spec)
+	} else {
+		failureQueue(body, r.Failure)
+	}
+	w.written[r.Queue] = address{r.Role, label}
+}
+
+func failureQueue(body *hclwrite.Body, e sqstopology.FailureQueue) {
+	switch names := e.SourceQueues; len(names) {
+	case 0:
+		importconfig.SetText(body, "allowed_sources", string(e.Sources))
+	case 1:
+		importconfig.SetText(body, "source_queue", names[0])
+	default:
+		importconfig.SetTexts(body, "source_queues", names)
+	}
+	settings(body, e.QueueSettings)
+}
+
+func (w *configWriter) topic(body *hclwrite.Body, s sqstopology.Spec) {
+	w.refer(body, "dead_letter_queue", s.DeadLetterQueue)
+	w.refer(body, "parked_queue", s.ParkedQueue)
+	importconfig.SetText(body, "dead_letter_kms_key", s.DeadLetterKMSKey)
+	switch target := w.v.Queues[s.DeadLetterQueue]; {
+	case s.DeadLetterQueue == "":
+		body.SetAttributeValue("allow_message_loss", cty.True)
+		w.Note(s.Topic, "it has no dead-letter queue, so the Go consumer deletes rejected and unreadable messages: "+
+			"set dead_letter_queue before you run it")
+	case target == nil:
+		w.Note(s.Topic, "it redrives to queue %q, which does not exist or cannot be read", s.DeadLetterQueue)
+	case !target.Allows(s.ARN(s.WorkQueueName())):
+		w.Note(s.Topic, "it redrives to queue %q, whose redrive allow policy excludes it; add it to that policy, or redeliver verify will fail", s.DeadLetterQueue)
+	}
+	retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(s.Retry.MaxRetries))}
+	if len(s.Retry.Delays) > 0 {
+		retry["delays"] = importconfig.Durations(s.Retry.Delays)
+	}
+	body.SetAttributeValue("retry", cty.ObjectVal(retry))
+	settings(body, s.QueueSettings)
+}
+
+// refer sets an attribute to the name of a queue. It refers only to resources that are already written, so a cycle of
+// redrive policies is no cycle for Terraform.
+func (w *configWriter) refer(body *hclwrite.Body, attribute, queue string) {
+	to, written := w.written[queue]
+	if !written {
+		importconfig.SetText(body, attribute, queue)
+		return
+	}
+	name := hclwrite.TokensForTraversal(importconfig.Traversal(resourceTypes[to.role], to.label, "name"))
+	if to.role == topology.RoleWork && w.v.Queues[queue].FIFO() { // a topic's name lacks the suffix
+		name = hclwrite.TokensForFunctionCall("format", hclwrite.TokensForValue(importconfig.Text("%s.fifo")), name)
+	}
+	body.SetAttributeRaw(attribute, name)
+}
+
+// settings writes those of a queue's settings that are not what they are by default.
+func settings(body *hclwrite.Body, q sqstopology.QueueSettings) {
+	if q.ZeroVisibility {
+		importconfig.SetText(body, "visibility_timeout", topology.FormatDuration(0))
+	}
+	for _, length := range []struct {
+		attribute string
+		value     time.Duration
+	}{
+		{"visibility_timeout", q.VisibilityTimeout},
+		{"retention", q.Retention},
+		{"delay", q.Delay},
+		{"receive_wait", q.ReceiveWait},
+		{"kms_data_key_reuse", q.KMSDataKeyReuse},
+	} {
+		if length.value != 0 {
+			body.SetAttributeValue(length.attribute, importconfig.Text(topology.FormatDuration(length.value)))
+		}
+	}
+	importconfig.SetText(body, "encryption", q.SSE)
+	importconfig.SetText(body, "kms_key", q.KMSKey)
+	importconfig.SetText(body, "deduplication_scope", q.DeduplicationScope)
+	importconfig.SetText(body, "throughput_limit", q.ThroughputLimit)
+	if q.MaxMessageSize != 0 {
+		body.SetAttributeValue("max_message_size", cty.NumberIntVal(int64(q.MaxMessageSize)))
+	}
+	if q.ContentBasedDeduplication {
+		body.SetAttributeValue("content_based_deduplication", cty.True)
+	}
+	if q.Policy != "" {
+		body.SetAttributeRaw("policy", policyTokens(q.Policy))
+	}
+	if len(q.Tags) > 0 {
+		values := map[string]cty.Value{}
+		for key, value := range q.Tags {
+			values[key] = importconfig.Text(value)
+		}
+		body.SetAttributeValue("tags", cty.ObjectVal(values))
+	}
+}
+
+// policyTokens is an access policy as an expression that people can read.
+func policyTokens(policy string) hclwrite.Tokens {
+	var document map[string]any
+	if err := json.Unmarshal([]byte(policy), &document); err != nil {
+		return hclwrite.TokensForValue(importconfig.Text(policy))
+	}
+	return hclwrite.TokensForFunctionCall("jsonencode", hclwrite.TokensForValue(importconfig.Value(document)))
+}

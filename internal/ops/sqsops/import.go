@@ -1,0 +1,161 @@
+package sqsops
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqstransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// requestBytes is the size of a batch that every region accepts.
+const requestBytes = 256 << 10
+
+type entry = types.SendMessageBatchRequestEntry
+
+// importer sends records to a queue.
+type importer struct {
+	client  *sqs.Client
+	target  topology.ManifestQueue
+	fifo    bool
+	maxSize int
+	m       topology.Manifest
+	to      ops.ImportTarget
+}
+
+// Importer reads the size limit of the target.
+func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportTarget) (ops.Importer, error) {
+	queue, err := ops.FailedQueue(t.m, role)
+	if err != nil {
+		return nil, err
+	}
+	i := &importer{client: t.Client, m: t.m, to: to}
+	if !to.Replay {
+		to.Queue = cmp.Or(to.Queue, queue.Name)
+	}
+	i.target = sqstransfer.Sibling(t.m.WorkQueue, cmp.Or(to.Queue, t.m.WorkQueue.Name))
+	live, err := t.Attributes(ctx, i.target)
+	if denied, _ := sqsapi.Denied(err); err != nil && !denied { // sending does not need that permission
+		return nil, err
+	}
+	i.maxSize, i.fifo = sqstransfer.MaxSize(live.Attributes), sqstransfer.IsFIFO(i.target)
+	return i, nil
+}
+
+func (i *importer) Target() string { return i.target.Name }
+
+// Guard returns nil: a queue has no length limit.
+func (i *importer) Guard(context.Context, int) error { return nil }
+
+func (i *importer) Close(context.Context) {}
+
+func (i *importer) Check(r *jsonl.Record) (note string, err error) {
+	e, err := i.entryOf(r)
+	if err != nil {
+		return "", err
+	}
+	origin := messageOf(i.m, &types.Message{MessageAttributes: e.MessageAttributes, Attributes: r.Properties}).OriginalQueue
+	if note, err = i.rewrite(&e, r); err != nil {
+		return "", err
+	}
+	return note, i.to.CheckOrigin(i.m, origin)
+}
+
+// rewrite gives an entry the attributes that a move or a replay would give it.
+func (i *importer) rewrite(e *entry, r *jsonl.Record) (note string, err error) {
+	m := types.Message{Body: e.MessageBody, MessageAttributes: e.MessageAttributes, Attributes: r.Properties}
+	copier := sqstransfer.Copier{Manifest: i.m, To: i.to.Target(i.target.Name), Queue: i.target.Name, MaxSize: i.maxSize}
+	note, err = copier.Rewrite(&m)
+	e.MessageAttributes = m.MessageAttributes
+	return note, err
+}
+
+// entryOf is the entry of a record, if the target accepts it.
+func (i *importer) entryOf(r *jsonl.Record) (entry, error) {
+	e, err := entryOf(r)
+	switch {
+	case err != nil:
+		return e, err
+	case i.fifo && e.MessageGroupId == nil:
+		return e, fmt.Errorf("queue %q is a FIFO queue: set the property MessageGroupId", i.target.Name)
+	case sizeOf(&e) > i.maxSize:
+		return e, fmt.Errorf("the message has %d bytes with its attributes, and queue %q accepts %d: shorten it, or raise the queue's limit", sizeOf(&e), i.target.Name, i.maxSize)
+	case i.fifo: // with the exported id, SQS would confirm and drop a message that is imported twice in five minutes
+		e.MessageDeduplicationId = new(rand.Text())
+	}
+	return e, nil
+}
+
+func sizeOf(e *entry) int {
+	return sqstransfer.Size(&types.Message{Body: e.MessageBody, MessageAttributes: e.MessageAttributes})
+}
+
+// Publish sends at most one message of a FIFO group per request, so that a failure does not reorder the group.
+func (i *importer) Publish(ctx context.Context, records []*jsonl.Record) (results []error) {
+	for len(results) < len(records) && errors.Join(results...) == nil {
+		var batch []entry
+		bytes := 0
+		for _, r := range records[len(results):min(len(records), len(results)+sqsapi.BatchMax)] {
+			e, err := i.entryOf(r)
+			if err == nil {
+				_, err = i.rewrite(&e, r)
+			}
+			if err != nil {
+				return append(results, err)
+			}
+			sameGroup := func(other entry) bool { return i.fifo && *other.MessageGroupId == *e.MessageGroupId }
+			if bytes += sizeOf(&e); len(batch) > 0 && bytes > requestBytes || slices.ContainsFunc(batch, sameGroup) {
+				break
+			}
+			e.Id = new(strconv.Itoa(len(batch)))
+			batch = append(batch, e)
+		}
+		results = append(results, i.send(ctx, batch)...)
+	}
+	return results
+}
+
+// send makes one request, with the SDK's retries.
+func (i *importer) send(ctx context.Context, batch []entry) []error {
+	ctx, cancel := context.WithTimeout(ctx, 3*sqsapi.Timeout)
+	defer cancel()
+	out, err := i.client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &i.target.URL, Entries: batch})
+	if denied, key := sqsapi.Denied(err); denied && !key {
+		err = fmt.Errorf("%w; grant %s on %s", sqsapi.Said(err), sqstopology.ActionSend, i.target.ARN)
+	}
+	if err != nil {
+		return slices.Repeat([]error{sqsapi.Said(err)}, len(batch))
+	}
+	byID := map[string]error{}
+	for _, ok := range out.Successful {
+		byID[aws.ToString(ok.Id)] = nil
+	}
+	for _, f := range out.Failed {
+		byID[aws.ToString(f.Id)] = sqsapi.EntryError(f)
+	}
+	results := make([]error, len(batch))
+	for n, e := range batch {
+		var answered bool
+		if results[n], answered = byID[*e.Id]; !answered {
+			results[n] = errors.New("SQS did not confirm the message")
+		}
+	}
+	return results
+}
+
+func (i *importer) ID(r *jsonl.Record) string {
+	return r.Properties[idProperty]
+}

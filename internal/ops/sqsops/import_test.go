@@ -1,0 +1,40 @@
+package sqsops
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
+)
+
+// TestImportKeepsOrigin: an import records the origin as a move does, also in a message with 10 attributes.
+func TestImportKeepsOrigin(t *testing.T) {
+	t.Parallel()
+	for _, n := range []int{0, 10} {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			inAccount(t, "", func(t *testing.T, a *account) {
+				record := &jsonl.Record{
+					Broker: "sqs", Body: []byte("m"), Headers: jsonl.Headers{},
+					Properties: map[string]string{"DeadLetterQueueSourceArn": fake.QueueARN("mail")},
+				}
+				for i := range n {
+					record.Headers[fmt.Sprint("a", i)] = "1"
+				}
+				m := a.region.Manifests()[0]
+				i := &importer{client: a.Client(), target: m.DeadLetter.ManifestQueue, maxSize: 1024, m: m}
+				if _, err := i.Check(record); err != nil {
+					t.Fatal(err)
+				}
+				if errs := i.Publish(t.Context(), []*jsonl.Record{record}); errs[0] != nil {
+					t.Fatal(errs)
+				}
+				if _, err := a.named("dlq").Move(t.Context(), dead, ops.MoveOptions{Replay: true}); err != nil {
+					t.Error(err)
+				}
+				a.has("mail", "m")
+			})
+		})
+	}
+}

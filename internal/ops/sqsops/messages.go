@@ -1,0 +1,111 @@
+package sqsops
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqstransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// topic is one topic of a region.
+type topic struct {
+	ops.Failed[*types.Message]
+	*Region
+	m topology.Manifest
+}
+
+func newTopic(r *Region, m topology.Manifest) *topic {
+	return &topic{Region: r, m: m, Failed: ops.Failed[*types.Message]{
+		Manifest: m, Shown: shown,
+		Message: func(_ topology.ManifestQueue, from *types.Message) ops.Message { return messageOf(m, from) },
+		Edited:  edited,
+		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
+			_, err := r.Attributes(ctx, q) // its error has advice on credentials and endpoints
+			if denied, _ := sqsapi.Denied(err); err != nil && !denied {
+				return nil, err
+			}
+			return sqstransfer.Open(r.Client, m, q), nil
+		},
+	}}
+}
+
+// messageOf parses a message's failure. Filters see its group as its routing key.
+func messageOf(m topology.Manifest, from *types.Message) ops.Message {
+	msg := ops.NewMessage(m, consumer.ParseDead(sqstransport.MessageOf(from), m.Headers))
+	msg.Group, msg.Record = msg.RoutingKey, func() jsonl.Record { return recordOf(from) }
+	return msg
+}
+
+// shown removes the fields that only repeat a message's group or the time when it was sent.
+func shown(msg ops.Message) ops.Message {
+	if msg.Group != "" {
+		msg.OriginalRoutingKey = ""
+	}
+	_, sentWithError := topology.FrameworkFailure(msg.Headers)
+	sentWithError = sentWithError && msg.Headers[consumer.HeaderDeadLetterSource] == nil
+	if msg.FailedAt.Equal(msg.Timestamp) && !sentWithError { // SQS does not tell when it moved a message
+		msg.FailedAt, msg.FirstSeen = time.Time{}, time.Time{}
+	}
+	return msg
+}
+
+// Purge uses PurgeQueue only with OtherTopics, because that request also deletes in-flight and late messages.
+func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+	if o.Confirm != nil {
+		return t.purgeConfirmed(ctx, role, o)
+	}
+	if o.Filter != nil || o.Observer != nil {
+		return t.Failed.Purge(ctx, role, o)
+	}
+	if o.OtherTopics {
+		out, err := t.Failed.Purge(ctx, role, o)
+		out.Kept = 0
+		return out, err
+	}
+	oneByOne := t.Failed
+	oneByOne.Open = func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
+		queue, err := t.Open(ctx, q)
+		return struct{ transfer.Queue[*types.Message] }{queue}, err
+	}
+	return oneByOne.Purge(ctx, role, o)
+}
+
+// purgeConfirmed reports the confirmed messages that the second scan did not receive. The queue's count cannot tell,
+// because it may still show them in flight.
+func (t *topic) purgeConfirmed(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+	if region := ops.PlaceOf(t.m).Scope; region != "" && region != t.Name { // the prompt would name the wrong region
+		return ops.Purged{}, ops.Invalidf("the queue is in region %s, but --region is %s: remove --region", region, t.Name)
+	}
+	confirm, confirmed := o.Confirm, 0
+	o.Confirm = func(p ops.Purged) error {
+		confirmed = p.Messages
+		return confirm(p)
+	}
+	out, err := t.Failed.Purge(ctx, role, o)
+	if n := confirmed - out.Messages; err == nil && n > out.Missed {
+		out.Missed = n
+		out.Notes = append(out.Notes, "SQS did not deliver "+ops.Count(n)+" of the confirmed messages again: "+
+			"run the command again.")
+	}
+	return out, err
+}
+
+func edited(_ topology.ManifestQueue, from *types.Message, body []byte, mark string) *types.Message {
+	made := *from
+	made.Body, made.MessageAttributes = new(string(body)), map[string]types.MessageAttributeValue{}
+	maps.Copy(made.MessageAttributes, from.MessageAttributes)
+	made.MessageAttributes[topology.HeaderEdited] = types.MessageAttributeValue{
+		DataType: new("String"), StringValue: &mark,
+	}
+	return &made
+}

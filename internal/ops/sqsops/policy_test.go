@@ -1,0 +1,74 @@
+package sqsops
+
+import (
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// TestOperatorPolicy: what build_iam_policy allows an operator covers every request that the command makes.
+func TestOperatorPolicy(t *testing.T) {
+	t.Parallel()
+	service := fake.New()
+	server := httptest.NewServer(service)
+	t.Cleanup(server.Close)
+	spec := sqstopology.Spec{
+		Identity:        sqstopology.Identity{Topic: "orders", Region: fake.Region, Account: fake.Account},
+		DeadLetterQueue: "orders-dlq", ParkedQueue: "orders-parked", Endpoint: server.URL,
+		Retry: topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}},
+	}
+	m, err := spec.Manifest()
+	if err != nil {
+		t.Fatal(err)
+	}
+	service.CreateQueue(t, "orders-dlq", nil)
+	service.CreateQueue(t, "orders-parked", nil)
+	service.CreateQueue(t, "orders", m.WorkQueue.Attributes)
+	body := "failed"
+	for _, url := range []string{m.DeadLetter.URL, m.Parked.URL} {
+		if _, err := service.Client().SendMessage(t.Context(), &awssqs.SendMessageInput{QueueUrl: &url, MessageBody: &body}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	document, _, err := sqstopology.IAMPolicy(m, topology.AccessOperator)
+	if err != nil {
+		t.Fatal(err)
+	}
+	service.Enforce(t, document)
+	admin, err := sqsadmin.New(t.Context(), sqsadmin.Config{Region: fake.Region, Endpoint: server.URL, AccessKey: "test", SecretKey: "test"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	topic := newTopic(&Region{Name: fake.Region, Client: service.Client(), Admin: admin}, m)
+	check := func(what string, err error) {
+		t.Helper()
+		if err != nil {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+	_, err = topic.Verify(t.Context())
+	check("verify", err)
+	_, err = topic.Status(t.Context())
+	check("status", err)
+	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
+		_, err = topic.Peek(t.Context(), role, ops.PeekOptions{Limit: 1})
+		check("inspect", err)
+		_, err = topic.Move(t.Context(), role, ops.MoveOptions{Replay: true, Limit: 1})
+		check("replay one", err)
+		_, err = topic.Purge(t.Context(), role, ops.PurgeOptions{OtherTopics: true})
+		check("purge", err)
+	}
+	_, err = topic.Move(t.Context(), topology.RoleDeadLetter, ops.MoveOptions{Replay: true})
+	check("replay", err)
+	if denied := service.Denied(); len(denied) > 0 {
+		t.Errorf("the policy lacks %q", denied)
+	}
+}

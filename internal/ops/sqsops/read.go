@@ -1,0 +1,106 @@
+package sqsops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology/sqsdiscover"
+)
+
+// Read reads the queues whose names start with a prefix, and those that they redrive to.
+func (r *Region) Read(ctx context.Context, prefix string, withTags bool) (*sqsdiscover.Region, error) {
+	v := sqsdiscover.NewRegion()
+	if err := r.list(ctx, v, prefix); err != nil {
+		return nil, err
+	}
+	for names := slices.Collect(maps.Keys(v.URLs)); len(names) > 0; {
+		if err := r.read(ctx, v, names, withTags); err != nil {
+			return nil, err
+		}
+		var targets []string
+		for _, name := range names {
+			if target := v.Target(name); target != "" && v.URLs[target] == "" {
+				v.URLs[target] = strings.TrimSuffix(v.URLs[name], name) + target
+				targets = append(targets, target)
+			}
+		}
+		names = targets
+	}
+	return v, nil
+}
+
+// list finds the URLs of queues, which tell the account too.
+func (r *Region) list(ctx context.Context, v *sqsdiscover.Region, prefix string) error {
+	in := &sqs.ListQueuesInput{MaxResults: aws.Int32(1000)}
+	if prefix != "" {
+		in.QueueNamePrefix = &prefix
+	}
+	for pages := sqs.NewListQueuesPaginator(r.Client, in); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			advice := Advice(ctx, "", err)
+			if denied, _ := sqsapi.Denied(err); denied {
+				advice = fmt.Sprintf("the credentials lack %s, or a policy denies it", sqstopology.ActionListQueues)
+			}
+			if advice != "" {
+				advice = "; " + advice
+			}
+			return fmt.Errorf("listing the queues of region %s: %w%s", r.Name, sqsapi.Said(err), advice)
+		}
+		for _, url := range page.QueueUrls {
+			parts := strings.Split(url, "/")
+			if len(parts) < 2 {
+				continue
+			}
+			v.URLs[parts[len(parts)-1]] = url
+			v.Where = sqstopology.Identity{Region: r.Name, Account: parts[len(parts)-2], Partition: sqstopology.PartitionOf(r.Name)}
+		}
+	}
+	return nil
+}
+
+// readers is how many queues are read at a time.
+const readers = 16
+
+// read reads queues. A queue that no longer exists is ignored.
+func (r *Region) read(ctx context.Context, v *sqsdiscover.Region, names []string, withTags bool) error {
+	read, actions := r.Admin.Attributes, sqstopology.ActionGetAttributes
+	if withTags {
+		read, actions = r.Admin.Queue, actions+" and "+sqstopology.ActionListTags
+	}
+	var mu sync.Mutex
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(readers)
+	for _, name := range names {
+		address := sqsadmin.Address{Name: name, URL: v.URLs[name], ARN: v.Where.ARN(name)}
+		group.Go(func() error {
+			live, err := read(ctx, address)
+			denied, _ := sqsapi.Denied(err)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case errors.Is(err, sqsadmin.ErrNotFound):
+			case denied:
+				v.Unread[name] = fmt.Sprintf("the credentials cannot read it; allow %s on %s", actions, address.ARN)
+			case err != nil:
+				return err
+			default:
+				v.Queues[name], v.Tags[name] = live.Attributes, live.Tags
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}

@@ -1,0 +1,191 @@
+package kafkaprovider
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+// identified is a type of resource whose id is one name with parameters.
+func identified(name, segment string, own ...tfutil.IdentityPart) lifecycle.Identified {
+	parts := append([]tfutil.IdentityPart{
+		tfutil.InTopic[0], {Name: "consumer_group", Description: "The resource's consumer_group, if it has one."},
+	}, own...)
+	var params []string
+	for _, p := range parts {
+		params = append(params, p.Name)
+	}
+	return lifecycle.Identified{
+		TypeName: tfutil.TypeName + "_kafka_" + name,
+		Identity: tfutil.IdentityForm{
+			Segments: []tfutil.IdentityPart{{Name: segment, Description: "The resource's " + segment + "."}}, Params: parts,
+		},
+		ParseID: func(text string) (tfutil.ImportID, error) {
+			id, err := tfutil.ParseImportID(text, strings.ToUpper(segment), params...)
+			if err != nil {
+				return id, err
+			}
+			if existing := id.Params["existing"]; !slices.Contains([]string{"", "true", "false"}, existing) {
+				return id, fmt.Errorf("parameter existing is %q: use true or false", existing)
+			}
+			names := topology.Names{Convention: topology.Convention(id.Params["convention"])}
+			return id, cmp.Or(names.ValidateOn("Kafka", kafkatopology.Conventions()),
+				kafkatopology.ValidateName(segment, id.Segments[0]))
+		},
+	}
+}
+
+// importID writes an id with the parameters that are not empty.
+func (m *queueModel) importID(name types.String, params map[string]string) types.String {
+	maps.Copy(params, tfutil.NamesParams(m.Convention, m.ConsumerGroup))
+	return types.StringValue(tfutil.ImportID{Segments: []string{name.ValueString()}, Params: params}.String())
+}
+
+// unless is "" if the value is the implied one.
+func unless(implied, value string) string {
+	if value == implied {
+		return ""
+	}
+	return value
+}
+
+// Import implements [lifecycle.Driver].
+func (*runtime) Import(ctx context.Context, client *kgo.Client, id tfutil.ImportID, state model) error {
+	state.shared().ConsumerGroup = tfutil.OptionalText(id.Params["consumer_group"])
+	if err := state.importFrom(ctx, client, id); err != nil {
+		return err
+	}
+	state.resolve(ctx)
+	state.complete(ctx, &diag.Diagnostics{}) // the plan validates the configuration, which may correct what was imported
+	return nil
+}
+
+func readTopic(ctx context.Context, client *kgo.Client, name string) (kafkatopology.Topic, error) {
+	live, err := readSettings(ctx, client, name)
+	if err == nil && len(live) == 0 {
+		err = fmt.Errorf("topic %q does not exist: check the name and the brokers", name)
+	}
+	return live[name], err
+}
+
+// importOptions sets the options in which a Kafka topic differs from the default one. delay is that of a hold queue.
+// Other configs stay unmanaged, so that no apply removes them.
+func (m *queueModel) importOptions(defaults topology.KafkaQueue, t kafkatopology.Topic, delay time.Duration) {
+	for _, d := range kafkatopology.Diff(defaults, t) {
+		switch d.Key {
+		case kafkatopology.KeyPartitions:
+			m.Partitions = types.Int64Value(int64(t.Partitions))
+		case kafkatopology.MaxMessageBytes:
+			// A queue for copies whose limit is the work topic's default only gains the space for headers.
+			headers := kafkatopology.Limit(d.Want) - kafkatopology.DefaultMaxMessageBytes
+			if limit := kafkatopology.Limit(d.Live); headers == 0 || limit > kafkatopology.Limit(d.Want) {
+				m.MaxMessageBytes = types.Int64Value(limit - headers)
+			}
+		case kafkatopology.RetentionMs:
+			if retention := kafkatopology.RetentionOf(t.Configs); retention == 0 {
+				m.Retention = types.StringValue(forever)
+			} else if retention > delay {
+				m.Retention = types.StringValue(topology.FormatDuration(retention - delay))
+			}
+		}
+	}
+}
+
+// impliedTopic is the topic that the queue is named after; "" if there is none.
+func (m *failureModel) impliedTopic() string {
+	suffix := strings.TrimPrefix(m.identity(types.StringValue("t")).FailureTopic(m.Role), "t")
+	if topic, conventional := strings.CutSuffix(m.Name.ValueString(), suffix); conventional {
+		return topic
+	}
+	return ""
+}
+
+func (m *failureModel) importFrom(ctx context.Context, client *kgo.Client, id tfutil.ImportID) error {
+	t, err := readTopic(ctx, client, id.Segments[0])
+	if err != nil {
+		return err
+	}
+	m.Name = types.StringValue(t.Name)
+	m.Topic = tfutil.OptionalText(cmp.Or(id.Params["topic"], m.impliedTopic()))
+	m.importOptions(m.spec(ctx, &diag.Diagnostics{}).Queue(), t, 0)
+	m.AllowMessageLoss = types.BoolValue(kafkatopology.RetentionOf(t.Configs) > 0)
+	return nil
+}
+
+// findLadder returns the ladder that the cluster has for a topic, which may have no delays, and all Kafka topics.
+func findLadder(
+	ctx context.Context, client *kgo.Client, id kafkatopology.Identity,
+) (kafkatopology.Ladder, map[string]kafkatopology.Topic, error) {
+	live, err := kafkaadmin.ReadSettings(ctx, client)
+	return kafkatopology.Ladder{Identity: id, Delays: id.FindDelays(slices.Collect(maps.Keys(live)))}, live, err
+}
+
+func (m *ladderModel) importFrom(ctx context.Context, client *kgo.Client, id tfutil.ImportID) error {
+	m.Topic = types.StringValue(id.Segments[0])
+	ladder, live, err := findLadder(ctx, client, m.identity(m.Topic))
+	if err != nil {
+		return err
+	}
+	if len(ladder.Delays) == 0 {
+		return fmt.Errorf("topic %s has no hold queues under the %s convention: check the convention and consumer_group",
+			m.Topic, ladder.Convention)
+	}
+	m.Delays = tfutil.RetryValue(types.Int64Null(), ladder.Delays).Attributes()["delays"].(types.List)
+	last := len(ladder.Delays) - 1
+	defaults := ladder.Queues()[last]
+	m.importOptions(defaults, live[defaults.Topic], ladder.Delays[last])
+	return nil
+}
+
+// importedDelay stands in for the delays of a topic without hold queues. The cluster does not know the retry policy.
+const importedDelay = 30 * time.Second
+
+func (m *topicModel) importFrom(ctx context.Context, client *kgo.Client, id tfutil.ImportID) error {
+	m.Name, m.GroupID = types.StringValue(id.Segments[0]), tfutil.OptionalText(id.Params["group_id"])
+	ladder, live, err := findLadder(ctx, client, m.identity(m.Name))
+	if err != nil {
+		return err
+	}
+	t, err := readTopic(ctx, client, id.Segments[0])
+	switch {
+	case err != nil:
+		return err
+	case id.Params["existing"] == "true":
+		m.Existing = types.BoolValue(true)
+	case kafkatopology.Compacts(t.Configs):
+		return fmt.Errorf("topic %q is compacted, and the resource would turn that off: add ?existing=true to the id, and "+
+			"set existing = true", t.Name)
+	default:
+		m.importOptions(kafkatopology.Spec{Identity: ladder.Identity}.Queue(), t, 0)
+	}
+	failures := func(role topology.Role) types.String {
+		return tfutil.OptionalText(live[ladder.FailureTopic(role)].Name)
+	}
+	m.DeadLetterQueue, m.ParkedQueue = failures(topology.RoleDeadLetter), failures(topology.RoleParked)
+	m.AllowMessageLoss = types.BoolValue(false) // Terraform generates configuration from this state
+	if has := live[ladder.ReplayTopic()].Name != ""; has != (m.spec(ctx, &diag.Diagnostics{}).ReplayQueue() != nil) {
+		m.ReplayTopic = types.BoolValue(has)
+	}
+	delays, strategy := []time.Duration{importedDelay}, types.StringNull()
+	if len(ladder.Delays) > 0 {
+		m.HoldQueues, delays, strategy = holdQueues(ladder), nil, types.StringValue(string(topology.Republish))
+	}
+	retry := maps.Clone(tfutil.RetryValue(types.Int64Null(), delays).Attributes())
+	retry["strategy"] = strategy
+	m.Retry = types.ObjectValueMust(m.Retry.AttributeTypes(ctx), retry)
+	return nil
+}

@@ -1,0 +1,193 @@
+package kafkaprovider
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/mapvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+type (
+	kind = lifecycle.Kind[model]
+	edit = lifecycle.Edit[model]
+)
+
+// model is a resource's configuration, plan or state.
+type model interface {
+	lifecycle.Modeler
+	shared() *queueModel
+	// resolve sets the defaults of a configuration, and the outputs that need only names. The others become unknown.
+	resolve(context.Context)
+	// wanted computes what the attributes ask for. Unknown attributes count as unset.
+	wanted(context.Context, *diag.Diagnostics) wanted
+	// complete validates attributes that are all known, and sets the id and other outputs.
+	complete(context.Context, *diag.Diagnostics)
+	// importFrom sets the attributes from an import id and the cluster.
+	importFrom(context.Context, *kgo.Client, tfutil.ImportID) error
+}
+
+// wanted is what a resource asks of the cluster.
+type wanted struct {
+	kafkaadmin.Queues
+	// known says that the queues depend on no unknown attribute.
+	known bool
+	// reader is the topic that a dead-letter or parked queue belongs to.
+	reader kafkatopology.Identity
+	// spec is set only for a topic.
+	spec *kafkatopology.Spec
+	// startAtEnd is a topic's start_at.
+	startAtEnd bool
+}
+
+// queueModel has the attributes of all four resources.
+type queueModel struct {
+	lifecycle.Base
+	ConsumerGroup     types.String `tfsdk:"consumer_group"`
+	Partitions        types.Int64  `tfsdk:"partitions"`
+	ReplicationFactor types.Int64  `tfsdk:"replication_factor"`
+	Retention         types.String `tfsdk:"retention"`
+	MaxMessageBytes   types.Int64  `tfsdk:"max_message_bytes"`
+	ExtraConfigs      types.Map    `tfsdk:"extra_configs"`
+	TopicSettings     types.Map    `tfsdk:"topic_settings"`
+	Retired           types.Set    `tfsdk:"retired"`
+}
+
+// forever is the retention without a limit.
+const forever = "forever"
+
+// withShared adds the attributes of all resources to those of one. The texts describe its defaults.
+func withShared(
+	ctx context.Context, partitions, retention string, own map[string]schema.Attribute,
+) map[string]schema.Attribute {
+	number := func(limit int64, description string) schema.Attribute {
+		return schema.Int64Attribute{
+			Optional: true, Validators: []validator.Int64{int64validator.Between(1, limit)}, MarkdownDescription: description,
+		}
+	}
+	attributes := lifecycle.Attributes(ctx, kafkatopology.Conventions())
+	delete(attributes, "stream")
+	maps.Copy(attributes, map[string]schema.Attribute{
+		"convention": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: tfutil.OneOf(kafkatopology.Conventions()),
+			MarkdownDescription: "The scheme of names and headers: `redeliver`, `shove` or `spring`. " +
+				"Defaults to the provider's convention.",
+		},
+		"consumer_group": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: lifecycle.NotEmpty(),
+			MarkdownDescription: "Tells several readers of one Kafka topic apart. It becomes part of derived names, such as " +
+				"`orders-billing-dlq`, except under `spring`. Under `shove` it defaults to the provider's.",
+		},
+		"partitions": schema.Int64Attribute{
+			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.Between(1, math.MaxInt32)},
+			MarkdownDescription: "The number of partitions, which can only grow. " + partitions +
+				" If it is not set, an imported Kafka topic keeps its number.",
+		},
+		"replication_factor": number(math.MaxInt16, "The number of replicas of a new Kafka topic. To change it later, "+
+			"reassign the partitions first. Defaults to the broker's."),
+		"retention": schema.StringAttribute{Optional: true, MarkdownDescription: retention},
+		"max_message_bytes": number(1<<30, fmt.Sprintf("The largest batch that the work topic accepts; give all "+
+			"resources of a topic the same value. Other Kafka topics accept %d bytes more, for headers. Defaults to `%d`, "+
+			"or for copies to a higher limit of the work topic or the broker.",
+			kafkatopology.HeaderBytes, kafkatopology.DefaultMaxMessageBytes)),
+		"extra_configs": schema.MapAttribute{
+			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
+			MarkdownDescription: "Further topic configs, such as `min.insync.replicas`. Removing a key restores the broker's " +
+				"default. Configs that the resource never set are left alone.",
+		},
+		"topic_settings": schema.MapAttribute{
+			Computed: true, ElementType: settingsType,
+			MarkdownDescription: "The partitions and managed configs of each Kafka topic that the resource owns. They " +
+				"mirror the cluster, so a plan shows drift in each. They omit a missing topic, and a size limit " +
+				"for copies that exceeds its default.",
+		},
+		"retired": schema.SetAttribute{
+			Computed: true, ElementType: types.StringType,
+			MarkdownDescription: "The Kafka topics that the resource had before an edit. They keep working until you delete " +
+				"them, set `delete_non_empty`, or destroy the resource.",
+		},
+		"acknowledge_warnings": tfutil.WarningsAttribute(warningUnmanaged, warningLossy, warningSizeLimit),
+	})
+	maps.Copy(attributes, own)
+	return attributes
+}
+
+func (m *queueModel) shared() *queueModel { return m }
+
+func (m *queueModel) identity(topic types.String) kafkatopology.Identity {
+	names := m.Names(topic)
+	names.ConsumerGroup = m.ConsumerGroup.ValueString()
+	return kafkatopology.Identity{Names: names}
+}
+
+func (m *queueModel) options(ctx context.Context, diags *diag.Diagnostics) kafkatopology.TopicOptions {
+	o := kafkatopology.TopicOptions{
+		Partitions: int32(m.Partitions.ValueInt64()), ReplicationFactor: int16(m.ReplicationFactor.ValueInt64()),
+		Retention: retentionOf("retention", m.Retention, diags), MaxMessageBytes: int(m.MaxMessageBytes.ValueInt64()),
+	}
+	if tfutil.FullyKnown(m.ExtraConfigs) {
+		o.ExtraConfigs = tfutil.MapOf(ctx, m.ExtraConfigs)
+	}
+	return o
+}
+
+func retentionOf(attribute string, value types.String, diags *diag.Diagnostics) time.Duration {
+	if value.ValueString() == forever {
+		return kafkatopology.Forever
+	}
+	return tfutil.DurationOf(path.Root(attribute), value, "Kafka would delete every record", diags)
+}
+
+// sizedBy computes [kafkaadmin.Queues.SizedBy].
+func (m *queueModel) sizedBy(topic types.String) string {
+	if m.MaxMessageBytes.IsNull() {
+		return topic.ValueString()
+	}
+	return ""
+}
+
+// namesKnown reports whether the shared attributes that shape names are known, and these too.
+func (m *queueModel) namesKnown(more ...attr.Value) bool {
+	return tfutil.AllKnown(append(more, m.Convention, m.ConsumerGroup))
+}
+
+// queuesKnown is namesKnown with the settings of the Kafka topics.
+func (m *queueModel) queuesKnown(more ...attr.Value) bool {
+	return m.namesKnown(append(more, m.Partitions, m.ReplicationFactor, m.Retention, m.MaxMessageBytes, m.ExtraConfigs)...)
+}
+
+func (m *queueModel) setRetired(names []string) {
+	if m.Retired = types.SetNull(types.StringType); len(names) > 0 {
+		m.Retired = tfutil.StringSet(names)
+	}
+}
+
+func lossAttribute(description string) schema.Attribute {
+	return schema.BoolAttribute{
+		Optional: true, Computed: true, Default: booldefault.StaticBool(false),
+		MarkdownDescription: description + " Defaults to `false`.",
+	}
+}
+
+func orFalse(value types.Bool) types.Bool {
+	if value.IsNull() {
+		return types.BoolValue(false)
+	}
+	return value
+}

@@ -1,0 +1,147 @@
+package kafkaprovider
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+// This file checks the Kafka topics that a topic uses and other resources or configurations own.
+
+func (rt *runtime) notePlanned(queues []topology.KafkaQueue) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	for _, q := range queues {
+		if !q.Existing {
+			rt.planned[q.Topic] = q.Configs
+		}
+	}
+}
+
+// plannedConfigs returns the configs that the plan gives a Kafka topic; nil if it has no such topic. An apply goes by
+// the cluster for the topics of other resources.
+func (rt *runtime) plannedConfigs(c change, name string) map[string]string {
+	for _, q := range c.To.Topics {
+		if q.Topic == name && !q.Existing {
+			return q.Configs
+		}
+	}
+	if c.Applying {
+		return nil
+	}
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	return rt.planned[name]
+}
+
+// await reports whether a condition comes true while other resources are planned. The plans that an apply repeats leave
+// the decision to the write.
+func (rt *runtime) await(ctx context.Context, c change, condition func() bool) bool {
+	if c.Applying {
+		return condition()
+	}
+	return rt.Claims.Await(ctx, func() bool { return condition() || rt.Applying.Load() })
+}
+
+// targets lists the Kafka topics that a topic's consumers use besides the work topic.
+func (c change) targets() (names []string) {
+	s := c.wanted.spec
+	if s == nil || c.edit.Destroys {
+		return nil
+	}
+	for _, source := range c.To.Sources[1:] {
+		names = append(names, source.Topic)
+	}
+	return slices.DeleteFunc(append(names, s.DeadLetterQueue, s.ParkedQueue), func(name string) bool { return name == "" })
+}
+
+// checkNeeds refuses a topic whose Kafka topics are missing, delete records that it still needs, or are too small.
+func (rt *runtime) checkNeeds(ctx context.Context, client *kgo.Client, c change, diags, found *diag.Diagnostics) error {
+	const onDestroy = "\nIf this blocks a destroy, add -refresh=false."
+	s := *c.wanted.spec
+	live, err := kafkaadmin.ReadSettings(ctx, client, append(c.targets(), s.Topic)...)
+	if err != nil {
+		return err
+	}
+	configs := func(name string) map[string]string {
+		if planned := rt.plannedConfigs(c, name); planned != nil {
+			return planned
+		}
+		return live[name].Configs
+	}
+	for _, name := range slices.Sorted(maps.Keys(live)) {
+		if configs(name) == nil {
+			diags.AddWarning(fmt.Sprintf("The retention of topic %q was not checked", name),
+				tfutil.Sentence(kafkaadmin.ConfigsDenied(name)))
+		}
+	}
+	checkRetention := func() error { return s.CheckRetention(kafkatopology.RetentionOf(configs(s.Topic))) }
+	if !rt.await(ctx, c, func() bool { return checkRetention() == nil }) {
+		tfutil.AddError(diags, fmt.Sprintf("Topic %q deletes messages before their last retry", s.Topic),
+			checkRetention(), onDestroy)
+	}
+	for _, name := range c.targets() {
+		flaws := func() []string { return flawsOf(s, name, configs(name), configs(s.Topic)) }
+		if !rt.await(ctx, c, func() bool { return live[name].Name != "" || configs(name) != nil }) {
+			tfutil.AddError(found, fmt.Sprintf("Topic %q does not exist", name),
+				fmt.Errorf("topic %q uses it for failed messages; %w", s.Topic, lifecycle.ErrNoFailureQueue))
+		} else if !rt.await(ctx, c, func() bool { return len(flaws()) == 0 }) {
+			diags.AddError(fmt.Sprintf("Topic %q cannot keep the messages of topic %q", name, s.Topic),
+				strings.Join(flaws(), "\n")+onDestroy)
+		} else if len(kafkatopology.Losses(configs(name))) > 0 && !s.Queue().AcceptsSizeLimits {
+			diags.AddWarning(fmt.Sprintf("Topic %q has retention.bytes", name), fmt.Sprintf("redeliver verify reports "+
+				"that as drift. To accept the limit, add %q to acknowledge_warnings.", warningSizeLimit))
+		}
+	}
+	return nil
+}
+
+// flawsOf lists the configs by which a Kafka topic for copies loses or refuses a topic's records.
+func flawsOf(s kafkatopology.Spec, name string, configs, work map[string]string) (lines []string) {
+	if d, small := kafkatopology.TooSmall(configs, work); small {
+		lines = append(lines, fmt.Sprintf("It accepts %s bytes and the work topic %s, so a large record would be stuck. "+
+			"Set max_message_bytes = %[2]s on its resource.", d.Live, d.Want))
+	}
+	ladder := kafkatopology.Ladder{Identity: s.Identity, Delays: s.Ladder}.Queues()
+	tier := slices.IndexFunc(ladder, func(q topology.KafkaQueue) bool { return q.Topic == name })
+	for _, d := range kafkatopology.Losses(configs) {
+		line := fmt.Sprintf("It has %s=%s. %s Set that config to %s", d.Key, d.Live, d.Explanation, d.Want)
+		if d.Key != kafkatopology.RetentionBytes || tier >= 0 {
+			lines = append(lines, line+".")
+		} else if !s.AllowMessageLoss {
+			lines = append(lines, line+", or set allow_message_loss = true on the topic too.")
+		}
+	}
+	switch retention := kafkatopology.RetentionOf(configs); {
+	case retention == 0:
+	case tier >= 0 && s.Ladder[tier] > topology.WaitsUntil(retention):
+		lines = append(lines, fmt.Sprintf("It deletes records after %s, and a retry waits there for %s. Raise its retention.",
+			topology.FormatDuration(retention), topology.FormatDuration(s.Ladder[tier])))
+	case tier < 0 && !s.AllowMessageLoss:
+		lines = append(lines, fmt.Sprintf("It deletes unread records after %s. Remove its retention, or set "+
+			"allow_message_loss = true on the topic too.", topology.FormatDuration(retention)))
+	}
+	return lines
+}
+
+// warnOfUser warns of a dead-letter or parked queue that is destroyed while its topic is outside this state.
+func (rt *runtime) warnOfUser(ctx context.Context, client *kgo.Client, c change, diags *diag.Diagnostics) {
+	topic := c.wanted.reader.Topic
+	if live, _ := kafkaadmin.ReadSettings(ctx, client, topic); len(live) > 0 { // a user who may not read it gets no warning
+		rt.WarnOfUser(ctx, c.name(), topic, readKey(topic), diags)
+	}
+}
+
+// readKey notes across the run that a resource of the state reads a Kafka topic.
+func readKey(topic string) string { return "reader of " + topic }

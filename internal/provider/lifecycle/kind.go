@@ -1,0 +1,72 @@
+package lifecycle
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Identified names and identifies a type of resource.
+type Identified struct {
+	TypeName string
+	Identity tfutil.IdentityForm
+	// ParseID reads an import id into its full form.
+	ParseID func(string) (tfutil.ImportID, error)
+}
+
+// Kind is a type of resource. M is the interface of a broker's models.
+type Kind[M Modeler] struct {
+	Identified
+	// Noun names the resource in errors.
+	Noun, Description string
+	Role              topology.Role
+	Attributes        func(context.Context) map[string]schema.Attribute
+	NewModel          func() M
+}
+
+// Metadata implements [resource.Resource].
+func (k Kind[M]) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName = k.TypeName
+	resp.ResourceBehavior.MutableIdentity = true // the reader, topic and convention change in place
+}
+
+// Schema implements [resource.Resource].
+func (k Kind[M]) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	resp.Schema = schema.Schema{MarkdownDescription: k.Description, Attributes: k.Attributes(ctx)}
+}
+
+// IdentitySchema implements [resource.ResourceWithIdentity].
+func (k Kind[M]) IdentitySchema(
+	_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse,
+) {
+	resp.IdentitySchema = k.Identity.Schema()
+}
+
+// ImportState sets the id in its full form. The Read that follows sets the rest.
+func (k Kind[M]) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	id, err := k.ParseID(k.Identity.ImportText(ctx, req, &resp.Diagnostics))
+	if err != nil {
+		tfutil.AddError(&resp.Diagnostics, "Invalid import id", err)
+		return
+	}
+	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("id"), id.String())...)
+	k.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+}
+
+// source is a configuration, a plan or a state.
+type source interface {
+	Get(ctx context.Context, target any) diag.Diagnostics
+}
+
+func (k Kind[M]) load(ctx context.Context, from source, diags *diag.Diagnostics) M {
+	m := k.NewModel()
+	diags.Append(from.Get(ctx, m)...)
+	m.Common().Role = k.Role
+	return m
+}

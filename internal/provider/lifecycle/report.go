@@ -1,0 +1,95 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// RefuseTaken reports an object that the resource would take over. id imports it, and cause ends the explanation.
+func (m *Model) RefuseTaken(typeName, object, cause, id string, diags *diag.Diagnostics) {
+	diags.AddError(fmt.Sprintf("Queue %q already exists", m.Name.ValueString()), fmt.Sprintf("%s exists, and this resource does not manage it. %s\n"+
+		"Choose another name, or import it:\n%s", object, cause, tfutil.ImportBlock(typeName, id)))
+}
+
+// RefuseNoStream reports that existing_stream does not exist.
+func RefuseNoStream(stream string, diags *diag.Diagnostics) {
+	diags.AddError(fmt.Sprintf("Stream %q does not exist", stream), "Create the stream first, or correct existing_stream. "+
+		"If this configuration creates it, refer to an attribute that is unknown until then, such as its id. "+
+		"If this blocks a destroy, add -refresh=false.")
+}
+
+// WarnOfAwaited warns that a new resource reads a store that is missing. A plan cannot see whether another provider
+// creates it first.
+func (w Words) WarnOfAwaited(name string, diags *diag.Diagnostics) {
+	diags.AddWarning(fmt.Sprintf("%s %q does not exist yet", w.title(), name), "The apply fails unless another "+
+		"resource creates it first. Refer to that resource, or name it in depends_on. Otherwise correct the name.")
+}
+
+// RefuseConflicts reports what no setting allows, if there is any.
+func (w Words) RefuseConflicts(stream string, conflicts []string, diags *diag.Diagnostics) {
+	if len(conflicts) > 0 {
+		diags.AddError(fmt.Sprintf("%s %q cannot be changed as planned", w.title(), stream), strings.Join(conflicts, "\n"))
+	}
+}
+
+// ReportLosses refuses losses unless they are accepted. planned is false if the resource is destroyed.
+func (w Words) ReportLosses(stream string, losses []string, accepted, planned bool, diags *diag.Diagnostics) {
+	summary := fmt.Sprintf("Messages of %s %q are at risk", w.Store, stream)
+	remedy := cmp.Or(w.Remedy, "Drain the queue")
+	switch text := strings.Join(losses, "\n") + "\n"; {
+	case len(losses) == 0:
+	case accepted:
+		diags.AddWarning(summary, text+"delete_non_empty is true, so the change is allowed.")
+	case planned:
+		diags.AddError(summary, text+remedy+" first, or set delete_non_empty = true to accept this.")
+	default:
+		diags.AddError(summary, text+remedy+" first. If only the resource's address "+
+			"changed, add a moved block. To accept the loss, set delete_non_empty = true in an apply before the destroy.")
+	}
+}
+
+// WarnOfFindings reports the findings that the resource does not acknowledge.
+func (m *Model) WarnOfFindings(ctx context.Context, findings []topology.Finding, diags *diag.Diagnostics) {
+	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
+	var lines []string
+	for _, f := range findings {
+		if !slices.Contains(acknowledged, string(f.Rule)) {
+			lines = append(lines, fmt.Sprintf("%s %s To accept this, add %q to acknowledge_warnings.", f.Consequence, f.Fix, f.Rule))
+		}
+	}
+	if len(lines) > 0 {
+		diags.AddWarning(fmt.Sprintf("Stream %q can lose messages", m.Stream.ValueString()), strings.Join(lines, "\n"))
+	}
+}
+
+// WarnOfDrift reports differences, one on each line, if there are any.
+func WarnOfDrift(queue string, lines []string, diags *diag.Diagnostics) {
+	if len(lines) > 0 {
+		diags.AddWarning(fmt.Sprintf("Queue %q differs from the configuration", queue),
+			"The server has other settings than this configuration, and apply will repair them:\n"+strings.Join(lines, "\n"))
+	}
+}
+
+// WarnOfUse warns that a queue is deleted while clients use it. use is a sentence, or "" if none does.
+func WarnOfUse(stream, use string, diags *diag.Diagnostics) {
+	if use != "" {
+		diags.AddWarning(fmt.Sprintf("Stream %q is in use", stream), use+" This plan deletes the queue, so stop its "+
+			"publishers and consumers first. If only the resource's address changed, add a moved block.")
+	}
+}
+
+// warnUnchecked warns once in a run.
+func (r *Run) warnUnchecked(err error, diags *diag.Diagnostics) {
+	r.unchecked.Do(func() {
+		diags.AddWarning(fmt.Sprintf("The plan was not checked against %s", r.Broker),
+			tfutil.Sentence(err)+" Apply still refuses to take over a "+r.Store+" or to lose messages.")
+	})
+}

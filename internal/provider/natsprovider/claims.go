@@ -1,0 +1,95 @@
+package natsprovider
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// Claim implements [streams.Driver].
+func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
+	c := rt.changeOf(ctx, e)
+	if c.From != nil && !c.From.Existing &&
+		(!c.planned || !c.model.Stream.IsUnknown() && c.wanted.Stream != c.From.Stream) {
+		rt.ClaimDelete(c.From.Stream, diags)
+	}
+	if e.Destroys {
+		rt.ClaimShift(ownedKey(*c.From), tfutil.Destroys, diags)
+	} else if c.From != nil && c.To != nil && ownedKey(*c.From) != ownedKey(*c.To) {
+		rt.ClaimShift(ownedKey(*c.From), tfutil.Leaves, diags)
+	}
+	rt.ClaimUse(c.wanted.failureQueues, diags)
+	if c.To == nil {
+		return
+	}
+	rt.ClaimOwn(ownedKey(*c.To), "consumer", c.From == nil || ownedKey(*c.From) != ownedKey(*c.To), diags)
+	if !c.To.Existing {
+		rt.claimSubjects(c, diags)
+	}
+}
+
+func (rt *runtime) claimSubjects(c change, diags *diag.Diagnostics) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	rt.planned[c.To.Stream] = c.To.StreamSettings
+	if c.unchanged {
+		return // the other resource finds this stream on the server
+	}
+	for stream, settings := range rt.planned {
+		if stream != c.To.Stream &&
+			natstopology.Intersect(natstopology.ListOf(settings, natstopology.Subjects), c.To.Subjects) {
+			diags.AddError(fmt.Sprintf("Stream %q cannot be changed as planned", c.To.Stream),
+				fmt.Sprintf("Its subjects overlap those of stream %q in this configuration. Give each subject to one stream.", stream))
+		}
+	}
+}
+
+// settingsOf returns a stream's settings as the plan has them, or else the server; nil if neither has the stream.
+func (rt *runtime) settingsOf(ctx context.Context, conn *natsapi.Conn, name string) topology.JetStreamSettings {
+	rt.mu.Lock()
+	settings := rt.planned[name]
+	rt.mu.Unlock()
+	if settings != nil {
+		return settings
+	}
+	if stream, err := conn.Stream(ctx, name); err == nil {
+		return stream.Settings()
+	}
+	return nil
+}
+
+// checkFailureQueues reports a topic whose dead-letter or parked queue is missing, and such a queue that is renamed, or
+// destroyed while its topic lives outside this state.
+func (rt *runtime) checkFailureQueues(ctx context.Context, conn *natsapi.Conn, c change, diags *diag.Diagnostics) {
+	valid := slices.DeleteFunc(slices.Clone(c.wanted.failureQueues), func(name string) bool { return natstopology.ValidateName("stream", name) != nil })
+	var missing diag.Diagnostics
+	rt.WarnOfMissing(ctx, valid, func(name string) error {
+		return checkFailureQueue(ctx, conn, c.wanted.topic, name)
+	}, &missing)
+	for _, d := range missing {
+		if !c.unchanged && !rt.Applying.Load() { // an apply that repeats the plan waits for the queue instead
+			d = diag.NewErrorDiagnostic(d.Summary(), d.Detail())
+		}
+		diags.Append(d)
+	}
+	topic := c.wanted.topic
+	if c.model.Role != topology.RoleWork && c.From != nil && c.To != nil && c.From.Stream != c.To.Stream {
+		diags.AddWarning(fmt.Sprintf("Stream %q may still be in use", c.From.Stream),
+			fmt.Sprintf("Until a topic and its consumers name "+
+				"stream %q, its failed messages stay in the topic and are redelivered. "+
+				"Also change the topics of other configurations.", c.To.Stream))
+	}
+	if c.planned || c.model.Role == topology.RoleWork || natstopology.ValidateName("topic", topic) != nil {
+		return
+	}
+	if _, err := conn.Stream(ctx, topic); err == nil {
+		rt.WarnOfUser(ctx, c.From.Stream, topic, topic, diags)
+	}
+}

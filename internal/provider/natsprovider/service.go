@@ -1,0 +1,103 @@
+// Package natsprovider is the provider's resources for NATS JetStream. Each is a stream and a durable consumer, so all share
+// one lifecycle.
+package natsprovider
+
+import (
+	"context"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/nats-io/nats.go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// Service is NATS JetStream's part of the provider.
+func Service() tfutil.Service {
+	return tfutil.Service{
+		Name: natstopology.Name, Schema: configSchema, Configure: configure,
+		Resources: lifecycle.Resources[*natsapi.Conn](topicKind,
+			failureKind(topology.RoleDeadLetter, "dead_letter_queue"), failureKind(topology.RoleParked, "parked_queue")),
+	}
+}
+
+func configSchema() schema.Attribute {
+	attributes := lifecycle.ConnectionAttributes(natsadmin.EnvName, []lifecycle.Setting{
+		{Name: "url", Secret: true, Description: "The servers, separated by commas, such as `nats://localhost:4222` or `tls://nats.example.com`. It may contain credentials."},
+		{Name: "domain", Description: "The JetStream domain, if it is not that of the server in `url`. " +
+			"Manifests name it, so applications and the command follow."},
+		{Name: "token", Secret: true, Description: "The authentication token."},
+		{Name: "credentials", Secret: true, Description: "A user's `.creds` file, as its content or its path."},
+		{Name: "nkey_seed", Secret: true, Description: "A user's NKey seed, which starts with `SU`."},
+	}...)
+	attributes["tls_first"] = schema.BoolAttribute{
+		Optional:            true,
+		MarkdownDescription: "Starts with the TLS handshake, for a server that has `handshake_first`. Defaults to `" + natsadmin.EnvName("tls_first") + "`, or else `false`.",
+	}
+	return schema.SingleNestedAttribute{
+		Optional: true, Attributes: attributes,
+		MarkdownDescription: "The connection to NATS. Set at most one of `username`, `token`, `credentials` and `nkey_seed`. " +
+			"A configuration without NATS resources does not need it and never contacts NATS.",
+	}
+}
+
+// runtime is the driver, and what the NATS resources of one run share.
+// The first resource that needs the server connects.
+type runtime struct {
+	*lifecycle.Run
+	settings natsadmin.Settings
+	// domainUnknown says that the JetStream domain depends on a resource that is not applied yet.
+	domainUnknown bool
+
+	dialing sync.Mutex
+	conn    *natsapi.Conn
+
+	mu sync.Mutex
+	// planned has the settings of the streams that this run plans, by name.
+	planned map[string]topology.JetStreamSettings
+	budget  natsadmin.Budget
+}
+
+func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
+	rt := &runtime{
+		Run:           lifecycle.NewRun(lifecycle.StreamWords("NATS"), object, setup),
+		settings:      natsadmin.Settings{Given: lifecycle.Given(object), Getenv: setup.Getenv},
+		domainUnknown: object.IsUnknown() || !object.IsNull() && object.Attributes()["domain"].IsUnknown(),
+		planned:       map[string]topology.JetStreamSettings{},
+	}
+	return lifecycle.Runtime[model, *natsapi.Conn]{Run: rt.Run, Driver: rt}, nil
+}
+
+// domainOr returns the JetStream domain. While that is unknown, it returns the one in the state's manifest, if any.
+func (rt *runtime) domainOr(manifest types.String) types.String {
+	if !rt.domainUnknown {
+		return types.StringValue(rt.settings.Text("domain"))
+	}
+	if m, err := (topology.Brokers{natstopology.Broker}).Decode([]byte(manifest.ValueString())); err == nil {
+		return types.StringValue(natstopology.DomainOf(m))
+	}
+	return types.StringUnknown()
+}
+
+// Connect returns the run's connection, and dials again if it was lost.
+func (rt *runtime) Connect(ctx context.Context) (*natsapi.Conn, error) {
+	rt.dialing.Lock()
+	defer rt.dialing.Unlock()
+	if rt.conn != nil && rt.conn.IsConnected() {
+		return rt.conn, nil
+	}
+	cfg, err := rt.settings.Read()
+	if err != nil {
+		return nil, lifecycle.SettingsError{Err: err}
+	}
+	cfg.Name, cfg.Options = "terraform-provider-redeliver", append(cfg.Options, nats.NoReconnect())
+	rt.conn, err = natsapi.Dial(ctx, cfg)
+	return rt.conn, err
+}

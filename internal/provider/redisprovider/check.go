@@ -1,0 +1,198 @@
+package redisprovider
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+)
+
+// change is what a plan or an apply does to one resource. To is nil in a destroy, and while the queue is not known.
+type change struct {
+	redisadmin.Change
+	lifecycle.Identified
+	wanted wanted
+	// model is the plan, or the state in a destroy.
+	model *queueModel
+	// planned is set unless the resource is destroyed.
+	planned bool
+	// retired are the earlier queues that stay after the change, and dropped those that it deletes.
+	retired, dropped []topology.RedisQueue
+}
+
+func (rt *runtime) changeOf(ctx context.Context, e edit) change {
+	m, w := e.Plan.shared(), e.Plan.wanted()
+	c := change{Identified: e.Identified, wanted: w, model: m, planned: !e.Destroys, Change: redisadmin.Change{
+		Start: w.start, FailureQueue: m.Role != topology.RoleWork, AcceptLoss: e.AcceptLoss, Applying: e.Applying,
+	}}
+	if !m.Stream.IsUnknown() && !m.Group.IsUnknown() {
+		c.To = &w.RedisQueue
+	}
+	switch {
+	case e.Destroys:
+		c.From, c.To, c.wanted.failureQueues, c.dropped = c.To, nil, nil, m.retiredQueues()
+	case e.Exists:
+		c.continueFrom(e.State)
+	case !e.Applying:
+		c.From = lifecycle.Replaced(ctx, rt.Run, e.Private, c.To, ownedKey)
+		c.Replace = c.From != nil
+	}
+	return c
+}
+
+// check reports what the server has against a change. Plan and apply both call it.
+func (rt *runtime) check(ctx context.Context, conn *redisapi.Conn, c change, diags *diag.Diagnostics) error {
+	for _, step := range c.steps() {
+		if err := rt.checkStep(ctx, conn, step, diags); err != nil {
+			return err
+		}
+	}
+	for _, name := range c.wanted.failureQueues {
+		if err := rt.checkFailureQueue(ctx, conn, c, name, diags); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change, diags *diag.Diagnostics) error {
+	if c.To == nil && c.planned && !c.Replace {
+		return nil
+	}
+	report, err := redisadmin.Check(ctx, conn, c.Change)
+	if err != nil {
+		return err
+	}
+	stream := c.wanted.Stream
+	if c.From != nil {
+		stream = c.From.Stream
+	}
+	if report.Taken != "" {
+		rt.refuseTaken(c, report.Taken, diags)
+	}
+	switch {
+	case !report.NoStream || rt.awaitStream(ctx, c):
+	case c.From == nil && c.Origin == nil && !c.Applying:
+		rt.WarnOfAwaited(c.To.Stream, diags)
+	default:
+		lifecycle.RefuseNoStream(c.To.Stream, diags)
+	}
+	if report.NothingToDelete && !c.planned {
+		diags.AddWarning(fmt.Sprintf("Stream %q is already gone", stream), fmt.Sprintf("Redis at %s has no such stream, so the destroy only "+
+			"removes the resource from the state. If the stream should exist, check the server and the database in the URL first.", conn.Address))
+	}
+	if others := rt.staying(ctx, c, stream, report.OtherGroups); len(others) > 0 {
+		report.Conflicts = append(report.Conflicts, fmt.Sprintf("Stream %q has other groups, which would be deleted with it: %s. "+
+			"Delete them first, or keep the stream with a removed block.", stream, topology.QuotedList(others)))
+	}
+	if conn.Cluster && c.To != nil {
+		if err := redistopology.CheckSlots(c.To.Stream, c.wanted.failureQueues...); err != nil {
+			report.Conflicts = append(report.Conflicts, tfutil.Sentence(err))
+		}
+	}
+	if conn.Replica {
+		report.Conflicts = append(report.Conflicts, fmt.Sprintf("Redis at %s is a replica. Set redis.url to the master, "+
+			"or to its sentinels (redis+sentinel://).", conn.Address))
+	}
+	rt.RefuseConflicts(stream, report.Conflicts, diags)
+	if len(report.Notes) > 0 {
+		diags.AddWarning(fmt.Sprintf("The change affects the group of stream %q", c.To.Stream), strings.Join(report.Notes, "\n"))
+	}
+	if report.Repeats != "" {
+		diags.AddWarning(fmt.Sprintf("Messages of stream %q may be delivered twice", stream), report.Repeats)
+	}
+	lifecycle.WarnOfUse(stream, report.Use, diags)
+	rt.ReportLosses(stream, report.Losses, c.AcceptLoss, c.planned, diags)
+	return nil
+}
+
+// refuseTaken offers an id that imports the resource as it is configured, even if the stream has no group yet.
+func (rt *runtime) refuseTaken(c change, object string, diags *diag.Diagnostics) {
+	id, err := c.ParseID(c.model.ID.ValueString())
+	if err != nil {
+		id = tfutil.ImportID{Segments: []string{c.To.Stream}, Params: map[string]string{}}
+	}
+	cause := tfutil.ExistsCause
+	if !c.FailureQueue && !c.To.Existing {
+		id.Params["existing"] = "false"
+		cause += " Consumers trim a topic's own stream. If this one belongs to another application, set existing_stream instead."
+	}
+	c.model.RefuseTaken(c.TypeName, object, cause, id.String(), diags)
+}
+
+// elsewhere reports whether another resource of the plan has a claim on an object. An apply goes by the server alone,
+// and the plans that it repeats leave the decision to it.
+func (rt *runtime) elsewhere(ctx context.Context, c change, key string, what tfutil.Claim) bool {
+	return !c.Applying && rt.Claims.Await(ctx, func() bool { return rt.Applying.Load() || rt.Claims.Has(key, what) })
+}
+
+// awaitStream reports whether another resource of the same plan creates or repairs the existing stream.
+func (rt *runtime) awaitStream(ctx context.Context, c change) bool {
+	ownedBefore := c.From != nil && !c.From.Existing && c.From.Stream == c.To.Stream
+	return !ownedBefore && rt.elsewhere(ctx, c, c.To.Stream, tfutil.Creates|tfutil.Keeps)
+}
+
+// staying lists the groups that the same plan does not destroy.
+func (rt *runtime) staying(ctx context.Context, c change, stream string, groups []string) []string {
+	return slices.DeleteFunc(groups, func(group string) bool {
+		return rt.elsewhere(ctx, c, groupKey(stream, group), tfutil.Destroys)
+	})
+}
+
+// checkFailureQueue refuses a dead-letter or parked queue that is no stream, unless the plan creates it.
+func (rt *runtime) checkFailureQueue(
+	ctx context.Context, conn *redisapi.Conn, c change, name string, diags *diag.Diagnostics,
+) error {
+	key, err := conn.Inspect(ctx, name)
+	if err != nil || key.Type == redisapi.TypeStream ||
+		key.Type == redisapi.TypeNone && rt.elsewhere(ctx, c, name, tfutil.Creates|tfutil.Keeps) {
+		return err
+	}
+	tfutil.AddError(diags, fmt.Sprintf("Stream %q does not exist", name), fmt.Errorf(
+		"topic %q sends failed messages to %q, but no stream has that key; %w",
+		c.wanted.topic.Topic, name, lifecycle.ErrNoFailureQueue))
+	return nil
+}
+
+// The warnings that only a plan gives.
+const (
+	ruleExpiry      topology.AuditRule = "redis-expiry"
+	ruleSharedGroup topology.AuditRule = "redis-shared-group"
+)
+
+// audit reports how the queue can lose messages in ways that an apply does not repair.
+func (c change) audit(ctx context.Context, conn *redisapi.Conn, diags *diag.Diagnostics) error {
+	settings, err := conn.ServerSettings(ctx)
+	var findings []topology.Finding
+	for _, address := range slices.Sorted(maps.Keys(settings)) {
+		findings = append(findings, redistopology.AuditServer(address, settings[address])...)
+	}
+	if err == nil && c.To.Existing {
+		var key redisapi.Key
+		if key, err = conn.Inspect(ctx, c.To.Stream); key.Expiry > 0 {
+			findings = append(findings, topology.Finding{
+				Rule: ruleExpiry, Consequence: "The stream has an expiry, so Redis will delete it with all its messages and groups.", Fix: "Remove the expiry with PERSIST.",
+			})
+		}
+	}
+	if !c.FailureQueue && c.wanted.topic.Convention == topology.Shove {
+		findings = append(findings, topology.Finding{
+			Rule: ruleSharedGroup,
+			Fix: "Stop all shove consumers of the group before you start redeliver's. Check that shove's sorted sets " +
+				"TOPIC-hold-*:pending are empty, because only shove delivers those retries.",
+			Consequence: fmt.Sprintf("Consumers that use shove must not share group %q with redeliver's: they claim waiting retries early and do not see their counts.", c.To.Group),
+		})
+	}
+	c.model.WarnOfFindings(ctx, findings, diags)
+	return err
+}

@@ -1,0 +1,169 @@
+package redisprovider
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Clients name a stream in every command, so they use the old one until they are redeployed. A resource that moves to
+// another stream therefore retires its queue instead of deleting it.
+
+var retiredType = types.ObjectType{AttrTypes: map[string]attr.Type{
+	"stream": types.StringType, "group": types.StringType, "existing": types.BoolType,
+}}
+
+func retiredAttribute() schema.Attribute {
+	return schema.ListNestedAttribute{
+		Computed: true,
+		MarkdownDescription: "The streams and groups that the resource had before its `stream` changed. They keep " +
+			"working until you delete them, set `delete_non_empty`, or destroy the resource.",
+		NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+			"stream": schema.StringAttribute{Computed: true, MarkdownDescription: "The stream's key."},
+			"group":  schema.StringAttribute{Computed: true, MarkdownDescription: "The consumer group."},
+			"existing": schema.BoolAttribute{
+				Computed: true, MarkdownDescription: "Whether the stream is managed elsewhere, so that only the group is retired.",
+			},
+		}},
+	}
+}
+
+func (m *queueModel) retiredQueues() (queues []topology.RedisQueue) {
+	for _, element := range m.Retired.Elements() {
+		fields := element.(types.Object).Attributes()
+		queues = append(queues, topology.RedisQueue{
+			Stream: fields["stream"].(types.String).ValueString(), Group: fields["group"].(types.String).ValueString(),
+			Existing: fields["existing"].(types.Bool).ValueBool(),
+		})
+	}
+	return queues
+}
+
+func (m *queueModel) setRetired(queues []topology.RedisQueue) {
+	var elements []attr.Value
+	for _, q := range queues {
+		elements = append(elements, types.ObjectValueMust(retiredType.AttrTypes, map[string]attr.Value{
+			"stream": types.StringValue(q.Stream), "group": types.StringValue(q.Group), "existing": types.BoolValue(q.Existing),
+		}))
+	}
+	if m.Retired = types.ListNull(retiredType); len(elements) > 0 {
+		m.Retired = types.ListValueMust(retiredType, elements)
+	}
+}
+
+// refreshRetired forgets the retired queues that were deleted.
+func (m *queueModel) refreshRetired(ctx context.Context, conn *redisapi.Conn) error {
+	var left []topology.RedisQueue
+	for _, q := range m.retiredQueues() {
+		key, err := conn.Inspect(ctx, q.Stream)
+		if err != nil {
+			return err
+		}
+		if _, found := key.Group(q.Group); found {
+			left = append(left, q)
+		}
+	}
+	m.setRetired(left)
+	return nil
+}
+
+// continueFrom continues the queue that the resource has or had on the planned stream, and retires the others.
+func (c *change) continueFrom(state model) {
+	c.Origin = new(state.wanted().RedisQueue)
+	for _, q := range append(state.shared().retiredQueues(), *c.Origin) {
+		switch {
+		case c.model.Stream.IsUnknown():
+		case q.Stream == c.wanted.Stream:
+			c.From = &q
+		case c.AcceptLoss:
+			c.dropped = append(c.dropped, q)
+		default:
+			c.retired = append(c.retired, q)
+		}
+	}
+}
+
+// planRetired sets the planned attribute.
+func (c change) planRetired() {
+	c.model.setRetired(c.retired)
+	if c.model.Stream.IsUnknown() || c.model.DeleteNonEmpty.IsUnknown() && len(c.retired) > 0 {
+		c.model.Retired = types.ListUnknown(retiredType)
+	}
+}
+
+// steps are the writes of a change in order: the new queue exists before an old one is deleted.
+func (c change) steps() []change {
+	steps := []change{c}
+	for _, q := range c.dropped {
+		steps = append(steps, change{
+			model:  c.model,
+			Change: redisadmin.Change{From: &q, FailureQueue: c.FailureQueue, AcceptLoss: c.AcceptLoss, Applying: c.Applying},
+		})
+	}
+	return steps
+}
+
+// claimRetired refuses a queue that one resource has retired and another one manages: the first could delete it.
+func (rt *runtime) claimRetired(c change, diags *diag.Diagnostics) {
+	claim := func(q topology.RedisQueue, what, conflict tfutil.Claim) {
+		if rt.Claims.Add("retired "+ownedKey(q), what)&conflict != 0 {
+			diags.AddError(fmt.Sprintf("%s is retired by one resource and managed by another", describe(q)),
+				"Choose another name, or delete the retired queue first. To hand it over with its messages, "+
+					"remove the resource that has retired it from the state, and import both. "+tfutil.ShiftAdvice)
+		}
+	}
+	for _, q := range slices.Concat(c.retired, c.dropped) {
+		claim(q, tfutil.Leaves, tfutil.Keeps)
+	}
+	if c.To != nil && !c.Replace {
+		claim(*c.To, tfutil.Keeps, tfutil.Leaves)
+	}
+}
+
+func describe(q topology.RedisQueue) string {
+	if q.Existing {
+		return fmt.Sprintf("Group %q of stream %q", q.Group, q.Stream)
+	}
+	return fmt.Sprintf("Stream %q", q.Stream)
+}
+
+// warnOfRetired says what each retired queue holds, and how to remove it.
+func (c change) warnOfRetired(ctx context.Context, conn *redisapi.Conn, diags *diag.Diagnostics) error {
+	steps := "After the apply, redeploy the publishers, let the consumers drain it, and redeploy them."
+	if c.FailureQueue {
+		steps = "After the apply, redeploy the consumers, and replay its messages with the old manifest."
+	}
+	for _, q := range c.retired {
+		report, err := redisadmin.Check(ctx, conn, redisadmin.Change{From: &q, FailureQueue: c.FailureQueue})
+		if err != nil {
+			return err
+		}
+		lines, command := report.Losses, "UNLINK "+q.Stream
+		if len(lines) == 0 {
+			lines = []string{"It has no messages now."}
+		}
+		if len(report.OtherGroups) > 0 {
+			lines = append(lines, "Other groups read it: "+topology.QuotedList(report.OtherGroups)+".")
+		}
+		if q.Existing {
+			command = "XGROUP DESTROY " + q.Stream + " " + q.Group
+			lines = append(lines, "The group keeps the stream from being trimmed.")
+		}
+		diags.AddWarning(describe(q)+" is retired", fmt.Sprintf("The resource now has stream %q. Clients with the old "+
+			"manifest still use the old one, and no message moves by itself. %s\n%s "+
+			"Then run %s on the server, or apply once with delete_non_empty = true.",
+			c.wanted.Stream, strings.Join(lines, " "), steps, command))
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package redisprovider
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+)
+
+func topicKind() kind {
+	return kind{
+		Identified: identified("topic", topicParams), Noun: "topic", Role: topology.RoleWork,
+		Attributes: topicAttributes,
+		NewModel:   func() model { return &topicModel{} },
+		Description: "Manages a topic on Redis Streams: a stream and its consumer group, or only a group of an existing stream. " +
+			"Applications read its `manifest`.",
+	}
+}
+
+type topicModel struct {
+	queueModel
+	lifecycle.Topic
+	BodyField types.String `tfsdk:"body_field"`
+	Lease     types.String `tfsdk:"lease"`
+	KeepAcked types.String `tfsdk:"keep_acked"`
+	StartAt   types.String `tfsdk:"start_at"`
+}
+
+// The values of start_at.
+const startAtFirst, startAtEnd = "first", "end"
+
+func topicAttributes(ctx context.Context) map[string]schema.Attribute {
+	delays := fmt.Sprintf("Each can be at most `%s`, including jitter.", topology.FormatDuration(redistopology.MaxDelay))
+	attributes := lifecycle.TopicAttributes(redistopology.Name, delays, "Each is one line of rules for `ACL SETUSER`.", map[string]schema.Attribute{
+		"existing_stream": schema.StringAttribute{
+			Optional: true, Validators: lifecycle.NotEmpty(),
+			MarkdownDescription: "The key of a stream that is managed elsewhere. The topic adds its group, and never trims or deletes the stream.",
+		},
+		"group": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: lifecycle.NotEmpty(),
+			MarkdownDescription: "The consumer group's name. Defaults to the convention's name or, with `existing_stream` under the `redeliver` " +
+				"convention, to the topic's. If it changes, the new group takes over the old one's position and pending entries.",
+		},
+		"body_field": schema.StringAttribute{
+			Optional: true, Validators: lifecycle.NotEmpty(),
+			MarkdownDescription: "The field of an entry that holds the message's body. The other fields are its headers. Defaults to `" + redistopology.DefaultBodyField + "`.",
+		},
+		"lease": schema.StringAttribute{
+			Optional: true, Validators: tfutil.DurationText(),
+			MarkdownDescription: fmt.Sprintf("How soon the messages of a crashed consumer are redelivered, from `%s` to `%s`. Defaults to `%s`.",
+				topology.FormatDuration(redistopology.MinLease), topology.FormatDuration(redistopology.MaxLease), topology.FormatDuration(redistopology.DefaultLease)),
+		},
+		"keep_acked": schema.StringAttribute{
+			Optional: true, Validators: tfutil.DurationText(),
+			MarkdownDescription: "The age until which entries stay in the stream after every group has acked them. " +
+				"By default, consumers trim them without delay. Conflicts with `existing_stream`.",
+		},
+		"start_at": schema.StringAttribute{
+			Optional: true, Validators: tfutil.OneOf([]string{startAtFirst, startAtEnd}),
+			MarkdownDescription: "Where a new group of `existing_stream` starts: `first` (the default) at the first entry, or `end` after the last. " +
+				"Changing it moves no group, and a repaired group always starts at the first entry.",
+		},
+	})
+	attributes["name"] = schema.StringAttribute{
+		Required: true,
+		MarkdownDescription: "The topic's name. Without `existing_stream` it is also the stream's name, " +
+			"so changing it creates a stream and retires the old one.",
+	}
+	return withShared(ctx, attributes)
+}
+
+func (m *topicModel) manifest() types.String { return m.Manifest }
+
+func (m *topicModel) identity() redistopology.Identity {
+	return redistopology.Identity{Names: m.Names(m.Name), ExistingStream: m.ExistingStream.ValueString()}
+}
+
+func (m *topicModel) resolve(before *queueModel) {
+	m.Resolve(&m.Model)
+	if !m.Group.IsNull() {
+		return
+	}
+	own, existing := redistopology.Identity{Names: m.Names(m.Name)}, redistopology.Identity{Names: m.Names(m.Name), ExistingStream: m.Stream.ValueString()}
+	switch had := before.Group.ValueString(); {
+	case m.Name.IsUnknown() || m.Stream.IsUnknown() || m.Convention.IsUnknown():
+		m.Group = types.StringUnknown()
+	case m.Stream.Equal(m.Name) && m.Stream.Equal(before.Stream) && (had == own.DefaultGroup() || had == existing.DefaultGroup()):
+		m.Group = before.Group // the topic keeps its group when it starts or stops managing the stream
+	default:
+		m.Group = types.StringValue(m.identity().DefaultGroup())
+	}
+}
+
+func (m *topicModel) wanted() wanted {
+	w := wanted{RedisQueue: m.queue(!m.ExistingStream.IsNull()), topic: m.identity(), failureQueues: m.FailureQueues(), start: redisadmin.StartAtFirst}
+	if m.StartAt.ValueString() == startAtEnd {
+		w.start = redisadmin.StartAtEnd
+	}
+	return w
+}
+
+func (m *topicModel) complete(ctx context.Context, diags *diag.Diagnostics) {
+	m.ID = m.id()
+	m.SetOutputs(redistopology.Broker, redistopology.Spec{
+		Identity: m.identity(), Group: m.Group.ValueString(), BodyField: m.BodyField.ValueString(),
+		Lease:           tfutil.DurationOf(path.Root("lease"), m.Lease, "every message would time out", diags),
+		KeepAcked:       tfutil.DurationOf(path.Root("keep_acked"), m.KeepAcked, "", diags),
+		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(), AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
+		Retry: tfutil.RetryPolicy(ctx, m.Retry, diags),
+	}.Manifest, diags)
+}

@@ -1,0 +1,122 @@
+package rmqprovider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Update creates the new binding before it releases the old one.
+func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer bindingForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan, state bindingResourceModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	old, _, oldErr := state.binding()
+	b, _, err := plan.binding()
+	vhost := plan.VHost.ValueString()
+	// An interruption between the two bindings would leave the new one out of the state.
+	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), defaultChangeTimeout)
+	defer cancel()
+	var j *journal.Journal
+	if err = errors.Join(err, oldErr); err == nil {
+		j, err = r.bind(detached, vhost, b)
+	}
+	if err == nil {
+		plan.ID = types.StringValue(plan.importID(b.Arguments))
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		release(j, []rmqtopology.Binding{old}, nil, false)
+		names := namesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{old, b}})
+		err = r.rt.finishUpdate(ctx, vhost, journal.NewQueue, nil, names, &resp.Diagnostics)
+	}
+	r.rt.addFailure(&resp.Diagnostics, "Could not update the binding", err)
+}
+
+// bind creates a binding, unless its queue is about to inherit it.
+func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.Binding) (*journal.Journal, error) {
+	admin, err := r.rt.Admin()
+	if err != nil {
+		return nil, err
+	}
+	j, err := r.rt.journal(ctx, vhost)
+	if err != nil {
+		return nil, err
+	}
+	lock := r.rt.routesLock(vhost)
+	lock.RLock()
+	defer lock.RUnlock()
+	defer r.rt.Locks.Lock(tfutil.ObjectKey("queue", vhost, b.Destination))() // it may be migrating
+	only := []rmqtopology.Binding{b}
+	j.Keep(rmqtopology.Objects{Bindings: only})
+	moves := j.Steps(func(s journal.Step) bool { return s.To == b.Destination })
+	inherited, err := journal.Inherited(ctx, admin.FreshView(), vhost, moves)
+	if err != nil || len(present(only, inherited)) > 0 {
+		return j, err
+	}
+	if found, _ := findBinding(ctx, admin, vhost, b); found { // perhaps at the switch
+		return j, nil
+	}
+	return j, admin.Bind(ctx, vhost, b)
+}
+
+// isUnfinished reports whether the state must keep a binding for an update: a pending step would remove it, or a rename
+// of one of its ends may have moved it. A create would find the moved binding and refuse it.
+func (r *bindingResource) isUnfinished(ctx context.Context, view *rmqadmin.View, vhost string, b rmqtopology.Binding, found bool) bool {
+	j, err := r.rt.journal(ctx, vhost)
+	if err != nil {
+		return false
+	}
+	if found {
+		return j.Has(func(s journal.Step) bool { return s.Changes(rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}) })
+	}
+	if j.Has(func(s journal.Step) bool { return s.From == b.Destination || s.To == b.Destination }) {
+		return true
+	}
+	_, exists, err := view.FindQueue(ctx, vhost, b.Destination)
+	return b.DestinationType == rmqtopology.BindingToQueue && !exists && err == nil && !r.rt.RabbitMQ.Client.VHostGone(ctx, vhost)
+}
+
+// Delete removes the binding, unless dead letters need it until a later update in this run.
+func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state bindingResourceModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	vhost := state.VHost.ValueString()
+	admin, err := r.rt.Admin()
+	b, _, invalid := state.binding()
+	if err = errors.Join(err, invalid); err == nil && (r.rt.WasAdopted(state.objects()[0].key()) || admin.VHostGone(ctx, vhost)) {
+		return
+	}
+	var j *journal.Journal
+	if err == nil {
+		j, err = r.rt.journal(ctx, vhost)
+	}
+	only := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
+	if err == nil {
+		release(j, only.Bindings, nil, true)
+		err = r.rt.finishSteps(ctx, vhost, namesOf(only), &resp.Diagnostics)
+	}
+	switch {
+	case err != nil:
+		r.rt.addFailure(&resp.Diagnostics, "Could not delete the binding", err)
+	case j.Has(func(s journal.Step) bool { return s.Changes(only) }):
+		resp.Diagnostics.AddWarning(fmt.Sprintf("A binding of %q was left in place", b.Destination),
+			fmt.Sprintf("In vhost %q dead letters still need this binding:\n%s\nIt is removed if this apply changes or deletes "+
+				"their queues. Otherwise Terraform no longer manages it: remove it by hand when nothing dead-letters that way.",
+				vhost, listBindings(only.Bindings)))
+	default:
+		r.rt.gone.add(state.objects()[0], nil)
+	}
+}

@@ -1,0 +1,98 @@
+package rmqprovider
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
+)
+
+// adoptable returns a vhost with its routes followed. One run reads it once.
+func (rt *Runtime) adoptable(ctx context.Context, vhost string) (*adopt.VHost, error) {
+	client, err := rt.client()
+	if err != nil {
+		return nil, err
+	}
+	rt.mu.Lock()
+	read := rt.adoption[vhost]
+	if read == nil {
+		read = sync.OnceValues(func() (*adopt.VHost, error) {
+			snapshot, err := client.Snapshot(ctx, vhost)
+			return adopt.New(snapshot), err
+		})
+		rt.adoption[vhost] = read
+	}
+	rt.mu.Unlock()
+	return read()
+}
+
+// importCustom describes a queue that is being imported, and fills in what all roles have.
+func (rt *Runtime) importCustom(ctx context.Context, part *partModel, role topology.Role, name string) (*adopt.VHost, adopt.Queue, error) {
+	vhost, err := rt.adoptable(ctx, part.VHost.ValueString())
+	if err != nil {
+		return nil, adopt.Queue{}, err
+	}
+	if why := vhost.Unmanageable(name); why != "" {
+		return nil, adopt.Queue{}, fmt.Errorf("queue %q cannot be managed, because %s; leave it out of the configuration", name, why)
+	}
+	q := vhost.Queue(role, name)
+	if len(q.Arguments) > 0 {
+		part.ExtraArguments = types.DynamicValue(tfutil.AttrValue(map[string]any(q.Arguments)))
+	}
+	if len(q.Ignore) > 0 {
+		part.IgnoreArguments = tfutil.StringSet(q.Ignore)
+	}
+	if q.ViaPolicy {
+		part.SettingsVia = types.StringValue(string(rmqtopology.ViaPolicy))
+	}
+	return vhost, q, nil
+}
+
+// importCustom fills in a dead-letter, parked or hold queue that is being imported.
+func (m *sideQueueModel) importCustom(ctx context.Context, rt *Runtime, part *partModel, role topology.Role) (adopt.Queue, error) {
+	_, q, err := rt.importCustom(ctx, part, role, m.Name.ValueString())
+	if m.Bindings = bindingSet(q.Bindings); q.Type == rmqtopology.Quorum {
+		m.QueueType = types.StringValue(string(q.Type))
+	}
+	return q, err
+}
+
+// importCustom fills in a topic that is being imported.
+func (m *topicModel) importCustom(ctx context.Context, rt *Runtime) error {
+	vhost, _, err := rt.importCustom(ctx, &m.partModel, topology.RoleWork, m.Name.ValueString())
+	if err != nil {
+		return err
+	}
+	t := vhost.Topic(m.Name.ValueString())
+	m.QueueType, m.AllowMessageLoss = types.StringValue(string(t.QueueType)), types.BoolValue(t.AllowMessageLoss)
+	m.DeadLetterQueue, m.ParkedQueue = tfutil.OptionalText(t.DeadLetterQueue), tfutil.OptionalText(t.ParkedQueue)
+	m.DeadLetterVia, m.Park = tfutil.OptionalText(string(t.DeadLetterVia)), tfutil.OptionalText(string(t.Park))
+	m.Retry = retriedTimes(t.Retry.Strategy, t.Retry.MaxRetries)
+	if len(t.Retry.Delays) > 0 {
+		retry := m.Retry.Attributes()
+		retry["delays"], _ = types.ListValueFrom(ctx, types.StringType, delayTexts(t.Retry.Delays))
+		m.Retry = types.ObjectValueMust(retryAttrTypes, retry)
+	}
+	if len(t.Holds) > 0 {
+		m.HoldQueues = topicHoldList(t.Holds)
+	}
+	if len(t.Bindings) > 0 {
+		m.Bindings = bindingSet(t.Bindings)
+	}
+	return nil
+}
+
+// importedSideQueue has what an import id says. Under the custom convention the id names the queue instead of a topic.
+func importedSideQueue(part *partModel, subject types.String, name string) sideQueueModel {
+	m := sideQueueModel{Topic: subject, Name: tfutil.OptionalText(name), Bindings: types.SetNull(bindingType)}
+	if part.custom() && name == "" {
+		m.Topic, m.Name = types.StringNull(), subject
+	}
+	return m
+}

@@ -1,0 +1,168 @@
+package rmqprovider
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqverify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// topologyDataSource is a manifest held against the live broker.
+type topologyDataSource struct{ dataSource }
+
+var _ datasource.DataSourceWithConfigure = (*topologyDataSource)(nil)
+
+func newTopologyDataSource() datasource.DataSource { return &topologyDataSource{} }
+
+type topologyDataModel struct {
+	Manifest types.String `tfsdk:"manifest"`
+	VHost    types.String `tfsdk:"vhost"`
+	Topic    types.String `tfsdk:"topic"`
+	InOrder  types.Bool   `tfsdk:"in_order"`
+	Objects  types.List   `tfsdk:"objects"`
+	Unseen   types.List   `tfsdk:"unseen"`
+	Warnings types.List   `tfsdk:"warnings"`
+}
+
+var (
+	differenceType = types.ObjectType{AttrTypes: map[string]attr.Type{
+		"key": types.StringType, "want": types.StringType, "live": types.StringType, "meaning": types.StringType, "explanation": types.StringType,
+	}}
+	verifiedType = types.ObjectType{AttrTypes: map[string]attr.Type{
+		"kind": types.StringType, "name": types.StringType, "role": types.StringType, "status": types.StringType,
+		"differences": types.ListType{ElemType: differenceType}, "overridden_by": types.ListType{ElemType: overrideType},
+		"consumers": types.Int64Type, "messages": messagesType,
+	}}
+)
+
+func (*topologyDataSource) Metadata(_ context.Context, _ datasource.MetadataRequest, resp *datasource.MetadataResponse) {
+	resp.TypeName = tfutil.TypeName + "_rabbitmq_topology"
+}
+
+func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
+	text := func(description string) schema.Attribute {
+		return schema.StringAttribute{Computed: true, MarkdownDescription: description}
+	}
+	resp.Schema = schema.Schema{
+		MarkdownDescription: "Checks the broker for drift from a topic's manifest: every queue, exchange and binding. " +
+			"A `check` block can assert `in_order`, even in a configuration that manages none of the queues. The data source changes nothing, " +
+			"and needs only the `management` tag and read permission. An object that the user cannot see is `unknown`, never missing, " +
+			"and `unseen` gives the reason." + whenRead,
+		Attributes: map[string]schema.Attribute{
+			"manifest": schema.StringAttribute{
+				Required:            true,
+				MarkdownDescription: "The manifest, as JSON: the `manifest` of a `redeliver_rabbitmq_topic`, or a saved copy read with `file(...)`.",
+			},
+			"vhost": text("The virtual host that the manifest names."),
+			"topic": text("The topic that the manifest describes."),
+			"in_order": schema.BoolAttribute{
+				Computed:            true,
+				MarkdownDescription: "Whether every object exists and matches the manifest. An `unknown` object makes it `false`.",
+			},
+			"objects": schema.ListNestedAttribute{
+				Computed: true, MarkdownDescription: "Every object that the manifest needs: exchanges, queues, then bindings.",
+				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+					"kind": text("The object's kind: `queue`, `exchange` or `binding`."),
+					"name": text("The name of the queue or exchange. For a binding, `SOURCE -> DESTINATION (ROUTING_KEY)`."),
+					"role": text("The queue's role: `work`, `hold`, `dead_letter` or `parked`. A binding has the role of its queue. " +
+						"Null if the object belongs to no single queue."),
+					"status": text("`present` (matches the manifest), `missing`, " +
+						"`drifted` (differs in a way that affects messages) or `unknown` (not visible to this user)."),
+					"differences": schema.ListNestedAttribute{
+						Computed: true, MarkdownDescription: "The differences from the manifest. A hold queue with consumers differs in `consumers`.",
+						NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+							"key":  text("The argument or property."),
+							"want": text("The manifest's value as canonical JSON, or null if it has none."),
+							"live": text("The broker's value as canonical JSON, or null if it has none."),
+							"meaning": text("`changes_behaviour`, `unknown_argument` (the effect is unknown), " +
+								"`equal_in_effect` or `not_stated` (the manifest leaves it to the queue's resource). The last two are not drift."),
+							"explanation": text("The effect on messages, in one sentence."),
+						}},
+					},
+					"overridden_by": overridesAttribute("The policies that override the queue's arguments in a way that the manifest does not allow."),
+					"consumers": schema.Int64Attribute{
+						Computed:            true,
+						MarkdownDescription: "The queue's number of consumers. Null for other objects, or if it is unknown.",
+					},
+					"messages": messagesAttribute(),
+				}},
+			},
+			"warnings": schema.ListAttribute{
+				Computed: true, ElementType: types.StringType,
+				MarkdownDescription: "Risks that are not drift, such as a dead-letter queue that drops messages at its delivery limit. They do not affect `in_order`.",
+			},
+			"unseen": schema.ListAttribute{
+				Computed: true, ElementType: types.StringType,
+				MarkdownDescription: "The objects and details that this user cannot see, with the reason for each.",
+			},
+		},
+	}
+}
+
+func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
+	var m topologyDataModel
+	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
+		return
+	}
+	manifest, err := brokers.All.Decode([]byte(m.Manifest.ValueString()))
+	if err == nil {
+		err = brokers.All.Require(manifest, rmqtopology.Name)
+	}
+	if err != nil {
+		resp.Diagnostics.AddAttributeError(path.Root("manifest"), "Invalid manifest", tfutil.Sentence(err))
+		return
+	}
+	view, ok := d.view(&resp.Diagnostics)
+	if !ok {
+		return
+	}
+	report, err := rmqverify.Manifest(ctx, view, manifest)
+	if AddBrokerError(&resp.Diagnostics, "Could not compare the manifest with the broker", err); err != nil {
+		return
+	}
+	m.VHost, m.Topic, m.InOrder = types.StringValue(report.VHost), types.StringValue(report.Topic), types.BoolValue(report.InOrder())
+	objects := make([]attr.Value, len(report.Objects))
+	for i, o := range report.Objects {
+		objects[i] = verifiedObject(o)
+	}
+	m.Objects = types.ListValueMust(verifiedType, objects)
+	m.Unseen, m.Warnings = stringList(report.Unseen), stringList(report.Warnings)
+	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+}
+
+func stringList(texts []string) types.List {
+	values := make([]attr.Value, len(texts))
+	for i, text := range texts {
+		values[i] = types.StringValue(text)
+	}
+	return types.ListValueMust(types.StringType, values)
+}
+
+func verifiedObject(o verify.Object) types.Object {
+	differences := make([]attr.Value, len(o.Differences))
+	for i, d := range o.Differences {
+		differences[i] = types.ObjectValueMust(differenceType.AttrTypes, map[string]attr.Value{
+			"key": types.StringValue(d.Key), "want": tfutil.OptionalText(d.Want), "live": tfutil.OptionalText(d.Live),
+			"meaning": types.StringValue(string(d.Meaning)), "explanation": types.StringValue(d.Explanation),
+		})
+	}
+	consumers := types.Int64Null()
+	if o.Consumers != nil {
+		consumers = types.Int64Value(int64(*o.Consumers))
+	}
+	return types.ObjectValueMust(verifiedType.AttrTypes, map[string]attr.Value{
+		"kind": types.StringValue(string(o.Kind)), "name": types.StringValue(o.Name), "role": tfutil.OptionalText(string(o.Role)),
+		"status": types.StringValue(string(o.Status)), "differences": types.ListValueMust(differenceType, differences),
+		"overridden_by": overridesOf(o.OverriddenBy), "consumers": consumers, "messages": messagesOf((*rmqadmin.Depth)(o.Messages)),
+	})
+}

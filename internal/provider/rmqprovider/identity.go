@@ -1,0 +1,54 @@
+package rmqprovider
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+)
+
+var (
+	vhostPart        = tfutil.IdentityPart{Name: "vhost", Description: "The virtual host."}
+	topicForm        = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "name", Description: "The topic's name."}}, Params: tfutil.InTopic}
+	ladderForm       = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "topic", Description: "The topic's name."}}, Params: tfutil.InTopic}
+	failureQueueForm = tfutil.IdentityForm{
+		Segments: ladderForm.Segments,
+		Params: []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "name", Description: "The queue's name, " +
+			"if it differs from the name that the convention derives from the topic."}},
+	}
+	exchangeForm = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{vhostPart, {Name: "name", Description: "The exchange's name."}}}
+	bindingForm  = tfutil.IdentityForm{
+		Segments: []tfutil.IdentityPart{vhostPart, {Name: "source", Description: "The source exchange."}, {Name: "destination_type", Description: "The destination's type: " +
+			"queue or exchange."}, {Name: "destination", Description: "The destination queue or exchange."}},
+		Params: []tfutil.IdentityPart{{Name: "routing_key", Description: "The routing key. Defaults to an empty key."}, {Name: "arguments", Description: "The binding's arguments, as a JSON object. Defaults to none."}},
+	}
+)
+
+var (
+	_ resource.ResourceWithIdentity = (*topicResource)(nil)
+	_ resource.ResourceWithIdentity = (*holdLadderResource)(nil)
+	_ resource.ResourceWithIdentity = (*failureQueueResource)(nil)
+	_ resource.ResourceWithIdentity = (*exchangeResource)(nil)
+	_ resource.ResourceWithIdentity = (*bindingResource)(nil)
+)
+
+func (*topicResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = topicForm.Schema()
+}
+
+func (*holdLadderResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = ladderForm.Schema()
+}
+
+func (*failureQueueResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = failureQueueForm.Schema()
+}
+
+func (*exchangeResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = exchangeForm.Schema()
+}
+
+func (*bindingResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = bindingForm.Schema()
+}

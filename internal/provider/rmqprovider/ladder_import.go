@@ -1,0 +1,85 @@
+package rmqprovider
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// importDelays fills in the tiers of a ladder whose import id says them: where the convention numbers its hold queues, one
+// that is missing leaves a gap whose delay only people know. What is missing then shows as drift, and is made in place.
+func (r *holdLadderResource) importDelays(ctx context.Context, m *holdLadderModel, text string) error {
+	if text == "" || m.custom() {
+		return nil
+	}
+	delays := strings.Split(text, ",")
+	values := make([]attr.Value, len(delays))
+	for i, delay := range delays {
+		values[i] = types.StringValue(strings.TrimSpace(delay))
+	}
+	m.Delays = types.ListValueMust(types.StringType, values)
+	objects, err := r.objects(ctx, m, nil)
+	m.Queues = holdRefList(objects.HoldRefs())
+	return err
+}
+
+// warnOfGap says which hold queues of a topic an import leaves out, because it does not know what is missing before them.
+func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopology.HoldRef, diags *diag.Diagnostics) {
+	id := m.identityOf(m.Topic)
+	left := id.Unrecognised(queues, refs)
+	if len(left) == 0 {
+		return
+	}
+	var known, behind []time.Duration
+	for _, ref := range refs {
+		if ref.Shard == 0 {
+			known = append(known, ref.Delay)
+		}
+	}
+	for _, name := range left {
+		q := queues[slices.IndexFunc(queues, func(q rmqtopology.Queue) bool { return q.Name == name })]
+		if ttl, ok := q.Arguments[rmqtopology.ArgMessageTTL].(int64); ok {
+			behind = append(behind, time.Duration(ttl)*time.Millisecond)
+		}
+	}
+	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", left[0]),
+		fmt.Sprintf("In vhost %q topic %q has more hold queues after a gap in the ladder: %s. The delay of the missing queue is unknown. "+
+			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost, id.Topic, quoted(left), missingDelay,
+			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.params()}.WithParam("delays", strings.Join(slices.Concat(delayTexts(known), []string{missingDelay}, delayTexts(behind)), ","))))
+}
+
+// missingDelay stands for a delay that only people know.
+const missingDelay = "MISSING"
+
+func delayTexts(delays []time.Duration) []string {
+	out := make([]string, len(delays))
+	for i, delay := range delays {
+		out[i] = topology.FormatDuration(delay)
+	}
+	return out
+}
+
+// recogniseCustom fills in a custom hold queue that is being imported. It returns false if there is no such queue.
+func (r *holdLadderResource) recogniseCustom(ctx context.Context, admin broker, m *holdLadderModel) (bool, error) {
+	live, err := readArguments(ctx, admin, m.VHost.ValueString(), []string{m.Name.ValueString()})
+	if err != nil || len(live) == 0 {
+		return false, err
+	}
+	q, err := m.importCustom(ctx, r.rt, &m.partModel, topology.RoleHold)
+	if err == nil && q.Delay == 0 {
+		err = fmt.Errorf("queue %q has no message TTL, so it is not a hold queue; import it as a dead-letter queue or a topic", q.Name)
+	}
+	m.Delays = types.ListValueMust(types.StringType, []attr.Value{types.StringValue(topology.FormatDuration(q.Delay))})
+	m.Queues = holdRefList([]rmqtopology.HoldRef{{Name: q.Name, Delay: q.Delay}})
+	return true, err
+}

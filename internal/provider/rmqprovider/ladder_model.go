@@ -1,0 +1,62 @@
+package rmqprovider
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+type holdLadderModel struct {
+	partModel
+	sideQueueModel
+	changeModel
+	AcknowledgeWarnings types.Set     `tfsdk:"acknowledge_warnings"`
+	AllowMessageLoss    types.Bool    `tfsdk:"allow_message_loss"`
+	Delays              types.List    `tfsdk:"delays"`
+	JitterShards        types.Int64   `tfsdk:"jitter_shards"`
+	JitterFactor        types.Float64 `tfsdk:"jitter_factor"`
+	SequenceShards      types.Int64   `tfsdk:"sequence_shards"`
+	Queues              types.List    `tfsdk:"queues"`
+	Arguments           types.Map     `tfsdk:"arguments"`
+	Policies            types.Map     `tfsdk:"policies"`
+}
+
+var holdRefType = types.ObjectType{AttrTypes: map[string]attr.Type{
+	"delay": types.StringType, "name": types.StringType, "shard": types.Int64Type,
+}}
+
+func holdRefList(refs []rmqtopology.HoldRef) types.List {
+	elements := make([]attr.Value, len(refs))
+	for i, ref := range refs {
+		elements[i] = types.ObjectValueMust(holdRefType.AttrTypes, map[string]attr.Value{
+			"delay": types.StringValue(topology.FormatDuration(ref.Delay)), "name": types.StringValue(ref.Name), "shard": types.Int64Value(int64(ref.Shard)),
+		})
+	}
+	return types.ListValueMust(holdRefType, elements)
+}
+
+func ladderArguments(m *holdLadderModel) map[string]map[string]string {
+	return argumentsByQueue(context.Background(), m.Arguments)
+}
+
+// ownedQueues are the hold queues that the state knows: those it last saw and those it computes.
+func ownedQueues(m *holdLadderModel) []string {
+	names := map[string]bool{}
+	for name := range m.Arguments.Elements() {
+		names[name] = true
+	}
+	for _, element := range m.Queues.Elements() {
+		if object, ok := element.(types.Object); ok {
+			if name, ok := object.Attributes()["name"].(types.String); ok {
+				names[name.ValueString()] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}

@@ -1,0 +1,230 @@
+package rmqprovider
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/list"
+	"github.com/hashicorp/terraform-plugin-framework/list/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// listResource finds the resources of one type that a vhost has, for terraform query: by the names and arguments that a
+// convention gives them, whoever made them.
+type listResource struct {
+	configured
+	// managed is the resource that is listed.
+	managed tfutil.ManagedResource
+	form    tfutil.IdentityForm
+	// description is the documentation's.
+	description string
+	// found are the import ids of what is there.
+	found func(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error)
+	// role is that of its queues, which a convention recognises; "" if it has none.
+	role topology.Role
+}
+
+var (
+	_ list.ListResourceWithConfigure = (*listResource)(nil)
+
+	_ tfutil.ManagedResource = (*topicResource)(nil)
+	_ tfutil.ManagedResource = (*holdLadderResource)(nil)
+	_ tfutil.ManagedResource = (*failureQueueResource)(nil)
+	_ tfutil.ManagedResource = (*exchangeResource)(nil)
+)
+
+type listModel struct {
+	VHost         types.String `tfsdk:"vhost"`
+	Convention    types.String `tfsdk:"convention"`
+	ConsumerGroup types.String `tfsdk:"consumer_group"`
+}
+
+// listResources are the lists that the provider has.
+func listResources() []func() list.ListResource {
+	byConvention := func(managed tfutil.ManagedResource, form tfutil.IdentityForm, role topology.Role, what string, is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func() list.ListResource {
+		return func() list.ListResource {
+			return &listResource{managed: managed, form: form, description: what, found: recognised(is), role: role}
+		}
+	}
+	return []func() list.ListResource{
+		byConvention(&topicResource{}, topicForm, topology.RoleWork, "Lists the topics of a vhost. A queue counts as a topic if it has a dead-letter, "+
+			"parked or hold queue named by the convention, or uses the convention's dead-letter route.",
+			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.WorkQueue }),
+		byConvention(&holdLadderResource{}, ladderForm, topology.RoleHold, "Lists the hold ladders of a vhost: "+
+			"hold queues that are named by the convention and dead-letter to their topic.",
+			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.Ladder }),
+		byConvention(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter, "Lists the dead-letter queues of a vhost: "+
+			"queues that are named by the convention, or that a topic's work queue dead-letters to.",
+			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
+				return idOf(r.Identity, unlessDerived(r.DeadLetterQueue, r.DeadLetterQueueName())), r.DeadLetterQueue != ""
+			}),
+		byConvention(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked, "Lists the parked queues of a vhost that are named by the convention.",
+			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
+				return idOf(r.Identity, ""), r.ParkedQueue != ""
+			}),
+		func() list.ListResource {
+			return &listResource{managed: &exchangeResource{}, form: exchangeForm, description: "Lists the exchanges of a vhost, " +
+				"except RabbitMQ's built-in ones.", found: exchanges}
+		},
+	}
+}
+
+// idOf is the import id of a part of a topic.
+func idOf(id rmqtopology.Identity, name string) tfutil.ImportID {
+	part := partModel{Convention: types.StringValue(string(id.Convention)), ConsumerGroup: types.StringValue(id.ConsumerGroup)}
+	params := part.params()
+	params["name"] = name
+	return tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: params}
+}
+
+func unlessDerived(name, derived string) string {
+	if name == derived {
+		return ""
+	}
+	return name
+}
+
+// recognised finds those parts of topics that is says are there.
+func recognised(is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func(context.Context, *rmqadmin.View, rmqtopology.Identity) ([]tfutil.ImportID, error) {
+	return func(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
+		queues, err := liveQueues(ctx, admin, like.VHost)
+		if err != nil {
+			return nil, err
+		}
+		var out []tfutil.ImportID
+		for _, r := range rmqtopology.RecogniseTopics(like, queues) {
+			if id, there := is(r); there {
+				out = append(out, id)
+			}
+		}
+		return out, nil
+	}
+}
+
+// custom finds the queues that appear to have the resource's role.
+func (l *listResource) custom(ctx context.Context, _ *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
+	vhost, err := l.rt.adoptable(ctx, like.VHost)
+	if err != nil {
+		return nil, err
+	}
+	var out []tfutil.ImportID
+	for _, like.Topic = range vhost.Names {
+		if vhost.Role(like.Topic) == l.role {
+			out = append(out, idOf(like, ""))
+		}
+	}
+	return out, nil
+}
+
+// exchanges lists a vhost's exchanges, except built-in ones and those of unfinished changes.
+func exchanges(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
+	all, err := admin.Exchanges(ctx, like.VHost)
+	var out []tfutil.ImportID
+	for _, e := range all {
+		if e.Name != "" && !strings.HasPrefix(e.Name, "amq.") && migratedFrom(e.Name) == e.Name {
+			out = append(out, tfutil.ImportID{Segments: []string{like.VHost, e.Name}})
+		}
+	}
+	return out, err
+}
+
+func (l *listResource) Metadata(ctx context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
+	l.managed.Metadata(ctx, req, resp)
+}
+
+func (l *listResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	l.configure(ctx, req.ProviderData, &resp.Diagnostics)
+	l.managed.Configure(ctx, req, resp)
+}
+
+func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
+	attributes := map[string]schema.Attribute{
+		"vhost": schema.StringAttribute{Optional: true, Validators: tfutil.VhostName(), MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`."},
+	}
+	if l.role != "" {
+		attributes["convention"] = schema.StringAttribute{
+			Optional: true, Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
+			MarkdownDescription: "The naming and argument scheme to search for; defaults to the provider's. A queue can match several conventions, " +
+				"so use the one that its applications follow. `custom` lists every queue that appears to have the role.",
+		}
+		attributes["consumer_group"] = schema.StringAttribute{
+			Optional: true, Validators: tfutil.NameOf("consumer group"),
+			MarkdownDescription: "The consumer group to search for under the `shove` convention. Defaults to the provider's.",
+		}
+	}
+	resp.Schema = schema.Schema{MarkdownDescription: l.description, Attributes: attributes}
+}
+
+func (l *listResource) List(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
+	var diags diag.Diagnostics
+	ids := l.ids(ctx, req.Config, &diags)
+	if diags.HasError() {
+		stream.Results = list.ListResultsStreamDiagnostics(diags)
+		return
+	}
+	stream.Results = func(push func(list.ListResult) bool) {
+		for i, id := range ids {
+			if req.Limit > 0 && int64(i) >= req.Limit || !push(l.result(ctx, req, id)) {
+				return
+			}
+		}
+	}
+}
+
+// ids are the import ids of what is there, in order.
+func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) []tfutil.ImportID {
+	var m listModel
+	if l.role != "" {
+		diags.Append(config.Get(ctx, &m)...)
+	} else {
+		var only struct {
+			VHost types.String `tfsdk:"vhost"`
+		}
+		diags.Append(config.Get(ctx, &only)...)
+		m.VHost = only.VHost
+	}
+	view, ok := l.rt.Reader(diags)
+	if !ok || diags.HasError() {
+		return nil
+	}
+	part := partModel{VHost: m.VHost, Convention: m.Convention, ConsumerGroup: m.ConsumerGroup}
+	if !part.resolve(l.rt, nil) {
+		AddBrokerError(diags, "Could not list", errUnknown)
+		return nil
+	}
+	identity := part.identityOf(types.StringNull())
+	if l.rt.RabbitMQ.Client.VHostGone(ctx, identity.VHost) { // its lists are empty
+		diags.AddError("Could not list", fmt.Sprintf("Vhost %q does not exist.", identity.VHost))
+		return nil
+	}
+	found := l.found
+	if part.custom() && l.role != "" {
+		found = l.custom
+	}
+	ids, err := found(ctx, view, identity)
+	AddBrokerError(diags, "Could not list", err)
+	return ids
+}
+
+// result is one resource: what identifies it and, where that is asked for, what an import of it would have in state.
+func (l *listResource) result(ctx context.Context, req list.ListRequest, id tfutil.ImportID) list.ListResult {
+	result := req.NewListResult(ctx)
+	result.DisplayName = fmt.Sprintf("%s in vhost %s", id.Segments[1], id.Segments[0])
+	if name := id.Params["name"]; name != "" {
+		result.DisplayName = fmt.Sprintf("%s of topic %s", name, result.DisplayName)
+	}
+	l.form.IdentifyAs(ctx, id.String(), result.Identity, &result.Diagnostics)
+	if req.IncludeResource {
+		tfutil.IncludeResource(ctx, l.managed, id.String(), &result)
+	}
+	return result
+}

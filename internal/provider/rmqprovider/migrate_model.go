@@ -1,0 +1,90 @@
+package rmqprovider
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+)
+
+// The values of on_argument_change.
+const (
+	OnChangeReplace = "replace"
+	OnChangeMigrate = "migrate"
+)
+
+// defaultChangeTimeout is the default of timeouts.update and timeouts.delete.
+const defaultChangeTimeout = time.Hour
+
+// changeModel has the attributes of every resource whose queues can be migrated.
+type changeModel struct {
+	AllowDefaultExchangeLoss types.Bool     `tfsdk:"allow_default_exchange_loss"`
+	Migrating                types.Bool     `tfsdk:"migrating"`
+	Timeouts                 timeouts.Value `tfsdk:"timeouts"`
+}
+
+// migrateModel adds the choice that a ladder lacks: its queues always keep their messages.
+type migrateModel struct {
+	changeModel
+	OnArgumentChange types.String `tfsdk:"on_argument_change"`
+}
+
+func nullChange(operations ...string) changeModel {
+	attributes := map[string]attr.Type{}
+	for _, operation := range operations {
+		attributes[operation] = types.StringType
+	}
+	return changeModel{Timeouts: timeouts.Value{Object: types.ObjectNull(attributes)}}
+}
+
+func nullMigrate() migrateModel { return migrateModel{changeModel: nullChange("update", "delete")} }
+
+func (m *migrateModel) migrates() bool { return m.OnArgumentChange.ValueString() == OnChangeMigrate }
+
+// migrating returns the value of the attribute of that name.
+func migrating(unfinished bool) types.Bool {
+	if unfinished {
+		return types.BoolValue(true)
+	}
+	return types.BoolNull()
+}
+
+func migratingAttribute() schema.Attribute {
+	return schema.BoolAttribute{
+		Computed:            true,
+		MarkdownDescription: "`true` if an earlier change is unfinished, and null otherwise. The next apply finishes it.",
+	}
+}
+
+func defaultExchangeLossAttribute(object string) schema.Attribute {
+	return schema.BoolAttribute{
+		Optional: true,
+		MarkdownDescription: "Allow a change that can lose messages sent to " + object + " through the default exchange, " +
+			"while the queue does not exist. Without it, the plan or the apply fails if the queue shows signs of such " +
+			"traffic. Defaults to `false`.",
+	}
+}
+
+func migrateAttributes(ctx context.Context, object string) map[string]schema.Attribute {
+	return map[string]schema.Attribute{
+		"on_argument_change": schema.StringAttribute{
+			Optional: true, Validators: tfutil.OneOf([]string{OnChangeReplace, OnChangeMigrate}),
+			MarkdownDescription: "Whether " + object + " may have a backlog when its arguments or its name change. " +
+				"`replace` (the default) refuses a backlog; `migrate` moves it, which resets its delivery counts. " +
+				"Both keep the queue's routes working; see [Changing a live queue](../guides/changing_arguments.md).",
+		},
+		"allow_default_exchange_loss": defaultExchangeLossAttribute(object),
+		"migrating":                   migratingAttribute(),
+		"timeouts": tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
+			Update: true, UpdateDescription: "The time limit for an update. If consumers keep messages unacknowledged, a " +
+				"migration makes short attempts for a quarter of it, and then waits for half of the rest. Defaults to an hour.",
+			Delete: true, DeleteDescription: "The time limit for finishing an interrupted migration before a delete. " +
+				"Defaults to an hour.",
+		}),
+	}
+}

@@ -1,0 +1,197 @@
+package rmqprovider
+
+import (
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// partModel are the attributes that every resource of a topic has: the topic's
+// own, its ladder, its dead-letter queue and its parked queue.
+type partModel struct {
+	ID              types.String  `tfsdk:"id"`
+	VHost           types.String  `tfsdk:"vhost"`
+	Convention      types.String  `tfsdk:"convention"`
+	ConsumerGroup   types.String  `tfsdk:"consumer_group"`
+	ExtraArguments  types.Dynamic `tfsdk:"extra_arguments"`
+	IgnoreArguments types.Set     `tfsdk:"ignore_arguments"`
+	DeleteNonEmpty  types.Bool    `tfsdk:"delete_non_empty"`
+	AdoptExisting   types.Bool    `tfsdk:"adopt_existing"`
+	SettingsVia     types.String  `tfsdk:"settings_via"`
+	MergePolicy     types.Bool    `tfsdk:"merge_policy"`
+	Exchanges       types.Set     `tfsdk:"exchanges"`
+}
+
+var bindingType = types.ObjectType{AttrTypes: map[string]attr.Type{
+	"exchange": types.StringType, "routing_key": types.StringType,
+}}
+
+// partAttributes adds the attributes of [partModel] to a resource's own.
+// object says what the resource makes, for the documentation.
+func partAttributes(object, importForm string, own map[string]schema.Attribute) map[string]schema.Attribute {
+	attributes := map[string]schema.Attribute{
+		"id": schema.StringAttribute{
+			Computed:            true,
+			MarkdownDescription: "The import id: `" + importForm + "`, percent-encoded.",
+		},
+		"vhost": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: tfutil.VhostName(),
+			MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`. Changing it replaces the resource.",
+		},
+		"convention": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
+			MarkdownDescription: "The naming and argument scheme: `redeliver`, `shove`, `acemq`, `rabbitkit`, `queuey`, or `custom`, which implies no names, arguments or exchanges. " +
+				"Defaults to the provider's. Changing it renames or recreates the queues whose names or arguments differ.",
+		},
+		"consumer_group": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: tfutil.NameOf("consumer group"),
+			MarkdownDescription: "The consumer group, which goes between the topic's name and the suffix of derived names (`shove` only). " +
+				"Defaults to the provider's. Changing it renames the queues.",
+		},
+		"extra_arguments": schema.DynamicAttribute{
+			Optional: true,
+			MarkdownDescription: "Additional arguments of " + object + " that the provider does not compute, " +
+				"such as `{ \"x-queue-leader-locator\" = \"balanced\" }` or, under `custom`, the dead-letter exchange. Values keep their types, " +
+				"and limits such as `x-max-length` or `x-message-ttl` can make the broker drop messages. Changing one recreates the queue.",
+		},
+		"ignore_arguments": schema.SetAttribute{
+			Optional: true, ElementType: types.StringType,
+			MarkdownDescription: "The names of arguments whose drift is ignored and does not recreate the queue. " +
+				"A queue that is recreated for another reason keeps their values.",
+		},
+		"delete_non_empty": schema.BoolAttribute{
+			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
+			MarkdownDescription: "Allow deleting or recreating " + object + " despite remaining messages or queues that dead-letter there, " +
+				"and allow a length limit below the queue's depth. The affected messages are lost. Defaults to `false`; before a destroy, " +
+				"apply the setting first.",
+		},
+		"adopt_existing": schema.BoolAttribute{
+			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
+			MarkdownDescription: "On create, adopt " + object + " instead of failing if the name exists with the same arguments. During import, " +
+				"allow recreating a queue whose arguments differ. Defaults to `false`.",
+		},
+		"exchanges": schema.SetAttribute{
+			Computed: true, ElementType: types.StringType,
+			MarkdownDescription: "The exchanges that the resource declares. A missing exchange shows as drift.",
+		},
+	}
+	maps.Copy(attributes, settingsViaAttributes(object))
+	maps.Copy(attributes, own)
+	return attributes
+}
+
+func argumentsAttribute(of string) schema.Attribute {
+	return schema.MapAttribute{
+		Computed: true, ElementType: types.StringType,
+		MarkdownDescription: "All arguments of " + of + " as canonical JSON, by name. " +
+			"A difference between the broker and the configuration recreates the queue. With `settings_via = \"policy\"`, " +
+			"it has only the arguments that a policy cannot set.",
+	}
+}
+
+// resolve fills in what the configuration leaves to the provider's defaults. known is false while any of it is not known.
+func (m *partModel) resolve(rt *Runtime, state *partModel) (known bool) {
+	m.VHost, m.Convention, m.ConsumerGroup = rt.identity(m, state)
+	return tfutil.AllKnown([]attr.Value{m.VHost, m.Convention, m.ConsumerGroup})
+}
+
+// settle is resolve once everything can be known: what the plan knew is kept.
+func (m *partModel) settle(rt *Runtime) (known bool) {
+	for _, attribute := range []*types.String{&m.VHost, &m.Convention, &m.ConsumerGroup} {
+		if attribute.IsUnknown() {
+			*attribute = types.StringNull()
+		}
+	}
+	return m.resolve(rt, nil)
+}
+
+// identityOf is the identity that state or a finished plan holds.
+func (m *partModel) identityOf(topic types.String) rmqtopology.Identity {
+	return rmqtopology.Identity{
+		Topic: topic.ValueString(), VHost: m.VHost.ValueString(),
+		Convention: topology.Convention(m.Convention.ValueString()), ConsumerGroup: m.ConsumerGroup.ValueString(),
+	}
+}
+
+// params are the import id's parameters that tell the identity from the default.
+func (m *partModel) params() map[string]string {
+	return tfutil.NamesParams(m.Convention, m.ConsumerGroup)
+}
+
+// extra reads extra_arguments. known is false while they, or what is to be ignored of them, are not known.
+func (m *partModel) extra(diags *diag.Diagnostics) (args topology.Arguments, known bool) {
+	args, known, err := tfutil.DynamicArguments(m.ExtraArguments)
+	if err != nil {
+		diags.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", tfutil.Sentence(err))
+	}
+	return args, known && tfutil.FullyKnown(m.IgnoreArguments)
+}
+
+// recogniseExtra fills in extra_arguments of queues that are being imported: what they have beyond the contract, by
+// argument or by their own policy, but for what that copied from another one.
+func (m *partModel) recogniseExtra(queues []rmqtopology.Queue, shown map[string]map[string]string, copied topology.Arguments) {
+	extra := beyond(queues, shown)
+	maps.DeleteFunc(extra, func(key string, value any) bool {
+		from, ok := copied[key]
+		return ok && topology.CanonicalJSON(from) == topology.CanonicalJSON(value)
+	})
+	if len(extra) > 0 {
+		m.ExtraArguments = types.DynamicValue(tfutil.AttrValue(map[string]any(extra)))
+	}
+}
+
+// importPart reads an import id into the attributes of the identity.
+func (m *partModel) importPart(text string, params ...string) (id tfutil.ImportID, topic types.String, err error) {
+	id, err = tfutil.ParseImportID(text, "VHOST/TOPIC", append([]string{"convention", "consumer_group"}, params...)...)
+	if err != nil {
+		return id, topic, err
+	}
+	convention, err := topology.ParseConvention(id.Params["convention"])
+	if err != nil {
+		return id, topic, err
+	}
+	identity := rmqtopology.Identity{Topic: id.Segments[1], VHost: id.Segments[0], Convention: convention, ConsumerGroup: id.Params["consumer_group"]}
+	if err := identity.Validate(); err != nil {
+		return id, topic, err
+	}
+	m.VHost, m.Convention = types.StringValue(identity.VHost), types.StringValue(string(convention))
+	if identity.ConsumerGroup != "" {
+		m.ConsumerGroup = types.StringValue(identity.ConsumerGroup)
+	}
+	return id, types.StringValue(identity.Topic), nil
+}
+
+// nullPart is a model in which nothing is set, in the types that the framework wants.
+func nullPart() partModel {
+	return partModel{
+		IgnoreArguments: types.SetNull(types.StringType), Exchanges: types.SetNull(types.StringType),
+		DeleteNonEmpty: types.BoolValue(false), AdoptExisting: types.BoolValue(false), ExtraArguments: types.DynamicNull(),
+	}
+}
+
+func bindingSet(bindings []rmqtopology.Binding) types.Set {
+	elements := make([]attr.Value, len(bindings))
+	for i, b := range bindings {
+		elements[i] = types.ObjectValueMust(bindingType.AttrTypes, map[string]attr.Value{
+			"exchange": types.StringValue(b.Source), "routing_key": types.StringValue(b.RoutingKey),
+		})
+	}
+	return types.SetValueMust(bindingType, elements)
+}
+
+func exchangeNames(exchanges []rmqtopology.Exchange) []string {
+	names := make([]string, len(exchanges))
+	for i, e := range exchanges {
+		names[i] = e.Name
+	}
+	return names
+}

@@ -1,0 +1,44 @@
+package rmqprovider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+)
+
+// A pipeline often plans as a user who may only read, and applies as another. A missing permission therefore fails a
+// plan only if the user may change the object itself, and is thus likely to apply it. Apply checks again.
+
+// plansReadOnly reports whether the provider's user may not change an object. It then adds the run's one warning.
+func (rt *Runtime) plansReadOnly(ctx context.Context, vhost, name string, diags *diag.Diagnostics) bool {
+	readOnly := errors.Is(rt.RabbitMQ.Client.CheckPermissions(ctx, vhost, name), rmqadmin.ErrUnauthorized)
+	if readOnly {
+		rt.sayReadOnly(diags, fmt.Sprintf("change %q in vhost %q", name, vhost))
+	}
+	return readOnly
+}
+
+// sayReadOnly warns once that the provider's user may not do something.
+func (rt *Runtime) sayReadOnly(diags *diag.Diagnostics, action string) {
+	rt.readOnly.Do(func() {
+		diags.AddWarning("Parts of the plan were not checked", "The provider's user may not "+action+". Without write "+
+			"access, a plan cannot check permissions and AMQP access, or whether RabbitMQ accepts new arguments and "+
+			"policies. Without the tag administrator, it cannot refresh vhosts, users and permissions. Apply needs a "+
+			"user with that access, and checks each resource before it changes it.")
+	})
+}
+
+// keepsState reports whether a refresh failed because the user is no administrator. An import has no state to keep.
+func (r *accessResource) keepsState(err error, imported bool, diags *diag.Diagnostics) bool {
+	keeps := !imported && errors.Is(err, rmqadmin.ErrPermission)
+	if keeps {
+		r.rt.sayReadOnly(diags, manageAccess)
+	}
+	return keeps
+}
+
+const manageAccess = "manage vhosts, users and permissions"

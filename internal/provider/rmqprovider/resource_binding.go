@@ -1,0 +1,269 @@
+package rmqprovider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringdefault"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+const bindingTypeName = tfutil.TypeName + "_rabbitmq_binding"
+
+// bindingResource is one binding with typed arguments, or one whose
+// destination is no topic.
+type bindingResource struct{ configured }
+
+var (
+	_ resource.ResourceWithConfigure   = (*bindingResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*bindingResource)(nil)
+	_ resource.ResourceWithImportState = (*bindingResource)(nil)
+)
+
+func newBindingResource() resource.Resource { return &bindingResource{} }
+
+type bindingResourceModel struct {
+	ID              types.String  `tfsdk:"id"`
+	VHost           types.String  `tfsdk:"vhost"`
+	Source          types.String  `tfsdk:"source"`
+	Destination     types.String  `tfsdk:"destination"`
+	DestinationType types.String  `tfsdk:"destination_type"`
+	RoutingKey      types.String  `tfsdk:"routing_key"`
+	Arguments       types.Dynamic `tfsdk:"arguments"`
+	AdoptExisting   types.Bool    `tfsdk:"adopt_existing"`
+	Migrating       types.Bool    `tfsdk:"migrating"`
+}
+
+func (*bindingResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = bindingTypeName, true // every change is an update
+}
+
+func (*bindingResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	resp.Schema = schema.Schema{
+		MarkdownDescription: "A binding from an exchange to a queue or another exchange. Use it for bindings with typed arguments, " +
+			"as a headers exchange needs; for plain bindings, use the topic's `bindings`. A change creates the new binding " +
+			"first, and keeps the old one while dead letters need it.",
+		Attributes: map[string]schema.Attribute{
+			"id": schema.StringAttribute{
+				Computed: true,
+				MarkdownDescription: "The import id: `VHOST/SOURCE/DESTINATION_TYPE/DESTINATION?routing_key=...&arguments=...`, percent-encoded, " +
+					"with the arguments as JSON.",
+			},
+			"vhost": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: tfutil.VhostName(),
+				MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`.",
+			},
+			"source": schema.StringAttribute{
+				Required: true, Validators: tfutil.BindingSource(),
+				MarkdownDescription: "The source exchange.",
+			},
+			"destination": schema.StringAttribute{
+				Required:            true,
+				MarkdownDescription: "The destination queue or exchange.",
+			},
+			"destination_type": schema.StringAttribute{
+				Optional: true, Computed: true, Default: stringdefault.StaticString("queue"), Validators: tfutil.OneOf([]string{"queue", "exchange"}),
+				MarkdownDescription: "The destination's type: `queue` (the default) or `exchange`.",
+			},
+			"routing_key": schema.StringAttribute{
+				Optional: true, Computed: true, Default: stringdefault.StaticString(""),
+				MarkdownDescription: "The routing key. Defaults to `\"\"`.",
+			},
+			"arguments": schema.DynamicAttribute{
+				Optional:            true,
+				MarkdownDescription: "Arguments, such as `{ \"x-match\" = \"all\", priority = 5 }`. Types are kept: a number stays a number and `\"5\"` a string.",
+			},
+			"migrating": migratingAttribute(),
+			"adopt_existing": schema.BoolAttribute{
+				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
+				MarkdownDescription: "On create, adopt the binding instead of failing if it exists. Defaults to `false`.",
+			},
+		},
+	}
+}
+
+func (r *bindingResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
+}
+
+// binding is the model as a binding; known is false while its arguments are not known.
+func (m *bindingResourceModel) binding() (b rmqtopology.Binding, known bool, err error) {
+	args, known, err := tfutil.DynamicArguments(m.Arguments)
+	return rmqtopology.Binding{
+		Source: m.Source.ValueString(), Destination: m.Destination.ValueString(), DestinationType: m.DestinationType.ValueString(),
+		RoutingKey: m.RoutingKey.ValueString(), Arguments: args,
+	}, known, err
+}
+
+func (m *bindingResourceModel) importID(args topology.Arguments) string {
+	return bindingID(m.VHost.ValueString(), rmqtopology.Binding{
+		Source: m.Source.ValueString(), Destination: m.Destination.ValueString(), DestinationType: m.DestinationType.ValueString(), RoutingKey: m.RoutingKey.ValueString(), Arguments: args,
+	})
+}
+
+// bindingID is what a binding is imported by.
+func bindingID(vhost string, b rmqtopology.Binding) string {
+	params := map[string]string{"routing_key": b.RoutingKey}
+	if len(b.Arguments) > 0 {
+		params["arguments"] = topology.CanonicalJSON(b.Arguments)
+	}
+	return tfutil.ImportID{Segments: []string{vhost, b.Source, b.DestinationType, b.Destination}, Params: params}.String()
+}
+
+func (m *bindingResourceModel) objects() []object {
+	return []object{{"binding", m.VHost.ValueString(), m.ID.ValueString()}}
+}
+
+func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer bindingForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan bindingResourceModel
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+		return
+	}
+	if err := r.create(ctx, &plan); err != nil {
+		r.rt.addFailure(&resp.Diagnostics, "Could not create the binding", err)
+		return
+	}
+	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	names := []string{plan.Source.ValueString(), plan.Destination.ValueString()}
+	r.rt.finishOrWarn(ctx, plan.VHost.ValueString(), names, &resp.Diagnostics)
+}
+
+func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel) error {
+	admin, err := r.rt.Admin()
+	if err != nil {
+		return err
+	}
+	if plan.VHost.IsUnknown() {
+		plan.VHost = r.rt.vhost
+	}
+	b, _, err := plan.binding()
+	if err != nil {
+		return err
+	}
+	plan.ID = types.StringValue(plan.importID(b.Arguments))
+	defer r.rt.Locks.Lock(plan.ID.ValueString(), tfutil.ObjectKey("queue", plan.VHost.ValueString(), b.Destination))() // which may be migrating
+	found, err := findBinding(ctx, admin, plan.VHost.ValueString(), b)
+	if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
+		return err
+	}
+	only := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
+	// A topic of this run may have created it as its failure route, or -replace may have left it for dead letters.
+	own := r.rt.WasCreated(sharedKey(plan.VHost.ValueString(), b))
+	if j, err := r.rt.journal(ctx, plan.VHost.ValueString()); err == nil {
+		own = own || j.Has(func(s journal.Step) bool { return s.Changes(only) })
+		if own || !found || plan.AdoptExisting.ValueBool() {
+			j.Keep(only)
+		}
+	}
+	if found && !own && !plan.AdoptExisting.ValueBool() {
+		return fmt.Errorf("the binding from exchange %q to %s %q with key %q in vhost %q already exists, so it was not created. "+
+			"It may belong to a topic's bindings, or to another resource.\nTo manage it, import it:\n%s\nor set adopt_existing = true",
+			b.Source, b.DestinationType, b.Destination, b.RoutingKey, plan.VHost.ValueString(),
+			tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString()))
+	}
+	if found {
+		r.rt.NoteAdopted(tfutil.ObjectKey("binding", plan.VHost.ValueString(), plan.ID.ValueString()))
+		return nil
+	}
+	// An interruption would leave the binding out of the state.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+	defer cancel()
+	if err := admin.Bind(ctx, plan.VHost.ValueString(), b); err != nil {
+		return err
+	}
+	r.rt.gone.restored(plan.objects()[0])
+	return nil
+}
+
+// atSwitch returns a queue's binding as it is during a migration, also an interrupted one.
+func atSwitch(b rmqtopology.Binding) rmqtopology.Binding {
+	b.Destination, b.DestinationType = rmqtopology.Queue{Name: b.Destination}.Migrating().Switch, rmqtopology.BindingToExchange
+	return b
+}
+
+// findBinding reports whether a binding exists, at its queue or at the switch. The error is [rmqadmin.ErrNotFound]
+// if its vhost is gone.
+func findBinding(ctx context.Context, admin broker, vhost string, b rmqtopology.Binding) (bool, error) {
+	source, _, err := admin.ExchangeBindings(ctx, vhost, b.Source)
+	if err != nil {
+		return false, err
+	}
+	missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, source)
+	if len(missing) > 0 && b.DestinationType == rmqtopology.BindingToQueue {
+		missing, _ = rmqtopology.DiffBindings([]rmqtopology.Binding{atSwitch(b)}, source)
+	}
+	return len(missing) == 0, nil
+}
+
+func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer bindingForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state bindingResourceModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	admin, ok := r.rt.Reader(&resp.Diagnostics)
+	if !ok {
+		return
+	}
+	b, _, err := state.binding()
+	if AddBrokerError(&resp.Diagnostics, "Could not read the binding", err); err != nil {
+		return
+	}
+	r.rt.See(tfutil.ObjectKey("binding", state.VHost.ValueString(), state.ID.ValueString()))
+	found, err := findBinding(ctx, admin, state.VHost.ValueString(), b)
+	if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
+		AddBrokerError(&resp.Diagnostics, "Could not read the binding", err)
+		return
+	}
+	unfinished := r.isUnfinished(ctx, admin, state.VHost.ValueString(), b, found)
+	imported := state.Migrating.Equal(types.BoolValue(false))
+	if !found && (!unfinished || imported) {
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	state.Migrating = migrating(unfinished)
+	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+}
+
+func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	defer bindingForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if !r.canImport(&resp.Diagnostics) {
+		return
+	}
+	id, err := tfutil.ParseImportID(bindingForm.ImportText(ctx, req, &resp.Diagnostics), "VHOST/SOURCE/DESTINATION_TYPE/DESTINATION", "routing_key", "arguments")
+	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		return
+	}
+	m := bindingResourceModel{
+		VHost: types.StringValue(id.Segments[0]), Source: types.StringValue(id.Segments[1]),
+		DestinationType: types.StringValue(id.Segments[2]), Destination: types.StringValue(id.Segments[3]),
+		RoutingKey: types.StringValue(id.Params["routing_key"]), Arguments: types.DynamicNull(), AdoptExisting: types.BoolValue(false),
+		Migrating: types.BoolValue(false), // marks the import for the Read that follows
+	}
+	if text := id.Params["arguments"]; text != "" {
+		m.Arguments, err = tfutil.DynamicOf(text)
+		if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+			return
+		}
+	}
+	b, _, err := m.binding()
+	if err == nil && b.DestinationType != rmqtopology.BindingToQueue && b.DestinationType != rmqtopology.BindingToExchange {
+		err = fmt.Errorf("import id %q: the destination's type is %q; use %q or %q", id, b.DestinationType, rmqtopology.BindingToQueue, rmqtopology.BindingToExchange)
+	}
+	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		return
+	}
+	m.ID = types.StringValue(m.importID(b.Arguments))
+	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+}

@@ -1,0 +1,348 @@
+package rmqprovider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+const exchangeTypeName = tfutil.TypeName + "_rabbitmq_exchange"
+
+// exchangeResource is an exchange that messages are published to; those of the
+// retry topology belong to the resources that need them.
+type exchangeResource struct{ configured }
+
+var (
+	_ resource.ResourceWithConfigure   = (*exchangeResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*exchangeResource)(nil)
+	_ resource.ResourceWithImportState = (*exchangeResource)(nil)
+)
+
+func newExchangeResource() resource.Resource { return &exchangeResource{} }
+
+type exchangeModel struct {
+	ID             types.String  `tfsdk:"id"`
+	VHost          types.String  `tfsdk:"vhost"`
+	Name           types.String  `tfsdk:"name"`
+	Type           types.String  `tfsdk:"type"`
+	Durable        types.Bool    `tfsdk:"durable"`
+	AutoDelete     types.Bool    `tfsdk:"auto_delete"`
+	Internal       types.Bool    `tfsdk:"internal"`
+	ExtraArguments types.Dynamic `tfsdk:"extra_arguments"`
+	Arguments      types.Map     `tfsdk:"arguments"`
+	DeleteInUse    types.Bool    `tfsdk:"delete_in_use"`
+	AdoptExisting  types.Bool    `tfsdk:"adopt_existing"`
+	Migrating      types.Bool    `tfsdk:"migrating"`
+}
+
+func (*exchangeResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = exchangeTypeName, true // a rename is an update
+}
+
+func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	resp.Schema = schema.Schema{
+		MarkdownDescription: "An exchange that applications publish to. The exchanges of a retry topology are declared by the resources that need them. " +
+			"RabbitMQ cannot change an exchange, so one that is in use gets new settings only together with a new name; " +
+			"see [Changing a live queue](../guides/changing_arguments.md#exchanges-and-bindings).",
+		Attributes: map[string]schema.Attribute{
+			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: `VHOST/NAME`, percent-encoded."},
+			"vhost": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: tfutil.VhostName(),
+				MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`. Changing it replaces the exchange.",
+			},
+			"name": schema.StringAttribute{
+				Required: true, Validators: tfutil.NameOf("exchange"),
+				MarkdownDescription: "The exchange's name. After a rename, the new exchange has all of the old one's bindings, " +
+					"and the old one keeps working until nothing else refers to it.",
+			},
+			"type": schema.StringAttribute{
+				Required: true,
+				MarkdownDescription: "The exchange's type: `direct`, `topic`, `fanout`, `headers`, or a type from a plugin. " +
+					"Changing it recreates the exchange.",
+			},
+			"durable": schema.BoolAttribute{
+				Optional: true, Computed: true, Default: booldefault.StaticBool(true),
+				MarkdownDescription: "Whether the exchange survives a restart of the broker. Defaults to `true`. Changing it recreates the exchange.",
+			},
+			"auto_delete": schema.BoolAttribute{
+				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
+				MarkdownDescription: "Whether the broker deletes the exchange when its last binding is removed. Defaults to `false`. " +
+					"Changing it recreates the exchange.",
+			},
+			"internal": schema.BoolAttribute{
+				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
+				MarkdownDescription: "Whether only other exchanges may publish to it. Defaults to `false`. Changing it recreates the exchange.",
+			},
+			"extra_arguments": schema.DynamicAttribute{
+				Optional:            true,
+				MarkdownDescription: "Arguments, such as `{ \"alternate-exchange\" = \"unrouted\" }`; types are kept. Changing one recreates the exchange.",
+			},
+			"arguments": schema.MapAttribute{
+				Computed: true, ElementType: types.StringType,
+				MarkdownDescription: "All arguments of the exchange as canonical JSON, by name. " +
+					"A difference between the broker and the configuration recreates the exchange.",
+			},
+			"delete_in_use": schema.BoolAttribute{
+				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
+				MarkdownDescription: "Allow deleting or recreating the exchange while bindings or dead-letter arguments refer to it; " +
+					"messages published to it are then lost. A recreated exchange gets its bindings back. Defaults to `false`.",
+			},
+			"migrating": migratingAttribute(),
+			"adopt_existing": schema.BoolAttribute{
+				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
+				MarkdownDescription: "On create, adopt the exchange instead of failing if it exists with the same settings. Defaults to `false`.",
+			},
+		},
+	}
+}
+
+func (r *exchangeResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
+}
+
+func (m *exchangeModel) importID() string {
+	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.Name.ValueString()}}.String()
+}
+
+// live is the exchange as the model describes it.
+func (m *exchangeModel) live(args topology.Arguments) rmqadmin.LiveExchange {
+	return rmqadmin.LiveExchange{
+		Name: m.Name.ValueString(), VHost: m.VHost.ValueString(), Type: m.Type.ValueString(), Durable: m.Durable.ValueBool(),
+		AutoDelete: m.AutoDelete.ValueBool(), Internal: m.Internal.ValueBool(), Arguments: args,
+	}
+}
+
+func (r *exchangeResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer exchangeForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan exchangeModel
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+		return
+	}
+	if err := r.create(ctx, &plan); err != nil {
+		r.rt.addFailure(&resp.Diagnostics, "Could not create the exchange", err)
+		return
+	}
+	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+}
+
+// finish computes the attributes that the plan left unknown, and returns the exchange.
+func (r *exchangeResource) finish(plan *exchangeModel) (rmqadmin.LiveExchange, error) {
+	if plan.VHost.IsUnknown() {
+		plan.VHost = r.rt.vhost
+	}
+	plan.ID = types.StringValue(plan.importID())
+	args, _, err := tfutil.DynamicArguments(plan.ExtraArguments)
+	if plan.Arguments.IsUnknown() {
+		plan.Arguments = tfutil.StringMap(args.Canonical())
+	}
+	return plan.live(args), err
+}
+
+// refuseAdoption refuses an exchange that exists and is not the resource's, unless it may be adopted.
+func refuseAdoption(plan *exchangeModel, live, want rmqadmin.LiveExchange) error {
+	switch {
+	case !plan.AdoptExisting.ValueBool():
+		return fmt.Errorf("exchange %q in vhost %q already exists as %s, so it was not created.\nAn operator, "+
+			"an application or another resource may have created it. create_before_destroy, even if inherited, also causes this error.\n"+
+			"To manage it, import it:\n%s\nor set adopt_existing = true",
+			want.Name, want.VHost, describeExchange(live), tfutil.ImportBlock(exchangeTypeName, plan.importID()))
+	case describeExchange(live) != describeExchange(want):
+		return fmt.Errorf("exchange %q in vhost %q exists and cannot be adopted: it is %s and the configuration says %s; RabbitMQ cannot change an exchange",
+			want.Name, want.VHost, describeExchange(live), describeExchange(want))
+	default:
+		return nil
+	}
+}
+
+// differsFrom reports whether a live exchange must be recreated.
+func differsFrom(live, want rmqadmin.LiveExchange) bool {
+	return live.Type != want.Type || live.Durable != want.Durable || live.AutoDelete != want.AutoDelete ||
+		live.Internal != want.Internal || len(rmqtopology.DiffArguments(want.Arguments, live.Arguments)) > 0
+}
+
+func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) error {
+	admin, err := r.rt.Admin()
+	if err != nil {
+		return err
+	}
+	want, err := r.finish(plan)
+	if err != nil {
+		return err
+	}
+	// An interruption would leave the exchange out of the state.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+	defer cancel()
+	vhost, name := want.VHost, want.Name
+	key := tfutil.ObjectKey("exchange", vhost, name)
+	defer r.rt.Locks.Lock(key)()
+	live, err := admin.Exchange(ctx, vhost, name)
+	switch {
+	case errors.Is(err, rmqadmin.ErrNotFound):
+		if err := admin.CreateExchange(ctx, vhost, want); err != nil {
+			return err
+		}
+		r.rt.NoteCreated(key)
+	case err != nil:
+		return err
+	default:
+		if err := refuseAdoption(plan, live, want); err != nil {
+			return err
+		}
+		r.rt.NoteAdopted(key)
+		if j, err := r.rt.journal(ctx, vhost); err == nil {
+			j.Cancel(func(s journal.Step) bool { return s.Kind == journal.Rename && s.From == name })
+			if err := j.Save(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	for _, b := range r.rt.takeCarried(key) {
+		if err := admin.Bind(ctx, vhost, b); err != nil {
+			return fmt.Errorf("exchange %q was replaced, but one of its bindings could not be restored: %w", name, err)
+		}
+	}
+	r.rt.gone.restored(plan.objects()[0])
+	return nil
+}
+
+// describeExchange writes everything in which two exchanges of one name can differ.
+func describeExchange(e rmqadmin.LiveExchange) string {
+	traits := []string{e.Type, map[bool]string{true: "durable", false: "transient"}[e.Durable]}
+	if e.AutoDelete {
+		traits = append(traits, "auto-delete")
+	}
+	if e.Internal {
+		traits = append(traits, "internal")
+	}
+	if len(e.Arguments) > 0 {
+		traits = append(traits, "with "+topology.CanonicalJSON(e.Arguments))
+	}
+	return strings.Join(traits, ", ")
+}
+
+func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer exchangeForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state exchangeModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	admin, ok := r.rt.Reader(&resp.Diagnostics)
+	if !ok {
+		return
+	}
+	r.rt.See(state.objects()[0].key())
+	unfinished, err := r.readProgress(ctx, state.VHost.ValueString(), state.Name.ValueString(), &resp.Diagnostics)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err); err != nil {
+		return
+	}
+	if state.Migrating = migrating(unfinished); unfinished && !state.Arguments.IsNull() { // it may be gone already
+		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+		return
+	}
+	live, err := admin.Exchange(ctx, state.VHost.ValueString(), state.Name.ValueString())
+	if errors.Is(err, rmqadmin.ErrNotFound) {
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	if AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err); err != nil {
+		return
+	}
+	state.ID = types.StringValue(state.importID())
+	state.Type, state.Durable = types.StringValue(live.Type), types.BoolValue(live.Durable)
+	state.AutoDelete, state.Internal = types.BoolValue(live.AutoDelete), types.BoolValue(live.Internal)
+	if state.Arguments.IsNull() && len(live.Arguments) > 0 {
+		// It is being imported: whatever it has must have been asked for.
+		state.ExtraArguments = types.DynamicValue(tfutil.AttrValue(map[string]any(live.Arguments)))
+	}
+	state.Arguments = tfutil.StringMap(live.Arguments.Canonical())
+	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+}
+
+func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state exchangeModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse), hasFlag(ctx, req.Private, leaveKey), &resp.Diagnostics)
+	if err != nil {
+		r.rt.addFailure(&resp.Diagnostics, "Could not delete the exchange", err)
+		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
+		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+	}
+}
+
+func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inUse, leave bool, diags *diag.Diagnostics) error {
+	admin, err := r.rt.Admin()
+	if err != nil {
+		return err
+	}
+	vhost, name := state.VHost.ValueString(), state.Name.ValueString()
+	key := tfutil.ObjectKey("exchange", vhost, name)
+	if r.rt.WasAdopted(key) {
+		return nil
+	}
+	if err := r.forget(ctx, vhost, name, diags); err != nil {
+		return err
+	}
+	defer r.rt.Locks.Lock(key)()
+	if inUse {
+		source, destination, err := admin.ExchangeBindings(ctx, vhost, name)
+		if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
+			return err
+		}
+		if err := admin.DeleteExchange(ctx, vhost, name); err != nil {
+			return err
+		}
+		r.rt.carry(state.objects()[0], append(source, destination...))
+		return nil
+	}
+	deleted, usedBy, err := admin.DeleteExchangeIfUnused(ctx, vhost, name)
+	if err != nil {
+		return err
+	}
+	if !deleted && len(usedBy) > 0 {
+		if leave {
+			diags.AddWarning(fmt.Sprintf("Exchange %q was left in place", name), leftInPlace(state.objects()[0], strings.Join(usedBy, "\n  ")))
+			r.rt.deleteLater(vhost, func(ctx context.Context) bool {
+				deleted, _, _ := admin.DeleteExchangeIfUnused(ctx, vhost, name)
+				return deleted
+			})
+			return nil
+		}
+		return fmt.Errorf("exchange %q in vhost %q is still used, so it was not deleted:\n  %s\nRemove these first, or set delete_in_use = true; "+
+			"before a destroy, apply that setting first. Messages published to the exchange are then lost",
+			name, vhost, strings.Join(usedBy, "\n  "))
+	}
+	r.rt.carry(state.objects()[0], nil)
+	return nil
+}
+
+func (r *exchangeResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	defer exchangeForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if !r.canImport(&resp.Diagnostics) {
+		return
+	}
+	id, err := tfutil.ParseImportID(exchangeForm.ImportText(ctx, req, &resp.Diagnostics), "VHOST/NAME")
+	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		return
+	}
+	m := exchangeModel{
+		ID: types.StringValue(id.String()), VHost: types.StringValue(id.Segments[0]), Name: types.StringValue(id.Segments[1]),
+		ExtraArguments: types.DynamicNull(), Arguments: types.MapNull(types.StringType),
+		DeleteInUse: types.BoolValue(false), AdoptExisting: types.BoolValue(false),
+	}
+	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+}

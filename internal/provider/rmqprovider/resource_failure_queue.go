@@ -1,0 +1,323 @@
+package rmqprovider
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// warningBounded accepts that the queue drops messages at a length limit or a TTL.
+const warningBounded = "messages_dropped"
+
+// failureQueueResource is a dead-letter or parked queue. The two differ only in their role.
+type failureQueueResource struct {
+	configured
+	role topology.Role
+}
+
+var (
+	_ resource.ResourceWithConfigure   = (*failureQueueResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*failureQueueResource)(nil)
+	_ resource.ResourceWithImportState = (*failureQueueResource)(nil)
+)
+
+func newDeadLetterQueueResource() resource.Resource {
+	return &failureQueueResource{role: topology.RoleDeadLetter}
+}
+
+func newParkedQueueResource() resource.Resource {
+	return &failureQueueResource{role: topology.RoleParked}
+}
+
+type failureQueueModel struct {
+	partModel
+	migrateModel
+	sideQueueModel
+	WorkQueueType       types.String `tfsdk:"work_queue_type"`
+	AcknowledgeWarnings types.Set    `tfsdk:"acknowledge_warnings"`
+	Arguments           types.Map    `tfsdk:"arguments"`
+	Policy              types.Map    `tfsdk:"policy"`
+}
+
+// noun is what the queue is called in text.
+func (r *failureQueueResource) noun() string {
+	if r.role == topology.RoleParked {
+		return "parked queue"
+	}
+	return "dead-letter queue"
+}
+
+func (r *failureQueueResource) typeName() string {
+	return tfutil.TypeName + "_rabbitmq_" + strings.NewReplacer("-", "_", " ", "_").Replace(r.noun())
+}
+
+func (r *failureQueueResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = r.typeName(), true // a rename is an update
+}
+
+func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	description := "The dead-letter queue of a topic. It stores messages that failed permanently: they ran out of retries, " +
+		"were too old or were rejected. Terraform creates it before the topic that refers to it, and destroys it after the topic."
+	nameDescription := "The queue's name. Defaults to what the convention derives from the topic, such as `orders-dlq`; required under `custom`. Changing it renames the queue."
+	if r.role == topology.RoleParked {
+		description = "The parked queue of a topic. It stores messages that consumers cannot read, such as an undecodable body or an unknown version. " +
+			"The conventions `redeliver`, `acemq` and `custom` support it."
+		nameDescription = "The queue's name. Defaults to what the convention derives from the topic, such as `orders-parked`; required under `custom`. Changing it renames the queue."
+	}
+	resp.Schema = schema.Schema{
+		MarkdownDescription: description,
+		Attributes: partAttributes("the "+r.noun(), "VHOST/TOPIC?convention=...&consumer_group=...&name=...", sideQueueAttributes(map[string]schema.Attribute{
+			"name": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: tfutil.NameOf(r.noun()),
+				MarkdownDescription: nameDescription,
+			},
+			"work_queue_type": schema.StringAttribute{
+				Optional: true, Validators: tfutil.OneOf([]topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}),
+				MarkdownDescription: "The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. " +
+					"Defaults to the convention's default.",
+			},
+			"acknowledge_warnings": tfutil.WarningsAttribute(warningBounded, warningPolicy, warningDefaultType, warningCycle, warningLibraryArguments, warningDeliveryLimit),
+			"arguments":            argumentsAttribute("the queue"),
+			"policy":               policyAttribute("the queue"),
+		})),
+	}
+	maps.Copy(resp.Schema.Attributes, migrateAttributes(ctx, "the queue"))
+}
+
+func (r *failureQueueResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
+}
+
+// objects computes what the resource owns.
+func (r *failureQueueResource) objects(m *failureQueueModel, extra topology.Arguments) (rmqtopology.Objects, error) {
+	if m.custom() {
+		return m.customQueue(&m.partModel, r.role, extra).Build()
+	}
+	spec := rmqtopology.Spec{
+		Identity: m.identityOf(m.Topic), QueueType: topology.QueueType(m.WorkQueueType.ValueString()),
+		Extra: map[topology.Role]topology.Arguments{r.role: extra},
+	}
+	if r.role == topology.RoleParked {
+		spec.ParkedQueue = m.Name.ValueString()
+		return spec.BuildParkedQueue()
+	}
+	spec.DeadLetterQueue = m.Name.ValueString()
+	return spec.BuildDeadLetterQueue()
+}
+
+func (r *failureQueueResource) importID(m *failureQueueModel) string {
+	params := m.params()
+	derived := m.identityOf(m.Topic).DeadLetterQueueName()
+	if r.role == topology.RoleParked {
+		derived = m.identityOf(m.Topic).ParkedQueueName()
+	}
+	if m.Name.ValueString() != derived && !m.custom() {
+		params["name"] = m.Name.ValueString()
+	}
+	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.subject(&m.partModel)}, Params: params}.String()
+}
+
+// fill sets the computed attributes that follow from the configuration alone.
+func (r *failureQueueResource) fill(m *failureQueueModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
+	m.Name = types.StringValue(objects.Queues[0].Name)
+	m.ID = types.StringValue(r.importID(m))
+	m.Exchanges = tfutil.StringSet(exchangeNames(objects.Exchanges))
+	m.planBindings(&m.partModel, objects, diags)
+}
+
+// finish computes the attributes that the plan left unknown.
+func (r *failureQueueResource) finish(ctx context.Context, plan *failureQueueModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
+	plan.settleVia(defaultVia())
+	if !plan.settle(r.rt) {
+		AddBrokerError(diags, "Could not apply the "+r.noun(), errUnknown)
+		return rmqtopology.Objects{}, false
+	}
+	if plan.Name.IsUnknown() {
+		plan.Name = types.StringNull()
+	}
+	extra, _ := plan.extra(diags)
+	objects, err := r.objects(plan, extra)
+	if AddBrokerError(diags, "Invalid "+r.noun(), err); diags.HasError() {
+		return objects, false
+	}
+	r.fill(plan, objects, diags)
+	objects, err = r.rt.withPolicies(ctx, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
+	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
+		return objects, false
+	}
+	planned := map[string]map[string]string{plan.Name.ValueString(): tfutil.MapOf(ctx, plan.Arguments)}
+	objects.Queues = r.rt.keepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned, tfutil.StringsOf(ctx, plan.IgnoreArguments))
+	if plan.Arguments.IsUnknown() {
+		plan.Arguments = tfutil.StringMap(objects.Queues[0].Arguments.Canonical())
+	}
+	plan.Policy = plan.policyOf(plannedPolicies(objects.Queues), plan.Name.ValueString())
+	return objects, true
+}
+
+func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan failureQueueModel
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+		return
+	}
+	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	err := r.rt.createResource(ctx, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics), nil, func([]string) {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	})
+	r.rt.addFailure(&resp.Diagnostics, "Could not create the "+r.noun(), err)
+}
+
+func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer failureQueueForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state failureQueueModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	admin, ok := r.rt.Reader(&resp.Diagnostics)
+	if !ok {
+		return
+	}
+	vhost := state.VHost.ValueString()
+	r.rt.See(tfutil.ObjectKey("queue", vhost, state.Name.ValueString()))
+	tfutil.NoteImported(ctx, state.Arguments.IsNull(), resp)
+	live, err := admin.Queue(ctx, vhost, state.Name.ValueString())
+	gone, unfinished := errors.Is(err, rmqadmin.ErrNotFound), false
+	if err == nil || gone {
+		owned, _ := r.objects(&state, nil) // an error is reported below
+		owned.Queues = namedQueues([]string{state.Name.ValueString()})
+		unfinished, err = r.rt.readQueueProgress(ctx, vhost, owned, state.Arguments.IsNull(), &resp.Diagnostics)
+	}
+	if AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
+		return
+	}
+	// During a change the queue may be missing and its bindings elsewhere, so the state stays as it is.
+	if state.Migrating = migrating(unfinished); unfinished && !state.Arguments.IsNull() {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+		return
+	}
+	if gone {
+		if left, err := state.readPolicies(ctx, admin, []string{state.Name.ValueString()}); err == nil {
+			warnOfLeftPolicies(&resp.Diagnostics, vhost, left)
+		}
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	if state.Arguments.IsNull() { // it is being imported
+		err := r.recognise(ctx, admin, &state, live)
+		if AddBrokerError(&resp.Diagnostics, "Could not import the "+r.noun(), err); err != nil {
+			return
+		}
+	}
+	policies, err := state.readPolicies(ctx, admin, []string{live.Name})
+	if AddBrokerError(&resp.Diagnostics, "Could not read the policy of the "+r.noun(), err); err != nil {
+		return
+	}
+	state.Arguments, state.Policy = tfutil.StringMap(mirrorArguments(live)), state.policyOf(policies, live.Name)
+	objects, err := r.objects(&state, nil)
+	if AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
+		return
+	}
+	exchanges, bindings, err := mirrorRoutes(ctx, admin, vhost, objects)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
+		return
+	}
+	state.Exchanges, state.Bindings = tfutil.StringSet(exchanges), bindingSet(bindings)
+	state.ID = types.StringValue(r.importID(&state))
+	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+}
+
+// recognise fills in what the broker tells about a queue that is being imported.
+func (r *failureQueueResource) recognise(ctx context.Context, admin broker, state *failureQueueModel, live rmqadmin.LiveQueue) error {
+	if state.custom() {
+		_, err := state.importCustom(ctx, r.rt, &state.partModel, r.role)
+		return err
+	}
+	settings, copied, err := state.recogniseVia(ctx, admin, map[string]map[string]string{live.Name: mirrorArguments(live)})
+	if err != nil {
+		return err
+	}
+	// Where the convention leaves the type open, that of the queue is what was asked for.
+	if rmqtopology.NeedsWorkQueueType(topology.Convention(state.Convention.ValueString()), live.Type) {
+		state.WorkQueueType = types.StringValue(string(live.Type))
+	}
+	if objects, err := r.objects(state, nil); err == nil {
+		state.recogniseExtra(objects.Queues, settings, copied)
+	}
+	return nil
+}
+
+func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan, state failureQueueModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultChangeTimeout))
+	defer cancel()
+	c := r.change(ctx, &plan, &state, objects, req.Private)
+	err := r.rt.applyChange(ctx, c, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics))
+	if err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		err = r.rt.finishChange(ctx, c, &resp.Diagnostics)
+	}
+	r.rt.addFailure(&resp.Diagnostics, "Could not update the "+r.noun(), err)
+}
+
+func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state failureQueueModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	objects, err := r.objects(&state, nil)
+	if AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
+		return
+	}
+	r.rt.carryArguments(state.VHost.ValueString(), state.shown(ctx))
+	request := rmqadmin.SafeDelete{
+		VHost: state.VHost.ValueString(), Queues: []string{state.Name.ValueString()}, NotPointedAt: true,
+		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
+	}
+	r.rt.deleteTarget(ctx, r.noun(), func(ctx context.Context, diags *diag.Diagnostics) error {
+		return r.rt.deleteQueues(ctx, &state.migrateModel, request, objects.Exchanges, diags)
+	}, req, resp)
+}
+
+func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if !r.canImport(&resp.Diagnostics) {
+		return
+	}
+	m := failureQueueModel{partModel: nullPart(), migrateModel: nullMigrate(), AcknowledgeWarnings: types.SetNull(types.StringType), Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType)}
+	id, topic, err := m.importPart(failureQueueForm.ImportText(ctx, req, &resp.Diagnostics), "name")
+	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		return
+	}
+	m.sideQueueModel = importedSideQueue(&m.partModel, topic, id.Params["name"])
+	objects, err := r.objects(&m, nil)
+	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		return
+	}
+	m.Name = types.StringValue(objects.Queues[0].Name)
+	m.ID = types.StringValue(r.importID(&m))
+	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+}

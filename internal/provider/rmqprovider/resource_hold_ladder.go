@@ -1,0 +1,370 @@
+package rmqprovider
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
+	"github.com/hashicorp/terraform-plugin-framework-validators/float64validator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+const ladderTypeName = tfutil.TypeName + "_rabbitmq_hold_ladder"
+
+type holdLadderResource struct{ configured }
+
+var (
+	_ resource.ResourceWithConfigure   = (*holdLadderResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*holdLadderResource)(nil)
+	_ resource.ResourceWithImportState = (*holdLadderResource)(nil)
+)
+
+func newHoldLadderResource() resource.Resource { return &holdLadderResource{} }
+
+func (*holdLadderResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = ladderTypeName, true // a rename is an update
+}
+
+func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	resp.Schema = schema.Schema{
+		MarkdownDescription: "The hold queues of a topic, shortest delay first. They have no consumers: " +
+			"a message returns to the work queue after the queue's delay. A ladder is updated in place, and its " +
+			"waiting messages move to the new queues. Under `custom`, a ladder is one named hold queue.",
+		Attributes: partAttributes("the hold queues", "VHOST/TOPIC?convention=...&consumer_group=...", sideQueueAttributes(map[string]schema.Attribute{
+			"name": schema.StringAttribute{
+				Optional: true, Validators: tfutil.NameOf("hold queue"),
+				MarkdownDescription: "The hold queue's name. Required under `custom`; other conventions derive the names.",
+			},
+			"delays": schema.ListAttribute{
+				Required: true, ElementType: types.StringType,
+				Validators:          []validator.List{listvalidator.SizeAtLeast(1), listvalidator.ValueStringsAre(tfutil.Duration)},
+				MarkdownDescription: "The tiers' delays, shortest first, such as `[\"5s\", \"30s\", \"2m\"]`. Under `rabbitkit`, list one delay per retry; they may repeat or fall. Under `custom`, list one delay: the queue's `x-message-ttl`.",
+			},
+			"jitter_shards": schema.Int64Attribute{
+				Optional: true, Validators: []validator.Int64{int64validator.Between(1, 100)},
+				MarkdownDescription: "The number of hold queues per tier, with staggered delays, " +
+					"so that messages that failed together do not return together (`redeliver` and `rabbitkit`). Tiers are not split by default.",
+			},
+			"jitter_factor": schema.Float64Attribute{
+				Optional: true, Validators: []validator.Float64{float64validator.Between(0, 1)},
+				MarkdownDescription: "The factor by which the shards' delays vary around the tier's delay: above 0 and below 1. " +
+					"Use it with `jitter_shards`.",
+			},
+			"sequence_shards": schema.Int64Attribute{
+				Optional: true, Validators: []validator.Int64{int64validator.Between(1, rmqtopology.MaxSequenceShards)},
+				MarkdownDescription: "The topic's `sequence_shards`, if it has any (`shove`). Each tier then has one hold queue per shard. " +
+					"Applications that use shove need these queues; the Go library does not.",
+			},
+			"queues": schema.ListNestedAttribute{
+				Computed: true,
+				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+					"delay": schema.StringAttribute{Computed: true, MarkdownDescription: "The queue's delay."},
+					"name":  schema.StringAttribute{Computed: true, MarkdownDescription: "The queue's name."},
+					"shard": schema.Int64Attribute{Computed: true, MarkdownDescription: "The queue's jitter shard or sequence shard number, " +
+						"or 0 if there are no shards."},
+				}},
+				MarkdownDescription: "The hold queues. Pass them to the topic's `hold_queues`.",
+			},
+			"acknowledge_warnings": tfutil.WarningsAttribute(warningPolicy, warningDefaultType, warningRoute, warningLibraryArguments),
+			"allow_message_loss": schema.BoolAttribute{
+				Optional: true,
+				MarkdownDescription: "Allow hold queues whose messages do not return to the work queue because of `ignore_arguments`. " +
+					"Those messages are discarded after their delay. Defaults to `false`.",
+			},
+			"arguments": schema.MapAttribute{
+				Computed: true, ElementType: queueArgumentsType,
+				MarkdownDescription: "All arguments of each hold queue as canonical JSON, by queue and name. " +
+					"A hold queue that differs is recreated with its messages. A queue that is missing on the broker is omitted.",
+			},
+			"policies":                    policiesAttribute("hold queue"),
+			"allow_default_exchange_loss": defaultExchangeLossAttribute("a hold queue"),
+			"migrating":                   migratingAttribute(),
+			"timeouts":                    ladderTimeouts(ctx),
+		})),
+	}
+}
+
+func ladderTimeouts(ctx context.Context) schema.Attribute {
+	return tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
+		Update: true, UpdateDescription: "The time limit for an update. Defaults to an hour plus the longest old delay, " +
+			"because without AMQP a removed tier drains by itself.",
+	})
+}
+
+func (r *holdLadderResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
+}
+
+// objects computes what the resource owns.
+func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, extra topology.Arguments) (rmqtopology.Objects, error) {
+	delays, _, err := tfutil.Durations(ctx, m.Delays)
+	if err != nil {
+		return rmqtopology.Objects{}, err
+	}
+	if m.custom() {
+		if len(delays) != 1 {
+			return rmqtopology.Objects{}, fmt.Errorf("the ladder has %d delays, and under the %s convention it is one hold queue; use one ladder for each delay", len(delays), topology.Custom)
+		}
+		queue := m.customQueue(&m.partModel, topology.RoleHold, extra)
+		queue.Delay = delays[0]
+		return queue.Build()
+	}
+	return rmqtopology.Spec{
+		Identity: m.identityOf(m.Topic), HoldDelays: delays,
+		JitterShards: int(m.JitterShards.ValueInt64()), JitterFactor: m.JitterFactor.ValueFloat64(), SequenceShards: int(m.SequenceShards.ValueInt64()),
+		Extra: map[topology.Role]topology.Arguments{topology.RoleHold: extra},
+	}.BuildLadder()
+}
+
+func (r *holdLadderResource) importID(m *holdLadderModel) string {
+	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.subject(&m.partModel)}, Params: m.params()}.String()
+}
+
+// fill sets the computed attributes that follow from the configuration alone.
+func (r *holdLadderResource) fill(m *holdLadderModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
+	m.ID = types.StringValue(r.importID(m))
+	m.Exchanges = tfutil.StringSet(exchangeNames(objects.Exchanges))
+	m.planBindings(&m.partModel, objects, diags)
+	m.Queues = holdRefList(objects.HoldRefs())
+}
+
+// finish computes the attributes that the plan left unknown.
+func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
+	plan.settleVia(defaultVia())
+	if !plan.settle(r.rt) {
+		AddBrokerError(diags, "Could not apply the hold ladder", errUnknown)
+		return rmqtopology.Objects{}, false
+	}
+	extra, _ := plan.extra(diags)
+	objects, err := r.objects(ctx, plan, extra)
+	if AddBrokerError(diags, "Invalid hold ladder", err); diags.HasError() {
+		return objects, false
+	}
+	r.fill(plan, objects, diags)
+	objects, err = r.rt.withPolicies(ctx, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
+	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
+		return objects, false
+	}
+	plan.Policies = plan.policiesOf(plannedPolicies(objects.Queues))
+	objects.Queues = r.rt.keepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, ladderArguments(plan), tfutil.StringsOf(ctx, plan.IgnoreArguments))
+	if plan.Arguments.IsUnknown() {
+		computed := map[string]map[string]string{}
+		for _, q := range objects.Queues {
+			computed[q.Name] = q.Arguments.Canonical()
+		}
+		plan.Arguments = argumentsMap(computed)
+	}
+	return objects, true
+}
+
+func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer ladderForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan holdLadderModel
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+		return
+	}
+	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	err := r.rt.createResource(ctx, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics), nil, func(left []string) {
+		if len(left) > 0 {
+			plan.keepOnly(ctx, objects, left)
+		}
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	})
+	r.rt.addFailure(&resp.Diagnostics, "Could not create the hold ladder", err)
+}
+
+// keepOnly reduces the state of a failed create to the queues that it left on the broker.
+func (m *holdLadderModel) keepOnly(ctx context.Context, objects rmqtopology.Objects, left []string) {
+	notLeft := func(name string, _ map[string]string) bool { return !slices.Contains(left, name) }
+	owned, policies := ladderArguments(m), argumentsByQueue(ctx, m.Policies)
+	maps.DeleteFunc(owned, notLeft)
+	maps.DeleteFunc(policies, notLeft)
+	refs := slices.DeleteFunc(objects.HoldRefs(), func(ref rmqtopology.HoldRef) bool { return notLeft(ref.Name, nil) })
+	m.Arguments, m.Policies, m.Queues = argumentsMap(owned), m.policiesOf(policies), holdRefList(refs)
+}
+
+func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer ladderForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan, state holdLadderModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	c := r.change(ctx, &plan, &state, objects, req.Private)
+	limit := defaultChangeTimeout + c.before.Queues[len(c.before.Queues)-1].Delay
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", limit))
+	defer cancel()
+	err := r.rt.applyChange(ctx, c, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics))
+	if err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		err = r.rt.finishChange(ctx, c, &resp.Diagnostics)
+	}
+	r.rt.addFailure(&resp.Diagnostics, "Could not update the hold ladder", err)
+}
+
+func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer ladderForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state holdLadderModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	admin, ok := r.rt.Reader(&resp.Diagnostics)
+	if !ok {
+		return
+	}
+	vhost := state.VHost.ValueString()
+	imported := state.Arguments.IsNull()
+	if state.Delays.IsNull() {
+		found, err := r.recognise(ctx, admin, &state, &resp.Diagnostics)
+		if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+			return
+		}
+		if !found {
+			resp.State.RemoveResource(ctx)
+			return
+		}
+	}
+	owned, _ := r.objects(ctx, &state, nil) // an error is reported below
+	owned.Queues = namedQueues(ownedQueues(&state))
+	unfinished, err := r.rt.readQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+		return
+	}
+	// During a change a queue may be missing and its bindings elsewhere, so the state stays as it is.
+	if state.Migrating = migrating(unfinished); unfinished && !imported {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+		return
+	}
+	live, err := readArguments(ctx, admin, vhost, ownedQueues(&state))
+	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+		return
+	}
+	settings, copied := live, topology.Arguments(nil)
+	if imported && !state.custom() {
+		settings, copied, err = state.recogniseVia(ctx, admin, live)
+		if AddBrokerError(&resp.Diagnostics, "Could not import the hold ladder", err); err != nil {
+			return
+		}
+	}
+	policies, err := state.readPolicies(ctx, admin, ownedQueues(&state))
+	if len(live) == 0 {
+		warnOfLeftPolicies(&resp.Diagnostics, vhost, policies)
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	if AddBrokerError(&resp.Diagnostics, "Could not read the policies of the hold ladder", err); err != nil {
+		return
+	}
+	state.Arguments, state.Policies = argumentsMap(live), state.policiesOf(policies)
+	objects, err := r.objects(ctx, &state, nil)
+	if AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
+		return
+	}
+	if imported && !state.custom() {
+		state.recogniseExtra(objects.Queues, settings, copied)
+	}
+	exchanges, bindings, err := mirrorRoutes(ctx, admin, vhost, objects)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+		return
+	}
+	state.Exchanges, state.Bindings = tfutil.StringSet(exchanges), bindingSet(bindings)
+	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+}
+
+// recognise fills in the tiers of a ladder that is being imported.
+func (r *holdLadderResource) recognise(ctx context.Context, admin broker, state *holdLadderModel, diags *diag.Diagnostics) (bool, error) {
+	if state.custom() {
+		return r.recogniseCustom(ctx, admin, state)
+	}
+	queues, err := liveQueues(ctx, admin, state.VHost.ValueString())
+	if err != nil {
+		return false, err
+	}
+	refs, sequenceShards := state.identityOf(state.Topic).RecogniseLadder(queues)
+	warnOfGap(state, queues, refs, diags)
+	var delays []attr.Value
+	shards := int64(0)
+	for _, ref := range refs {
+		if ref.Shard == 0 {
+			delays = append(delays, types.StringValue(topology.FormatDuration(ref.Delay)))
+		}
+		shards = max(shards, int64(ref.Shard)+1)
+	}
+	if len(refs) == 0 {
+		return false, nil
+	}
+	state.Delays = types.ListValueMust(types.StringType, delays)
+	state.Queues = holdRefList(refs)
+	switch {
+	case sequenceShards > 0:
+		state.SequenceShards = types.Int64Value(int64(sequenceShards))
+	case shards > 1:
+		state.JitterShards, state.JitterFactor = types.Int64Value(shards), types.Float64Value(rmqtopology.JitterFactorOf(refs))
+	}
+	return true, nil
+}
+
+func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state holdLadderModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	objects, err := r.objects(ctx, &state, nil)
+	if AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
+		return
+	}
+	queues := ownedQueues(&state)
+	r.rt.carryArguments(state.VHost.ValueString(), ladderArguments(&state))
+	request := rmqadmin.SafeDelete{
+		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: bindingsTo(objects.Bindings, queues...),
+		NotPointedAt: state.custom(), DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
+	}
+	r.rt.deleteTarget(ctx, "hold ladder", func(ctx context.Context, diags *diag.Diagnostics) error {
+		return r.rt.deleteQueues(ctx, &migrateModel{changeModel: state.changeModel}, request, objects.Exchanges, diags)
+	}, req, resp)
+}
+
+func (r *holdLadderResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	defer ladderForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if !r.canImport(&resp.Diagnostics) {
+		return
+	}
+	m := holdLadderModel{
+		partModel: nullPart(), Delays: types.ListNull(types.StringType), Queues: types.ListNull(holdRefType),
+		Arguments: types.MapNull(queueArgumentsType), Policies: types.MapNull(queueArgumentsType), AcknowledgeWarnings: types.SetNull(types.StringType),
+		changeModel: nullChange("update"),
+	}
+	id, topic, err := m.importPart(ladderForm.ImportText(ctx, req, &resp.Diagnostics), "delays")
+	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		return
+	}
+	m.sideQueueModel = importedSideQueue(&m.partModel, topic, "")
+	m.ID = types.StringValue(r.importID(&m))
+	if err := r.importDelays(ctx, &m, id.Params["delays"]); err != nil {
+		AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+		return
+	}
+	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+}

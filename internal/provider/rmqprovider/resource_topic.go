@@ -1,0 +1,333 @@
+package rmqprovider
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// TopicTypeName is the resource type of topics.
+const TopicTypeName = tfutil.TypeName + "_rabbitmq_topic"
+
+// The warnings that a topic's acknowledge_warnings accepts.
+const (
+	// warningClassicInPlace: retries that start anew with every lost connection are accepted.
+	warningClassicInPlace = "in_place_on_classic"
+	// warningUnusedHoldQueues: the hold queues are for delays that handlers ask for.
+	warningUnusedHoldQueues = "unused_hold_queues"
+	// warningUnusedParkedQueue: the parked queue is for applications that publish what they park; consumers in place do not.
+	warningUnusedParkedQueue = "unused_parked_queue"
+)
+
+type topicResource struct{ configured }
+
+var (
+	_ resource.ResourceWithConfigure   = (*topicResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*topicResource)(nil)
+	_ resource.ResourceWithImportState = (*topicResource)(nil)
+
+	_ resource.ResourceWithValidateConfig = (*topicResource)(nil)
+)
+
+func newTopicResource() resource.Resource { return &topicResource{} }
+
+func (*topicResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = TopicTypeName, true // a rename is an update
+}
+
+func (r *topicResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
+}
+
+// ValidateConfig checks what does not depend on the provider's defaults.
+func (r *topicResource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
+	var config topicModel
+	if resp.Diagnostics.Append(req.Config.Get(ctx, &config)...); !resp.Diagnostics.HasError() {
+		config.refuseDelaysTwice(ctx, &resp.Diagnostics)
+	}
+}
+
+// topicQueues returns the topic's work queues, and then its hold queues.
+func topicQueues(ctx context.Context, m *topicModel) []string {
+	queues := m.workQueues()
+	for _, ref := range m.holdRefs(ctx) {
+		queues = append(queues, ref.Name.ValueString())
+	}
+	return queues
+}
+
+// fill sets the computed attributes that follow from the configuration alone, and returns what the topic owns.
+func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopology.Spec, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
+	objects, err := spec.BuildWorkQueue()
+	if err != nil {
+		AddBrokerError(diags, "Invalid topic", err)
+		return objects, false
+	}
+	manifest, err := spec.Manifest()
+	if err != nil {
+		AddBrokerError(diags, "Invalid topic", err)
+		return objects, false
+	}
+	m.ID = types.StringValue(r.importID(m))
+	m.QueueType = types.StringValue(string(objects.Queues[0].Type))
+	m.Park = types.StringValue(string(manifest.Park))
+	m.Exchanges = tfutil.StringSet(exchangeNames(objects.Exchanges))
+	home, err := m.home()
+	if err != nil {
+		AddBrokerError(diags, "Invalid topic", err)
+		return objects, false
+	}
+	m.HomeBindings = homeBindings(home, home)
+	m.Manifest = tfutil.ManifestValue(manifest, m.Paused)
+	m.Retry = m.retryWith(ctx, manifest.Retry, diags)
+	return objects, !diags.HasError()
+}
+
+// finish computes the attributes that the plan left unknown.
+func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
+	arguments, shards, planned := plan.Arguments, plan.ShardArguments, plan.shown(ctx)
+	plan.takeConfigured(config)
+	plan.settleVia(plan.defaultVia(ctx))
+	if !plan.settle(r.rt) {
+		AddBrokerError(diags, "Could not apply the topic", errUnknown)
+		return rmqtopology.Objects{}, false
+	}
+	spec, _ := plan.spec(ctx, diags)
+	admin, err := r.rt.Admin()
+	if AddBrokerError(diags, "Could not apply the topic", err); diags.HasError() {
+		return rmqtopology.Objects{}, false
+	}
+	objects, ok := r.fill(ctx, plan, spec, diags)
+	if !ok || !check(ctx, admin, spec, true, diags) {
+		return objects, false
+	}
+	objects, err = r.rt.withPolicies(ctx, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
+	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
+		return objects, false
+	}
+	objects.Queues = r.rt.keepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned, tfutil.StringsOf(ctx, plan.IgnoreArguments))
+	computed := map[string]map[string]string{}
+	for _, q := range objects.Queues {
+		computed[q.Name] = q.Arguments.Canonical()
+	}
+	plan.show(computed)
+	plan.showPolicies(plannedPolicies(objects.Queues))
+	if !arguments.IsUnknown() {
+		plan.Arguments = arguments
+	}
+	if !shards.IsUnknown() {
+		plan.ShardArguments = shards
+	}
+	return objects, true
+}
+
+// check refuses a topic that the broker does not support. must makes an unreachable broker an error.
+func check(ctx context.Context, admin *rmqadmin.Client, spec rmqtopology.Spec, must bool, diags *diag.Diagnostics) bool {
+	broker, err := admin.Ping(ctx)
+	if err != nil {
+		if must {
+			AddBrokerError(diags, "Could not read the broker's capabilities", err)
+		}
+		return !must
+	}
+	at, err := lacking(broker, spec)
+	if err != nil {
+		diags.AddAttributeError(at, "The broker does not support the topic", tfutil.Sentence(err))
+	}
+	return err == nil
+}
+
+func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan, config topicModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	objects, ok := r.finish(ctx, &plan, &config, &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	shared, err := r.missingFailureRoutes(ctx, plan.Manifest.ValueString())
+	if err != nil {
+		r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
+		return
+	}
+	objects = withRoutes(objects, shared)
+	err = r.rt.createResource(ctx, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics), plan.uses(ctx), func([]string) {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		setSharedRoutes(ctx, resp.Private, shared, &resp.Diagnostics)
+	})
+	r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
+}
+
+func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer topicForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state topicModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	admin, ok := r.rt.Reader(&resp.Diagnostics)
+	if !ok {
+		return
+	}
+	vhost, imported := state.VHost.ValueString(), state.Arguments.IsNull()
+	r.rt.See(queueKeys(vhost, state.workQueues())...)
+	tfutil.NoteImported(ctx, imported, resp)
+	if imported {
+		err := r.recogniseShards(ctx, admin, &state)
+		if AddBrokerError(&resp.Diagnostics, "Could not import the topic", err); err != nil {
+			return
+		}
+	}
+	shown, err := readArguments(ctx, admin, vhost, state.workQueues())
+	if AddBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
+		return
+	}
+	owned, _ := state.routes(ctx) // an import may not have enough yet, and an error is reported below
+	owned.Queues = namedQueues(state.workQueues())
+	unfinished, err := r.rt.readQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
+		return
+	}
+	// During a change the queue may be missing and its bindings elsewhere, so the state stays as it is.
+	if state.Migrating = migrating(unfinished); unfinished && !imported {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+		return
+	}
+	policies, err := state.readPolicies(ctx, admin, state.workQueues())
+	if len(shown) == 0 {
+		warnOfLeftPolicies(&resp.Diagnostics, vhost, policies)
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	if AddBrokerError(&resp.Diagnostics, "Could not read the topic's policies", err); err != nil {
+		return
+	}
+	if imported {
+		err := r.recognise(ctx, admin, &state, shown)
+		if AddBrokerError(&resp.Diagnostics, "Could not import the topic", err); err != nil {
+			return
+		}
+	}
+	state.show(shown)
+	state.showPolicies(policies)
+	objects, err := state.routes(ctx)
+	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
+		return
+	}
+	exchanges, found, err := mirrorRoutes(ctx, admin, vhost, objects)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err); err != nil {
+		return
+	}
+	if state.Manifest.IsNull() {
+		// An imported topic may lack what only its configuration says, such as its delays: then the plan computes the rest.
+		if spec, _ := state.spec(ctx, &resp.Diagnostics); spec.Validate() == nil {
+			r.fill(ctx, &state, spec, &resp.Diagnostics)
+		}
+	}
+	home, err := state.home()
+	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
+		return
+	}
+	exchanges, err = markLostRoutes(ctx, admin, vhost, sharedRoutes(ctx, req.Private), exchanges)
+	if AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err); err != nil {
+		return
+	}
+	state.Exchanges, state.HomeBindings = tfutil.StringSet(exchanges), homeBindings(home, found)
+	if !state.Bindings.IsNull() {
+		state.Bindings = bindingSet(present(state.bindings(), found))
+	}
+	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+}
+
+func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if tfutil.ApplyPause(req, resp) {
+		return
+	}
+	var plan, state, config topicModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	objects, ok := r.finish(ctx, &plan, &config, &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultChangeTimeout))
+	defer cancel()
+	c := plan.change(ctx, &state, objects, req.Private)
+	var shared []rmqtopology.Binding
+	err := r.checkShards(ctx, c, &state)
+	if err == nil {
+		shared, err = r.bindFailureQueues(ctx, plan.Manifest.ValueString(), &c, resp)
+	}
+	if err == nil {
+		err = r.rt.applyChange(ctx, c, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics))
+	}
+	if err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		setSharedRoutes(ctx, resp.Private, shared, &resp.Diagnostics)
+		err = r.rt.finishChange(ctx, c, &resp.Diagnostics)
+	}
+	r.rt.addFailure(&resp.Diagnostics, "Could not update the topic", err)
+}
+
+// change returns the change from state to the planned objects.
+func (m *topicModel) change(ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState) change {
+	c := newChange(ctx, &m.partModel, &m.changeModel, &state.changeModel, m.migrates())
+	c.after, c.have, c.uses = after, state.shown(ctx), slices.Concat(m.uses(ctx), state.uses(ctx))
+	if c.before, _ = state.routes(ctx); len(c.before.Queues) == 0 { // Read reports an invalid state
+		c.before.Queues = namedQueues(state.workQueues())
+	}
+	if tfutil.WasImported(ctx, private) || m.custom() && !state.custom() { // see warnOfKeptBindings
+		c.before.Exchanges, c.before.Bindings = nil, state.bindings()
+		if tfutil.WasImported(ctx, private) {
+			c.keepRoutes()
+		}
+	}
+	c.options.Ordered = m.Sequenced.ValueBool() || state.Sequenced.ValueBool()
+	return c
+}
+
+// uses returns the topic's dead-letter, parked and hold queues.
+func (m *topicModel) uses(ctx context.Context) []string {
+	return append(topicQueues(ctx, m), m.DeadLetterQueue.ValueString(), m.ParkedQueue.ValueString())
+}
+
+func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state topicModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	objects, err := state.routes(ctx)
+	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
+		return
+	}
+	r.rt.carryArguments(state.VHost.ValueString(), state.shown(ctx))
+	sources, err := r.rt.sourcesOf(ctx, &state)
+	if err == nil {
+		err = r.rt.deleteQueues(ctx, &state.migrateModel, rmqadmin.SafeDelete{
+			VHost: state.VHost.ValueString(), Queues: state.workQueues(), AlsoEmpty: append(topicQueues(ctx, &state)[len(state.workQueues()):], sources...),
+			OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
+		}, objects.Exchanges, &resp.Diagnostics)
+	}
+	if err == nil {
+		err = r.unbindFailureQueues(ctx, &state, sharedRoutes(ctx, req.Private), &resp.Diagnostics)
+	}
+	if err != nil {
+		r.rt.addRefusal(&resp.Diagnostics, "Could not delete the topic", err)
+		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+	}
+}

@@ -1,0 +1,383 @@
+package rmqprovider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// settingsViaAttributes are those of every resource with queues.
+func settingsViaAttributes(object string) map[string]schema.Attribute {
+	return map[string]schema.Attribute{
+		"settings_via": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: tfutil.OneOf(rmqtopology.SettingsVias()),
+			MarkdownDescription: "Where to store the settings of " + object + " that a policy can set: in `arguments`, which are immutable, " +
+				"or in a `policy` per queue, which is updated in place and needs the user tag `policymaker`. Defaults to `arguments`, " +
+				"to `policy` with the strategy `broker_delayed`, and to the current value for an existing queue. " +
+				"Changing it recreates the queue; see [Changing a live queue](../guides/changing_arguments.md).",
+		},
+		"merge_policy": schema.BoolAttribute{
+			Optional: true,
+			MarkdownDescription: "With `settings_via = \"policy\"`, copy the keys of another policy that matches " + object + " into the queue's own, " +
+				"higher-priority policy; keys that the provider computes are kept. Without it such a match is an error, " +
+				"because RabbitMQ applies only one policy to a queue. Defaults to `false`.",
+		},
+	}
+}
+
+const policyDescription = "as canonical JSON, by key: `name`, `pattern`, `apply-to`, `priority` and each setting, such as `message-ttl`. " +
+	"Drift is corrected in place; with `merge_policy`, the value is known only after an apply that changes the resource. " +
+	"Null with `settings_via = \"arguments\"`."
+
+func policyAttribute(of string) schema.Attribute {
+	return schema.MapAttribute{
+		Computed: true, ElementType: types.StringType,
+		MarkdownDescription: "With `settings_via = \"policy\"`, the policy of " + of + " " + policyDescription,
+	}
+}
+
+func policiesAttribute(of string) schema.Attribute {
+	return schema.MapAttribute{
+		Computed: true, ElementType: queueArgumentsType,
+		MarkdownDescription: "With `settings_via = \"policy\"`, the policy of every " + of + ", by queue, " + policyDescription,
+	}
+}
+
+// viaPolicy reports whether the settings of the resource's queues are in policies.
+func (m *partModel) viaPolicy() bool {
+	return m.SettingsVia.ValueString() == string(rmqtopology.ViaPolicy)
+}
+
+// planVia fills in settings_via from the configuration, or else the state, or else the default.
+func (m *partModel) planVia(config, state *partModel, fallback types.String) {
+	switch {
+	case !config.SettingsVia.IsNull():
+		m.SettingsVia = config.SettingsVia
+	case state != nil:
+		m.SettingsVia = state.SettingsVia // null in an old state, where it means arguments
+	default:
+		m.SettingsVia = fallback
+	}
+}
+
+// settleVia is planVia once everything can be known.
+func (m *partModel) settleVia(fallback types.String) {
+	if m.SettingsVia.IsUnknown() {
+		m.SettingsVia = fallback
+	}
+}
+
+// defaultVia is the default of what has no strategy.
+func defaultVia() types.String { return types.StringValue(string(rmqtopology.ViaArguments)) }
+
+// withPolicies puts the settings of queues where settings_via says, and has their policies copy what merge_policy says.
+// The policies that others made are read for that alone, once in a run.
+func (rt *Runtime) withPolicies(ctx context.Context, m *partModel, acknowledged []string, objects rmqtopology.Objects, diags *diag.Diagnostics) (rmqtopology.Objects, error) {
+	if !m.viaPolicy() {
+		return objects, nil
+	}
+	objects = objects.ViaPolicy()
+	if !m.MergePolicy.ValueBool() {
+		return objects, nil
+	}
+	vhost := m.VHost.ValueString()
+	view, err := rt.view()
+	if err != nil {
+		return objects, err
+	}
+	policies, err := rt.plannedPolicies(ctx, view, vhost)
+	if err != nil {
+		return objects, err
+	}
+	var texts []string
+	for i, q := range objects.Queues {
+		others := q.Others(policies, "")
+		merged, kept, err := q.Merge(others)
+		if err != nil {
+			diags.AddAttributeError(path.Root("merge_policy"), "A policy cannot be merged", fmt.Sprintf("In vhost %q %s.", vhost, err))
+			return objects, nil
+		}
+		objects.Queues[i] = merged
+		for _, d := range kept {
+			texts = append(texts, fmt.Sprintf("  queue %q: %s sets %s to %s, and the queue's own policy keeps %s", q.Name, others[0], d.Key, d.Live, d.Want))
+		}
+	}
+	if len(texts) > 0 && !slices.Contains(acknowledged, warningPolicy) {
+		diags.AddAttributeWarning(path.Root("merge_policy"), "A merged policy contradicts the configuration",
+			fmt.Sprintf("In vhost %q some keys of the other policy are not copied:\n%s\nIf this is intended, set acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), warningPolicy))
+	}
+	return objects, nil
+}
+
+// mergesLater reports whether the plan is to leave the own policies open: they copy others, which somebody may change until
+// they are written, and Terraform takes nothing else than what was planned. What is the same as in the state is not written.
+func (m *partModel) mergesLater(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) bool {
+	if !m.viaPolicy() || !m.MergePolicy.ValueBool() {
+		return false
+	}
+	if req.State.Raw.IsNull() {
+		return true
+	}
+	var planned, state types.Object // whose sets have no order, unlike those of the raw values
+	resp.Diagnostics.Append(resp.Plan.Get(ctx, &planned)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	for name, value := range planned.Attributes() {
+		// A number that was in a state file is not the same to the last bit: its text is.
+		if have := state.Attributes()[name]; !value.Equal(have) && value.String() != have.String() {
+			return true
+		}
+	}
+	return false
+}
+
+// planPolicies plans the own policies of queues. have is what the state has of them, nil where there is nothing to compare with.
+func (rt *Runtime) planPolicies(ctx context.Context, m *partModel, queues []rmqtopology.Queue, have map[string]map[string]string, diags *diag.Diagnostics) map[string]map[string]string {
+	planned := plannedPolicies(queues)
+	var texts []string
+	differ, fresh, delays := "", false, false
+	for _, q := range queues {
+		if have == nil {
+			fresh = fresh || q.Policy != nil
+			continue
+		}
+		if differences := rmqtopology.DiffPolicy(q.Policy, have[q.Name]); len(differences) > 0 {
+			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, describe(differences)))
+			rt.refuseDropped(ctx, m, q, diags)
+			delays = delays || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
+			if differ == "" {
+				differ = rmqtopology.OwnPolicyName(q.Name)
+			}
+		}
+	}
+	if len(texts) > 0 {
+		fate := "Apply updates it in place and keeps the queue's messages."
+		switch {
+		case !m.viaPolicy():
+			fate = "Apply deletes it, because the queue's settings are in its arguments."
+		case delays:
+			fate += " Existing messages keep their old delay, and newer messages wait behind them."
+		}
+		diags.AddAttributeWarning(path.Root("settings_via"), fmt.Sprintf("Policy %q differs from the configuration", differ), fate+"\n"+strings.Join(texts, "\n"))
+	}
+	if client, err := rt.asker(); err == nil && (fresh || len(texts) > 0) && !rt.Applying.Load() {
+		may, err := client.MayWritePolicies(ctx)
+		if err == nil && !may && !rt.plansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags) {
+			diags.AddAttributeError(path.Root("settings_via"), "Policies cannot be written", tfutil.Sentence(errNoPolicymaker))
+		}
+	}
+	return planned
+}
+
+// refuseDropped refuses a change of a queue's own policy that would drop messages.
+func (rt *Runtime) refuseDropped(ctx context.Context, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
+	view, err := rt.view()
+	if err != nil || rt.Applying.Load() {
+		return
+	}
+	depth := rmqadmin.Depth{Queue: q.Name, Exists: true, Known: true}
+	count := func(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error) {
+		held, err := view.Held(ctx, vhost, queues)
+		if len(held) > 0 {
+			depth = held[0]
+		}
+		return []rmqadmin.Depth{depth}, err
+	}
+	loss, err := droppedByPolicy(ctx, view, count, m.VHost.ValueString(), q)
+	summary, detail := fmt.Sprintf("Queue %q would exceed its length limit", q.Name), fmt.Sprintf("In vhost %q %s. ", m.VHost.ValueString(), loss)
+	switch {
+	case err != nil:
+		rt.sayUnchecked(diags, err)
+	case loss == "":
+	case m.DeleteNonEmpty.ValueBool():
+		diags.AddWarning(summary, detail+"delete_non_empty is true, so the messages will be lost.")
+	case !depth.Known:
+		diags.AddWarning(summary, detail+"Apply fails if messages would be dropped. "+makeRoom+".")
+	default:
+		diags.AddError(summary, detail+makeRoom+".")
+	}
+}
+
+var errNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), which is needed to write policies. " +
+	"Nothing was changed. Add the tag to the user's existing tags (rabbitmqctl set_user_tags NAME management policymaker), " +
+	"or use settings_via = \"arguments\"")
+
+// policyOf is how the policy of a resource's only queue shows.
+func (m *partModel) policyOf(shown map[string]map[string]string, queue string) types.Map {
+	policy, ok := shown[queue]
+	if !ok && !m.viaPolicy() {
+		return types.MapNull(types.StringType)
+	}
+	return tfutil.StringMap(policy)
+}
+
+// policiesOf is how the policies of several queues show.
+func (m *partModel) policiesOf(shown map[string]map[string]string) types.Map {
+	if len(shown) == 0 && !m.viaPolicy() {
+		return types.MapNull(queueArgumentsType)
+	}
+	return argumentsMap(shown)
+}
+
+// readPolicies reads how the own policies of queues show, and fills in settings_via where the state is older. Where no
+// policy is wanted they are looked for and need not be found.
+func (m *partModel) readPolicies(ctx context.Context, admin broker, queues []string) (map[string]map[string]string, error) {
+	if m.SettingsVia.IsNull() {
+		m.SettingsVia = defaultVia()
+	}
+	policies, err := admin.Policies(ctx, m.VHost.ValueString())
+	if err != nil && m.viaPolicy() {
+		return nil, err
+	}
+	return ownPolicies(policies, queues), nil
+}
+
+// plannedPolicies are the own policies that queues are to have, as they show.
+func plannedPolicies(queues []rmqtopology.Queue) map[string]map[string]string {
+	shown := map[string]map[string]string{}
+	for _, q := range queues {
+		if q.Policy != nil {
+			shown[q.Name] = q.Policy.Canonical()
+		}
+	}
+	return shown
+}
+
+// ownPolicies are those of queues, as they show.
+func ownPolicies(policies []rmqtopology.Policy, queues []string) map[string]map[string]string {
+	shown := map[string]map[string]string{}
+	for _, name := range queues {
+		if own := rmqtopology.OwnPolicy(name, policies); own != nil {
+			shown[name] = own.Canonical()
+		}
+	}
+	return shown
+}
+
+// warnOfLeftPolicies says which policies are left of queues that are gone.
+func warnOfLeftPolicies(diags *diag.Diagnostics, vhost string, policies map[string]map[string]string) {
+	for _, queue := range slices.Sorted(maps.Keys(policies)) {
+		name := rmqtopology.OwnPolicyName(queue)
+		diags.AddWarning(fmt.Sprintf("Policy %q belongs to a deleted queue", name),
+			fmt.Sprintf("Queue %q in vhost %q no longer exists, but its policy does and would apply to a new queue of that name. "+
+				"If the configuration has the queue, apply adopts the policy. Otherwise delete the policy.", queue, vhost))
+	}
+}
+
+// recogniseVia finds out how a resource that is being imported has its settings, and adds what policies set to the
+// arguments of its queues, as if they were arguments. copied is what those policies may have from another one.
+func (m *partModel) recogniseVia(ctx context.Context, admin broker, shown map[string]map[string]string) (settings map[string]map[string]string, copied topology.Arguments, err error) {
+	policies, err := admin.Policies(ctx, m.VHost.ValueString())
+	if err != nil {
+		return nil, nil, err
+	}
+	settings = map[string]map[string]string{}
+	for name, arguments := range shown {
+		settings[name] = arguments
+		own := rmqtopology.OwnPolicy(name, policies)
+		live := mirrored(name, arguments)
+		q := rmqtopology.Queue{Name: name, Type: live.Type}
+		if own == nil || len(q.Policies([]rmqtopology.Policy{*own}, "")) == 0 {
+			continue
+		}
+		m.SettingsVia = types.StringValue(string(rmqtopology.ViaPolicy))
+		settings[name] = maps.Clone(arguments)
+		maps.Copy(settings[name], own.Over(live.Arguments).Canonical())
+		if others := q.Others(policies, ""); len(others) > 0 && !others[0].MayMatch(q) {
+			m.MergePolicy, copied = types.BoolValue(true), others[0].Over(nil)
+		}
+	}
+	return settings, copied, nil
+}
+
+// ownedPolicies are the queues that have a policy of their own; none where that cannot be read, which fails the refresh of
+// who has any.
+func ownedPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, queues []string) []string {
+	policies, err := admin.View().Policies(ctx, vhost)
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(queues), func(q string) bool { return rmqtopology.OwnPolicy(q, policies) == nil })
+}
+
+// refuseOthers refuses a queue's own policy beside another one: only one of them applies. Where its own one applies
+// already, what the other sets is not lost by writing it again.
+func refuseOthers(q rmqtopology.Queue, policies []rmqtopology.Policy, live, vhost string, merge bool) error {
+	if q.Policy == nil || merge {
+		return nil
+	}
+	others := q.Others(policies, live)
+	if len(others) == 0 || applies(q, policies, others[0]) {
+		return nil
+	}
+	return besideError(q, others[0], vhost)
+}
+
+// applies reports whether the queue's own policy is there and comes before another one, and is to do so.
+func applies(q rmqtopology.Queue, policies []rmqtopology.Policy, other rmqtopology.Policy) bool {
+	own := rmqtopology.OwnPolicy(q.Name, policies)
+	return own != nil && min(own.Priority, q.Policy.Priority) > other.Priority
+}
+
+func besideError(q rmqtopology.Queue, other rmqtopology.Policy, vhost string) error {
+	what := "the queue's own policy would override the other"
+	if other.Priority >= q.Policy.Priority {
+		what = "the other policy would override the queue's own settings"
+	}
+	matches := "matches"
+	if other.MayMatch(q) {
+		matches = "has a pattern that cannot be evaluated and may match"
+	}
+	return fmt.Errorf("%s (pattern %q, priority %d, which sets %s) %s queue %q in vhost %q too. RabbitMQ applies only one policy to a queue, so %s. "+
+		"Exclude the queue from that pattern, set merge_policy = true to copy its keys, or set settings_via = %q",
+		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matches, q.Name, vhost, what, rmqtopology.ViaArguments)
+}
+
+// checkOthers refuses queues' own policies beside others, or says where they displace them already.
+func (p planned) checkOthers(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+	if !slices.ContainsFunc(p.objects.Queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) || p.merge {
+		return nil
+	}
+	policies, err := rt.plannedPolicies(ctx, view, p.vhost)
+	if err != nil {
+		return err
+	}
+	for _, q := range p.objects.Queues {
+		live, _, err := view.FindQueue(ctx, p.vhost, q.Name)
+		if err != nil {
+			return err
+		}
+		if err := refuseOthers(q, policies, live.Policy, p.vhost, false); err != nil {
+			diags.AddAttributeError(path.Root("settings_via"), "Another policy matches the queue", tfutil.Sentence(err))
+			return nil
+		}
+		if others := q.Others(policies, live.Policy); q.Policy != nil && len(others) > 0 && !slices.Contains(p.acknowledged, warningPolicy) {
+			diags.AddAttributeWarning(path.Root("settings_via"), "Another policy is overridden",
+				fmt.Sprintf("%s The queue's own policy already exists and takes precedence. If this is intended, set acknowledge_warnings = [%q].", tfutil.Sentence(besideError(q, others[0], p.vhost)), warningPolicy))
+			return nil
+		}
+	}
+	return nil
+}
+
+// policyUnknown is a policy that depends on what is not known yet; known to be none where settings are in arguments.
+func (m *partModel) policyUnknown(of attr.Type) types.Map {
+	if !m.SettingsVia.IsUnknown() && !m.viaPolicy() {
+		return types.MapNull(of)
+	}
+	return types.MapUnknown(of)
+}

@@ -1,0 +1,197 @@
+package rmqprovider
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	resp.Schema = schema.Schema{
+		MarkdownDescription: "A topic: one logical stream of one message type. It manages the work queue that applications consume, " +
+			"with its dead-letter route, delivery limit and bindings. Consumers read their configuration from its `manifest`.",
+		Attributes: partAttributes("the work queue", "VHOST/TOPIC?convention=...&consumer_group=...", map[string]schema.Attribute{
+			"name": schema.StringAttribute{
+				Required: true, Validators: tfutil.NameOf("topic"),
+				MarkdownDescription: "The topic's name, which is also its work queue's. Changing it moves the bindings and messages to a new queue.",
+			},
+			"queue_type": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.QueueType{rmqtopology.Quorum, rmqtopology.Classic}),
+				MarkdownDescription: "The work queue's type, `quorum` or `classic`, which you can choose under `custom`, `acemq` and `rabbitkit`. " +
+					"Defaults to the convention's type, and to `classic` under `custom`. Changing it recreates the queue.",
+			},
+			"dead_letter_queue": schema.StringAttribute{
+				Optional: true, Validators: tfutil.NameOf("dead-letter queue"),
+				MarkdownDescription: "The queue for messages that failed permanently: the `name` of a `redeliver_rabbitmq_dead_letter_queue`. " +
+					"Required unless `allow_message_loss` is true. Changing it recreates the work queue, " +
+					"unless `settings_via = \"policy\"`.",
+			},
+			"parked_queue": schema.StringAttribute{
+				Optional: true, Validators: tfutil.NameOf("parked queue"),
+				MarkdownDescription: "The queue for messages that consumers cannot read: the `name` of a `redeliver_rabbitmq_parked_queue`.",
+			},
+			"hold_queues": schema.ListNestedAttribute{
+				Optional: true, Validators: []validator.List{listvalidator.SizeAtLeast(1)},
+				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+					// The plan requires these two. The framework would refuse an element that is not known yet, such as ladder.queues[0].
+					"delay": schema.StringAttribute{Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: "The queue's delay. Required."},
+					"name":  schema.StringAttribute{Optional: true, MarkdownDescription: "The queue's name. Required."},
+					"shard": schema.Int64Attribute{Optional: true, MarkdownDescription: "The queue's jitter shard or sequence shard number. " +
+						"Defaults to 0."},
+					"exchange": schema.StringAttribute{
+						Optional: true, MarkdownDescription: "Under `custom`, the exchange that consumers publish retries to. Defaults to the default exchange.",
+					},
+					"routing_key": schema.StringAttribute{
+						Optional: true, MarkdownDescription: "Under `custom`, the routing key that consumers publish retries with. Defaults to the queue's name.",
+					},
+				}},
+				MarkdownDescription: "The topic's ladder: the `queues` of a `redeliver_rabbitmq_hold_ladder`. The topic's delays come from here. Under `custom`, list one queue for each retry; the last one repeats.",
+			},
+			"retry": schema.SingleNestedAttribute{
+				Optional: true, Computed: true,
+				MarkdownDescription: "The retry policy that consumers apply. Changing it changes the manifest. " +
+					"The queue changes only if its delivery limit is derived from `max_retries`, or with the strategy `broker_delayed`.",
+				Attributes: map[string]schema.Attribute{
+					"strategy": schema.StringAttribute{
+						Optional: true, Computed: true, Validators: tfutil.OneOf(topology.Strategies()),
+						MarkdownDescription: "Where a retry waits: `in_place` (in the consumer; the default), `broker_delayed` (in the work queue; RabbitMQ " + rmqtopology.BrokerDelayedSince + " or later), " +
+							"`republish` (in a hold queue), `hybrid` (in a hold queue from `hold_from`, otherwise in place) or, under `custom`, " +
+							"`dead_letter_loop` (sent to one hold queue). Changing to or from `broker_delayed` recreates the queue, " +
+							"unless `settings_via = \"policy\"`. " +
+							"See [Retry strategies](../guides/strategies.md) for the permissions and limits of each.",
+					},
+					"max_retries": schema.Int64Attribute{
+						Optional: true, Computed: true, Validators: []validator.Int64{int64validator.AtLeast(0)},
+						MarkdownDescription: fmt.Sprintf("The number of retries after the first attempt, before a message is dead-lettered. "+
+							"Defaults to `%d`. On a classic queue or a sequenced topic, "+
+							"all in-place retries of a message must together fit into three quarters of the consumer timeout.", topology.DefaultMaxRetries),
+					},
+					"delays": schema.ListAttribute{
+						Optional: true, Computed: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(tfutil.Duration)},
+						MarkdownDescription: "The delays, shortest first; the last one repeats. Conflicts with `hold_queues`, " +
+							"which supplies the delays.",
+					},
+					"delay_min": schema.StringAttribute{
+						Optional: true, Validators: tfutil.DurationText(),
+						MarkdownDescription: "The delay step for `broker_delayed`, instead of `delays`: " +
+							"a message waits `delay_min` times its retry count, up to `delay_max`. Changing it recreates the queue, " +
+							"unless `settings_via = \"policy\"`.",
+					},
+					"delay_max": schema.StringAttribute{
+						Optional: true, Validators: tfutil.DurationText(),
+						MarkdownDescription: "The longest delay for `broker_delayed`. Changing it recreates the queue, " +
+							"unless `settings_via = \"policy\"`.",
+					},
+					"last_delay_repeats": schema.BoolAttribute{
+						Optional: true,
+						MarkdownDescription: "Under `rabbitkit`, allow fewer delays than retries; Go consumers then reuse the last hold queue. " +
+							"RabbitKit itself does not, so the plan warns unless you repeat the delay in the ladder. Defaults to `false`.",
+					},
+					"hold_from": schema.StringAttribute{
+						Optional: true, Computed: true, Validators: tfutil.DurationText(),
+						MarkdownDescription: "The shortest delay for which the `hybrid` strategy uses a hold queue. Defaults to `" + topology.FormatDuration(topology.DefaultHoldFrom) + "`.",
+					},
+					"give_up_after": schema.StringAttribute{
+						Optional: true, Validators: tfutil.DurationText(),
+						MarkdownDescription: "The age after which a message is no longer retried, even if it has retries left. " +
+							"It does not apply to a message of unknown age. No limit by default.",
+					},
+					"jitter": schema.Float64Attribute{
+						Optional: true, Computed: true,
+						MarkdownDescription: fmt.Sprintf("The factor by which in-place delays vary up or down, from 0 to below 1. Defaults to `%v`.", topology.DefaultJitter),
+					},
+				},
+			},
+			"sequenced": schema.BoolAttribute{
+				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
+				MarkdownDescription: "Keep messages with the same key in order, even during retries; " +
+					"this sets `x-single-active-consumer` and requires the strategy `in_place`. `queuey` does not support it, " +
+					"and under `acemq` and `rabbitkit` an application that declares the queue must declare that argument too. Defaults to `false`; " +
+					"changing it recreates the queue, which must not be in use.",
+			},
+			"sequence_shards": schema.Int64Attribute{
+				Optional: true, Validators: []validator.Int64{int64validator.Between(1, rmqtopology.MaxSequenceShards)},
+				MarkdownDescription: "The number of shards of a sequenced topic, required under `shove`, " +
+					"where it must match the applications' `routing_shards` (8 by default). The queues `orders-seq-0` and so on replace `orders`, " +
+					"and the exchange `orders-seq-hash` picks one by routing key, which needs the plugin `" + rmqtopology.ConsistentHashPlugin + "`. " +
+					"Changing it needs a topic without consumers or messages.",
+			},
+			"dead_letter_via": schema.StringAttribute{
+				Optional: true, Validators: tfutil.OneOf([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish}),
+				MarkdownDescription: "How a message that failed permanently reaches the dead-letter queue: `reject` (the broker moves it, and the error is only logged) or " +
+					"`publish` (the consumer publishes it with cause, error, attempts and time, which needs write permission). " +
+					"Defaults to `reject`; the strategies `republish` and `dead_letter_loop` and the convention `queuey` always publish.",
+			},
+			"park": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),
+				MarkdownDescription: "How a consumer that retries in place parks a message: " +
+					"`reject` (the default) dead-letters it and needs no write permission, and `publish` publishes it to the parked queue. " +
+					"With the strategy `republish`, consumers always publish if there is a parked queue.",
+			},
+			"delivery_limit": schema.Int64Attribute{
+				Optional: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
+				MarkdownDescription: "The work queue's `x-delivery-limit`, which stops crash loops and is not the retry limit. " +
+					"Under the `redeliver` convention it defaults to the smallest of 50, 100, 200, 500 and 1000 that is at least `max_retries` + 10. " +
+					"Changing it recreates the queue, unless `settings_via = \"policy\"`.",
+			},
+			"max_priority": schema.Int64Attribute{
+				Optional: true, Validators: []validator.Int64{int64validator.Between(0, 255)},
+				MarkdownDescription: "The `x-max-priority` of a classic work queue; `0` disables priorities. Defaults to 10 under `queuey`, " +
+					"and to none otherwise. Changing it recreates the queue.",
+			},
+			"allow_message_loss": schema.BoolAttribute{
+				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
+				MarkdownDescription: "Accept a topic without a dead-letter queue, or one whose dead letters do not reach it: rejected and exhausted messages are discarded. Defaults to `false`.",
+			},
+			"bindings": schema.SetNestedAttribute{
+				Optional: true, NestedObject: bindingAttributes(false),
+				MarkdownDescription: "The bindings that route messages to the topic; bindings created elsewhere are kept. " +
+					"For a binding with arguments, use `redeliver_rabbitmq_binding`. With `sequence_shards`, the destination is the hash exchange, " +
+					"and the routing key is the ordering key.",
+			},
+			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignFailureQueue, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, warningPolicy, warningDefaultType, warningCycle, warningRoute, warningLibraryArguments, warningMissingHoldQueues),
+			"arguments":            argumentsAttribute("the work queue"),
+			"shard_arguments": schema.MapAttribute{
+				Computed: true, ElementType: queueArgumentsType,
+				MarkdownDescription: "With `sequence_shards`, the arguments of each shard, by queue and name. " +
+					"A shard that is missing on the broker is omitted, and the next apply recreates it.",
+			},
+			"policy": policyAttribute("the work queue"),
+			"shard_policies": schema.MapAttribute{
+				Computed: true, ElementType: queueArgumentsType,
+				MarkdownDescription: "With `sequence_shards`, the policy of each shard, by queue.",
+			},
+			"home_bindings": schema.SetNestedAttribute{
+				Computed: true, NestedObject: bindingAttributes(true),
+				MarkdownDescription: "The bindings that the convention needs, such as the return route for expired messages under `acemq`, " +
+					"or the shard bindings under `shove`. A missing binding shows as drift.",
+			},
+			"paused": tfutil.PausedAttribute(),
+			"manifest": schema.StringAttribute{
+				Computed: true,
+				MarkdownDescription: "The manifest for consumers, as JSON. It is computed from the configuration at plan time and contains no secrets. " +
+					"Pass it to applications as a file, an environment variable or a parameter.",
+			},
+		}),
+	}
+	maps.Copy(resp.Schema.Attributes, migrateAttributes(ctx, "the work queue"))
+}
+
+func bindingAttributes(computed bool) schema.NestedAttributeObject {
+	return schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+		"exchange":    schema.StringAttribute{Required: !computed, Computed: computed, MarkdownDescription: "The exchange."},
+		"routing_key": schema.StringAttribute{Required: !computed, Computed: computed, MarkdownDescription: "The routing key; `\"\"` for a fanout exchange."},
+	}}
+}

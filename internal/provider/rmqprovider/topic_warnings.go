@@ -1,0 +1,74 @@
+package rmqprovider
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// warn adds the topic's standing warnings that are not acknowledged.
+func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *diag.Diagnostics) {
+	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
+	warnOfMissingTiers(spec, acknowledged, diags)
+	if spec.ParkedQueue != "" && m.Park.ValueString() == string(topology.ParkReject) && !slices.Contains(acknowledged, warningUnusedParkedQueue) {
+		diags.AddAttributeWarning(path.Root("parked_queue"), "Nothing is parked",
+			fmt.Sprintf("Topic %q has the parked queue %q, but with park = %q consumers dead-letter unreadable messages. Set park = %q, "+
+				"which needs write permission, or remove parked_queue. If other applications publish to the queue, set acknowledge_warnings = [%q].",
+				spec.Topic, spec.ParkedQueue, topology.ParkReject, topology.ParkPublish, warningUnusedParkedQueue))
+	}
+	if holdFrom := cmp.Or(spec.Retry.HoldFrom, topology.DefaultHoldFrom); spec.Retry.Strategy == topology.Hybrid && len(spec.Retry.Delays) > 0 &&
+		slices.Max(spec.Retry.Delays) < holdFrom && !slices.Contains(acknowledged, warningUnusedHoldQueues) {
+		diags.AddAttributeWarning(path.Root("retry").AtName("hold_from"), "No retry waits in a hold queue",
+			fmt.Sprintf("Topic %q has the strategy %q and hold_from %s, but its longest delay is %s. Every retry therefore waits in the consumer, as with %q. "+
+				"Lower retry.hold_from to the shortest delay that should use a hold queue. "+
+				"If the hold queues are for longer delays that handlers request, set acknowledge_warnings = [%q].",
+				spec.Topic, topology.Hybrid, topology.FormatDuration(holdFrom), topology.FormatDuration(slices.Max(spec.Retry.Delays)), topology.InPlace, warningUnusedHoldQueues))
+	}
+	if m.QueueType.ValueString() == string(rmqtopology.Classic) && spec.Retry.MaxRetries > 0 && !slices.Contains(acknowledged, warningClassicInPlace) &&
+		(spec.Retry.Strategy == "" || spec.Retry.Strategy == topology.InPlace) {
+		diags.AddAttributeWarning(path.Root("retry").AtName("strategy"), "Retries in place on a classic queue",
+			fmt.Sprintf("Topic %q retries in the consumer, but its classic work queue does not count deliveries. "+
+				"If the consumer or its connection fails, a message gets all %d retries again, "+
+				"so one that crashes its consumer is redelivered forever. Use the strategy %q with hold queues, or a convention with quorum queues. "+
+				"To accept this, set acknowledge_warnings = [%q].",
+				spec.Topic, spec.Retry.MaxRetries, topology.Republish, warningClassicInPlace))
+	}
+	if slices.Contains(acknowledged, tfutil.WarningForeignFailureQueue) {
+		return
+	}
+	for _, end := range []struct{ attribute, name string }{
+		{"dead_letter_queue", spec.DeadLetterQueue}, {"parked_queue", spec.ParkedQueue},
+	} {
+		if other := spec.ForeignFailureQueue(end.name); other != "" {
+			diags.AddAttributeWarning(path.Root(end.attribute), "The queue looks like another topic's",
+				fmt.Sprintf("Topic %q sends failed messages to %q, which appears to belong to topic %q. If this is intended, "+
+					"set acknowledge_warnings = [%q]. This topic's own route must also reach the queue.", spec.Topic, end.name, other, tfutil.WarningForeignFailureQueue))
+		}
+	}
+}
+
+// warnOfConsumers warns before a topic with consumers is deleted. They keep its queue empty, so no count shows its use.
+func (rt *Runtime) warnOfConsumers(ctx context.Context, topic *topicModel, diags *diag.Diagnostics) {
+	client, err := rt.asker()
+	if err != nil || rt.Applying.Load() || diags.HasError() {
+		return
+	}
+	vhost := topic.VHost.ValueString()
+	for _, queue := range topic.workQueues() {
+		if n, _ := client.ConsumerCount(ctx, vhost, queue); n > 0 { // the count of messages reports an error
+			diags.AddWarning(fmt.Sprintf("Topic %q is in use", topic.Name.ValueString()), fmt.Sprintf("This plan deletes "+
+				"queue %q in vhost %q, which has %d %s. RabbitMQ then drops new messages that no other queue is bound "+
+				"for. Stop the topic's publishers and consumers first. %s",
+				queue, vhost, n, plural(n, "consumer", "consumers"), tfutil.ShiftAdvice))
+			return
+		}
+	}
+}

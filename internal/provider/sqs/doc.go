@@ -1,5 +1,0 @@
-// Package sqs is Amazon SQS's part of the provider: its configuration, resources and lists. Names and attributes are
-// computed by internal/topology/sqs, and SQS is reached through the control plane's package, never from here.
-//
-// No edit replaces a resource: retired.go explains renames. Start with service.go, then topic.go.
-package sqs

@@ -1,0 +1,85 @@
+package sqsprovider
+
+import (
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// queueKey identifies a queue across the run.
+func queueKey(arn string) string { return tfutil.ObjectKey("sqs", "", arn) }
+
+// claim records what a plan does to a queue, and refuses it if another resource has a conflicting claim. Terraform
+// does not order the two, so one would fail, or delete the other's queue. Leaves is the claim on a retired queue.
+func (rt *runtime) claim(arn string, what tfutil.Claim, diags *diag.Diagnostics) {
+	conflicts := map[tfutil.Claim]tfutil.Claim{
+		tfutil.Keeps:    tfutil.Creates | tfutil.Destroys | tfutil.Leaves,
+		tfutil.Creates:  tfutil.Creates | tfutil.Keeps | tfutil.Destroys | tfutil.Leaves,
+		tfutil.Ensures:  tfutil.Leaves,
+		tfutil.Leaves:   tfutil.Creates | tfutil.Keeps | tfutil.Ensures,
+		tfutil.Destroys: tfutil.Creates | tfutil.Keeps | tfutil.Takes,
+		tfutil.Takes:    tfutil.Destroys,
+	}[what]
+	if arn == "" || rt.Applying.Load() || rt.claims.Add(queueKey(arn), what)&conflicts == 0 {
+		return
+	}
+	_, name, _ := sqstopology.ParseARN(arn)
+	diags.AddError(fmt.Sprintf("Two resources have %q", name),
+		fmt.Sprintf("Two resources in this plan manage or have retired queue %s, so apply would fail for one or delete "+
+			"the queue that the other needs. %s Otherwise give one of them another name.", arn, tfutil.ShiftAdvice))
+}
+
+// claim records the resource's claim on its planned queue.
+func (p *planning) claim() {
+	what := tfutil.Creates
+	switch {
+	case p.before != nil && !p.renames():
+		what = tfutil.Keeps
+	case p.replacing: // its first plan has claimed the queue, unless the refresh found the queue deleted
+		what = tfutil.Ensures
+	case p.plan.AdoptExisting.ValueBool() || p.plan.AdoptExisting.IsUnknown():
+		what = tfutil.Ensures
+		if p.before != nil {
+			p.rt.claim(p.plan.ARN.ValueString(), tfutil.Takes, &p.resp.Diagnostics)
+		}
+	}
+	p.rt.claim(p.plan.ARN.ValueString(), what, &p.resp.Diagnostics)
+}
+
+// provides reports whether a resource of the plan creates, adopts or keeps a queue.
+func (rt *runtime) provides(arn string) bool {
+	return rt.claims.Has(queueKey(arn), tfutil.Creates|tfutil.Keeps|tfutil.Ensures|tfutil.Leaves)
+}
+
+// deletes reports whether the plan deletes a queue.
+func (rt *runtime) deletes(arn string) bool {
+	return rt.claims.Has(string(namedByTopic)+arn, tfutil.Destroys)
+}
+
+// use is a way in which a topic needs another queue.
+type use string
+
+const (
+	// namedByTopic: the topic's new configuration names the queue.
+	namedByTopic use = "named "
+	// redriveTarget: the topic redrives to the queue until its update, which Terraform runs after any destroy.
+	redriveTarget use = "target "
+)
+
+// claimUse records that a topic Uses a queue or that the plan Destroys it, and refuses the second of the two.
+func (rt *runtime) claimUse(u use, arn string, what tfutil.Claim, diags *diag.Diagnostics) {
+	if rt.Applying.Load() || rt.claims.Add(string(u)+arn, what)|what != tfutil.Uses|tfutil.Destroys {
+		return
+	}
+	_, name, _ := sqstopology.ParseARN(arn)
+	detail := "This plan deletes the queue, but a topic still names it as its dead_letter_queue or parked_queue. " +
+		"Change the topic first, or keep the queue."
+	if u == redriveTarget {
+		detail = "This plan destroys the queue, and Terraform does that before it updates the topic that redrives to it. " +
+			"Apply the topic's change first, and remove the queue's resource in a second apply."
+	}
+	diags.AddError(fmt.Sprintf("Queue %q is still in use", name), detail)
+}

@@ -1,0 +1,209 @@
+package sqsprovider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
+	"github.com/hashicorp/terraform-plugin-log/tflog"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// runtime is what the SQS resources of one run share. The first resource that needs the client creates it, so a
+// configuration without SQS resources never contacts AWS.
+type runtime struct {
+	*tfutil.Run
+
+	cfg sqsadmin.Config
+	// defaultTags may be unknown while planning, or have unknown values.
+	defaultTags types.Map
+	// unknown: some part of the configuration is only known after another resource was applied.
+	unknown bool
+
+	once   sync.Once
+	client *sqsadmin.Client
+	err    error
+	mu     sync.Mutex
+	// live has the queues that this run has refreshed, and planned those that it has planned, by ARN. Planned
+	// attributes are nil if they are unknown.
+	live, planned map[string]sqstopology.Attributes
+	// needs has the checks of the topics that redrive to a queue, by its ARN.
+	needs map[string][]deadLetterCheck
+	// keys has the keys of the planned queues, by ARN.
+	keys map[string]plannedKey
+	// serving has the names of the planned dead-letter and parked queues.
+	serving map[served]string
+
+	claims tfutil.Claims
+	gone   tfutil.Gone
+
+	// unusable and unchecked limit their diagnostics to one for each run.
+	unusable, unchecked sync.Once
+}
+
+var errUnknown = errors.New("the provider's SQS configuration is not known yet: " +
+	"it depends on a resource that has not been applied; apply that first (terraform apply -target=...)")
+
+// configure reads the configuration. The client resolves unset values later.
+func (rt *runtime) configure(ctx context.Context, object types.Object, version string) diag.Diagnostics {
+	var diags diag.Diagnostics
+	rt.defaultTags = types.MapNull(types.StringType)
+	if object.IsUnknown() {
+		rt.unknown, rt.defaultTags = true, types.MapUnknown(types.StringType)
+		return diags
+	}
+	var m configModel
+	if !object.IsNull() {
+		if diags.Append(object.As(ctx, &m, basetypes.ObjectAsOptions{})...); diags.HasError() {
+			return diags
+		}
+		rt.defaultTags = m.DefaultTags
+	}
+	switch {
+	case !tfutil.FullyKnown(m.IgnoreTags):
+		rt.defaultTags = types.MapUnknown(types.StringType) // so every queue's tags are unknown
+	case !m.IgnoreTags.IsNull():
+		var ignored ignoreTagsModel
+		diags.Append(m.IgnoreTags.As(ctx, &ignored, basetypes.ObjectAsOptions{})...)
+		rt.cfg.IgnoreTags = sqsadmin.IgnoreTags{Keys: tfutil.StringsOf(ctx, ignored.Keys), Prefixes: tfutil.StringsOf(ctx, ignored.KeyPrefixes)}
+	}
+	for _, value := range []attr.Value{m.Region, m.Profile, m.Endpoint, m.AccessKey, m.SecretKey, m.SessionToken, m.AssumeRole, m.AccountID, m.MaxRetries, m.IgnoreTags} {
+		rt.unknown = rt.unknown || !tfutil.FullyKnown(value)
+	}
+	if rt.unknown {
+		return diags
+	}
+	rt.cfg = sqsadmin.Config{
+		Region: m.Region.ValueString(), Profile: m.Profile.ValueString(), Endpoint: m.Endpoint.ValueString(),
+		AccessKey: m.AccessKey.ValueString(), SecretKey: m.SecretKey.ValueString(), SessionToken: m.SessionToken.ValueString(),
+		Account: m.AccountID.ValueString(), UserAgentVersion: version, IgnoreTags: rt.cfg.IgnoreTags,
+		Logf:      func(ctx context.Context, msg string, fields map[string]any) { tflog.Debug(ctx, msg, fields) },
+		Progressf: func(ctx context.Context, msg string, fields map[string]any) { tflog.Info(ctx, msg, fields) },
+	}
+	if !m.MaxRetries.IsNull() {
+		n := int(m.MaxRetries.ValueInt64())
+		rt.cfg.MaxRetries = &n
+	}
+	if !m.AssumeRole.IsNull() {
+		var role assumeRoleModel
+		diags.Append(m.AssumeRole.As(ctx, &role, basetypes.ObjectAsOptions{})...)
+		rt.cfg.AssumeRole = sqsadmin.AssumeRole{ARN: role.RoleARN.ValueString(), SessionName: role.SessionName.ValueString(), ExternalID: role.ExternalID.ValueString()}
+	}
+	if err := rt.cfg.Validate(); err != nil {
+		diags.AddAttributeError(path.Root("sqs"), "Invalid SQS configuration", tfutil.Sentence(err))
+	}
+	return diags
+}
+
+// location is where queues are, and the client that reaches them.
+type location struct {
+	client *sqsadmin.Client
+	// where has only the region, account and partition.
+	where    sqstopology.Identity
+	endpoint string
+}
+
+// locate returns the client, region and account. A plan can continue without them.
+func (rt *runtime) locate(ctx context.Context) (location, error) {
+	if rt.unknown {
+		return location{}, errUnknown
+	}
+	rt.once.Do(func() { rt.client, rt.err = sqsadmin.New(context.WithoutCancel(ctx), rt.cfg) })
+	if rt.err != nil {
+		return location{}, rt.err
+	}
+	account, err := rt.client.Account(ctx)
+	if err != nil {
+		return location{}, err
+	}
+	region := rt.client.Region()
+	return location{
+		client: rt.client, endpoint: rt.client.Endpoint(),
+		where: sqstopology.Identity{Region: region, Account: account, Partition: sqstopology.PartitionOf(region)},
+	}, nil
+}
+
+// address returns a queue's URL and ARN.
+func (p location) address(queue string) sqsadmin.Address {
+	return sqsadmin.Address{Name: queue, URL: p.where.URL(queue, p.endpoint), ARN: p.where.ARN(queue)}
+}
+
+// in adds the region and account to an identity.
+func (p location) in(id sqstopology.Identity) sqstopology.Identity {
+	id.Region, id.Account, id.Partition = p.where.Region, p.where.Account, p.where.Partition
+	return id
+}
+
+// refuseElsewhere refuses a queue whose state names another region or account. The provider would orphan it, or
+// mistake a local queue of the same name for it.
+func (p location) refuseElsewhere(arn string) error {
+	if arn == "" {
+		return nil // it is being imported
+	}
+	was, queue, err := sqstopology.ParseARN(arn)
+	switch {
+	case err != nil:
+		return err
+	case was.Region == p.where.Region && was.Account == p.where.Account:
+		return nil
+	}
+	return fmt.Errorf("the state has queue %q in region %s of account %s, but the provider uses region %s of account "+
+		"%s, so nothing was read or changed. Restore sqs.region and the credentials (or sqs.account_id), "+
+		"or give the resource its own provider (provider = redeliver.ALIAS). "+
+		"To leave that queue alone and create a new one here, remove it from the state (terraform state rm)",
+		queue, was.Region, was.Account, p.where.Region, p.where.Account)
+}
+
+// reportUnusable reports why SQS cannot be used, once for all resources.
+func (rt *runtime) reportUnusable(diags *diag.Diagnostics, err error) {
+	rt.unusable.Do(func() { tfutil.AddError(diags, "SQS cannot be used", err) })
+}
+
+// locateForRead is locate for a refresh. If it returns false, the state stays as it is.
+func (rt *runtime) locateForRead(ctx context.Context, diags *diag.Diagnostics) (location, bool) {
+	rt.Refreshed.Store(true)
+	place, err := rt.locate(ctx)
+	switch {
+	case errors.Is(err, errUnknown):
+		diags.AddWarning("Not compared with SQS", "The provider's SQS configuration is not known yet, "+
+			"so this plan uses the last known state.")
+	case err != nil:
+		rt.reportUnusable(diags, err)
+	default:
+		return place, true
+	}
+	return place, false
+}
+
+// mergedTags are the default tags overridden by the resource's own, without ignored ones. The result is unknown if
+// any tag is.
+func (rt *runtime) mergedTags(own types.Map) types.Map {
+	if !tfutil.FullyKnown(own) || !tfutil.FullyKnown(rt.defaultTags) {
+		return types.MapUnknown(types.StringType)
+	}
+	merged := map[string]attr.Value{}
+	for _, tags := range []types.Map{rt.defaultTags, own} {
+		for key, value := range tags.Elements() {
+			if !value.IsNull() && !rt.cfg.IgnoreTags.Match(key) { // null lets a condition leave out a tag
+				merged[key] = value
+			}
+		}
+	}
+	return types.MapValueMust(types.StringType, merged)
+}
+
+// configured gives a resource the provider's runtime.
+type configured struct{ rt *runtime }
+
+func (c *configured) configure(data any, diags *diag.Diagnostics) {
+	tfutil.RuntimeOf(data, &c.rt, diags)
+}

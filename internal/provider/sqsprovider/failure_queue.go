@@ -1,0 +1,300 @@
+package sqsprovider
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// failureQueueResource is a topic's dead-letter or parked queue. The two differ only in their role.
+type failureQueueResource struct {
+	configured
+	role topology.Role
+}
+
+var (
+	_ resource.ResourceWithConfigure   = (*failureQueueResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*failureQueueResource)(nil)
+	_ resource.ResourceWithImportState = (*failureQueueResource)(nil)
+	_ resource.ResourceWithIdentity    = (*failureQueueResource)(nil)
+)
+
+func newDeadLetterQueueResource() resource.Resource {
+	return &failureQueueResource{role: topology.RoleDeadLetter}
+}
+
+func newParkedQueueResource() resource.Resource {
+	return &failureQueueResource{role: topology.RoleParked}
+}
+
+type failureQueueModel struct {
+	queueModel
+	Topic          types.String `tfsdk:"topic"`
+	Name           types.String `tfsdk:"name"`
+	SourceQueue    types.String `tfsdk:"source_queue"`
+	SourceQueues   types.Set    `tfsdk:"source_queues"`
+	AllowedSources types.String `tfsdk:"allowed_sources"`
+}
+
+// noun is what the queue is called in text.
+func (r *failureQueueResource) noun() string { return r.role.Text() }
+
+func (r *failureQueueResource) typeName() string {
+	return tfutil.TypeName + "_sqs_" + strings.NewReplacer("-", "_", " ", "_").Replace(r.noun())
+}
+
+func (r *failureQueueResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName = r.typeName()
+	resp.ResourceBehavior.MutableIdentity = true // the queue and the topic change in place
+}
+
+func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	description := "Manages a topic's dead-letter queue on Amazon SQS, which stores messages that were rejected, " +
+		"ran out of retries or grew too old. By default only the topic's work queue may redrive to it; " +
+		"under the `custom` convention any queue may. It is created before the topic that references it, and destroyed after it."
+	derived := "orders-dlq"
+	if r.role == topology.RoleParked {
+		description = "Manages a topic's parked queue on Amazon SQS, where consumers send unreadable messages, " +
+			"such as an undecodable body or an unknown version. Under the `redeliver` convention no queue may redrive " +
+			"to it. Under `custom` it has no implied attributes."
+		derived = "orders-parked"
+	}
+	resp.Schema = schema.Schema{
+		MarkdownDescription: description,
+		Attributes: queueAttributes(ctx, "the "+r.noun(), "convention=...&consumer_group=...&topic=...", sqstopology.MaxRetention, map[string]schema.Attribute{
+			"topic": schema.StringAttribute{
+				Optional: true, MarkdownDescription: "The topic's name. Required unless the convention is `custom`. The default `name` depends on it.",
+			},
+			"name": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
+				MarkdownDescription: "The queue's name, with the suffix `.fifo` for a FIFO queue. " +
+					"Defaults to the name that the convention derives from the topic, such as `" + derived +
+					"`; required under `custom`. " + retires,
+			},
+			"source_queue": schema.StringAttribute{
+				Optional: true,
+				MarkdownDescription: "The name of the only queue that may redrive to this one, " +
+					"if that is not the topic's work queue. A parked queue accepts it only under the `custom` convention.",
+			},
+			"source_queues": schema.SetAttribute{
+				Optional: true, ElementType: types.StringType, Validators: []validator.Set{setvalidator.SizeAtLeast(1)},
+				MarkdownDescription: fmt.Sprintf("The names of up to %d queues that may redrive to this one, "+
+					"if topics share it. Conflicts with `source_queue`.", sqstopology.MaxSourceQueues),
+			},
+			"allowed_sources": schema.StringAttribute{
+				Optional: true, Validators: tfutil.OneOf(sqstopology.SourceModes()),
+				MarkdownDescription: "Which queues may redrive to this one: `listed` (the default), " +
+					"`all` in the account and region, `none` (`custom` only), " +
+					"or `unmanaged` to leave `RedriveAllowPolicy` unchanged. " +
+					"`listed` means `source_queues` or `source_queue`, or else the topic's work queue. Under `custom`, " +
+					"a queue that lists no sources has no `RedriveAllowPolicy` by default.",
+			},
+		}),
+	}
+}
+
+func (r *failureQueueResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(req.ProviderData, &resp.Diagnostics)
+}
+
+// spec converts the model, without its settings. place may be empty.
+func (r *failureQueueResource) spec(ctx context.Context, m *failureQueueModel, place location) sqstopology.FailureQueue {
+	return sqstopology.FailureQueue{
+		Identity: place.in(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(),
+		SourceQueue: m.SourceQueue.ValueString(), SourceQueues: tfutil.StringsOf(ctx, m.SourceQueues), Sources: sqstopology.Sources(m.AllowedSources.ValueString()),
+	}
+}
+
+func (r *failureQueueResource) importID(m *failureQueueModel) string {
+	params := m.params()
+	if topic, role, _, ok := sqstopology.TopicOf(topology.Convention(m.Convention.ValueString()), m.ConsumerGroup.ValueString(), m.Name.ValueString()); !ok || role != r.role || topic != m.Topic.ValueString() {
+		params["topic"] = m.Topic.ValueString()
+	}
+	return formatImportID(m.ARN, params)
+}
+
+func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	config, plan, state := tfutil.PlanModels[failureQueueModel](ctx, req, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	if plan == nil {
+		own := state.identityOf(state.Topic).WorkQueueName()
+		r.rt.planDestroy(ctx, &state.queueModel, r.role == topology.RoleDeadLetter, own, &resp.Diagnostics)
+		return
+	}
+	plan.Name = config.Name
+	var before *queueModel
+	if state != nil {
+		before = &state.queueModel
+	}
+	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, before, r.typeName())
+	settings, settingsKnown := plan.settings(ctx, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	var attributes sqstopology.Attributes
+	if known := p.known && tfutil.AllKnown([]attr.Value{plan.Topic, plan.Name, plan.SourceQueue, plan.SourceQueues, plan.AllowedSources}); known {
+		queue := r.spec(ctx, plan, p.place)
+		if settingsKnown {
+			queue.QueueSettings = settings
+		}
+		if err := queue.Validate(); err != nil {
+			tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun(), err)
+			return
+		}
+		plan.Name = types.StringValue(queue.QueueName())
+		for _, source := range queue.SourceQueueNames() {
+			r.rt.noteServing(served{source, r.role}, queue.QueueName())
+		}
+		if settingsKnown && p.placed {
+			var err error
+			if attributes, err = queue.Attributes(); err != nil {
+				tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun(), err)
+				return
+			}
+		}
+	} else if plan.Name.IsNull() {
+		plan.Name = types.StringUnknown()
+	}
+	p.planAddress(ctx, plan.Name, func() string { return r.importID(plan) })
+	p.planAttributes(ctx, plan.Name.ValueString(), attributes)
+	if attributes != nil && r.role == topology.RoleDeadLetter {
+		if !plan.FIFO.ValueBool() && !plan.custom() { // a custom topic has a warning that can be acknowledged
+			for _, source := range r.spec(ctx, plan, p.place).SourceQueueNames() {
+				p.warnOfRetention(ctx, source, attributes.Retention())
+			}
+		}
+		p.warnOfExcluded(ctx, plan.Name.ValueString(), attributes)
+	}
+	if state != nil {
+		was := r.spec(ctx, state, p.place)
+		was.QueueSettings, _ = state.settings(ctx, &diag.Diagnostics{})
+		configured, _ := was.Attributes()
+		p.explainDrift(ctx, attributes, configured)
+	}
+	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
+}
+
+// apply creates or updates the queue. It reports whether plan is the new state.
+func (r *failureQueueResource) apply(
+	ctx context.Context, w write, plan *failureQueueModel, diags *diag.Diagnostics,
+) bool {
+	place, err := r.rt.beginWrite(ctx, &plan.queueModel)
+	if r.rt.addFailure(diags, "Could not apply the "+r.noun(), err); err != nil {
+		return false
+	}
+	if plan.Name.IsUnknown() {
+		plan.Name = types.StringNull()
+	}
+	spec := r.spec(ctx, plan, place)
+	spec.QueueSettings, _ = plan.settings(ctx, diags)
+	attributes, err := spec.Attributes()
+	if tfutil.AddError(diags, "Invalid "+r.noun(), err); diags.HasError() {
+		return false
+	}
+	plan.Name = types.StringValue(spec.QueueName())
+	w.place, w.plan, w.noun, w.resourceType = place, &plan.queueModel, r.noun(), r.typeName()
+	w.queue = plan.setComputed(ctx, place.address(spec.QueueName()), attributes)
+	plan.ID = types.StringValue(r.importID(plan))
+	return r.rt.write(ctx, w, diags)
+}
+
+func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan failureQueueModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if !resp.Diagnostics.HasError() && r.apply(ctx, write{}, &plan, &resp.Diagnostics) {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	}
+}
+
+func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer failureQueueForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state failureQueueModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	imported := state.Attributes.IsNull()
+	tfutil.NoteImported(ctx, imported, resp)
+	live, place, found, ok := r.rt.read(ctx, &state.queueModel, state.Name.ValueString(), &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	if !found {
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	if imported {
+		queue := sqstopology.FailureQueueOf(place.in(state.identityOf(state.Topic)), r.role, state.Name.ValueString(), live.Attributes)
+		state.importSettings(queue.QueueSettings)
+		state.AllowedSources = tfutil.OptionalText(string(queue.Sources))
+		state.importTags(r.rt, live.Tags)
+		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
+		switch sources := queue.SourceQueues; len(sources) {
+		case 0:
+		case 1:
+			state.SourceQueue = types.StringValue(sources[0])
+		default:
+			state.SourceQueues = tfutil.StringSet(sources)
+		}
+	}
+	if state.AllowedSources.ValueString() == string(sqstopology.SourcesUnmanaged) {
+		shown := tfutil.MapOf(ctx, state.Attributes)
+		delete(shown, sqstopology.AttrRedriveAllowPolicy)
+		state.Attributes = tfutil.StringMap(shown)
+	}
+	state.ID = types.StringValue(r.importID(&state))
+	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+}
+
+func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan, state failureQueueModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	w := write{before: &state.queueModel, private: req.Private}
+	if !resp.Diagnostics.HasError() && r.apply(ctx, w, &plan, &resp.Diagnostics) {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	}
+}
+
+func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state failureQueueModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	err := r.rt.destroy(ctx, &state.queueModel, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
+	if err != nil {
+		r.rt.addDeleteError(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
+		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+	}
+}
+
+func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	id, err := r.rt.resolveImport(ctx, failureQueueForm.ImportText(ctx, req, &resp.Diagnostics), r.role)
+	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, r.imported(id))...)
+	}
+}
+
+// imported is the state of an import before its first refresh.
+func (r *failureQueueResource) imported(q importedQueue) *failureQueueModel {
+	m := &failureQueueModel{queueModel: q.model(), Topic: tfutil.OptionalText(q.Topic), Name: types.StringValue(q.name), SourceQueues: types.SetNull(types.StringType)}
+	m.ID = types.StringValue(r.importID(m))
+	return m
+}

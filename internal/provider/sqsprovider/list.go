@@ -1,0 +1,151 @@
+package sqsprovider
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/list"
+	"github.com/hashicorp/terraform-plugin-framework/list/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// listResource finds the resources of one type that an account has in a region, for terraform query: by the names that a
+// convention gives queues, whoever made them.
+type listResource struct {
+	configured
+	managed tfutil.ManagedResource
+	form    tfutil.IdentityForm
+	// description is the documentation's.
+	description string
+	role        topology.Role
+}
+
+var (
+	_ list.ListResourceWithConfigure = (*listResource)(nil)
+
+	_ tfutil.ManagedResource = (*topicResource)(nil)
+	_ tfutil.ManagedResource = (*failureQueueResource)(nil)
+)
+
+type sqsListModel struct {
+	NamePrefix    types.String `tfsdk:"name_prefix"`
+	Convention    types.String `tfsdk:"convention"`
+	ConsumerGroup types.String `tfsdk:"consumer_group"`
+}
+
+// listResources are the lists of queues on SQS.
+func listResources() []func() list.ListResource {
+	of := func(managed tfutil.ManagedResource, form tfutil.IdentityForm, role topology.Role, description string) func() list.ListResource {
+		return func() list.ListResource {
+			return &listResource{managed: managed, form: form, role: role, description: description + " Queues are recognised by their names alone."}
+		}
+	}
+	return []func() list.ListResource{
+		of(&topicResource{}, topicForm, topology.RoleWork, "Lists the topics in an account and region: "+
+			"queues that have a dead-letter or parked queue named by the convention."),
+		of(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter, "Lists the dead-letter queues in an account "+
+			"and region that are named by the convention."),
+		of(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked, "Lists the parked queues in an account and "+
+			"region that are named by the convention."),
+	}
+}
+
+func (l *listResource) Metadata(ctx context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
+	l.managed.Metadata(ctx, req, resp)
+}
+
+func (l *listResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	l.configure(req.ProviderData, &resp.Diagnostics)
+	l.managed.Configure(ctx, req, resp)
+}
+
+func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
+	resp.Schema = schema.Schema{MarkdownDescription: l.description, Attributes: map[string]schema.Attribute{
+		"name_prefix": schema.StringAttribute{Optional: true, MarkdownDescription: "Lists only queues whose names start with " +
+			"this prefix. SQS returns at most 1,000 queues per request, so a prefix saves requests."},
+		"convention": schema.StringAttribute{
+			Optional: true, Validators: tfutil.OneOf(sqstopology.Conventions()),
+			MarkdownDescription: "The naming convention to match. Defaults to the provider's.",
+		},
+		"consumer_group": schema.StringAttribute{
+			Optional: true, MarkdownDescription: "The consumer group to match, under the `shove` convention. Defaults to the provider's.",
+		},
+	}}
+}
+
+func (l *listResource) List(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
+	var diags diag.Diagnostics
+	found := l.find(ctx, req.Config, &diags)
+	if diags.HasError() {
+		stream.Results = list.ListResultsStreamDiagnostics(diags)
+		return
+	}
+	stream.Results = func(push func(list.ListResult) bool) {
+		for i, one := range found {
+			if req.Limit > 0 && int64(i) >= req.Limit || !push(l.result(ctx, req, one)) {
+				return
+			}
+		}
+	}
+}
+
+// sqsFound is a queue that a list found.
+type sqsFound struct{ id, name string }
+
+// find looks through the names of the account's queues.
+func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) []sqsFound {
+	var m sqsListModel
+	if diags.Append(config.Get(ctx, &m)...); diags.HasError() {
+		return nil
+	}
+	part := emptyQueueModel()
+	part.Convention, part.ConsumerGroup = m.Convention, m.ConsumerGroup
+	place, ok := l.rt.locateForRead(ctx, diags)
+	if !ok || !part.resolve(l.rt, nil) {
+		if !diags.HasError() {
+			tfutil.AddError(diags, "Could not list", errUnknown)
+		}
+		return nil
+	}
+	if part.custom() {
+		diags.AddError("Could not list", "Lists recognise queues by their names, and the custom convention derives none. Set another convention in the list, or run redeliver import-config --sqs.")
+		return nil
+	}
+	names, err := place.client.Names(ctx, m.NamePrefix.ValueString())
+	if tfutil.AddError(diags, "Could not list", err); err != nil {
+		return nil
+	}
+	var found []sqsFound
+	for _, name := range names {
+		topic, role, fifo, ok := sqstopology.TopicOf(topology.Convention(part.Convention.ValueString()), part.ConsumerGroup.ValueString(), name)
+		if !ok || role != l.role {
+			continue
+		}
+		of := part
+		of.FIFO = types.BoolValue(fifo)
+		if id := of.identityOf(types.StringValue(topic)); role == topology.RoleWork &&
+			!slices.Contains(names, id.DeadLetterQueueName()) && !slices.Contains(names, id.ParkedQueueName()) {
+			continue // a queue, and no topic that can be told
+		}
+		found = append(found, sqsFound{id: formatImportID(types.StringValue(place.where.ARN(name)), of.params()), name: name})
+	}
+	return found
+}
+
+// result is one resource: what identifies it and, where that is asked for, what an import of it would have in state.
+func (l *listResource) result(ctx context.Context, req list.ListRequest, one sqsFound) list.ListResult {
+	result := req.NewListResult(ctx)
+	result.DisplayName = one.name
+	l.form.IdentifyAs(ctx, one.id, result.Identity, &result.Diagnostics)
+	if req.IncludeResource {
+		tfutil.IncludeResource(ctx, l.managed, one.id, &result)
+	}
+	return result
+}

@@ -1,0 +1,133 @@
+package sqsprovider
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+)
+
+// The verbs for [loss.fate].
+const (
+	destroys = "destroys"
+	replaces = "replaces"
+)
+
+// loss describes the planned deletion of a queue.
+type loss struct {
+	fate string
+	// accepted says that delete_non_empty is true.
+	accepted bool
+	// adopted says that the replacement adopts the queue under create_before_destroy, which a plan cannot see.
+	adopted bool
+}
+
+// planDestroy checks the deletion of a resource's queue and of its retired ones. isTarget says that other queues may
+// redrive to them, and own is the work queue of the resource's topic.
+func (rt *runtime) planDestroy(
+	ctx context.Context, state *queueModel, isTarget bool, own string, diags *diag.Diagnostics,
+) {
+	accepted := state.DeleteNonEmpty.ValueBool()
+	for _, name := range state.queueNames(ctx) {
+		arn := state.siblingARN(name)
+		rt.claim(arn, tfutil.Destroys, diags)
+		rt.claimUse(namedByTopic, arn, tfutil.Destroys, diags)
+		if !accepted {
+			rt.claimUse(redriveTarget, arn, tfutil.Destroys, diags)
+		}
+	}
+	place, err := rt.locate(ctx)
+	if err != nil || rt.Applying.Load() || place.refuseElsewhere(state.ARN.ValueString()) != nil {
+		return // the apply reports or checks it
+	}
+	for _, name := range state.queueNames(ctx) {
+		rt.refuseLoss(ctx, diags, name, loss{fate: destroys, accepted: accepted})
+		if isTarget && !accepted {
+			rt.refuseRedriven(ctx, place, name, own, diags)
+		}
+	}
+}
+
+// refuseLoss refuses to plan the deletion of a queue that has messages.
+func (rt *runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, name string, l loss) {
+	depth := rt.depth(ctx, name, diags)
+	if depth.Total() == 0 {
+		return
+	}
+	summary := fmt.Sprintf("Queue %q holds messages", name)
+	detail := fmt.Sprintf("It holds %s, and this plan %s it. ", depth, l.fate)
+	switch {
+	case l.accepted:
+		diags.AddWarning(summary, detail+"delete_non_empty is true: they will be lost.")
+	case l.adopted:
+		diags.AddWarning(summary, detail+"With create_before_destroy the new resource adopts the queue and its messages. "+
+			"Without it apply refuses: drain the queue first.")
+	case l.fate == destroys:
+		diags.AddError(summary, detail+"Drain it first. If only the resource's address changed, add a moved block "+
+			"instead. To lose the messages, set delete_non_empty = true in an apply before the destroy.")
+	default:
+		diags.AddError(summary, detail+"Drain it first, or set delete_non_empty = true to lose the messages.")
+	}
+}
+
+// depth counts a queue's messages. It is zero if they cannot be counted; an apply counts again.
+func (rt *runtime) depth(ctx context.Context, name string, diags *diag.Diagnostics) sqsadmin.Depth {
+	place, err := rt.locate(ctx)
+	if err != nil {
+		return sqsadmin.Depth{}
+	}
+	live, err := place.client.KnownAttributes(ctx, place.address(name))
+	rt.warnUnchecked(diags, err)
+	return live.Depth()
+}
+
+// checkRetention refuses a shorter retention while the queue has a backlog, and warns if it has other messages.
+func (p *planning) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQueue) {
+	accepted, summary := queue.DeleteNonEmpty, fmt.Sprintf("Queue %q would lose messages", queue.Name)
+	queue.DeleteNonEmpty = false
+	switch err := queue.CheckRetention(live); {
+	case err == nil && live.Depth().Total() > 0 && queue.Attributes.Retention() < live.Attributes.Retention():
+		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"),
+			fmt.Sprintf("Queue %q gets a shorter retention", queue.Name), fmt.Sprintf("It holds %s. Its consumers keep up, "+
+				"and its retries end in time. SQS deletes a message that is older than the new retention all the same, for "+
+				"example after an outage. CloudWatch shows the age as ApproximateAgeOfOldestMessage.", live.Depth()))
+	case err == nil:
+	case accepted:
+		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), summary, fmt.Sprintf(
+			"It holds %s, and this plan lowers its retention. delete_non_empty is true: they may be lost.", live.Depth()))
+	default:
+		p.resp.Diagnostics.AddAttributeError(path.Root("retention"), summary, tfutil.Sentence(err))
+	}
+}
+
+// refuseRedriven refuses to destroy a dead-letter queue and its topic if another queue still redrives to it, because
+// the topic would be deleted first. Without a topic at stake it only warns: another provider may destroy that queue.
+func (rt *runtime) refuseRedriven(ctx context.Context, place location, name, own string, diags *diag.Diagnostics) {
+	sources, err := place.client.PointingAt(ctx, place.address(name))
+	rt.warnUnchecked(diags, err)
+	if len(sources) == 0 || slices.Equal(sources, []string{place.address(own).ARN}) {
+		return // its own topic is destroyed too, or refuses the plan
+	}
+	var staying []string
+	if rt.claims.Await(ctx, func() bool {
+		staying = slices.DeleteFunc(slices.Clone(sources), rt.deletes)
+		return len(staying) == 0
+	}) {
+		return
+	}
+	summary := fmt.Sprintf("Queue %q is still a redrive target", name)
+	detail := fmt.Sprintf("This plan destroys it, and these queues redrive to it: %s. ", strings.Join(staying, ", "))
+	const advice = "Delete or change these queues first; use -target if this configuration has them. " +
+		"To accept losing their dead letters, set delete_non_empty = true in an apply before the destroy."
+	if slices.ContainsFunc(sources, rt.deletes) {
+		diags.AddError(summary, detail+"Apply would delete its topic and then refuse to delete this queue. "+advice)
+	} else {
+		diags.AddWarning(summary, detail+"Apply refuses to delete it while they do. "+advice)
+	}
+}

@@ -1,0 +1,94 @@
+package sqsprovider
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// The source of a moved block: the end of the AWS provider's address in any registry, and its queue resource.
+const (
+	awsProvider = "/aws"
+	awsQueue    = "aws_sqs_queue"
+)
+
+var (
+	_ resource.ResourceWithMoveState = (*topicResource)(nil)
+	_ resource.ResourceWithMoveState = (*failureQueueResource)(nil)
+)
+
+func (r *topicResource) MoveState(context.Context) []resource.StateMover {
+	return mover(topology.RoleWork, topicForm, r.imported)
+}
+
+func (r *failureQueueResource) MoveState(context.Context) []resource.StateMover {
+	return mover(r.role, failureQueueForm, r.imported)
+}
+
+// mover turns the state of an aws_sqs_queue into that of an import; the next refresh reads the rest from SQS. A move
+// cannot see the configuration, so it chooses the custom convention, which the plan can change to any other in place.
+func mover[Model any](role topology.Role, form tfutil.IdentityForm, imported func(importedQueue) *Model) []resource.StateMover {
+	return []resource.StateMover{{StateMover: func(ctx context.Context, req resource.MoveStateRequest, resp *resource.MoveStateResponse) {
+		if req.SourceTypeName != awsQueue || !strings.HasSuffix(req.SourceProviderAddress, awsProvider) || req.SourceRawState == nil {
+			return // Terraform reports that the move is not supported
+		}
+		var source struct {
+			ARN string `json:"arn"`
+		}
+		var queue importedQueue
+		err := json.Unmarshal(req.SourceRawState.JSON, &source)
+		if err == nil {
+			queue, err = queueAt(source.ARN, role, topology.Names{Convention: topology.Custom})
+		}
+		if err != nil {
+			tfutil.AddError(&resp.Diagnostics, "Could not move the state",
+				fmt.Errorf("the state of the %s names no queue: %w. Use a removed block with destroy = false and an import block instead", awsQueue, err))
+			return
+		}
+		resp.Diagnostics.Append(resp.TargetState.Set(ctx, imported(queue))...)
+		resp.Diagnostics.Append(resp.TargetPrivate.SetKey(ctx, movedKey, []byte("true"))...)
+		form.Identify(ctx, &resp.TargetState, resp.TargetIdentity, &resp.Diagnostics)
+	}}}
+}
+
+// movedKey marks, in the private state, a resource that was an aws_sqs_queue.
+const movedKey = "moved"
+
+// isMoving reports whether this run moves the resource.
+func isMoving(ctx context.Context, private tfutil.PrivateState) bool {
+	moved, _ := private.GetKey(ctx, movedKey)
+	return moved != nil && tfutil.WasImported(ctx, private)
+}
+
+const useURL = "This resource's id is an ARN, but the id of an aws_sqs_queue is a URL. Change each reference such as " +
+	"queue_url = X.id to X.url before you apply. Otherwise Terraform replaces an aws_sqs_queue_policy, " +
+	"which removes the access policy and then fails."
+
+// warnOfMove warns of the references that a move breaks, and of the tags that a move or an import removes.
+func (p *planning) warnOfMove(ctx context.Context, private tfutil.PrivateState) {
+	if p.before == nil || !tfutil.WasImported(ctx, private) || p.rt.Applying.Load() {
+		return
+	}
+	name, diags := p.before.queueName(), &p.resp.Diagnostics
+	if isMoving(ctx, private) {
+		diags.AddWarning("A moved queue's id is no longer its URL", fmt.Sprintf("Queue %q moves here. %s", name, useURL))
+	}
+	dropped := p.before.TagsAll.Elements()
+	for key := range p.plan.TagsAll.Elements() {
+		delete(dropped, key)
+	}
+	if len(dropped) > 0 && !p.plan.TagsAll.IsUnknown() {
+		diags.AddWarning(fmt.Sprintf("Queue %q loses tags", name),
+			fmt.Sprintf("The configuration lacks the tags %s, so apply removes them. The AWS provider's default_tags do "+
+				"not apply here. To keep the tags, add them to tags, or to this provider's sqs.default_tags.",
+				topology.QuotedList(slices.Sorted(maps.Keys(dropped)))))
+	}
+}

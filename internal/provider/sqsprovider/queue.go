@@ -1,0 +1,240 @@
+package sqsprovider
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// write is the create or update of one resource.
+type write struct {
+	place location
+	// before and private are nil in a create.
+	plan, before *queueModel
+	private      tfutil.PrivateState
+	queue        sqsadmin.Queue
+	// noun and resourceType name the resource in errors.
+	noun, resourceType string
+}
+
+// beginWrite marks the run as an apply, resolves the shared values that the plan left unknown, and locates the queue.
+func (rt *runtime) beginWrite(ctx context.Context, plan *queueModel) (location, error) {
+	rt.Applying.Store(true)
+	plan.TagsAll = rt.mergedTags(plan.Tags)
+	if !plan.resolveUnknown(rt) || plan.TagsAll.IsUnknown() {
+		return location{}, errUnknown
+	}
+	place, err := rt.locate(ctx)
+	if err != nil {
+		return place, fmt.Errorf("SQS cannot be used: %w", err)
+	}
+	return place, nil
+}
+
+// setComputed sets the attributes that follow from the configuration, and returns the queue to write.
+func (m *queueModel) setComputed(
+	ctx context.Context, address sqsadmin.Address, attributes sqstopology.Attributes,
+) sqsadmin.Queue {
+	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
+	if m.Attributes.IsUnknown() {
+		m.Attributes = tfutil.StringMap(attributes.Managed())
+	}
+	return sqsadmin.Queue{
+		Address: address, Attributes: attributes, Tags: tfutil.MapOf(ctx, m.TagsAll),
+		DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(),
+	}
+}
+
+// write creates, adopts or updates the planned queue, and then retires or deletes the earlier ones. It reports whether
+// the plan is the new state, which can be true after an error.
+func (rt *runtime) write(ctx context.Context, w write, diags *diag.Diagnostics) (save bool) {
+	operation, hadPolicy := "create", types.StringNull()
+	if w.before != nil {
+		operation, hadPolicy = "update", w.before.AccessPolicy
+	}
+	if !ownsPolicy(ctx, w.private, hadPolicy, w.plan.AccessPolicy) {
+		delete(w.queue.Attributes, sqstopology.AttrPolicy)
+	}
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(w.plan.Timeouts, operation, defaultTimeout))
+	defer cancel()
+	created, err := rt.ensure(ctx, w)
+	if created && err != nil && w.before == nil {
+		// An error would taint the resource, and the next apply would replace a queue that may be in use by then.
+		diags.AddWarning(fmt.Sprintf("Queue %q was created, but could not be confirmed", w.queue.Name),
+			tfutil.Sentence(err)+" The next plan reads it again.")
+		err = nil
+	}
+	save = created || err == nil
+	retired := w.before.queuesBeside(ctx, w.queue.Name)
+	for w.queue.DeleteNonEmpty && err == nil && len(retired) > 0 {
+		if err = rt.deleteQueue(ctx, w.place, retired[0], true); err == nil {
+			retired = retired[1:]
+		}
+	}
+	w.plan.setRetired(retired)
+	rt.addFailure(diags, "Could not "+operation+" the "+w.noun, err)
+	return save
+}
+
+// ensure makes the planned queue exist with the planned settings. created can be true despite an error.
+func (rt *runtime) ensure(ctx context.Context, w write) (created bool, err error) {
+	client, queue, key := w.place.client, w.queue, queueKey(w.queue.ARN)
+	defer rt.Locks.Lock(key)()
+	if w.before != nil {
+		if err := w.place.refuseElsewhere(w.before.ARN.ValueString()); err != nil {
+			return false, err
+		}
+		if w.before.queueName() == queue.Name {
+			return false, client.Update(ctx, queue)
+		}
+	}
+	// CreateQueue also succeeds if a queue with the same attributes exists.
+	missing, live, err := client.Missing(ctx, queue.Address)
+	switch {
+	case missing:
+		if w.before != nil {
+			// IAM may forbid the tag. Only the recovery from a killed apply needs it, and adopt_existing does that too.
+			_ = client.Tag(ctx, w.place.address(w.before.queueName()), map[string]string{successorTag: queue.Name})
+		}
+		if created, err = client.Create(ctx, queue); created {
+			rt.NoteCreated(key)
+			rt.gone.Restored(queue.ARN)
+		}
+		return created, err
+	case err != nil:
+		return false, err
+	case w.before.owns(ctx, queue.Name):
+		return false, client.Update(ctx, queue)
+	case w.plan.AdoptExisting.ValueBool() && !rt.WasCreated(key):
+		if err = client.Update(ctx, queue); err == nil {
+			rt.NoteCreated(key) // no second resource may adopt it
+			rt.NoteAdopted(key)
+		}
+		return false, err
+	case w.plan.AdoptExisting.ValueBool():
+		return false, fmt.Errorf("queue %q was not adopted, because this apply already created or adopted it for "+
+			"another resource. Two resources with one name would overwrite each other's settings. "+
+			"Give one of them another name, or remove it", queue.Name)
+	}
+	cause := tfutil.ExistsCause
+	if rt.WasCreated(key) {
+		cause = "This apply created it for another resource: two resources have one name. " +
+			"Give one of them another name, or remove it."
+	}
+	return false, existsError(queue, live, cause, w.resourceType, w.plan.ID.ValueString())
+}
+
+// existsError refuses a queue that the resource does not manage, in a plan and in an apply.
+func existsError(queue sqsadmin.Queue, live sqsadmin.LiveQueue, cause, resourceType, id string) error {
+	return fmt.Errorf("queue %q already exists, so it cannot be created.\n%s\n%s\nChoose another name. To manage the "+
+		"existing queue, import it:\n%s\nor set adopt_existing = true",
+		queue.Name, describeDifferences(queue.Attributes, live.Attributes), cause, tfutil.ImportBlock(resourceType, id))
+}
+
+// destroy deletes a resource's retired queues and then its current one.
+func (rt *runtime) destroy(ctx context.Context, state *queueModel, deleteNonEmpty bool) error {
+	rt.Applying.Store(true)
+	place, err := rt.locate(ctx)
+	if err != nil {
+		return fmt.Errorf("SQS cannot be used: %w", err)
+	}
+	err = place.refuseElsewhere(state.ARN.ValueString())
+	for _, name := range state.queueNames(ctx) {
+		if err == nil {
+			ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(state.Timeouts, "delete", defaultTimeout))
+			err = rt.deleteQueue(ctx, place, name, deleteNonEmpty)
+			cancel()
+		}
+	}
+	return err
+}
+
+func (rt *runtime) deleteQueue(ctx context.Context, place location, name string, deleteNonEmpty bool) error {
+	address := place.address(name)
+	key := queueKey(address.ARN)
+	defer rt.Locks.Lock(key)()
+	if rt.WasAdopted(key) {
+		return nil
+	}
+	if err := place.client.Delete(ctx, sqsadmin.Deletion{Address: address, DeleteNonEmpty: deleteNonEmpty}); err != nil {
+		return err
+	}
+	rt.ForgetCreated(key)
+	rt.gone.Add(address.ARN)
+	return nil
+}
+
+// read refreshes the shared attributes. found is false if the queue is gone, and ok if it could not be read.
+func (rt *runtime) read(
+	ctx context.Context, m *queueModel, name string, diags *diag.Diagnostics,
+) (live sqsadmin.LiveQueue, place location, found, ok bool) {
+	if place, ok = rt.locateForRead(ctx, diags); !ok {
+		return live, place, false, false
+	}
+	summary := fmt.Sprintf("Could not read queue %q", name)
+	if err := place.refuseElsewhere(m.ARN.ValueString()); err != nil {
+		tfutil.AddError(diags, summary, err)
+		return live, place, false, false
+	}
+	address, imported := place.address(name), m.Attributes.IsNull()
+	rt.See(queueKey(address.ARN))
+	live, err := place.client.KnownQueue(ctx, address)
+	if errors.Is(err, sqsadmin.ErrNotFound) {
+		return live, place, false, true
+	}
+	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
+	if err = cmp.Or(err, checkARN(address, live.Attributes.ARN())); err == nil && !imported {
+		err = rt.refreshRetired(ctx, m, place, live.Tags)
+	}
+	if err != nil {
+		tfutil.AddError(diags, summary, err)
+		return live, place, false, false
+	}
+	rt.noteRefreshed(address.ARN, live.Attributes)
+	shown := live.Attributes.Managed()
+	importsPolicy := imported && sqstopology.SettingsOf(live.Attributes, topology.RoleWork).Policy != ""
+	if m.AccessPolicy.IsNull() && !importsPolicy {
+		delete(shown, sqstopology.AttrPolicy) // another resource may manage it
+	}
+	m.Attributes, m.TagsAll = tfutil.StringMap(shown), tfutil.StringMap(live.Tags)
+	return live, place, true, true
+}
+
+// checkARN refuses a response that is about another queue.
+func checkARN(want sqsadmin.Address, got string) error {
+	switch got {
+	case want.ARN:
+		return nil
+	case "":
+		return fmt.Errorf("the response has no ARN for queue %q, so it did not come from SQS; "+
+			"check sqs.endpoint and any proxy", want.Name)
+	}
+	return fmt.Errorf("SQS reports queue %q as %s, but the provider's configuration gives %s; "+
+		"correct sqs.account_id and sqs.region", want.Name, got, want.ARN)
+}
+
+// addDeleteError adds the error of a Delete, with the way to override a refusal.
+func (rt *runtime) addDeleteError(diags *diag.Diagnostics, summary string, err error) {
+	var notEmpty *sqsadmin.NotEmptyError
+	var pointedAt *sqsadmin.PointedAtError
+	if errors.As(err, &notEmpty) || errors.As(err, &pointedAt) {
+		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. "+
+			"A replacement can set it in the same apply; a destroy needs a separate apply first (terraform apply "+
+			"-target=ADDRESS, then destroy again)", err)
+	}
+	rt.addFailure(diags, summary, err)
+}
+
+// addFailure adds the error of a write, and the queues that the apply has deleted so far.
+func (rt *runtime) addFailure(diags *diag.Diagnostics, summary string, err error) {
+	tfutil.AddError(diags, summary, err, rt.gone.String())
+}

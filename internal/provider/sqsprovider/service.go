@@ -1,0 +1,32 @@
+package sqsprovider
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// Service is Amazon SQS's part of the provider.
+func Service() tfutil.Service {
+	return tfutil.Service{
+		Name: "sqs", Schema: configSchema,
+		Configure: func(ctx context.Context, object types.Object, s tfutil.Setup) (any, diag.Diagnostics) {
+			rt := &runtime{
+				Run:  tfutil.NewRun(s.Convention, s.ConsumerGroup),
+				live: map[string]sqstopology.Attributes{}, planned: map[string]sqstopology.Attributes{},
+				keys:  map[string]plannedKey{},
+				needs: map[string][]deadLetterCheck{}, serving: map[served]string{},
+			}
+			return rt, rt.configure(ctx, object, s.Version)
+		},
+		Resources:     []func() resource.Resource{newTopicResource, newDeadLetterQueueResource, newParkedQueueResource},
+		DataSources:   []func() datasource.DataSource{newQueueDataSource, newTopologyDataSource},
+		ListResources: listResources(),
+	}
+}

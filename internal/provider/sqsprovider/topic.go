@@ -1,0 +1,280 @@
+package sqsprovider
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+const topicTypeName = tfutil.TypeName + "_sqs_topic"
+
+type topicResource struct{ configured }
+
+var (
+	_ resource.ResourceWithConfigure   = (*topicResource)(nil)
+	_ resource.ResourceWithModifyPlan  = (*topicResource)(nil)
+	_ resource.ResourceWithImportState = (*topicResource)(nil)
+	_ resource.ResourceWithIdentity    = (*topicResource)(nil)
+)
+
+func newTopicResource() resource.Resource { return &topicResource{} }
+
+func (*topicResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName = topicTypeName
+	resp.ResourceBehavior.MutableIdentity = true // the queue and the convention change in place
+}
+
+func (r *topicResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.configure(req.ProviderData, &resp.Diagnostics)
+}
+
+func (r *topicResource) importID(m *topicModel) string { return formatImportID(m.ARN, m.params()) }
+
+func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	config, plan, state := tfutil.PlanModels[topicModel](ctx, req, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	if plan == nil {
+		// A custom topic may be the dead-letter queue of other topics.
+		r.rt.planDestroy(ctx, &state.queueModel, state.custom(), "", &resp.Diagnostics)
+		return
+	}
+	var before *queueModel
+	if state != nil {
+		before = &state.queueModel
+	}
+	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, before, topicTypeName)
+	spec, known := plan.spec(ctx, p.place, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	name := plan.workQueue()
+	p.planAddress(ctx, name, func() string { return r.importID(plan) })
+	p.reroutes = state != nil &&
+		(p.renames() || !state.DeadLetterQueue.Equal(plan.DeadLetterQueue) || !state.ParkedQueue.Equal(plan.ParkedQueue))
+	p.warnOfMissingKeys(plan, state)
+	plan.QueueName = types.StringUnknown()
+	if state != nil && !p.renames() {
+		plan.QueueName = state.QueueName // null in an older state, until a refresh
+	} else if !plan.ARN.IsUnknown() {
+		plan.QueueName = name
+	}
+	var attributes sqstopology.Attributes
+	plan.Manifest = types.StringUnknown()
+	if p.known && known {
+		if tfutil.AddError(&resp.Diagnostics, "Invalid topic", spec.Validate()); resp.Diagnostics.HasError() {
+			return
+		}
+	}
+	if p.known && known && p.placed {
+		if spec = p.checkFailureQueues(ctx, spec); resp.Diagnostics.HasError() {
+			return
+		}
+		if attributes = setManifest(plan, spec, &resp.Diagnostics); attributes == nil {
+			return
+		}
+		plan.warn(ctx, spec, state, &resp.Diagnostics)
+	}
+	p.former = state.former(ctx, p.place)
+	p.planAttributes(ctx, name.ValueString(), attributes)
+	if state != nil {
+		p.claimRedriveTarget(ctx)
+		configured, _ := p.former.Attributes()
+		p.explainDrift(ctx, attributes, configured)
+		if !p.renames() || plan.DeleteNonEmpty.ValueBool() { // a retired queue has advice of its own
+			tfutil.WarnOfRedeploy(ctx, req.Private, sqstopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)
+		}
+	}
+	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
+}
+
+// setManifest sets the manifest and returns the queue's attributes, or nil if the topic is invalid.
+func setManifest(m *topicModel, spec sqstopology.Spec, diags *diag.Diagnostics) sqstopology.Attributes {
+	attributes, err := spec.Attributes()
+	if err != nil {
+		tfutil.AddError(diags, "Invalid topic", err)
+		return nil
+	}
+	manifest, err := spec.Manifest()
+	if err != nil {
+		tfutil.AddError(diags, "Invalid topic", err)
+		return nil
+	}
+	m.Manifest = tfutil.ManifestValue(manifest, m.Paused)
+	return attributes
+}
+
+// former returns the topic of a state, or nil without a state.
+func (m *topicModel) former(ctx context.Context, place location) *sqstopology.Spec {
+	if m == nil {
+		return nil
+	}
+	spec, _ := m.spec(ctx, place, &diag.Diagnostics{})
+	return &spec
+}
+
+// warn adds the topic's warnings that are not acknowledged. state is nil in a create.
+func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, state *topicModel, diags *diag.Diagnostics) {
+	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
+	if state != nil && state.Retry.Equal(m.Retry) { // these explain a sound retry policy, so once is enough
+		acknowledged = append(acknowledged, sqstopology.WarnFewReceives, sqstopology.WarnInFlight)
+	}
+	for _, w := range spec.Warnings() {
+		if !slices.Contains(acknowledged, w.ID) {
+			diags.AddWarning(w.Summary, fmt.Sprintf("%s To accept this, set acknowledge_warnings = [%q].", w.Detail, w.ID))
+		}
+	}
+	if slices.Contains(acknowledged, tfutil.WarningForeignFailureQueue) {
+		return
+	}
+	for _, end := range []struct{ attribute, name string }{{"dead_letter_queue", spec.DeadLetterQueue}, {"parked_queue", spec.ParkedQueue}} {
+		if other := spec.ForeignFailureQueue(end.name); other != "" {
+			diags.AddAttributeWarning(path.Root(end.attribute), "The queue looks like another topic's",
+				fmt.Sprintf("Topic %q sends failed messages to %q, which is named like a queue of topic %q. "+
+					"If this is intended, set acknowledge_warnings = [%q]. "+
+					"A dead-letter queue must then also name this topic's queue as its source_queue.", spec.Topic, end.name, other, tfutil.WarningForeignFailureQueue))
+		}
+	}
+}
+
+// apply creates or updates the topic. It reports whether plan is the new state.
+func (r *topicResource) apply(
+	ctx context.Context, w write, state, plan *topicModel, diags *diag.Diagnostics,
+) (save bool) {
+	place, err := r.rt.beginWrite(ctx, &plan.queueModel)
+	if r.rt.addFailure(diags, "Could not apply the topic", err); err != nil {
+		return false
+	}
+	spec, known := plan.spec(ctx, place, diags)
+	if !known {
+		return false
+	}
+	attributes := setManifest(plan, spec, diags)
+	if attributes == nil {
+		return false
+	}
+	w.place, w.plan, w.noun, w.resourceType = place, &plan.queueModel, "topic", topicTypeName
+	w.queue = plan.setComputed(ctx, place.address(spec.WorkQueueName()), attributes)
+	w.queue.Former = state.former(ctx, place)
+	plan.ID = types.StringValue(r.importID(plan))
+	if plan.QueueName.IsUnknown() {
+		plan.QueueName = plan.workQueue()
+	}
+	err = r.rt.awaitFailureQueues(ctx, w, spec)
+	r.rt.addFailure(diags, "Could not apply the topic", err)
+	return err == nil && r.rt.write(ctx, w, diags)
+}
+
+func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan topicModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if !resp.Diagnostics.HasError() && r.apply(ctx, write{}, nil, &plan, &resp.Diagnostics) {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	}
+}
+
+func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer topicForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state topicModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	imported := state.Attributes.IsNull()
+	tfutil.NoteImported(ctx, imported, resp)
+	live, place, found, ok := r.rt.read(ctx, &state.queueModel, state.workQueue().ValueString(), &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	if !found {
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	if imported {
+		state.importAttributes(live.Attributes)
+		state.importTags(r.rt, live.Tags)
+		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
+		r.importParkedQueue(ctx, place, &state)
+		r.importDeadLetterKey(ctx, place, &state)
+		if spec, known := state.spec(ctx, place, &resp.Diagnostics); known && spec.Validate() == nil {
+			setManifest(&state, spec, &resp.Diagnostics)
+		}
+	}
+	state.ID, state.QueueName = types.StringValue(r.importID(&state)), state.workQueue()
+	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+}
+
+// importParkedQueue sets an imported topic's parked queue, if one has the convention's name.
+func (r *topicResource) importParkedQueue(ctx context.Context, place location, state *topicModel) {
+	parked := state.identityOf(state.Name).ParkedQueueName()
+	if parked == "" {
+		return
+	}
+	if _, err := place.client.Attributes(ctx, place.address(parked)); err == nil {
+		state.ParkedQueue = types.StringValue(parked)
+	}
+}
+
+// importDeadLetterKey sets the KMS key of an imported custom topic's dead-letter queue.
+func (r *topicResource) importDeadLetterKey(ctx context.Context, place location, state *topicModel) {
+	if !state.custom() || state.DeadLetterQueue.IsNull() {
+		return
+	}
+	if live, err := place.client.Attributes(ctx, place.address(state.DeadLetterQueue.ValueString())); err == nil {
+		state.DeadLetterKMSKey = tfutil.OptionalText(live.Attributes[sqstopology.AttrKMSKey])
+	}
+}
+
+func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if tfutil.ApplyPause(req, resp) {
+		return
+	}
+	var plan, state topicModel
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	w := write{before: &state.queueModel, private: req.Private}
+	if !resp.Diagnostics.HasError() && r.apply(ctx, w, &state, &plan, &resp.Diagnostics) {
+		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	}
+}
+
+func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state topicModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	err := r.rt.destroy(ctx, &state.queueModel, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
+	if err != nil {
+		r.rt.addDeleteError(&resp.Diagnostics, "Could not delete the topic", err)
+		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+	}
+}
+
+func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	id, err := r.rt.resolveImport(ctx, topicForm.ImportText(ctx, req, &resp.Diagnostics), topology.RoleWork)
+	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, r.imported(id))...)
+	}
+}
+
+// imported is the state of an import before its first refresh.
+func (r *topicResource) imported(q importedQueue) *topicModel {
+	m := &topicModel{
+		queueModel: q.model(), Name: types.StringValue(q.Topic), Retry: types.ObjectNull(tfutil.RetryTypes),
+		AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),
+	}
+	m.ID = types.StringValue(r.importID(m))
+	return m
+}

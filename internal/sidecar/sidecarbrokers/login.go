@@ -1,0 +1,89 @@
+package sidecarbrokers
+
+import (
+	"context"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafkatransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/natstransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/redistransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/rmqtransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
+)
+
+func loginRabbitMQ(cfg rabbitmq.Config) sidecar.Login {
+	m := cfg.Manifest.Contract()
+	to := rmqtransport.Config{
+		URL: cfg.URL, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: "redeliver:" + m.Topic,
+		Topic: m.Topic, VHost: m.VHost, Queue: m.WorkQueue.Name,
+	}
+	if cfg.Credentials != nil {
+		to.Credentials = func(ctx context.Context) (amqp.Credentials, error) {
+			c, err := cfg.Credentials(ctx)
+			return amqp.Credentials(c), err
+		}
+	}
+	return func(ctx context.Context) error {
+		broker, err := rmqtransport.NewBroker(to)
+		if err != nil {
+			return err
+		}
+		conn, err := broker.Dial(ctx, "login")
+		if err == nil {
+			_ = conn.Close(ctx)
+		}
+		return err
+	}
+}
+
+// loginSQS makes the requests with which a consumer checks its permissions, because SQS has no connections.
+func loginSQS(cfg sqs.Config) sidecar.Login {
+	m := cfg.Manifest.Contract()
+	return func(ctx context.Context) error {
+		client, err := sqstransport.NewClient(ctx, m, sqstransport.ClientConfig{AWS: cfg.AWS, Region: cfg.Region, Endpoint: cfg.Endpoint})
+		if err != nil {
+			return err
+		}
+		return sqstransport.NewBroker(sqstransport.Config{Client: client, Topic: m.Topic, Queue: m.WorkQueue}).CheckSettling(ctx)
+	}
+}
+
+func loginNATS(m topology.Manifest, to natsapi.Config) sidecar.Login {
+	return func(ctx context.Context) error {
+		conn, err := natsapi.Dial(ctx, to)
+		if err != nil {
+			return natstransport.Config{Manifest: m, Connection: to}.BindError(m.WorkQueue, err)
+		}
+		conn.Close()
+		return nil
+	}
+}
+
+func loginRedis(m topology.Manifest, to redisapi.Config) sidecar.Login {
+	return func(ctx context.Context) error {
+		conn, err := redisapi.Dial(ctx, to)
+		if err != nil {
+			return redistransport.Config{Manifest: m, Connection: to}.BindError(m.WorkQueue, err)
+		}
+		_ = conn.Close()
+		return nil
+	}
+}
+
+func loginKafka(m topology.Manifest, to kafkaapi.Config) sidecar.Login {
+	return func(ctx context.Context) error {
+		client, err := kafkaapi.Dial(ctx, to)
+		if err != nil {
+			return kafkatransport.Config{Manifest: m, Connection: to}.BindError(m.WorkQueue.Kafka.Topic, err)
+		}
+		client.Close()
+		return nil
+	}
+}

@@ -1,0 +1,100 @@
+package rabbitmq_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"sync"
+	"testing"
+
+	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+)
+
+func TestMain(m *testing.M) {
+	rmqtest.AtOnce(4)
+	search.Main(m)
+}
+
+func TestApply(t *testing.T) {
+	node := lazyNode(t)
+	search.Test(t, search.Driver{
+		Name:       "rabbitmq",
+		Estate:     drawEstate,
+		Generators: generators(),
+		Exempt:     exemptions(),
+		Cases:      cases(),
+		Excepts:    movesBeforeDestroy,
+		Open: func(t *testing.T, e search.Estate) search.Broker {
+			started, err := node()
+			if err != nil {
+				t.Fatal(err)
+			}
+			return open(t, started, e)
+		},
+		Loads:               []search.Load{search.Empty, search.Full, search.Live, search.LiveAfterPlan},
+		MaxProgress:         24,
+		DuplicatesAfterKill: 256,
+		Lists: map[string]search.Attributes{
+			topicType + ".work": {
+				"name": search.Quote(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
+			},
+			dlqType + ".dead": {"topic": search.Quote(search.Item)},
+			topicType + ".adopts": {
+				"name": search.Quote(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
+				"adopt_existing": "true",
+			},
+		},
+		Causes: []search.Cause{
+			{Name: "a host's harmless policy", Pattern: `keeps its messages in.*policy "host"`, Needless: true},
+			{Name: "running or waiting messages", Pattern: `holds.*on_argument_change`, Busy: true, Needless: true},
+			{Name: "a backlog without on_argument_change", Pattern: `holds.*on_argument_change`},
+			{Name: "messages that arrive by name", Pattern: `through the default exchange`},
+			{Name: "the order of messages", Pattern: `message order|lose their order`},
+			{Name: "an exchange in use", Pattern: `cannot change an exchange`, Fix: func(at search.Target) []search.Change {
+				return []search.Change{change(at.Address, "name", `"successor"`)}
+			}},
+			{Name: "no AMQP endpoint", Pattern: `needs AMQP`},
+			{Name: "another policy on the queue", Pattern: `applies only one policy`},
+		},
+		Warnings: []string{
+			"is pending", "Retries in place on a classic queue", "Nothing is parked", "The convention's library",
+			"The queue looks like another topic's", "Dead-lettered or parked messages can be dropped",
+			"No retry waits in a hold queue", "will get duplicates", "default queue type is not classic",
+			"drops messages at its delivery limit", "Dead-lettering forms a cycle",
+		},
+	})
+}
+
+// movesBeforeDestroy reports whether an edit changes the vhost of an estate that has create_before_destroy.
+func movesBeforeDestroy(old, edited search.Estate) bool {
+	moves, createsFirst := false, false
+	for address, attributes := range edited.Resources {
+		was := old.Resources[address]
+		moves = moves || was != nil && was["vhost"] != attributes["vhost"]
+		createsFirst = createsFirst || attributes["lifecycle.create_before_destroy"] == "true"
+	}
+	return moves && createsFirst
+}
+
+// lazyNode starts a node on first use, because the test of coverage needs none.
+func lazyNode(t *testing.T) func() (*rmqtest.Broker, error) {
+	return sync.OnceValues(func() (*rmqtest.Broker, error) {
+		node, err := rmqtest.Start(context.WithoutCancel(t.Context()), rmqtest.Options{
+			Version:  os.Getenv(rmqtest.EnvVersion),
+			Plugins:  []string{"rabbitmq_consistent_hash_exchange"},
+			Settings: []string{"dead_letter_worker_publisher_confirm_timeout 1000"},
+			Progress: os.Stderr,
+		})
+		if err != nil {
+			return nil, fmt.Errorf("starting RabbitMQ: %w", err)
+		}
+		t.Log("RabbitMQ", node.Version())
+		t.Cleanup(func() {
+			if err := node.Stop(); err != nil {
+				t.Error(err)
+			}
+		})
+		return node, nil
+	})
+}

@@ -1,0 +1,64 @@
+package compat_test
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+
+	// go test repeats a cached result unless what the test links has changed: these are the packages that are compared.
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/dedupe"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/dedupe/redisstore"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/sqslambda"
+)
+
+const library = "github.com/redeliver/terraform-provider-redeliver/redeliver"
+
+// TestGoAPI builds the comparison from the tools' module: what it links is no dependency of applications.
+func TestGoAPI(t *testing.T) {
+	testtier.Slow(t)
+	t.Parallel()
+	program := filepath.Join(t.TempDir(), "apidiff")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../../../tools", "-o", program, "./apidiff").CombinedOutput(); err != nil {
+		t.Fatalf("building tools/apidiff: %v\n%s", err, out)
+	}
+	eachRelease(t, func(t *testing.T, r release) { r.checkAPI(t, program) })
+}
+
+func (r release) checkAPI(t *testing.T, program string) {
+	t.Helper()
+	var args []string
+	if r.updating() {
+		if err := os.MkdirAll(r.fixture("api"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		args = append(args, "-write")
+	}
+	args = append(args, r.fixture("api"), library, library+"/rabbitmq", library+"/sqs", library+"/redelivertest", library+"/redeliverotel")
+	if r.since(b90bff2) {
+		args = append(args, library+"/nats", library+"/redis")
+	}
+	if r.since(r0bee47da) {
+		args = append(args, library+"/kafka", library+"/sqslambda", library+"/dedupe", library+"/dedupe/redisstore")
+	}
+	out, err := exec.CommandContext(t.Context(), program, args...).Output()
+	for change := range strings.Lines(string(out)) {
+		r.broken(t, "the Go API of %s", strings.TrimSpace(change))
+	}
+	var exit *exec.ExitError
+	if errors.As(err, &exit) && len(out) == 0 || err != nil && exit == nil {
+		t.Fatalf("comparing the API: %v\n%s", err, exit.Stderr)
+	}
+}

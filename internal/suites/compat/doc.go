@@ -1,0 +1,20 @@
+// Package compat holds no code: its tests check that what the releases promised still holds.
+//
+// Each release is a commit that testdata has a directory for. A change that takes something away from its users fails
+// these tests; additions pass. What is compared:
+//
+//	api_test.go      the Go API below redeliver/, with tools/apidiff
+//	output_test.go   the exit codes and the JSON output of redeliver
+//	schema_test.go   the provider's schema and functions
+//	flags_test.go    the commands and flags of redeliver
+//	headers_test.go  what consumers wrote into the headers of messages
+//	messages_test.go exported dead letters, and retries that wait in Redis
+//	kafka_test.go    the records, commits and dead-letter cursors that are stored in Kafka
+//	manifest_test.go the manifests of applications
+//	state_test.go    Terraform states and manifests: the same configuration plans nothing
+//
+// The tests know few names of internal packages, so that those can change. Only main.tf and definitions.json are
+// written by hand. To add a release, append it to releases, make it the constant latest, add those files, and write the
+// others with its code: go test ./internal/suites/compat -update, in the environment of scripts/test.sh. Then repeat that with
+// -run TestOfflineOutput, which reads the manifests.
+package compat

@@ -1,0 +1,198 @@
+package compat_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+)
+
+// TestOfflineOutput is about the commands that ask no broker.
+func TestOfflineOutput(t *testing.T) {
+	testtier.Slow(t)
+	t.Parallel()
+	r := ca66f50
+	orders, returns, queue := r.manifest("rabbitmq", "orders"), r.manifest("rabbitmq", "returns"), r.manifest("sqs", "orders")
+	r.checkOutput(t, "offline.txt", nil, [][]string{
+		{"version"},
+		{"manifest", "show", orders},
+		{"manifest", "show", queue},
+		{"manifest", "validate", orders, "api_test.go"},
+		{"manifest", "diff", orders, orders},
+		{"manifest", "diff", orders, returns},
+		{"permissions", "--role", "consumer", orders},
+		{"permissions", "--role", "consumer", queue},
+		{"plan-schedule", orders},
+		{"graph", orders},
+		{"verify", "--no-such-flag"},
+		{"verify", "no-such-file.json"},
+	})
+	eachSince(t, b90bff2, checkOfflineOutput)
+}
+
+func checkOfflineOutput(t *testing.T, r release) {
+	t.Helper()
+	brokers := []string{"rabbitmq", "sqs", "nats", "redis"}
+	if r.since(r0bee47da) {
+		brokers = append(brokers, "kafka")
+	}
+	commands := [][]string{{"version"}, {"audit", "--definitions", r.fixture("definitions.json")}}
+	for _, broker := range brokers {
+		topic := r.manifest(broker, "payments")
+		commands = append(commands, [][]string{
+			{"manifest", "show", topic},
+			{"manifest", "validate", topic, "api_test.go"},
+			{"manifest", "diff", topic, r.manifest(broker, "billing")},
+			{"permissions", "--role", "consumer", topic},
+			{"plan-schedule", topic},
+			{"graph", topic},
+		}...)
+	}
+	r.checkOutput(t, "offline.txt", nil, commands)
+}
+
+// checkRabbitMQOutput is about the other commands of the first release, on the topics of its state.
+func checkRabbitMQOutput(t *testing.T, broker *rmqtest.Broker, vhost string, env []string) {
+	t.Helper()
+	r := ca66f50
+	dead := amqp091.Publishing{
+		DeliveryMode: amqp091.Persistent, Body: []byte(`{"order":1}`), MessageId: "m-1", Type: "order", ContentType: "application/json",
+		CorrelationId: "c-1", AppId: "shop", Timestamp: time.Unix(1767323045, 0),
+		Headers: amqp091.Table{"x-redeliver-error": "boom", "x-redeliver-retry-count": int64(3), "x-redeliver-first-seen": int64(1767323045000)},
+	}
+	text := dead
+	text.Body, text.ContentType = []byte("order"), "text/plain"
+	orders := r.manifest("rabbitmq", "orders")
+	rmqtest.Publish(t, broker, vhost, "", "orders-dlq", dead, text, dead, dead)
+	rmqtest.Publish(t, broker, vhost, "", "orders-parked", dead, text, dead)
+	commands := [][]string{
+		{"verify", r.manifest("rabbitmq", "invoices")},
+		{"status", r.manifest("rabbitmq", "invoices")},
+		{"import-config", "--vhost", vhost},
+	}
+	for _, kind := range []string{"dlq", "parked"} {
+		commands = append(commands, [][]string{
+			{kind, "list", orders},
+			{kind, "inspect", orders},
+			{kind, "replay", orders, "--dry-run"},
+			{kind, "replay", orders, "--limit", "1"},
+			{kind, "move", orders, "--to", "invoices-dlq", "--limit", "1"},
+			{kind, "purge", orders, "--yes"},
+		}...)
+	}
+	waitForStatus(t, env, r.manifest("rabbitmq", "invoices"))
+	r.checkOutput(t, "rabbitmq.txt", env, commands)
+}
+
+// cli is the command redeliver, which must have been built.
+func cli(t *testing.T, env []string, args ...string) *exec.Cmd {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), filepath.Join(programs, "redeliver"), args...)
+	cmd.Env = append(environment(), env...)
+	return cmd
+}
+
+// waitForStatus waits until a topic is healthy: a new RabbitMQ queue has no counts for some seconds.
+func waitForStatus(t *testing.T, env []string, manifest string) {
+	t.Helper()
+	rmqtest.WaitFor(t, func() (bool, string) {
+		out, err := cli(t, env, "status", manifest).CombinedOutput()
+		return err == nil, string(out)
+	})
+}
+
+// checkOutput compares the exit code and the JSON keys of commands with a list. A key that is new is an addition.
+func (r release) checkOutput(t *testing.T, list string, env []string, commands [][]string) {
+	t.Helper()
+	if _, err := buildPrograms(); err != nil {
+		t.Fatal(err)
+	}
+	var now []string
+	for _, args := range commands {
+		cmd := cli(t, env, append(args, "--output", "json")...)
+		var stdout, stderr bytes.Buffer
+		cmd.Stdout, cmd.Stderr = &stdout, &stderr
+		var exit *exec.ExitError
+		if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
+			t.Fatal(err)
+		}
+		name := strings.ReplaceAll(strings.Join(args, " "), r.fixture()+"/", "")
+		name = strings.ReplaceAll(name, programs+"/", "")
+		now = append(now, fmt.Sprintf("%s: exit code %d", name, cmd.ProcessState.ExitCode()))
+		printed := stdout.Bytes()
+		if len(printed) == 0 { // the error is the last line
+			lines := bytes.Split(bytes.TrimSpace(stderr.Bytes()), []byte("\n"))
+			printed = lines[len(lines)-1]
+		}
+		var value any
+		if err := json.Unmarshal(printed, &value); err != nil {
+			t.Fatalf("%s printed no JSON: %v\n%s\n%s", name, err, &stdout, &stderr)
+		}
+		keys := map[string]bool{}
+		jsonKeys(value, "", keys)
+		for _, key := range slices.Sorted(maps.Keys(keys)) {
+			now = append(now, name+": "+key)
+		}
+	}
+	if r.updating() {
+		write(t, r.fixture("output", list), []byte(strings.Join(now, "\n")+"\n"))
+	}
+	failed := "\n"
+	for line := range strings.Lines(string(read(t, r.fixture("output", list)))) {
+		line = strings.TrimSpace(line)
+		if strings.HasPrefix(line, failed) {
+			continue // another exit code says enough
+		}
+		key, isNothing := strings.CutSuffix(line, isNull)
+		key, _, _ = strings.Cut(key, " is a ")
+		if !slices.ContainsFunc(now, func(has string) bool {
+			return has == line || has == key+isNull || isNothing && strings.HasPrefix(has, key)
+		}) {
+			r.broken(t, "redeliver --output json has no %q any more", line)
+			if command, _, isCode := strings.Cut(line, ": exit code "); isCode {
+				failed = command + ": "
+			}
+		}
+	}
+}
+
+// isNull is said of a value that the broker's statistics do not have yet.
+const isNull = " is null"
+
+// statistical are keys that come and go with the broker's statistics, and texts that do.
+var statistical = []string{"in_per_second", "out_per_second", "acked_per_second", "handed_out", "notes"}
+
+// jsonKeys collects the paths of all values with their types.
+func jsonKeys(value any, path string, keys map[string]bool) {
+	switch value := value.(type) {
+	case nil:
+		keys[path+isNull] = true
+	case map[string]any:
+		for key, inner := range value {
+			if !slices.Contains(statistical, key) {
+				jsonKeys(inner, path+"."+key, keys)
+			}
+		}
+	case []any:
+		keys[path+" is a list"] = true
+		for _, inner := range value {
+			jsonKeys(inner, path+"[]", keys)
+		}
+	case float64:
+		keys[path+" is a number"] = true
+	default:
+		keys[fmt.Sprintf("%s is a %T", path, value)] = true
+	}
+}

@@ -1,0 +1,279 @@
+package compat_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+)
+
+// sqsAddress is in the state and the manifests of SQS: an address of the tests' own on the loopback interface.
+const sqsAddress = "127.202.102.50:14566"
+
+func TestStateOnRabbitMQ(t *testing.T) {
+	t.Parallel()
+	broker := rmqtest.Shared(t)
+	env := reach(t, broker, "compat")
+	ca66f50.checkState(t, "rabbitmq", env)
+	checkRabbitMQOutput(t, broker, "compat", env)
+}
+
+func TestStateOfAccessAndCustomTopology(t *testing.T) {
+	t.Parallel()
+	eachSince(t, b90bff2, checkRabbitMQ)
+}
+
+func checkRabbitMQ(t *testing.T, r release) {
+	t.Helper()
+	vhost := "compat-" + string(r) // the configuration creates it, and a user of the same name
+	broker := rmqtest.Shared(t)
+	t.Cleanup(func() {
+		rmqtest.Request(t, broker, http.MethodDelete, "/api/vhosts/"+vhost, nil)
+		rmqtest.Request(t, broker, http.MethodDelete, "/api/users/"+vhost, nil)
+	})
+	env := rabbitMQEnv(broker)
+	r.checkState(t, "rabbitmq", env)
+	r.checkCommands(t, "rabbitmq", env, []string{"--vhost", vhost}, openRabbitMQ(broker.AMQPURL(vhost)))
+}
+
+func TestStateOnNATS(t *testing.T) {
+	t.Parallel()
+	eachSince(t, b90bff2, checkNATS)
+}
+
+func checkNATS(t *testing.T, r release) {
+	t.Helper()
+	server := natstest.New(t, natstest.Options{})
+	_, js := server.Connect(t)
+	events := jetstream.StreamConfig{Name: "EVENTS", Subjects: []string{"events.>"}}
+	if _, err := js.CreateStream(t.Context(), events); err != nil {
+		t.Fatal(err)
+	}
+	env := []string{"REDELIVER_NATS_URL=" + server.URL()}
+	r.checkState(t, "nats", env)
+	r.checkCommands(t, "nats", env, []string{"--nats"}, openNATS(server.URL()))
+}
+
+func TestStateOnRedis(t *testing.T) {
+	t.Parallel()
+	eachSince(t, b90bff2, checkRedis)
+}
+
+func checkRedis(t *testing.T, r release) {
+	t.Helper()
+	server := redistest.New(t, redistest.Options{})
+	client := server.Client()
+	defer client.Close()
+	if err := client.Do(t.Context(), "XADD", "events", "*", "data", "event").Err(); err != nil {
+		t.Fatal(err)
+	}
+	env := []string{"REDELIVER_REDIS_URL=" + server.URL()}
+	r.checkState(t, "redis", env)
+	r.checkCommands(t, "redis", env, []string{"--redis"}, openRedis(server.URL()))
+	r.checkWaitingRetry(t, server)
+}
+
+func TestStateOfShards(t *testing.T) {
+	t.Parallel()
+	broker := rmqtest.Shared(t)
+	ca66f50.checkState(t, "rabbitmq-shards", reach(t, broker, "compat-shards"))
+}
+
+func TestStateOfBrokerDelayed(t *testing.T) {
+	t.Parallel()
+	if b := rmqtest.Shared(t); !rmqtest.HasVersion(b, "4.3") {
+		testtier.Full(t) // make test-newest runs it
+	}
+	ca66f50.checkState(t, "rabbitmq-delayed", reach(t, rmqtest.AtLeast(t, "4.3"), "compat-delayed"))
+}
+
+func TestStateOnSQS(t *testing.T) {
+	t.Parallel()
+	serveAt(t, sqsAddress, sqstest.Local(t).Endpoint())
+	env := []string{
+		"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_REGION=us-east-1",
+		"AWS_ENDPOINT_URL=http://" + sqsAddress, "AWS_EC2_METADATA_DISABLED=true",
+	}
+	eachRelease(t, func(t *testing.T, r release) {
+		r.checkState(t, "sqs", env)
+		if r.since(b90bff2) {
+			prefix := load(t, r.manifest("sqs", "payments")).Topic()
+			r.checkCommands(t, "sqs", env, []string{"--sqs", "--name-prefix", prefix}, openSQS())
+		}
+	})
+}
+
+// reach makes the vhost that the state names, and returns the environment that leads the provider to the broker.
+func reach(t *testing.T, broker *rmqtest.Broker, vhost string) []string {
+	t.Helper()
+	path := "/api/vhosts/" + vhost
+	rmqtest.WaitFor(t, func() (bool, string) { // a busy broker may time out, and is asked again
+		status, answer := rmqtest.Request(t, broker, http.MethodPut, path, struct{}{})
+		return status < http.StatusMultipleChoices, string(answer)
+	})
+	t.Cleanup(func() { rmqtest.Request(t, broker, http.MethodDelete, path, nil) })
+	all := map[string]string{"configure": ".*", "write": ".*", "read": ".*"}
+	if status, answer := rmqtest.Request(t, broker, http.MethodPut, "/api/permissions/"+vhost+"/"+broker.Username(), all); status >= http.StatusMultipleChoices {
+		t.Fatalf("permissions in %s: %d %s", vhost, status, answer)
+	}
+	return rabbitMQEnv(broker)
+}
+
+func rabbitMQEnv(broker *rmqtest.Broker) []string {
+	return []string{
+		"REDELIVER_RABBITMQ_ENDPOINTS=" + broker.ManagementURL(),
+		"REDELIVER_RABBITMQ_AMQP_ENDPOINTS=amqp://" + broker.Address(),
+		"REDELIVER_RABBITMQ_USERNAME=" + broker.Username(), "REDELIVER_RABBITMQ_PASSWORD=" + broker.Password(),
+	}
+}
+
+// serveAt passes requests on from a fixed address. Another run of the tests may have it, and is waited for.
+func serveAt(t *testing.T, address, target string) {
+	t.Helper()
+	to, err := url.Parse(target)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var listener net.Listener
+	rmqtest.WaitFor(t, func() (bool, string) {
+		listener, err = net.Listen("tcp", address)
+		return err == nil, fmt.Sprint(err)
+	})
+	server := &http.Server{Handler: &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(to) }}}
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(func() { _ = server.Close() })
+}
+
+// checkState makes the objects of a release's configuration with this provider, which has to give the same manifests, and
+// has it plan on the release's state, which has to find nothing to do.
+func (r release) checkState(t *testing.T, name string, env []string) {
+	t.Helper()
+	now := r.newWorkspace(t, name, env)
+	now.must("apply", "-auto-approve")
+	manifests := now.manifests()
+	if len(manifests) == 0 {
+		t.Fatal("the configuration has no output manifests")
+	}
+	if r.updating() {
+		write(t, r.fixture(name, "state.json"), read(t, filepath.Join(now.dir, "terraform.tfstate")))
+		for topic, text := range manifests {
+			write(t, r.fixture(name, "manifests", topic+".json"), []byte(text))
+		}
+	}
+	for topic, text := range manifests {
+		if old := string(read(t, r.fixture(name, "manifests", topic+".json"))); text != old {
+			r.broken(t, "the manifest of %s in %s changed, from\n%s\nto\n%s", topic, name, old, text)
+		}
+	}
+	then := r.newWorkspace(t, name, env)
+	write(t, filepath.Join(then.dir, "terraform.tfstate"), read(t, r.fixture(name, "state.json")))
+	if out, err := then.run("plan", "-detailed-exitcode"); err != nil {
+		r.broken(t, "their state of %s is not up to date with the same configuration: %v\n%s", name, err, out)
+	}
+}
+
+// workspace is a directory in which Terraform runs with this provider.
+type workspace struct {
+	t         *testing.T
+	terraform string
+	dir       string
+	env       []string
+}
+
+func (r release) newWorkspace(t *testing.T, name string, env []string) *workspace {
+	t.Helper()
+	terraform := os.Getenv("TF_ACC_TERRAFORM_PATH")
+	if os.Getenv("TF_ACC") == "" || terraform == "" {
+		t.Skip("no TF_ACC or no TF_ACC_TERRAFORM_PATH: run make test")
+	}
+	program, err := buildPrograms()
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &workspace{t: t, terraform: terraform, dir: t.TempDir()}
+	write(t, filepath.Join(w.dir, "main.tf"), read(t, r.fixture(name, "main.tf")))
+	rc := filepath.Join(w.dir, "cli.tfrc")
+	write(t, rc, fmt.Appendf(nil, "provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", program))
+	w.env = append(environment(), "TF_CLI_CONFIG_FILE="+rc, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "AWS_EC2_METADATA_DISABLED=true")
+	w.env = append(w.env, env...)
+	return w
+}
+
+// environment is the tests' own without what configures the programs under test.
+func environment() []string {
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return strings.HasPrefix(variable, "REDELIVER_") || strings.HasPrefix(variable, "TF_") || strings.HasPrefix(variable, "AWS_")
+	})
+}
+
+func (w *workspace) run(command string, args ...string) (string, error) {
+	cmd := exec.CommandContext(w.t.Context(), w.terraform, append([]string{command, "-no-color"}, args...)...)
+	cmd.Dir, cmd.Env = w.dir, w.env
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (w *workspace) must(command string, args ...string) {
+	w.t.Helper()
+	if out, err := w.run(command, args...); err != nil {
+		w.t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+}
+
+// manifests are the output of that name.
+func (w *workspace) manifests() map[string]string {
+	w.t.Helper()
+	var state struct {
+		Outputs struct {
+			Manifests struct {
+				Value map[string]string `json:"value"`
+			} `json:"manifests"`
+		} `json:"outputs"`
+	}
+	if err := json.Unmarshal(read(w.t, filepath.Join(w.dir, "terraform.tfstate")), &state); err != nil {
+		w.t.Fatal(err)
+	}
+	return state.Outputs.Manifests.Value
+}
+
+// programs is where the programs under test are built, once for all tests.
+var programs string
+
+func TestMain(m *testing.M) {
+	os.Exit(func() int {
+		var err error
+		if programs, err = os.MkdirTemp("", "redeliver-compat-"); err != nil {
+			panic(err)
+		}
+		defer os.RemoveAll(programs)
+		rmqtest.AtOnce(6)
+		return m.Run()
+	}())
+}
+
+// buildPrograms returns the directory that has the provider and the command.
+var buildPrograms = sync.OnceValues(func() (string, error) {
+	out, err := exec.CommandContext(context.Background(), "go", "build", "-o", programs+"/", "../../..", "../../../cmd/redeliver").CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("building the programs: %w\n%s", err, out)
+	}
+	return programs, nil
+})

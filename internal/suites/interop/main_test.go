@@ -1,0 +1,91 @@
+package interop_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+)
+
+const envInterop = "REDELIVER_TEST_INTEROP"
+
+func TestMain(m *testing.M) {
+	rmqtest.AtOnce(4)
+	m.Run()
+}
+
+// parallel starts every test. It skips the test outside "make test-interop", because the libraries take minutes to
+// download and build.
+func parallel(t *testing.T) {
+	t.Helper()
+	if os.Getenv(envInterop) == "" {
+		t.Skipf("no %s: run make test-interop", envInterop)
+	}
+	t.Parallel()
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// built returns a function that calls build once, with a directory in the user's cache that outlives the test run.
+// build returns the command line of its program.
+func built(name string, build func(cache string) ([]string, error)) func(*testing.T, ...string) []string {
+	once := sync.OnceValues(func() ([]string, error) {
+		cache, err := os.UserCacheDir()
+		if err != nil {
+			return nil, err
+		}
+		cache = filepath.Join(cache, "redeliver", "interop", name)
+		if err := os.MkdirAll(cache, 0o750); err != nil {
+			return nil, err
+		}
+		return build(cache)
+	})
+	return func(t *testing.T, args ...string) []string {
+		t.Helper()
+		command, err := once()
+		must(t, err)
+		return append(command[:len(command):len(command)], args...)
+	}
+}
+
+// pythonConsumer installs the requirements of a consumer.py in testdata.
+func pythonConsumer(name string) func(*testing.T, ...string) []string {
+	return built(name, func(cache string) ([]string, error) {
+		script, err := filepath.Abs("testdata/" + name + "/consumer.py")
+		if err != nil {
+			return nil, err
+		}
+		if err := tool("python3", "-m", "venv", cache); err != nil {
+			return nil, err
+		}
+		python := filepath.Join(cache, "bin", "python")
+		return []string{python, script}, tool(python, "-m", "pip", "install", "-r", "testdata/"+name+"/requirements.txt")
+	})
+}
+
+// tool runs a build tool in this package's directory.
+func tool(name string, args ...string) error {
+	if out, err := exec.CommandContext(context.Background(), name, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s %q: %w\n%s", name, args, err, out)
+	}
+	return nil
+}
+
+// product builds the provider and the command, and returns their directory.
+var product = sync.OnceValues(func() (string, error) {
+	dir, err := filepath.Abs("../../../bin/interop")
+	if err != nil {
+		return "", err
+	}
+	return dir, tool("go", "build", "-o", dir+"/", "../../..", "../../../cmd/redeliver")
+})

@@ -1,0 +1,195 @@
+// Package chaos tests that no message is lost or stuck while consumer processes are killed and the broker fails. A broker's
+// tests call [Run], and have a second test that only calls [Consume].
+package chaos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+const (
+	// perRound is how many messages are published at a time. Each round kills a consumer.
+	perRound   = 500
+	fullRounds = 20
+	consumers  = 2
+	patience   = 5 * time.Minute
+	// ackedPrefix starts the line that a consumer prints before it acks a message.
+	ackedPrefix = "acked "
+)
+
+// Setup is a provisioned topic with a dead-letter and a parked queue.
+type Setup struct {
+	// Consumer is the name of the test that calls [Consume]. It connects to URL.
+	Consumer, URL string
+	Manifest      redeliver.Manifest
+	Publisher     redeliver.Publisher
+	// Rounds makes a shorter run. The default is 20, for 10,000 messages.
+	Rounds int
+	// Faults are spread over the run. Each returns when the broker has recovered.
+	Faults []func()
+	// Left counts the messages that the work queue still has.
+	Left func() (int, error)
+	// Failed returns the messages in the dead-letter and parked queues.
+	Failed func() []redeliver.Message
+}
+
+// Run publishes the messages during the faults, and checks by id that each was acked, dead-lettered or parked.
+func Run(t *testing.T, s Setup) {
+	f := &fleet{t: t, setup: s, dir: t.TempDir()}
+	f.check(errors.Join(os.WriteFile(filepath.Join(f.dir, "url"), []byte(s.URL), 0o600), os.WriteFile(filepath.Join(f.dir, "manifest"), s.Manifest.Bytes(), 0o600)))
+	for range consumers {
+		f.start()
+	}
+	faults, rounds := s.Faults, cmp.Or(s.Rounds, fullRounds)
+	messages := rounds * perRound
+	for round := range rounds {
+		before := len(f.acked())
+		published := make(chan error, 1)
+		go func() { published <- s.Publisher.Publish(t.Context(), batch(round)...) }()
+		f.await("a consumer acks", func() bool { return len(f.acked()) > before })
+		if len(faults) > 0 && (round+1)%(rounds/(len(s.Faults)+1)) == 0 {
+			faults[0]()
+			faults = faults[1:]
+		}
+		f.all[len(f.all)-consumers].Stop(os.Kill)
+		f.start()
+		f.check(<-published)
+	}
+	f.await("the work queue is empty", func() bool { left, err := s.Left(); return left == 0 && err == nil })
+
+	ends, acked, failed := map[string]int{}, f.acked(), s.Failed()
+	for _, id := range acked {
+		ends[id]++
+	}
+	for _, m := range failed {
+		if ends[m.ID]++; string(m.Body) != m.ID {
+			t.Errorf("message %q has the body %q", m.ID, m.Body)
+		}
+	}
+	var lost []int
+	for i := range messages {
+		if ends[strconv.Itoa(i)] == 0 {
+			lost = append(lost, i)
+		}
+	}
+	if len(lost) > 0 || len(ends) != messages {
+		t.Errorf("%d ids ended, and %d are lost: %v", len(ends), len(lost), lost[:min(len(lost), 50)])
+	}
+	t.Logf("%d messages, %d consumer kills, %d broker faults: %d acked, %d dead-lettered or parked, %d duplicates, %d lost",
+		messages, rounds, len(s.Faults), len(acked), len(failed), len(acked)+len(failed)-len(ends), len(lost))
+}
+
+func batch(round int) []redeliver.Outgoing {
+	out := make([]redeliver.Outgoing, perRound)
+	for i := range out {
+		id := strconv.Itoa(round*len(out) + i)
+		out[i] = redeliver.Outgoing{ID: id, Body: []byte(id)}
+	}
+	return out
+}
+
+// fleet is all consumer processes, the running ones last.
+type fleet struct {
+	t     *testing.T
+	setup Setup
+	dir   string
+	all   []*testproc.Process
+}
+
+func (f *fleet) check(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *fleet) start() {
+	program, err := os.Executable()
+	f.check(err)
+	p, err := testproc.Start(filepath.Join(f.dir, strconv.Itoa(len(f.all))+".log"), program, "-test.run=^"+f.setup.Consumer+"$", "--", f.dir)
+	f.check(err)
+	f.t.Cleanup(func() { p.Stop(os.Kill) })
+	f.all = append(f.all, p)
+}
+
+// acked lists the id of every ack.
+func (f *fleet) acked() (ids []string) {
+	for _, p := range f.all {
+		for line := range strings.Lines(p.Log()) {
+			if id, ok := strings.CutPrefix(line, ackedPrefix); ok {
+				ids = append(ids, strings.TrimSpace(id))
+			}
+		}
+	}
+	return ids
+}
+
+func (f *fleet) await(what string, holds func() bool) {
+	f.t.Helper()
+	for deadline := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			left, err := f.setup.Left()
+			log := f.all[len(f.all)-1].Log()
+			f.t.Fatalf("waited %s until %s; %d messages are left (%v); the last consumer printed\n%s", patience, what, left, err, log[max(0, len(log)-2000):])
+		}
+	}
+}
+
+// Open opens a consumer on a broker.
+type Open func(ctx context.Context, url string, m redeliver.Manifest, cfg redeliver.Config, handler redeliver.Handler) (redeliver.Runner, error)
+
+// Consume is a consumer process, which runs until it is killed. It skips the test unless [Run] started it.
+func Consume(t *testing.T, open Open) {
+	if flag.NArg() != 1 {
+		t.Skip("runs only as a process of the chaos test")
+	}
+	url, err := os.ReadFile(filepath.Join(flag.Arg(0), "url"))
+	m, manifestErr := redeliver.LoadManifest(filepath.Join(flag.Arg(0), "manifest"))
+	if err := errors.Join(err, manifestErr); err != nil {
+		t.Fatal(err)
+	}
+	cfg := redeliver.Config{Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))}
+	for ; ; time.Sleep(100 * time.Millisecond) {
+		c, err := open(t.Context(), string(url), m, cfg, redeliver.HandlerFunc(handle))
+		if err == nil {
+			err = c.Run(t.Context())
+		}
+		fmt.Println(err)
+	}
+}
+
+var errRandom = errors.New("random failure")
+
+//nolint:gosec // the outcomes are no secret
+func handle(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+	time.Sleep(rand.N(2 * time.Millisecond))
+	switch n := rand.N(100); {
+	case n < 25:
+		return redeliver.Retry(errRandom)
+	case n < 30:
+		return redeliver.RetryAfter(rand.N(time.Second), errRandom)
+	case n < 40:
+		return redeliver.Defer()
+	case n < 45:
+		return redeliver.Reject(errRandom)
+	case n < 48:
+		return redeliver.Park(errRandom)
+	default:
+		fmt.Println(ackedPrefix + m.ID)
+		return redeliver.Ack()
+	}
+}

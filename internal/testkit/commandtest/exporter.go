@@ -1,0 +1,81 @@
+package commandtest
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+)
+
+// Exporter is a running "redeliver status --listen".
+type Exporter struct {
+	Cmd     *exec.Cmd
+	Address string
+	shell   *Shell
+	log     string
+}
+
+// Listen starts an exporter with further arguments.
+func (f *Shell) Listen(args string) *Exporter {
+	f.T.Helper()
+	return f.ListenWith(f.Command("status " + args))
+}
+
+// ListenWith starts a status command as an exporter.
+func (f *Shell) ListenWith(cmd *exec.Cmd) *Exporter {
+	f.T.Helper()
+	ports, err := testproc.Ports(1)
+	f.Must(err)
+	log, err := os.CreateTemp(f.Dir, "exporter")
+	f.Must(err)
+	defer log.Close()
+	e := &Exporter{Cmd: cmd, Address: fmt.Sprint("127.0.0.1:", ports[0]), shell: f, log: log.Name()}
+	e.Cmd.Args = append(e.Cmd.Args, "--interval=500ms", "--listen", e.Address)
+	e.Cmd.Stderr = log
+	f.Must(e.Cmd.Start())
+	f.T.Cleanup(func() { _ = e.Cmd.Wait() }) // the test's context kills it
+	return e
+}
+
+// Get returns a status code, a space and the body, or else the error.
+func (f *Shell) Get(url string) string {
+	r, err := http.NewRequestWithContext(f.T.Context(), http.MethodGet, url, nil)
+	f.Must(err)
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return err.Error()
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	return fmt.Sprintf("%d %s", response.StatusCode, body)
+}
+
+// Await waits until [Shell.Get] of a path has matched each pattern in turn, and returns the last answer.
+func (e *Exporter) Await(path string, patterns ...string) (answer string) {
+	f := e.shell
+	f.T.Helper()
+	deadline := time.Now().Add(2 * time.Minute)
+	for _, pattern := range patterns {
+		for want := regexp.MustCompile("(?m)" + pattern); !want.MatchString(answer); {
+			if time.Now().After(deadline) {
+				log, _ := os.ReadFile(e.log)
+				f.T.Fatalf("%s does not match %s:\n%s\n%s", path, pattern, answer, log[max(0, len(log)-2000):])
+			}
+			f.Must(sleep.For(f.T.Context(), 100*time.Millisecond))
+			answer = f.Get("http://" + e.Address + path)
+		}
+	}
+	return answer
+}
+
+// AwaitBacklog waits until a topic has these counts.
+func (e *Exporter) AwaitBacklog(topic string, due, unsettled int) {
+	e.shell.T.Helper()
+	e.Await("/backlog/"+topic, fmt.Sprintf(`^200 {"backlog":%d,"unsettled":%d,`, due, unsettled))
+}

@@ -1,0 +1,339 @@
+package consumersearch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Broker is a scenario's topic on a broker.
+type Broker interface {
+	Publish(msgs ...redeliver.Message) error
+	// Open opens a consumer with connections of its own.
+	Open(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (Instance, error)
+	// Failed returns the dead letters that it has not returned before, or all of them.
+	Failed() ([]redeliver.Message, error)
+	Counts() Counts
+}
+
+// Editor is a [Broker] that can cause the fault [Edit].
+type Editor interface {
+	RemoveHoldQueues()
+}
+
+// Counts says what a broker counts as a delivery although no handler has failed. It is the table of exceptions.
+type Counts struct {
+	// Losses is what a kill or a lost connection can cost a message, and Shutdowns what a shutdown can.
+	Losses, Shutdowns int
+	// Deferrals is true if a deferral spends a retry.
+	Deferrals bool
+	// NoHeadroom is true if the broker dead-letters a message, unhandled, after max_retries + 1 deliveries.
+	NoHeadroom bool
+	// LateLosses is true if the long poll of a dead process can still receive a later message.
+	LateLosses bool
+	// Partitions is true if only one instance can get a given message.
+	Partitions bool
+}
+
+// Instance is a consumer.
+type Instance interface {
+	Run(ctx context.Context) error
+	Health() redeliver.Health
+	Stats() redeliver.Stats
+	// Disconnect cuts its connections, and Kill also refuses new ones.
+	Disconnect()
+	Kill()
+}
+
+// Holder is an [Instance] whose broker tells what it has delivered to it.
+type Holder interface {
+	Unacked() (messages, bytes int)
+}
+
+// run is a scenario in progress.
+type run struct {
+	Scenario
+	broker Broker
+	start  time.Time
+	// slack is added to time limits on a real clock.
+	slack time.Duration
+	// stopped ends with the run.
+	stopped context.Context //nolint:containedctx // it is the run's lifetime
+	fleet   sync.WaitGroup
+
+	mu        sync.Mutex
+	processes []*process
+	entries   []*entry
+	byID      map[string]*entry
+	calls     []call
+	early     []early
+	dead      map[string]bool
+	outageEnd time.Duration
+	// faults are the times at which sessions ended.
+	faults []time.Duration
+	faultCounts
+	// failing is when every message of some process was last seen to fail.
+	failing time.Duration
+	// edited is true once the hold queues are gone.
+	edited bool
+	// stopping counts the shutdowns in progress. They can still meet a new message.
+	stopping   int
+	violations map[string]string
+}
+
+// faultCounts counts the ends of sessions. losses and shutdowns are the injected ones, crashes those of messages, and
+// timeouts all that a consumer has noticed.
+type faultCounts struct{ losses, shutdowns, crashes, timeouts int }
+
+// process is one life of an instance. The run's lock guards its counters.
+type process struct {
+	run      *run
+	instance Instance
+	stop     context.CancelFunc
+	// dead is closed when it is killed or has shut down.
+	dead   chan struct{}
+	killed bool
+
+	running int
+	// freeSince is since when it has had a free worker. draining is true during its shutdown.
+	freeSince time.Duration
+	draining  bool
+	// failures counts the failures since the last success, from failingSince to failed. moved is the last start or end.
+	failures                    int
+	failingSince, failed, moved time.Duration
+	// disconnected is its last lost connection. The outcome of a call that spans it is discarded.
+	disconnected time.Duration
+}
+
+func (r *run) now() time.Duration { return time.Since(r.start) }
+
+// supervise keeps an instance running.
+func (r *run) supervise(index int) {
+	if index > 0 {
+		sleep(r.stopped, r.ScaleAt)
+	}
+	for r.stopped.Err() == nil {
+		ctx, stop := context.WithCancel(r.stopped)
+		p := &process{run: r, stop: stop, dead: make(chan struct{})}
+		cfg := redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: r.onEvent}
+		if r.Topic.Sequenced && r.Version != "" {
+			cfg.Sequence = &redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}
+		}
+		instance, err := r.broker.Open(ctx, cfg, p)
+		if err == nil {
+			r.mu.Lock()
+			p.instance, p.freeSince, r.processes[index] = instance, r.now(), p
+			r.mu.Unlock()
+			_ = instance.Run(ctx) // a handler that hangs is a DrainError
+			p.exit()
+		}
+		stop()
+		sleep(r.stopped, 200*ms)
+	}
+}
+
+// onEvent counts the sessions that end, and the requeues that the consumer timeout forces.
+func (r *run) onEvent(e redeliver.Event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case e.Kind == redeliver.EventDisconnected:
+		r.faults, r.timeouts = append(r.faults, r.now()), r.timeouts+1
+	case e.Kind == redeliver.EventHandedBack && !errors.Is(e.Err, redeliver.ErrDraining) &&
+		!errors.Is(e.Err, redeliver.ErrLeaseLost) && r.now() >= topology.InPlaceBound(topology.DefaultConsumerTimeout):
+		r.byID[fmt.Sprint(e.Message.Headers[idHeader])].timeouts++
+	}
+}
+
+// kill ends the process without a shutdown.
+func (p *process) kill() {
+	p.run.mu.Lock()
+	p.run.crashes++
+	p.run.mu.Unlock()
+	p.exit()
+	p.stop()
+}
+
+func (p *process) exit() {
+	p.run.mu.Lock()
+	first := !p.killed
+	p.killed = true
+	p.run.faults = append(p.run.faults, p.run.now())
+	p.run.mu.Unlock()
+	if first {
+		p.instance.Kill()
+		close(p.dead)
+	}
+}
+
+// live returns an instance's process, after waiting for its restart. It returns nil at the end of the run.
+func (r *run) live(index int) *process {
+	for {
+		r.mu.Lock()
+		p := r.processes[index]
+		alive := p != nil && !p.killed
+		r.mu.Unlock()
+		if alive {
+			return p
+		}
+		if !sleep(r.stopped, 100*ms) {
+			return nil
+		}
+	}
+}
+
+// inject causes a fault.
+func (r *run) inject(f Fault) {
+	if f.Kind == Edit {
+		if editor, ok := r.broker.(Editor); ok && (r.Topic.Strategy == "republish" || r.Topic.Strategy == "hybrid") {
+			r.mu.Lock()
+			r.edited = true
+			r.mu.Unlock()
+			editor.RemoveHoldQueues()
+		}
+		return
+	}
+	if f.Kind == Outage {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.outageEnd = max(r.outageEnd, r.now()+f.Lasts)
+		return
+	}
+	for index := range r.Instances {
+		if f.Kind != Deploy && index != f.Instance {
+			continue
+		}
+		p := r.live(index)
+		if p == nil {
+			return
+		}
+		r.mu.Lock()
+		if r.faults = append(r.faults, r.now()); f.Kind == Deploy {
+			r.shutdowns++
+			r.stopping++
+			p.draining = true
+		} else {
+			r.losses++
+			p.failures, p.disconnected = 0, r.now()
+		}
+		r.mu.Unlock()
+		switch f.Kind {
+		case Disconnect:
+			p.instance.Disconnect()
+		case Kill:
+			p.exit()
+			p.stop()
+		default:
+			p.stop()
+			<-p.dead
+			r.mu.Lock()
+			r.stopping--
+			r.mu.Unlock()
+			r.live(index)
+		}
+	}
+}
+
+// mostCrashes ends a scenario whose crashes do not.
+const mostCrashes = 300
+
+// play runs the scenario until every message has ended, or for the time limit.
+func (r *run) play(limit time.Duration) error {
+	var stop context.CancelFunc
+	r.stopped, stop = context.WithCancel(context.Background())
+	defer func() {
+		stop()
+		r.fleet.Wait()
+	}()
+	r.start, r.processes = time.Now(), make([]*process, r.Instances)
+	for index := range r.Instances {
+		r.fleet.Go(func() { r.supervise(index) })
+	}
+	for _, f := range r.Faults {
+		r.fleet.Go(func() {
+			if sleep(r.stopped, f.At) {
+				r.inject(f)
+			}
+		})
+	}
+	bursts := slices.SortedStableFunc(slices.Values(r.Bursts), func(a, b Burst) int { return cmp.Compare(a.At, b.At) })
+	for {
+		for ; len(bursts) > 0 && bursts[0].At <= r.now(); bursts = bursts[1:] {
+			if err := r.publish(bursts[0]); err != nil {
+				return fmt.Errorf("publishing: %w", err)
+			}
+		}
+		r.sample()
+		r.mu.Lock()
+		crashLoop := r.crashes > mostCrashes
+		r.mu.Unlock()
+		if ended, err := r.ended(); err != nil || ended && len(bursts) == 0 || r.now() > limit || crashLoop {
+			return err
+		}
+		pause := max(250*ms, r.now()/50)
+		if len(bursts) > 0 {
+			pause = min(pause, bursts[0].At-r.now())
+		}
+		time.Sleep(pause)
+	}
+}
+
+// ended reports whether every message is acked or dead-lettered.
+func (r *run) ended() (bool, error) {
+	failed, err := r.broker.Failed()
+	if err != nil {
+		return false, fmt.Errorf("reading the dead letters: %w", err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range failed {
+		if id := fmt.Sprint(m.Headers[idHeader]); !r.dead[id] {
+			r.dead[id], r.byID[id].after = true, r.faultCounts
+		}
+	}
+	return !slices.ContainsFunc(r.entries, func(e *entry) bool { return !e.acked && !r.dead[e.id] }), nil
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// fixedCounts has the brokers whose exceptions do not depend on the topic.
+var fixedCounts = map[string]Counts{
+	"sqs":   {Losses: 1, Shutdowns: 1, Deferrals: true, NoHeadroom: true, LateLosses: true},
+	"nats":  {Losses: 1, Shutdowns: 1},
+	"redis": {Losses: 1},
+	"kafka": {Partitions: true},
+}
+
+// CountsOf returns the exceptions of a scenario's topic.
+func CountsOf(s Scenario) Counts {
+	if counts, ok := fixedCounts[s.Topic.Broker]; ok {
+		counts.NoHeadroom = counts.NoHeadroom && s.Topic.DeadLetterVia != "send"
+		return counts
+	}
+	inPlace := s.Topic.Strategy != "republish" && s.Topic.Strategy != "dead_letter_loop"
+	switch {
+	case s.Topic.QueueType == "classic" || !inPlace:
+		return Counts{}
+	case s.Version == "4.3":
+		return Counts{Losses: 1}
+	default:
+		return Counts{Losses: 1, Shutdowns: 1}
+	}
+}

@@ -1,0 +1,109 @@
+package consumersearch
+
+import (
+	"context"
+	"log/slog"
+	"strconv"
+	"sync"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// Consumer is a consumer of any broker.
+type Consumer interface {
+	Run(ctx context.Context) error
+	Close() error
+	Health() redeliver.Health
+	Stats() redeliver.Stats
+}
+
+// Topic is a scenario's topic on a real broker.
+type Topic struct {
+	// Address is the broker's host and port. Open connects to another one, that of a proxy.
+	Address    string
+	Open       func(ctx context.Context, address string, cfg redeliver.Config, h redeliver.Handler) (Consumer, error)
+	HandleDead func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (Consumer, error)
+	Publisher  redeliver.Publisher
+}
+
+// Retry returns the retry policy of a scenario's topic.
+func (s Scenario) Retry() topology.RetryPolicy {
+	t := s.Topic
+	return topology.RetryPolicy{
+		Strategy: topology.Strategy(t.Strategy), MaxRetries: s.maxRetries(), Delays: t.Delays, DelayMin: t.DelayMin,
+		DelayMax: t.DelayMax, HoldFrom: t.HoldFrom, Jitter: topology.DefaultJitter,
+	}
+}
+
+// OnReal runs scenarios on a real broker. version is that of RabbitMQ. A failure is not shrunk, because a run is slow.
+func OnReal(t *testing.T, broker string, provision func(*testing.T, Scenario) Topic, version ...string) {
+	t.Helper()
+	for _, seed := range Seeds(t, testtier.Size(2, 30)) {
+		t.Run("seed="+strconv.Itoa(seed), func(t *testing.T) {
+			t.Parallel()
+			s := Generator(Real(), broker, version...).Example(seed)
+			b := &realBroker{Topic: provision(t, s), counts: CountsOf(s), t: t}
+			dead, err := b.HandleDead(t.Context(), redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, b.collect)
+			if err != nil {
+				t.Fatal(err)
+			}
+			go func() { _ = dead.Run(t.Context()) }()
+			defer dead.Close()
+			if violations := Play(s, b, false); len(violations) > 0 {
+				t.Error(Describe(s, violations))
+			}
+		})
+	}
+}
+
+type realBroker struct {
+	Topic
+	counts Counts
+	t      *testing.T
+
+	mu     sync.Mutex
+	failed []redeliver.Message
+}
+
+func (b *realBroker) Counts() Counts { return b.counts }
+
+func (b *realBroker) Publish(msgs ...redeliver.Message) error {
+	outgoing := make([]redeliver.Outgoing, len(msgs))
+	for i, m := range msgs {
+		outgoing[i] = redeliver.Outgoing{ID: m.ID, Body: m.Body, Headers: m.Headers}
+	}
+	return b.Publisher.Publish(b.t.Context(), outgoing...)
+}
+
+func (b *realBroker) collect(_ context.Context, m *redeliver.DeadMessage) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.failed = append(b.failed, m.Message)
+	return nil
+}
+
+func (b *realBroker) Failed() (failed []redeliver.Message, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	failed, b.failed = b.failed, nil
+	return failed, nil
+}
+
+func (b *realBroker) Open(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (Instance, error) {
+	p, err := newProxy(ctx, b.Address)
+	if err != nil {
+		return nil, err
+	}
+	c, err := b.Topic.Open(ctx, p.listener.Addr().String(), cfg, h)
+	if err != nil {
+		p.Kill()
+		return nil, err
+	}
+	return struct {
+		Consumer
+		*proxy
+	}{c, p}, nil
+}

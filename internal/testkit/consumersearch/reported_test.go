@@ -1,0 +1,142 @@
+package consumersearch
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
+)
+
+// reported returns faults that users or the search have found, each on every broker that it applies to.
+func reported() map[string]Scenario {
+	const s, m = time.Second, time.Minute
+	type scene struct {
+		maxRetries, instances int
+		bursts                []Burst
+		faults                []Fault
+		delays                []time.Duration
+		strategy              string
+		rabbitMQ, sequenced   bool
+		scaleAt               time.Duration
+	}
+	deploys := func(n int, every time.Duration) (faults []Fault) {
+		for i := range n {
+			faults = append(faults, Fault{At: time.Duration(i+1) * every, Kind: Deploy})
+		}
+		return faults
+	}
+	var fewInvalid []Burst
+	for range 20 {
+		fewInvalid = append(fewInvalid, Burst{At: s, N: 49, Kind: Healthy, Takes: ms}, Burst{At: s, N: 1, Kind: Invalid, Takes: ms})
+	}
+	outage := []Fault{{Kind: Outage, Lasts: 10 * m}}
+	scenes := map[string]scene{
+		"healthy messages behind 1,000 bad ones": {bursts: []Burst{{N: 1000, Kind: Bad, Takes: ms}, {N: 100, Kind: Healthy, Takes: ms}}},
+		"healthy messages behind slow failures":  {bursts: []Burst{{N: 60, Kind: Bad, Takes: 15 * s}, {N: 1, Kind: Healthy, Takes: ms}}},
+		"rejects in an outage":                   {bursts: fewInvalid, faults: outage},
+		"large bodies in an outage": {
+			bursts: []Burst{{At: s, N: 2000, Kind: Healthy, Takes: ms, Size: 256 << 10}}, faults: outage, rabbitMQ: true,
+		},
+		"a slow crash among slow handlers": {bursts: []Burst{
+			{N: 1, Kind: Crashes, Takes: 12 * s}, {N: 100, Kind: Healthy, Takes: 15 * s},
+		}},
+		"a slower crash in four instances": {instances: 4, bursts: []Burst{
+			{N: 40, Kind: Healthy, Takes: 3 * m}, {N: 1, Kind: Crashes, Takes: 2 * m}, {N: 100, Kind: Healthy, Takes: 3 * m},
+		}},
+		"a handler that hangs":       {bursts: []Burst{{N: 1, Kind: Hangs}, {At: 5 * time.Hour, N: 10, Kind: Healthy, Takes: ms}}, rabbitMQ: true},
+		"a handler that never ends":  {bursts: []Burst{{N: 1, Kind: Deaf}, {At: 5 * time.Hour, N: 10, Kind: Healthy, Takes: ms}}, rabbitMQ: true},
+		"a shutdown without retries": {maxRetries: redeliver.NoRetries, bursts: []Burst{{N: 8, Kind: Healthy, Takes: m}}, faults: deploys(1, s)},
+		"a short delay behind slow handlers": {bursts: []Burst{
+			{N: 72, Kind: Asks, Takes: 3 * m, Times: 1, Delay: 2 * s},
+		}},
+		"rolling deploys in an outage": {
+			maxRetries: 3, instances: 4, bursts: []Burst{{At: s, N: 1000, Kind: Healthy, Takes: ms}}, faults: append(deploys(2, m), outage...),
+		},
+		"restarts during a long deferral": {
+			bursts: []Burst{{N: 20, Kind: Defers, Takes: ms, Times: 1, Delay: 15 * m}}, faults: deploys(6, m),
+		},
+		"a crash among slow failures": {delays: []time.Duration{5 * s, 30 * s, 2 * m}, bursts: []Burst{
+			{At: 7 * s, N: 1, Kind: Crashes, Takes: 20 * ms}, {At: s, N: 25, Kind: Bad, Takes: 15 * s},
+		}},
+		"two crashes among slow handlers": {delays: []time.Duration{5 * s, 30 * s, 2 * m}, bursts: []Burst{
+			{N: 30, Kind: Healthy, Takes: 3 * m}, {At: 7 * s, N: 1, Kind: Crashes, Takes: 2 * s}, {At: s, N: 1, Kind: Crashes, Takes: 3 * m},
+		}},
+		"last retries that wait for hours in two instances": {maxRetries: 1, instances: 2, rabbitMQ: true, bursts: []Burst{
+			{At: 40 * s, N: 600, Kind: Bad, Takes: 3 * m}, {At: 15 * m, N: 1, Kind: Healthy, Takes: ms},
+		}},
+		"retries that wait for a day": {maxRetries: 1, strategy: "republish", rabbitMQ: true, bursts: []Burst{
+			{At: 7 * s, N: 600, Kind: Bad, Takes: 3 * m},
+		}},
+		"a new message among the retries of four instances": {
+			instances: 4, faults: outage,
+			bursts: []Burst{{At: 7 * s, N: 300, Kind: Healthy, Takes: ms}, {At: 40 * s, N: 1, Kind: Healthy, Takes: ms}},
+		},
+		"healthy messages after a kill in a flood": {faults: []Fault{{At: 20 * s, Kind: Kill}}, bursts: []Burst{
+			{N: 1000, Kind: Bad, Takes: ms},
+			{At: 22 * s, N: 1, Kind: Healthy, Takes: ms},
+			{At: m, N: 1, Kind: Healthy, Takes: ms},
+		}},
+		"healthy messages after a kill in an early flood": {faults: []Fault{{At: 3 * s, Kind: Kill}}, bursts: []Burst{
+			{N: 1000, Kind: Bad, Takes: 20 * ms}, {At: 4 * s, N: 1, Kind: Healthy, Takes: ms},
+		}},
+		"slow jobs in four instances": {instances: 4, bursts: []Burst{{N: 32, Kind: Healthy, Takes: m}}},
+		"a restart while a slow job waits": {faults: deploys(1, 130*s), bursts: []Burst{
+			{N: 1, Kind: Bad, Takes: 30 * s}, {At: 132 * s, N: 5, Kind: Healthy, Takes: ms},
+		}},
+		"a restart before a slow retry": {faults: deploys(1, 66*s), delays: []time.Duration{5 * s}, bursts: []Burst{
+			{N: 1, Kind: Bad, Takes: 30 * s}, {At: 75 * s, N: 5, Kind: Healthy, Takes: ms},
+		}},
+		"a deploy with 200 waiting retries": {faults: deploys(1, 3*s), bursts: []Burst{
+			{N: 200, Kind: Bad, Takes: ms}, {At: 4 * s, N: 5, Kind: Healthy, Takes: ms},
+		}},
+		"scaling after a quick reject": {instances: 4, scaleAt: 2 * s, bursts: []Burst{
+			{N: 1, Kind: Invalid, Takes: ms}, {At: s, N: 64, Kind: Healthy, Takes: 10 * s},
+		}},
+		"slow jobs right behind quick ones": {instances: 4, scaleAt: 2 * s, bursts: []Burst{
+			{N: 500, Kind: Healthy, Takes: ms}, {N: 64, Kind: Healthy, Takes: 10 * s},
+		}},
+		"a retry beside a bad tenant": {delays: []time.Duration{2 * s}, bursts: []Burst{
+			{N: 100, Kind: Bad, Takes: ms}, {At: 10 * s, N: 1, Kind: Flaky, Times: 2, Takes: ms},
+		}},
+		"a short outage with one retry": {
+			maxRetries: 1, delays: []time.Duration{s}, faults: []Fault{{Kind: Outage, Lasts: 50 * s}},
+			bursts: []Burst{{At: s, N: 300, Kind: Healthy, Takes: ms}},
+		},
+		"a retry after an edit of the delays": {
+			strategy: "republish", faults: []Fault{{Kind: Edit}}, bursts: []Burst{{At: s, N: 5, Kind: Bad, Takes: ms}},
+		},
+		"a retry after half an hour": {bursts: []Burst{{N: 1, Kind: Asks, Times: 2, Delay: 30 * m, Takes: ms}}},
+		"other keys behind one that fails": {sequenced: true, maxRetries: 3, bursts: []Burst{
+			{N: 100, Kind: Flaky, Times: 2, Takes: ms, Key: "a"}, {N: 5, Kind: Healthy, Takes: ms},
+		}},
+		"other keys behind many that fail once": {sequenced: true, bursts: []Burst{
+			{N: 500, Kind: Flaky, Times: 1, Takes: ms}, {N: 5, Kind: Healthy, Takes: ms},
+		}},
+		"other keys behind many that fail": {sequenced: true, maxRetries: 3, bursts: []Burst{
+			{N: 200, Kind: Bad, Takes: ms}, {N: 5, Kind: Healthy, Takes: ms},
+		}},
+	}
+	all := map[string]Scenario{}
+	for name, scene := range scenes {
+		for _, on := range [][2]string{{"rabbitmq", "4.3"}, {"rabbitmq", "3.10"}, {"sqs"}, {"nats"}, {"redis"}, {"kafka"}} {
+			hasHolds := on[1] != "" || on[0] == "kafka"
+			if scene.rabbitMQ && on[1] == "" || !hasHolds && (scene.strategy != "" || scene.sequenced && on[0] != "sqs") {
+				continue
+			}
+			topic := redelivertest.Topic{Broker: on[0], Strategy: scene.strategy, MaxRetries: scene.maxRetries, Delays: Simulated().Tiers}
+			topic.Sequenced = scene.sequenced
+			if scene.delays != nil {
+				topic.Delays = scene.delays
+			}
+			if topic.MaxRetries == 0 {
+				topic.MaxRetries = 10
+			}
+			all[fmt.Sprintf("%s/%s%s", name, on[0], on[1])] = Scenario{
+				Version: on[1], Topic: topic, Instances: max(1, scene.instances), Bursts: scene.bursts, Faults: scene.faults,
+				ScaleAt: scene.scaleAt,
+			}
+		}
+	}
+	return all
+}

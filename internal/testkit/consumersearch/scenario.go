@@ -1,0 +1,253 @@
+package consumersearch
+
+import (
+	"cmp"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
+)
+
+// Scenario is a topic, its messages, and what happens to its consumers. Consumers have the default settings.
+type Scenario struct {
+	// Version is that of RabbitMQ.
+	Version   string
+	Topic     redelivertest.Topic
+	Instances int
+	Bursts    []Burst
+	Faults    []Fault
+	// ScaleAt is when the instances after the first one start.
+	ScaleAt time.Duration
+}
+
+// Kind is what a handler does with a message.
+type Kind string
+
+// The kinds.
+const (
+	Healthy Kind = "healthy"
+	// Flaky fails Times times. Asks does the same with RetryAfter(Delay), and Defers with DeferFor(Delay).
+	Flaky  Kind = "flaky"
+	Asks   Kind = "asks"
+	Defers Kind = "defers"
+	// Bad always fails, and Invalid is rejected.
+	Bad     Kind = "bad"
+	Invalid Kind = "invalid"
+	// Crashes kills the process.
+	Crashes Kind = "crashes"
+	// Hangs waits for its context, and Deaf never returns.
+	Hangs Kind = "hangs"
+	Deaf  Kind = "deaf"
+)
+
+// Burst is messages of one kind that are published together.
+type Burst struct {
+	At   time.Duration
+	N    int
+	Kind Kind
+	// Takes is the time of a handler call, and Size that of a body.
+	Takes time.Duration
+	Size  int
+	Times int
+	Delay time.Duration
+	// Key is the ordering key of all its messages. Without one, each has its own.
+	Key string
+}
+
+// FaultKind is what happens to consumers.
+type FaultKind string
+
+// The faults.
+const (
+	// Deploy restarts each instance in turn.
+	Deploy     FaultKind = "deploy"
+	Kill       FaultKind = "kill"
+	Disconnect FaultKind = "disconnect"
+	// Outage makes every valid message fail for a time.
+	Outage FaultKind = "outage"
+	// Edit changes the topic's delays, so that the hold queues in the consumers' manifest are gone.
+	Edit FaultKind = "edit"
+)
+
+// Fault is one event.
+type Fault struct {
+	At       time.Duration
+	Kind     FaultKind
+	Instance int
+	Lasts    time.Duration
+}
+
+// Scale is the values that scenarios draw from.
+type Scale struct {
+	Takes, Times, Delays, Outages []time.Duration
+	Counts                        []int
+	// Tiers are the topic's delays, and Lease is its lease, ack_wait or visibility timeout.
+	Tiers []time.Duration
+	Lease time.Duration
+	// Virtual allows what takes too long on a real clock: hanging handlers and large bodies.
+	Virtual bool
+}
+
+const ms = time.Millisecond
+
+// Simulated is the scale of the virtual clock.
+func Simulated() Scale {
+	return Scale{
+		Takes:   []time.Duration{ms, 20 * ms, 300 * ms, 2 * time.Second, 15 * time.Second, 3 * time.Minute},
+		Times:   []time.Duration{0, time.Second, 7 * time.Second, 40 * time.Second, 3 * time.Minute, 15 * time.Minute},
+		Delays:  []time.Duration{2 * time.Second, time.Minute, 15 * time.Minute},
+		Outages: []time.Duration{3 * time.Second, time.Minute, 20 * time.Minute},
+		Counts:  []int{1, 5, 30, 100, 600},
+		Tiers:   []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute},
+		Virtual: true,
+	}
+}
+
+// Real is the scale of a real broker.
+func Real() Scale {
+	return Scale{
+		Takes:   []time.Duration{ms, 20 * ms, 300 * ms},
+		Times:   []time.Duration{0, 500 * ms, 2 * time.Second, 4 * time.Second},
+		Delays:  []time.Duration{time.Second, 2 * time.Second},
+		Outages: []time.Duration{time.Second, 4 * time.Second},
+		Counts:  []int{1, 5, 30, 100},
+		Tiers:   []time.Duration{time.Second, 2 * time.Second},
+		Lease:   5 * time.Second,
+	}
+}
+
+// Generator draws scenarios for a broker. versions lists those of RabbitMQ.
+func Generator(scale Scale, broker string, versions ...string) *rapid.Generator[Scenario] {
+	return rapid.Custom(func(t *rapid.T) Scenario {
+		s := Scenario{
+			Topic: redelivertest.Topic{
+				Broker: broker, MaxRetries: pick(t, 3, 10, 1, redeliver.NoRetries), Delays: scale.Tiers, VisibilityTimeout: scale.Lease,
+			},
+			Instances: pick(t, 1, 2, 4),
+		}
+		if len(versions) > 0 {
+			s.Version = pick(t, versions...)
+			s.drawStrategy(t)
+		}
+		for range pick(t, 1, 2, 3, 4) {
+			s.Bursts = append(s.Bursts, s.drawBurst(t, scale))
+		}
+		for range pick(t, 0, 1, 2, 3) {
+			s.Faults = append(s.Faults, Fault{
+				At: pick(t, scale.Times...), Kind: pick(t, Deploy, Kill, Disconnect, Outage),
+				Instance: pick(t, 0, 1, 2, 3) % s.Instances, Lasts: pick(t, scale.Outages...),
+			})
+		}
+		if broker == "sqs" {
+			s.Topic.DeadLetterVia = pick(t, "redrive", "send")
+		}
+		if broker == "kafka" && s.Topic.MaxRetries != redeliver.NoRetries {
+			s.Topic.Strategy = pick(t, "in_place", "in_place", "republish")
+		}
+		if pick(t, true, true, false) {
+			s.drawOrdinaryDay(t, scale)
+		}
+		return s
+	})
+}
+
+var canSequence = map[string]bool{"rabbitmq": true, "sqs": true, "kafka": true}
+
+// drawOrdinaryDay replaces a scenario's crashes and outages by quick and slow jobs, deploys, edits and scaling.
+func (s *Scenario) drawOrdinaryDay(t *rapid.T, scale Scale) {
+	s.ScaleAt = pick(t, scale.Times[:4]...)
+	inPlace := cmp.Or(s.Topic.Strategy, "in_place") == "in_place" && s.Topic.QueueType != "classic"
+	if scale.Virtual && inPlace && canSequence[s.Topic.Broker] {
+		s.Topic.Sequenced = pick(t, true, false, false, false)
+	}
+	for i := range s.Bursts {
+		b := &s.Bursts[i]
+		if b.Kind == Crashes || b.Kind == Hangs || b.Kind == Deaf || b.Kind == Defers && s.Topic.Sequenced {
+			b.Kind, b.N = Healthy, pick(t, scale.Counts...)
+		}
+	}
+	for i := range s.Faults {
+		s.Faults[i].Kind = pick(t, Deploy, Deploy, Edit)
+	}
+}
+
+// pick draws each value about equally often. rapid's own choice prefers the first ones.
+func pick[T any](t *rapid.T, values ...T) T {
+	const mix = 0x9E3779B97F4A7C15
+	n := (rapid.Uint64().Draw(t, "") + 1) * mix
+	return values[(n>>33)%uint64(len(values))]
+}
+
+func (s *Scenario) drawStrategy(t *rapid.T) {
+	topic := &s.Topic
+	topic.QueueType = pick(t, "quorum", "quorum", "classic")
+	defer func() {
+		if topic.QueueType == "classic" && topic.Strategy != "dead_letter_loop" {
+			topic.Convention = "shove"
+		}
+	}()
+	if topic.MaxRetries == redeliver.NoRetries {
+		return
+	}
+	switch topic.Strategy = pick(t, "in_place", "in_place", "republish", "hybrid", "broker_delayed", "dead_letter_loop"); topic.Strategy {
+	case "hybrid":
+		topic.HoldFrom, topic.QueueType = topic.Delays[1], "quorum"
+	case "dead_letter_loop":
+		topic.Delays = topic.Delays[:1]
+	case "broker_delayed":
+		if topic.QueueType = "quorum"; s.Version < "4.3" {
+			topic.Strategy = "in_place"
+			return
+		}
+		topic.DelayMin, topic.DelayMax, topic.Delays = topic.Delays[0], topic.Delays[len(topic.Delays)-1], nil
+	}
+}
+
+func (s *Scenario) drawBurst(t *rapid.T, scale Scale) Burst {
+	b := Burst{
+		At: pick(t, scale.Times...), N: pick(t, scale.Counts...), Takes: pick(t, scale.Takes...),
+		Kind: pick(t, Healthy, Healthy, Healthy, Flaky, Asks, Defers, Bad, Bad, Invalid, Crashes, Hangs, Deaf),
+	}
+	switch b.Kind {
+	case Flaky, Asks, Defers:
+		b.Times, b.Delay = pick(t, 1, 2), pick(t, scale.Delays...)
+	case Crashes:
+		if b.N = 1; s.Topic.QueueType == "classic" { // it counts nothing, so the crashes never end
+			b.Kind = Invalid
+		}
+	case Hangs, Deaf:
+		if b.N = 1; !scale.Virtual || !s.hasConsumerTimeout() {
+			b.Kind = Bad
+		}
+	case Bad:
+		// Their retries run one at a time once nothing else succeeds.
+		if b.N = min(b.N, int(time.Hour/b.Takes)); !scale.Virtual {
+			b.N = min(b.N, 5)
+		}
+	}
+	if scale.Virtual && s.Version != "" && pick(t, true, false, false, false) {
+		b.Size = 256 << 10
+	}
+	return b
+}
+
+// hasConsumerTimeout reports whether the broker takes a delivery back from a handler that hangs.
+func (s *Scenario) hasConsumerTimeout() bool {
+	return s.Version != "" && (s.Version != "4.3" || s.Topic.QueueType != "classic")
+}
+
+func (s *Scenario) maxRetries() int { return max(0, s.Topic.MaxRetries) }
+
+// has reports whether a burst has one of the kinds.
+func (s *Scenario) has(kinds ...Kind) bool {
+	for _, b := range s.Bursts {
+		for _, kind := range kinds {
+			if b.Kind == kind {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,103 @@
+package consumersearch
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Play runs a scenario, and returns its violations by kind. virtual is true on the clock of testing/synctest.
+func Play(s Scenario, b Broker, virtual bool) map[string]string {
+	r := &run{Scenario: s, broker: b, byID: map[string]*entry{}, dead: map[string]bool{}, violations: map[string]string{}}
+	limit := 10 * 24 * time.Hour
+	if !virtual {
+		limit, r.slack = 30*time.Minute, 20*time.Second
+	}
+	if err := r.play(limit); err != nil {
+		return map[string]string{"the search failed": err.Error()}
+	}
+	r.judge()
+	return r.violations
+}
+
+// Seeds returns fixed seeds. With REDELIVER_SEARCH_SCENARIOS it returns that many, from REDELIVER_SEARCH_SEED or a new
+// seed.
+func Seeds(t *testing.T, fixed int) []int {
+	t.Helper()
+	variable := func(name string, fallback int) int {
+		text := os.Getenv("REDELIVER_SEARCH_" + name)
+		if text == "" {
+			return fallback
+		}
+		n, err := strconv.Atoi(text)
+		if err != nil {
+			t.Fatalf("REDELIVER_SEARCH_%s: %v", name, err)
+		}
+		return n
+	}
+	first := 1
+	if n := variable("SCENARIOS", 0); n > 0 {
+		first, fixed = variable("SEED", rand.IntN(1_000_000_000)), n
+		t.Logf("%d scenarios from seed %d", n, first)
+	}
+	seeds := make([]int, fixed)
+	for i := range seeds {
+		seeds[i] = first + i
+	}
+	return seeds
+}
+
+// Shrink returns a smaller scenario for which fails still holds.
+func Shrink(s Scenario, fails func(Scenario) bool) Scenario {
+	for {
+		i := slices.IndexFunc(smaller(s), fails)
+		if i < 0 {
+			return s
+		}
+		s = smaller(s)[i]
+	}
+}
+
+func smaller(s Scenario) (all []Scenario) {
+	try := func(change func(*Scenario)) {
+		next := s
+		next.Bursts, next.Faults = slices.Clone(s.Bursts), slices.Clone(s.Faults)
+		change(&next)
+		all = append(all, next)
+	}
+	for i := range s.Faults {
+		try(func(s *Scenario) { s.Faults = slices.Delete(s.Faults, i, i+1) })
+	}
+	for i, b := range s.Bursts {
+		try(func(s *Scenario) { s.Bursts = slices.Delete(s.Bursts, i, i+1) })
+		if b.N > 1 {
+			try(func(s *Scenario) { s.Bursts[i].N /= 2 })
+		}
+	}
+	return all
+}
+
+// Describe describes a scenario and its violations.
+func Describe(s Scenario, violations map[string]string) string {
+	var text strings.Builder
+	for _, kind := range slices.Sorted(maps.Keys(violations)) {
+		fmt.Fprintf(&text, "%s (%s)\n", kind, violations[kind])
+	}
+	topic := s.Topic
+	fmt.Fprintf(&text, "%s %s %s %s %s, max_retries %d, %d instances\n",
+		topic.Broker, s.Version, topic.QueueType, topic.Strategy, topic.DeadLetterVia, s.maxRetries(), s.Instances)
+	fmt.Fprintf(&text, "scaled at %s, sequenced: %t\n", s.ScaleAt, topic.Sequenced)
+	for _, b := range s.Bursts {
+		fmt.Fprintf(&text, "%+v\n", b)
+	}
+	for _, f := range s.Faults {
+		fmt.Fprintf(&text, "%+v\n", f)
+	}
+	return text.String()
+}

@@ -1,0 +1,166 @@
+// Package kafkatest runs Apache Kafka on loopback for tests, demos and benchmarks. A node takes seconds to start, so
+// tests use [Shared] with topics and groups of their own, unless they kill or reconfigure a node.
+//
+// Every cluster enforces ACLs, and creates no topic by itself. Its plaintext listener makes each client a super user.
+package kafkatest
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+)
+
+// Oldest is the oldest supported version, for [Options.Version].
+const Oldest = "oldest"
+
+// Options configure a cluster.
+type Options struct {
+	// Nodes is the number of nodes, 1 by default. Their ids start at 1. With three, a topic has three replicas by
+	// default and needs two in sync.
+	Nodes int
+	// Version is a version of Kafka, [Oldest], or "" for the one that scripts/kafka.sh selects.
+	Version string
+	// TLS adds the listeners [TLS] and [SASLTLS] with this certificate.
+	TLS *testcert.Pair
+	// MutualTLS makes those listeners demand the same certificate of clients.
+	MutualTLS bool
+	// Properties add to those of server.properties, or replace them.
+	Properties map[string]string
+	// Benchmark gives Java its optimizing compiler and a large heap. The default spares the processor.
+	Benchmark bool
+}
+
+// Listener is a way to connect.
+type Listener string
+
+// The listeners. On Plaintext and TLS every client is a super user.
+const (
+	Plaintext  Listener = "PLAINTEXT"
+	SASL       Listener = "SASL_PLAINTEXT"
+	TLS        Listener = "SSL"
+	SASLTLS    Listener = "SASL_SSL"
+	controller Listener = "CONTROLLER"
+)
+
+// Cluster is one or more nodes, each a broker and a controller.
+type Cluster struct {
+	addresses map[Listener][]string
+	// dir and nodes are empty if another process owns the cluster.
+	dir   string
+	nodes []*node
+	// lifeline is a pipe whose end makes a shell delete the data.
+	lifeline io.Closer
+}
+
+var installing sync.Mutex
+
+func install(ctx context.Context, version string) (jars string, err error) {
+	installing.Lock()
+	defer installing.Unlock()
+	return testproc.Script(ctx, "kafka.sh", version)
+}
+
+// Start starts a cluster and waits until it can serve a consumer group.
+func Start(ctx context.Context, opts Options) (*Cluster, error) {
+	if opts.MutualTLS && opts.TLS == nil {
+		return nil, errors.New("MutualTLS needs a certificate: set TLS too")
+	}
+	jars, err := install(ctx, opts.Version)
+	if err != nil {
+		return nil, err
+	}
+	for try := 0; ; try++ {
+		c := &Cluster{addresses: map[Listener][]string{}}
+		if err = c.start(ctx, jars, opts); err == nil {
+			return c, nil
+		}
+		c.Close()
+		if try == 3 || !errors.Is(err, errPortTaken) {
+			return nil, err
+		}
+	}
+}
+
+func (c *Cluster) start(ctx context.Context, jars string, opts Options) error {
+	count, listeners := max(opts.Nodes, 1), []Listener{Plaintext, SASL, controller}
+	if opts.TLS != nil {
+		listeners = append(listeners, TLS, SASLTLS)
+	}
+	ports, err := testproc.Ports(count * len(listeners))
+	if err != nil {
+		return err
+	}
+	for i, port := range ports {
+		c.addresses[listeners[i/count]] = append(c.addresses[listeners[i/count]], "127.0.0.1:"+strconv.Itoa(port))
+	}
+	if c.dir, err = os.MkdirTemp("", "redeliver-kafka-"); err != nil {
+		return err
+	}
+	clusterID := rand.Text()[:21] + "A" // 16 bytes in base64
+	group, starting := errgroup.WithContext(ctx)
+	for i := range count {
+		n := &node{dir: filepath.Join(c.dir, strconv.Itoa(i+1)), java: javaArgs(jars, opts)}
+		c.nodes = append(c.nodes, n)
+		group.Go(func() error {
+			if err := n.format(starting, clusterID, c.properties(i, opts)); err != nil {
+				return err
+			}
+			return n.start(starting)
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return c.prepare(ctx)
+}
+
+// Addresses are those of a listener, in the order of the nodes.
+func (c *Cluster) Addresses(l Listener) []string { return append([]string(nil), c.addresses[l]...) }
+
+// Address is the plaintext addresses, separated by commas.
+func (c *Cluster) Address() string { return strings.Join(c.addresses[Plaintext], ",") }
+
+// Nodes is the number of nodes.
+func (c *Cluster) Nodes() int { return len(c.addresses[Plaintext]) }
+
+// Config connects as a super user, without TLS and SASL.
+func (c *Cluster) Config() kafkaapi.Config { return kafkaapi.Config{Brokers: c.Addresses(Plaintext)} }
+
+// Kill ends a node like a crash. The others notice within three seconds.
+func (c *Cluster) Kill(id int32) { c.node(id).stop(os.Kill) }
+
+// Stop shuts a node down cleanly.
+func (c *Cluster) Stop(id int32) { c.node(id).stop(os.Interrupt) }
+
+// Restart starts a node that was stopped or killed, with its data and ports. It waits for a majority of the nodes.
+func (c *Cluster) Restart(ctx context.Context, id int32) error { return c.node(id).start(ctx) }
+
+// Log is the output of a node since its last start.
+func (c *Cluster) Log(id int32) string { return c.node(id).running().Log() }
+
+func (c *Cluster) node(id int32) *node {
+	if len(c.nodes) == 0 {
+		panic("kafkatest: other tests use the shared cluster; start one with New")
+	}
+	return c.nodes[id-1]
+}
+
+// Close kills the nodes and deletes their data.
+func (c *Cluster) Close() {
+	for _, n := range c.nodes {
+		n.stop(os.Kill)
+	}
+	_ = os.RemoveAll(c.dir)
+}

@@ -1,0 +1,109 @@
+package kafkatest
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+)
+
+// New starts a cluster that ends with the test. It skips the test under -short.
+func New(t testing.TB, opts Options) *Cluster {
+	t.Helper()
+	skipShort(t)
+	c, err := Start(t.Context(), opts)
+	must(t, err)
+	t.Cleanup(c.Close)
+	return c
+}
+
+// Shared returns the cluster that [EnvBrokers] names, or else one node for all tests of this process. It skips the test
+// under -short. Other tests use the cluster at the same time, so take topics and groups from [Cluster.Name].
+func Shared(t testing.TB) *Cluster {
+	t.Helper()
+	skipShort(t)
+	c, err := shared()
+	must(t, err)
+	return c
+}
+
+func skipShort(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("needs Kafka")
+	}
+}
+
+// Name returns a unique prefix for topics and groups, of lowercase letters and digits. Its topics stay: see
+// [Cluster.Name].
+func Name(t testing.TB) string {
+	t.Helper()
+	return "t" + strings.ToLower(rand.Text()[:10])
+}
+
+// Name returns a unique prefix for topics and groups. Topics that contain it are deleted when the test ends.
+func (c *Cluster) Name(t testing.TB) string {
+	t.Helper()
+	name := Name(t)
+	if len(c.nodes) > 0 {
+		return name // the cluster ends with its test
+	}
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), kafkaapi.RequestTimeout)
+		defer cancel()
+		_ = c.withAdmin(ctx, func(_ *kgo.Client, adm *kadm.Client) error {
+			topics, err := adm.ListTopics(ctx)
+			own := slices.DeleteFunc(topics.Names(), func(topic string) bool { return !strings.Contains(topic, name) })
+			if len(own) > 0 {
+				_, err = adm.DeleteTopics(ctx, own...)
+			}
+			return err
+		})
+	})
+	return name
+}
+
+// Admin connects as a super user until the test ends.
+func (c *Cluster) Admin(t testing.TB, opts ...kgo.Opt) (*kgo.Client, *kadm.Client) {
+	t.Helper()
+	client, err := c.Dial(t.Context(), opts...)
+	must(t, err)
+	t.Cleanup(client.Close)
+	return client, kadm.NewClient(client)
+}
+
+// CreateTopic is [Cluster.AddTopic] for a test.
+func (c *Cluster) CreateTopic(t testing.TB, name string, partitions int32, configs map[string]string) {
+	t.Helper()
+	must(t, c.AddTopic(t.Context(), name, partitions, configs))
+}
+
+// Sync waits until every running node has applied all earlier changes to topics, configs and ACLs. Kafka confirms a
+// change before its brokers show it.
+func (c *Cluster) Sync(t testing.TB) {
+	t.Helper()
+	must(t, c.withAdmin(t.Context(), func(client *kgo.Client, _ *kadm.Client) error {
+		return c.awaitMetadata(t.Context(), client)
+	}))
+}
+
+// User is [Cluster.AddUser] for a test.
+func (c *Cluster) User(t testing.TB, acls ...ACL) kafkaapi.Config {
+	t.Helper()
+	cfg, err := c.AddUser(t.Context(), acls...)
+	must(t, err)
+	return cfg
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,214 @@
+// Package natstest runs private NATS servers on loopback for tests, demos and benchmarks. A server starts in a fraction
+// of a second, so each test has its own.
+package natstest
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+)
+
+// Options configure a server.
+type Options struct {
+	// Nodes is the size of the cluster; 0 is one server.
+	Nodes int
+	// Config and JetStream are added to the configuration file and to its jetstream block.
+	Config, JetStream string
+	// NoUsers leaves authentication to Config. Start then waits only for the server's log.
+	NoUsers bool
+}
+
+// Server is one server or a cluster.
+type Server struct {
+	opts              Options
+	program, dir      string
+	password          string
+	ports, routePorts []int
+
+	mu    sync.Mutex
+	users []string
+	nodes []*testproc.Process
+}
+
+var program = sync.OnceValues(func() (string, error) { return testproc.Script(context.Background(), "nats-server.sh") })
+
+// Start starts a server and waits until JetStream answers.
+func Start(ctx context.Context, opts Options) (*Server, error) {
+	s, err := start(ctx, opts)
+	for try := 0; try < 3 && err != nil && strings.Contains(err.Error(), "address already in use"); try++ {
+		s, err = start(ctx, opts)
+	}
+	return s, err
+}
+
+func start(ctx context.Context, opts Options) (*Server, error) {
+	n := max(1, opts.Nodes)
+	path, err := program()
+	if err != nil {
+		return nil, err
+	}
+	ports, err := testproc.Ports(2 * n)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{opts: opts, program: path, password: "p" + rand.Text(), ports: ports[:n], routePorts: ports[n:], nodes: make([]*testproc.Process, n)}
+	s.users = []string{fmt.Sprintf("{user: admin, password: %q}", s.password)}
+	if s.dir, err = os.MkdirTemp("", "redeliver-nats-"); err != nil {
+		return nil, err
+	}
+	err = s.writeConfig()
+	for i := 0; i < n && err == nil; i++ {
+		err = s.launch(ctx, i)
+	}
+	if err == nil {
+		err = s.awaitJetStream(ctx, 0)
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// NodeName is the server name of a node, which JetStream reports as a leader's name.
+func NodeName(node int) string { return fmt.Sprintf("n%d", node) }
+
+// StoreDir is the directory of a node's data.
+func (s *Server) StoreDir(node int) string { return s.path(node, "") }
+
+func (s *Server) path(node int, suffix string) string {
+	return filepath.Join(s.dir, NodeName(node)+suffix)
+}
+
+func (s *Server) writeConfig() error {
+	var routes []string
+	for _, port := range s.routePorts {
+		routes = append(routes, fmt.Sprintf(`"nats://127.0.0.1:%d"`, port))
+	}
+	for i, port := range s.ports {
+		text := fmt.Sprintf("server_name: %s\nlisten: \"127.0.0.1:%d\"\njetstream {\nstore_dir: %q\n%s\n}\n%s\n",
+			NodeName(i), port, s.StoreDir(i), s.opts.JetStream, s.opts.Config)
+		if !s.opts.NoUsers {
+			text += fmt.Sprintf("authorization {\ntimeout: 30\nusers: [\n%s\n]\n}\n", strings.Join(s.users, "\n"))
+		}
+		if len(routes) > 1 {
+			text += fmt.Sprintf("cluster {\nname: test\nlisten: \"127.0.0.1:%d\"\nroutes: [%s]\n}\n", s.routePorts[i], strings.Join(routes, ", "))
+		}
+		if err := os.WriteFile(s.path(i, ".conf"), []byte(text), 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Server) launch(ctx context.Context, node int) error {
+	_ = os.Remove(s.path(node, ".log"))
+	p, err := testproc.Start(s.path(node, ".log"), s.program, "-c", s.path(node, ".conf"))
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.nodes[node] = p
+	s.mu.Unlock()
+	return p.AwaitLog(ctx, "Server is ready", 1)
+}
+
+// awaitJetStream waits until a stream can be placed on all nodes.
+func (s *Server) awaitJetStream(ctx context.Context, node int) error {
+	if s.opts.NoUsers || len(s.ports) == 1 {
+		return nil
+	}
+	conn, err := natsapi.Dial(ctx, natsapi.Config{URL: s.URL()})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return s.node(node).Await(ctx, func() error {
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		_, err := natsapi.Call[natsapi.Stream](ctx, conn, "STREAM.CREATE.ready", fmt.Appendf(nil, `{"name":"ready","subjects":["natstest.ready"],"num_replicas":%d}`, len(s.ports)))
+		if err == nil {
+			_, err = natsapi.Call[struct{}](ctx, conn, "STREAM.DELETE.ready", nil)
+		}
+		return err
+	})
+}
+
+func (s *Server) node(i int) *testproc.Process {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.nodes[i]
+}
+
+// URL has all nodes, with the credentials of a user who may do everything.
+func (s *Server) URL() string {
+	if s.opts.NoUsers {
+		return s.Address()
+	}
+	return s.url("admin:" + s.password + "@")
+}
+
+// Address has all nodes, without credentials.
+func (s *Server) Address() string { return s.url("") }
+
+// Password is the password of every user.
+func (s *Server) Password() string { return s.password }
+
+func (s *Server) url(userinfo string) string {
+	urls := make([]string, len(s.ports))
+	for i, port := range s.ports {
+		urls[i] = fmt.Sprintf("nats://%s127.0.0.1:%d", userinfo, port)
+	}
+	return strings.Join(urls, ",")
+}
+
+// SetUser adds or changes a user with permissions in JSON, and returns its URL. All nodes must be running.
+func (s *Server) SetUser(ctx context.Context, name, permissions string) (string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	prefix := fmt.Sprintf("{user: %q, ", name)
+	s.users = slices.DeleteFunc(s.users, func(user string) bool { return strings.HasPrefix(user, prefix) })
+	s.users = append(s.users, fmt.Sprintf("%spassword: %q, permissions: %s}", prefix, s.password, permissions))
+	err := s.writeConfig()
+	for _, p := range s.nodes {
+		const reloaded = "Reloaded server configuration"
+		before := strings.Count(p.Log(), reloaded)
+		err = errors.Join(err, p.Signal(syscall.SIGHUP), p.AwaitLog(ctx, reloaded, before+1))
+	}
+	return s.url(name + ":" + s.password + "@"), err
+}
+
+// Kill ends a node like a crash.
+func (s *Server) Kill(node int) { s.node(node).Stop(os.Kill) }
+
+// Stop shuts a node down cleanly.
+func (s *Server) Stop(node int) { s.node(node).Stop(os.Interrupt) }
+
+// Restart starts a node that was stopped or killed, with its data and ports. The other nodes must be running.
+func (s *Server) Restart(ctx context.Context, node int) error {
+	if err := s.launch(ctx, node); err != nil {
+		return err
+	}
+	return s.awaitJetStream(ctx, node)
+}
+
+// Close kills all nodes and deletes their data.
+func (s *Server) Close() {
+	for i := range s.ports {
+		if p := s.node(i); p != nil {
+			p.Stop(os.Kill)
+		}
+	}
+	_ = os.RemoveAll(s.dir)
+}

@@ -1,0 +1,192 @@
+// Package redistest runs private Redis servers on loopback for tests, demos and benchmarks. A server starts in a fraction
+// of a second, so each test has its own.
+package redistest
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+)
+
+// The builds that the full tier runs besides the installed one.
+const (
+	Redis8 = "redis-server=8.8.0"
+	Valkey = "valkey-server=9.1.0"
+)
+
+// ErrUnavailable says that a build cannot be installed.
+var ErrUnavailable = errors.New("this build of the server needs micromamba")
+
+// Options configure a server.
+type Options struct {
+	// Build is [Redis8], [Valkey], or "" for the installed server.
+	Build string
+	// Cluster starts a cluster of one node, which enforces the rules of slots. That takes two seconds.
+	Cluster bool
+	// TLS adds a port that demands this certificate of clients: see [Server.TLSAddress].
+	TLS *testcert.Pair
+	// Args are further arguments. By default the server has an append-only file, and never syncs it.
+	Args []string
+
+	// master is the server whose users this one gets.
+	master *Server
+}
+
+// Server is a server whose default user has a password.
+type Server struct {
+	program, dir, password string
+	port, busPort, tlsPort int
+	args                   []string
+
+	mu      sync.Mutex
+	process *testproc.Process
+}
+
+var installing sync.Mutex
+
+func program(ctx context.Context, build string) (string, error) {
+	installing.Lock()
+	defer installing.Unlock()
+	path, err := testproc.Script(ctx, "redis-server.sh", strings.Fields(build)...)
+	if err == nil && path == "" {
+		err = ErrUnavailable
+	}
+	return path, err
+}
+
+// Start starts a server and waits until it answers.
+func Start(ctx context.Context, opts Options) (*Server, error) {
+	s, err := start(ctx, opts)
+	for try := 0; try < 3 && err != nil && strings.Contains(err.Error(), "Address already in use"); try++ {
+		s, err = start(ctx, opts)
+	}
+	return s, err
+}
+
+func start(ctx context.Context, opts Options) (*Server, error) {
+	path, err := program(ctx, opts.Build)
+	if err != nil {
+		return nil, err
+	}
+	ports, err := testproc.Ports(3)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{program: path, password: rand.Text(), port: ports[0], busPort: ports[1], tlsPort: ports[2]}
+	if s.dir, err = os.MkdirTemp("", "redeliver-redis-"); err != nil {
+		return nil, err
+	}
+	users := filepath.Join(s.dir, "users.acl")
+	s.args = []string{"--bind", "127.0.0.1", "--port", strconv.Itoa(s.port), "--dir", s.dir, "--aclfile", users, "--save", "", "--appendonly", "yes", "--appendfsync", "no"}
+	if opts.Cluster {
+		s.args = append(s.args, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(ports[1]), "--cluster-announce-ip", "127.0.0.1")
+	}
+	if pair := opts.TLS; pair != nil {
+		s.args = append(s.args, "--tls-port", strconv.Itoa(s.tlsPort), "--tls-cert-file", pair.CertFile, "--tls-key-file", pair.KeyFile, "--tls-ca-cert-file", pair.CertFile)
+	}
+	s.args = append(s.args, opts.Args...)
+	acl := []byte("user default on >" + s.password + " ~* &* +@all\n")
+	if opts.master != nil {
+		s.password = opts.master.password
+		acl, err = os.ReadFile(filepath.Join(opts.master.dir, "users.acl"))
+	}
+	s.args = append(s.args, "--masterauth", s.password, "--repl-diskless-sync-delay", "0")
+	if err = errors.Join(err, os.WriteFile(users, acl, 0o600)); err == nil {
+		err = s.Restart(ctx)
+	}
+	if err == nil && opts.Cluster && opts.master == nil {
+		err = s.formCluster(ctx)
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// Client returns a new client of this node, as the default user.
+func (s *Server) Client() *redis.Client {
+	return redis.NewClient(&redis.Options{Addr: s.Address(), Password: s.password, ReadTimeout: redisapi.RequestTimeout})
+}
+
+// Restart starts a server that was stopped or killed, with its data, users and port.
+func (s *Server) Restart(ctx context.Context) error {
+	log := filepath.Join(s.dir, "log")
+	_ = os.Remove(log)
+	p, err := testproc.Start(log, s.program, s.args...)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.process = p
+	s.mu.Unlock()
+	return p.AwaitLog(ctx, "Ready to accept connections", 1)
+}
+
+func (s *Server) formCluster(ctx context.Context) error {
+	client := s.Client()
+	defer client.Close()
+	if err := client.Do(ctx, "cluster", "addslotsrange", 0, 16383).Err(); err != nil {
+		return err
+	}
+	return s.running().AwaitLog(ctx, "Cluster state changed: ok", 1)
+}
+
+func (s *Server) running() *testproc.Process {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.process
+}
+
+// Address is the server's host and port.
+func (s *Server) Address() string { return "127.0.0.1:" + strconv.Itoa(s.port) }
+
+// TLSAddress is the host and port of [Options.TLS].
+func (s *Server) TLSAddress() string { return "127.0.0.1:" + strconv.Itoa(s.tlsPort) }
+
+// Password is the password of every user.
+func (s *Server) Password() string { return s.password }
+
+// URL has the credentials of the default user, who may do everything.
+func (s *Server) URL() string { return s.url("default") }
+
+func (s *Server) url(user string) string {
+	return fmt.Sprintf("redis://%s:%s@%s", user, s.password, s.Address())
+}
+
+// SetUser adds or changes a user with ACL rules, and returns its URL.
+func (s *Server) SetUser(ctx context.Context, name, rules string) (string, error) {
+	client := s.Client()
+	defer client.Close()
+	err := client.ACLSetUser(ctx, name, append([]string{"reset", "on", ">" + s.password}, strings.Fields(rules)...)...).Err()
+	if err == nil {
+		err = client.Do(ctx, "acl", "save").Err()
+	}
+	return s.url(name), err
+}
+
+// Kill ends the server like a crash.
+func (s *Server) Kill() { s.running().Stop(os.Kill) }
+
+// Stop shuts the server down cleanly.
+func (s *Server) Stop() { s.running().Stop(os.Interrupt) }
+
+// Close kills the server and deletes its data.
+func (s *Server) Close() {
+	if s.running() != nil {
+		s.Kill()
+	}
+	_ = os.RemoveAll(s.dir)
+}

@@ -1,0 +1,96 @@
+package redistest
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
+)
+
+// New starts a server that ends with the test. It skips the test under -short, or if its build is unavailable.
+func New(t testing.TB, opts Options) *Server {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("needs a Redis server")
+	}
+	s, err := Start(t.Context(), opts)
+	if errors.Is(err, ErrUnavailable) {
+		t.Skip(err)
+	}
+	must(t, err)
+	t.Cleanup(s.Close)
+	return s
+}
+
+// Each runs a test in parallel on the installed server. The full tier adds cluster mode, Redis 8 and Valkey.
+func Each(t *testing.T, test func(*testing.T, Options)) {
+	t.Helper()
+	all := []Options{{}, {Cluster: true}, {Build: Redis8}, {Build: Valkey}}
+	for _, opts := range all[:testtier.Size(1, len(all))] {
+		t.Run(fmt.Sprintf("%s,cluster=%t", cmp.Or(opts.Build, "installed"), opts.Cluster), func(t *testing.T) {
+			t.Parallel()
+			test(t, opts)
+		})
+	}
+}
+
+// Connect connects as the default user until the test ends.
+func (s *Server) Connect(t testing.TB) *redisapi.Conn {
+	t.Helper()
+	conn, err := redisapi.Dial(t.Context(), redisapi.Config{URL: s.URL()})
+	must(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// Apply creates a topic with its dead-letter and parked queues, as the provider would.
+func (s *Server) Apply(ctx context.Context, spec redistopology.Spec) (topology.Manifest, error) {
+	m, err := spec.Manifest()
+	if err != nil {
+		return m, err
+	}
+	conn, err := redisapi.Dial(ctx, redisapi.Config{URL: s.URL()})
+	if err != nil {
+		return m, err
+	}
+	defer conn.Close()
+	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked, topology.RoleWork} {
+		if q := redistopology.QueueOf(m, role); q != nil && err == nil {
+			err = redisadmin.Apply(ctx, conn, *q, redisadmin.StartAtFirst)
+		}
+	}
+	return m, err
+}
+
+// Provision is [Server.Apply] for a test.
+func (s *Server) Provision(t testing.TB, spec redistopology.Spec) topology.Manifest {
+	t.Helper()
+	m, err := s.Apply(t.Context(), spec)
+	must(t, err)
+	return m
+}
+
+// As returns the URL of a new user who has exactly the computed permissions of a role.
+func (s *Server) As(t testing.TB, m topology.Manifest, role topology.AccessRole) string {
+	t.Helper()
+	grant, err := redistopology.Broker.Grant(m, role)
+	must(t, err)
+	url, err := s.SetUser(t.Context(), string(role)+"-"+rand.Text(), grant.Rules)
+	must(t, err)
+	return url
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

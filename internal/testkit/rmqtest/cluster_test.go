@@ -1,0 +1,64 @@
+package rmqtest_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+)
+
+// TestCluster kills the leader of a quorum queue: another node takes over, with the messages.
+func TestCluster(t *testing.T) {
+	testtier.Full(t)
+	t.Parallel()
+	nodes := rmqtest.Cluster(t, 3, rmqtest.Options{})
+	vhost := rmqtest.VHost(t, nodes[0])
+	if _, err := rmqtest.Channel(t, nodes[1], vhost).QueueDeclare("orders", true, false, false, false, amqp091.Table{"x-queue-type": "quorum"}); err != nil {
+		t.Fatal(err)
+	}
+	leader := nodes.Leader(t, vhost, "orders")
+	rmqtest.Publish(t, leader, vhost, "", "orders", message("1"), message("2"))
+	if err := leader.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	var rest rmqtest.Nodes
+	for _, b := range nodes {
+		if b != leader {
+			rest = append(rest, b)
+		}
+	}
+	rmqtest.WaitFor(t, func() (bool, string) {
+		return rest.Leader(t, vhost, "orders") != leader, "the dead node still leads the queue"
+	})
+	rmqtest.Publish(t, rest[0], vhost, "", "orders", message("3"))
+	if err := leader.Restart(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	rmqtest.WaitDepth(t, leader, vhost, "orders", 3)
+	if len(nodes.Addresses()) != 3 || nodes.Addresses()[1] != nodes[1].Address() {
+		t.Errorf("addresses %q", nodes.Addresses())
+	}
+}
+
+// TestControl runs rabbitmqctl on a node.
+func TestControl(t *testing.T) {
+	testtier.Full(t)
+	t.Parallel()
+	b := rmqtest.Dedicated(t, rmqtest.Options{})
+	out, err := b.Control(t.Context(), "eval", "rabbit_misc:version().")
+	if err != nil || !strings.Contains(out, b.Version()) {
+		t.Errorf("got %q, %v", out, err)
+	}
+	if _, err := b.Control(t.Context(), "no_such_command"); err == nil || !strings.Contains(err.Error(), "no_such_command") {
+		t.Errorf("an unknown command: %v", err)
+	}
+	if err := b.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := b.Control(t.Context(), "status"); err == nil {
+		t.Error("Control after Stop succeeded")
+	}
+}

@@ -1,0 +1,83 @@
+package rmqtest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+)
+
+// HalfDeclare leaves a quorum queue without a leader, as a client does that is killed while it declares one. It cuts
+// requests off until that happens. arguments is a JSON object.
+func HalfDeclare(t testing.TB, b *Broker, vhost, queue, arguments string) {
+	t.Helper()
+	for try := range 400 {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(2+try%40)*200*time.Microsecond)
+		_, _, _ = b.request(ctx, http.MethodPut, queuePath(vhost, queue), durable(arguments))
+		cancel()
+		awaitQuorumWork(t, b, vhost) // the broker may still be starting the queue's member
+		if leaderless(t, b, vhost, queue) {
+			return
+		}
+		Request(t, b, http.MethodDelete, queuePath(vhost, queue), nil)
+	}
+	t.Skip("no declaration was cut off at the right moment")
+}
+
+func queuePath(vhost, queue string) string {
+	return "/api/queues/" + url.PathEscape(vhost) + "/" + url.PathEscape(queue)
+}
+
+func durable(arguments string) json.RawMessage {
+	return json.RawMessage(`{"durable": true, "arguments": ` + arguments + `}`)
+}
+
+// awaitQuorumWork declares and deletes a quorum queue. A node's quorum queues share one supervisor and one write-ahead
+// log, so their earlier work is done by then, however slow the node is.
+func awaitQuorumWork(t testing.TB, b *Broker, vhost string) {
+	t.Helper()
+	path := queuePath(vhost, uniqueName("barrier"))
+	mustRequest(t, b, http.MethodPut, path, durable(`{"x-queue-type": "quorum"}`))
+	mustRequest(t, b, http.MethodDelete, path, nil)
+}
+
+// leaderless reports whether a basic.get finds no member, or stays unanswered while another queue works.
+func leaderless(t testing.TB, b *Broker, vhost, queue string) bool {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	answers := make(chan string, 1)
+	go func() {
+		get := json.RawMessage(`{"count": 1, "ackmode": "ack_requeue_true", "encoding": "auto"}`)
+		_, answer, _ := b.request(ctx, http.MethodPost, queuePath(vhost, queue)+"/get", get)
+		answers <- string(answer)
+	}()
+	for range 4 {
+		select {
+		case answer := <-answers:
+			return strings.Contains(answer, "noproc")
+		case <-time.After(500 * time.Millisecond):
+			awaitQuorumWork(t, b, vhost)
+		}
+	}
+	return len(answers) == 0
+}
+
+// StopQueue stops the only member of a quorum queue on a dedicated broker. The queue keeps its messages.
+func StopQueue(t testing.TB, b *Broker, vhost, queue string) (restart func()) {
+	t.Helper()
+	call := func(format string) {
+		t.Helper()
+		find := fmt.Sprintf(`{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<%q>>, queue, <<%q>>)), `+
+			`Id = amqqueue:get_pid(Q), `, vhost, queue)
+		if _, err := b.Control(t.Context(), "eval", find+format); err != nil {
+			t.Fatal(err)
+		}
+	}
+	call(`ok = ra:stop_server(quorum_queues, Id).`)
+	return func() { call(`ok = ra:restart_server(quorum_queues, Id), {ok, _, _} = ra:members(Id, 30000).`) }
+}

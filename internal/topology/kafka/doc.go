@@ -1,3 +1,0 @@
-// Package kafka computes a topic on Apache Kafka: the names and configs of its Kafka topics, its groups, its manifest
-// and its ACLs. Start at [Spec].
-package kafka

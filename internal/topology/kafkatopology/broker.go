@@ -1,0 +1,80 @@
+package kafkatopology
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Broker is the broker's entry in the table of brokers.
+var Broker = topology.Broker{
+	Name: Name, Title: "Apache Kafka", QueueObject: "kafka", OwnConventions: []topology.Convention{topology.Spring},
+	Names: queueNames, Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
+	QueueOf: queueOf, MarksDone: true,
+	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
+	Limits: func(m topology.Manifest) topology.Limits {
+		q := m.WorkQueue.Kafka
+		bounds := topology.BoundsAmong(q.Configs, RetentionMs, RetentionBytes)
+		if q.Configs[RetentionMs] == "" {
+			bounds = append(bounds, "the Kafka topic's "+RetentionMs)
+		}
+		return topology.Limits{Bounds: bounds, Other: fmt.Sprint(q.ReplayTopic, q.Draining)}
+	},
+}
+
+func queueNames(n topology.Names, _ topology.NameOptions) (topology.QueueNames, error) {
+	id := Identity{Names: n}
+	if err := id.validate(); err != nil {
+		return topology.QueueNames{}, err
+	}
+	return topology.QueueNames{
+		Work: id.Topic, DeadLetter: id.FailureTopic(topology.RoleDeadLetter), Parked: id.FailureTopic(topology.RoleParked),
+	}, nil
+}
+
+func capabilities(_ topology.Manifest, role topology.Role) topology.Capabilities {
+	c := topology.Capabilities{
+		Journals: true, DiscardByAck: true, NativeOrderKey: true, StopKeepsOrder: true, MaxUnacked: MaxDelay,
+	}
+	if role == topology.RoleWork {
+		c.DeliveryLimit = topology.DeliveryHeadroom // only crashes count
+	}
+	return c
+}
+
+// route sends a new message to the work topic. The routing key is the record's key.
+func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
+	to := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: p.RoutingKey}
+	if p.OrderingKey != "" {
+		to.RoutingKey = p.OrderingKey
+	}
+	if p.Delay > 0 {
+		return to, fmt.Errorf("%w of %s: a topic on Kafka cannot delay a new message; publish it at once, and let the "+
+			"handler return DeferFor", topology.ErrUnsupportedDelay, p.Delay)
+	}
+	p.Headers[topology.HeaderMessageID] = p.ID
+	return to, nil
+}
+
+func draw(g *topology.Graph, m topology.Manifest, details []string) {
+	q := m.WorkQueue.Kafka
+	work := g.Node(q.Topic, "work queue", topology.ShapeQueue, "work", "group "+q.Group)
+	g.Edge(g.Node("publishers", "", topology.ShapeRound, "client", details...), work, "")
+	if len(m.HoldQueues) > 0 {
+		m.Retry.MaxRetries = 0 // no retry returns to the work queue
+	}
+	consumer := g.DrawInPlace(m, work, details)
+	for _, hold := range m.HoldQueues {
+		node := g.Node(hold.Name, topology.RoleHold.Text(), topology.ShapeQueue, "hold")
+		g.Edge(consumer, node, "retry")
+		label := "when due" // a discovered name may not tell the delay
+		if hold.Delay > 0 {
+			label = "after " + hold.Delay.String()
+		}
+		g.Edge(node, consumer, label)
+	}
+	if q.ReplayTopic != "" {
+		g.Edge(g.Node(q.ReplayTopic, "replay topic", topology.ShapeQueue, "work"), consumer, "")
+	}
+}

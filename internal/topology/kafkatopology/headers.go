@@ -1,0 +1,14 @@
+package kafkatopology
+
+// The headers that say where a failed record was first read, as text.
+const (
+	HeaderTopic     = "x-redeliver-original-topic"
+	HeaderPartition = "x-redeliver-original-partition"
+	HeaderOffset    = "x-redeliver-original-offset"
+	HeaderGroup     = "x-redeliver-original-group"
+)
+
+// OriginHeaders lists them.
+func OriginHeaders() []string {
+	return []string{HeaderTopic, HeaderPartition, HeaderOffset, HeaderGroup}
+}

@@ -1,0 +1,149 @@
+package kafkadiscover
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+// The cluster does not know the retry policy. These stand in for a delay in place, and for that of Spring's only tier.
+const guessedDelay, springDelay = 30 * time.Second, time.Second
+
+// options returns the options in which a Kafka topic differs from the default one. delay is that of a hold queue.
+func options(defaults topology.KafkaQueue, live kafkatopology.Topic, delay time.Duration) kafkatopology.TopicOptions {
+	var o kafkatopology.TopicOptions
+	for _, d := range kafkatopology.Diff(defaults, live) {
+		switch d.Key {
+		case kafkatopology.KeyPartitions:
+			o.Partitions = live.Partitions
+		case kafkatopology.MaxMessageBytes:
+			headers := kafkatopology.Limit(d.Want) - kafkatopology.DefaultMaxMessageBytes
+			o.MaxMessageBytes = int(max(0, kafkatopology.Limit(d.Live)-headers))
+		case kafkatopology.RetentionMs:
+			if o.Retention = kafkatopology.Forever; kafkatopology.RetentionOf(live.Configs) > 0 {
+				o.Retention = max(0, kafkatopology.RetentionOf(live.Configs)-delay)
+			}
+		}
+	}
+	return o
+}
+
+// unchanged returns what the provider would change, or nil.
+func (f Found) unchanged(queues ...topology.KafkaQueue) error {
+	for _, q := range queues {
+		live := f.Cluster.Topics[q.Topic]
+		if live.Configs == nil {
+			return fmt.Errorf("the user may not read the configs of %q: allow it DescribeConfigs on the topic", q.Topic)
+		}
+		var changes []string
+		for _, d := range kafkatopology.Diff(q, live) {
+			changes = append(changes, fmt.Sprintf("%s from %s to %s", d.Key, d.Live, d.Want))
+		}
+		if changes != nil {
+			return fmt.Errorf("the provider would change %s on %q; to accept that, write its resource and import it",
+				strings.Join(changes, ", "), q.Topic)
+		}
+	}
+	return nil
+}
+
+// FailureQueue is the configuration that computes a live dead-letter or parked queue. The error says why there is none.
+func (f Found) FailureQueue(name string) (kafkatopology.FailureQueue, error) {
+	q := kafkatopology.FailureQueue{Role: f.Failures[name]}
+	owner := slices.IndexFunc(f.Topics, func(t Topic) bool { return name == t.DeadLetterQueue || name == t.ParkedQueue })
+	if owner >= 0 {
+		q.Names = f.Topics[owner].Names
+	}
+	if q.Convention == topology.Spring || q.QueueName() != name {
+		q.ConsumerGroup = "" // the groups share it
+	}
+	for _, c := range kafkatopology.Conventions() {
+		suffix := kafkatopology.Identity{Names: topology.Names{Convention: c}}.FailureTopic(q.Role)
+		if topic, found := strings.CutSuffix(name, suffix); found && suffix != "" && q.Topic == "" {
+			q.Topic, q.Convention = topic, c
+		}
+	}
+	if q.Topic == "" {
+		return q, errors.New("its name follows no convention; write its resource and import it by this name")
+	}
+	if q.QueueName() != name {
+		q.Name = name
+	}
+	q.TopicOptions = options(q.Queue(), f.Cluster.Topics[name], 0)
+	q.AllowMessageLoss = q.Retention > 0
+	return q, cmp.Or(f.unchanged(q.Queue()), q.Validate())
+}
+
+// Ladder is the configuration that computes a topic's hold queues. The error says why there is none, but the delays are
+// right all the same.
+func (f Found) Ladder(t Topic) (kafkatopology.Ladder, error) {
+	l := kafkatopology.Ladder{Identity: t.Identity}
+	for _, hold := range t.Holds {
+		l.Delays = append(l.Delays, cmp.Or(hold.Delay, springDelay))
+	}
+	if last := len(t.Holds) - 1; last >= 0 {
+		l.TopicOptions = options(l.Queues()[last], f.Cluster.Topics[t.Holds[last].Topic], l.Delays[last])
+	}
+	return l, cmp.Or(l.Validate(), f.unchanged(l.Queues()...))
+}
+
+// Spec is the configuration that computes a topic, and leaves its Kafka topics as they are. The error says why there is
+// none.
+func (f Found) Spec(t Topic) (kafkatopology.Spec, error) {
+	s := kafkatopology.Spec{
+		Identity: t.Identity, DeadLetterQueue: t.DeadLetterQueue, ParkedQueue: t.ParkedQueue,
+		Retry: topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Delays: []time.Duration{guessedDelay}},
+	}
+	if t.DeadLetterQueue == "" {
+		return s, errors.New("it has no dead-letter queue; declare one, and a topic with existing = true")
+	}
+	s.AllowMessageLoss = slices.ContainsFunc([]string{t.DeadLetterQueue, t.ParkedQueue}, func(name string) bool {
+		return kafkatopology.RetentionOf(f.Cluster.Topics[name].Configs) > 0 // as it does already
+	})
+	ladder, _ := f.Ladder(t)
+	for tier, q := range ladder.Queues() {
+		if q.Topic != t.Holds[tier].Topic {
+			return s, fmt.Errorf("the %s convention does not derive the name of its hold queue %q", t.Convention,
+				t.Holds[tier].Topic)
+		}
+		s.Retry.Strategy, s.Retry.Delays = topology.Republish, ladder.Delays
+	}
+	if has := t.Replay != ""; has != (s.ReplayQueue() != nil) {
+		s.ReplayTopic = &has
+	}
+	live := f.Cluster.Topics[t.Topic]
+	own := s
+	own.TopicOptions = options(s.Queue(), live, 0)
+	shared := slices.ContainsFunc(f.Topics, func(other Topic) bool {
+		return other.Topic == t.Topic && other.WorkName() != t.WorkName()
+	})
+	if (t.ConsumerGroup == "" || !shared) && f.unchanged(own.Queue()) == nil {
+		s = own
+	} else if s.Existing = true; t.Replay != "" {
+		s.MaxMessageBytes = options(*s.ReplayQueue(), f.Cluster.Topics[t.Replay], 0).MaxMessageBytes
+	}
+	err := cmp.Or(f.unchanged(s.Queue()), s.Validate(), s.CheckRetention(kafkatopology.RetentionOf(live.Configs)))
+	if q := s.ReplayQueue(); q != nil {
+		err = cmp.Or(err, f.unchanged(*q))
+	}
+	return s, cmp.Or(err, f.refused(t))
+}
+
+// refused returns the first flaw of a topic's other queues that would fail its plan.
+func (f Found) refused(t Topic) error {
+	for _, part := range kafkatopology.Parts(t.Manifest())[1:] {
+		use := kafkatopology.Use{Role: part.Role, Source: f.Cluster.Topics[t.Topic], Delay: part.Wait}
+		for _, finding := range kafkatopology.AuditTopic(f.Cluster.Topics[part.Topic], use, 0) {
+			if finding.Severity == topology.SeverityError || finding.Rule == kafkatopology.RuleSizeLimit {
+				return errors.New(finding.Consequence + " " + finding.Fix)
+			}
+		}
+	}
+	return nil
+}

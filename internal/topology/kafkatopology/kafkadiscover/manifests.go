@@ -1,0 +1,58 @@
+package kafkadiscover
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+// Manifest describes the topic as it is.
+func (t Topic) Manifest() topology.Manifest {
+	work := &topology.KafkaQueue{Topic: t.Topic, Existing: true, Group: t.Group(), ReplayTopic: t.Replay}
+	m := topology.Manifest{
+		Broker: kafkatopology.Name, Topic: t.Topic, Convention: t.Convention, ConsumerGroup: t.ConsumerGroup,
+		WorkQueue:  topology.ManifestQueue{Name: t.WorkName(), Kafka: work},
+		DeadLetter: kafkatopology.Target(t.DeadLetterQueue), Parked: kafkatopology.Target(t.ParkedQueue),
+		Retry: topology.ManifestRetry{Strategy: topology.InPlace}, Headers: kafkatopology.Headers(t.Convention),
+	}
+	for tier, hold := range t.Holds {
+		q := topology.ManifestQueue{Name: hold.Topic, Kafka: &topology.KafkaQueue{Topic: hold.Topic, Group: hold.Group}}
+		m.Retry.Strategy = topology.Republish
+		m.HoldQueues = append(m.HoldQueues,
+			topology.ManifestHoldQueue{ManifestQueue: q, Delay: topology.Duration(hold.Delay), Tier: tier})
+	}
+	m = topology.StreamManifest(m)
+	m.Discovery = &topology.Discovery{ByName: []string{t.DeadLetterQueue, t.ParkedQueue}}
+	return m
+}
+
+// Manifests describes each topic, and each dead-letter or parked queue that has none.
+func (f Found) Manifests() []topology.Manifest {
+	topics := make([]topology.Manifest, len(f.Topics))
+	for i, t := range f.Topics {
+		topics[i] = t.Manifest()
+	}
+	blank := Topic{}.Manifest()
+	return topology.WithLoneQueues(topics, slices.Sorted(maps.Keys(f.Failures)), func(name string) topology.Manifest {
+		return blank.Alone(f.Failures[name], kafkatopology.Target(name).ManifestQueue)
+	})
+}
+
+// Plain describes each Kafka topic whose name no queue of [Found.Manifests] has, as a work queue that stands alone.
+// Such a topic may hold the dead letters of any library, or be their origin.
+func (f Found) Plain() (plain []topology.Manifest) {
+	taken := map[string]bool{}
+	for _, t := range f.Topics {
+		for _, name := range append(t.KafkaTopics()[1:], t.WorkName()) {
+			taken[name] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.Cluster.Topics)) {
+		if !taken[name] && f.Failures[name] == "" {
+			plain = append(plain, Topic{Identity: kafkatopology.Identity{Names: topology.Names{Topic: name}}}.Manifest())
+		}
+	}
+	return plain
+}

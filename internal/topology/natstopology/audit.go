@@ -1,0 +1,121 @@
+package natstopology
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// The audit rules of NATS.
+const (
+	RuleMemoryStorage   topology.AuditRule = "nats-no-persistence"
+	RuleMaxAge          topology.AuditRule = "nats-max-age"
+	RuleDiscardOld      topology.AuditRule = "nats-discard-old"
+	RuleNoInterest      topology.AuditRule = "nats-interest-without-consumer"
+	RuleMaxDeliver      topology.AuditRule = "nats-max-deliver"
+	RuleBackOff         topology.AuditRule = "nats-backoff"
+	RuleAckPolicy       topology.AuditRule = "nats-ack-policy"
+	RuleConsumerExpires topology.AuditRule = "nats-consumer-expires"
+	RuleFewerReplicas   topology.AuditRule = "nats-fewer-replicas"
+	RuleClosed          topology.AuditRule = "nats-interrupted-delete"
+)
+
+// AuditRules lists the audit rules of NATS.
+func AuditRules() []topology.AuditRule {
+	return []topology.AuditRule{
+		RuleMemoryStorage, RuleMaxAge, RuleDiscardOld, RuleNoInterest, RuleMaxDeliver, RuleBackOff, RuleAckPolicy,
+		RuleConsumerExpires, RuleFewerReplicas, RuleClosed,
+	}
+}
+
+type findings struct {
+	object string
+	list   []topology.Finding
+}
+
+func (f *findings) add(applies bool, rule topology.AuditRule, severity topology.Severity, consequence, fix string) {
+	if applies {
+		f.list = append(f.list, topology.Finding{Rule: rule, Severity: severity, Object: f.object, Consequence: consequence, Fix: fix})
+	}
+}
+
+// AuditStream reports the settings by which a stream with so many consumers loses messages. The findings have no scope.
+func AuditStream(name string, s topology.JetStreamSettings, consumers int) []topology.Finding {
+	f := findings{object: name}
+	f.add(s[Storage] == StorageMemory || s[PersistMode] != "", RuleMemoryStorage, topology.SeverityWarning,
+		fmt.Sprintf("Stream %q confirms messages that are only in memory, so a crash can lose them.", name),
+		"Recreate the stream with file storage and the default persist_mode.")
+	f.add(s[MaxAge] != "", RuleMaxAge, topology.SeverityWarning,
+		fmt.Sprintf("Stream %q deletes messages after %s, even if they are unread or wait for a retry.", name, s[MaxAge]),
+		"Remove max_age, or keep it above the longest backlog plus all retry delays.")
+	f.add(s[Discard] != DiscardNew && s[MaxMessages]+s[MaxBytes] != "" || s[MaxPerSubject] != "", RuleDiscardOld, topology.SeverityWarning,
+		fmt.Sprintf("Stream %q deletes its oldest messages at a limit, even if they are unread or wait for a retry.", name),
+		`Set discard to "new". If max_msgs_per_subject is set, remove it.`)
+	f.add(s[Retention] == RetentionInterest && consumers == 0, RuleNoInterest, topology.SeverityError,
+		fmt.Sprintf("Stream %q confirms and drops every message, because it has interest retention and no consumer.", name),
+		"Create a durable consumer.")
+	f.add(IsClosed(name, s), RuleClosed, topology.SeverityError,
+		fmt.Sprintf("Stream %q refuses all publishes, because its delete or rename was interrupted.", name),
+		"Run terraform apply with the resource to reopen the stream, or without it to delete the stream.")
+	return f.list
+}
+
+// IsClosed reports whether a stream has given up its subjects in order to be deleted.
+func IsClosed(name string, s topology.JetStreamSettings) bool {
+	return s[Subjects] == DeletingSubject(name)
+}
+
+// AuditReplicas reports a dead-letter or parked queue that survives fewer failures than its topic's stream.
+func AuditReplicas(
+	stream string, s topology.JetStreamSettings, queue string, q topology.JetStreamSettings,
+) []topology.Finding {
+	f := findings{object: queue}
+	f.add(q != nil && LimitOf(q, Replicas) < LimitOf(s, Replicas), RuleFewerReplicas, topology.SeverityWarning,
+		fmt.Sprintf("Stream %q has %s replicas, but its failed messages go to stream %q, which has only %s.",
+			stream, s[Replicas], queue, q[Replicas]),
+		fmt.Sprintf("Set replicas = %s on %q.", s[Replicas], queue))
+	return f.list
+}
+
+// AuditConsumer reports the settings of a durable consumer that undermine retries. The findings have no scope.
+func AuditConsumer(stream, name string, c topology.JetStreamSettings) []topology.Finding {
+	f := findings{object: stream + "/" + name}
+	subject := fmt.Sprintf("Consumer %q of stream %q", name, stream)
+	f.add(c[MaxDeliver] != "", RuleMaxDeliver, topology.SeverityError,
+		fmt.Sprintf("%s stops redelivering a message after %s deliveries, and NATS does not dead-letter it.", subject, c[MaxDeliver]),
+		"Remove max_deliver, and let the application dead-letter the message.")
+	f.add(c[BackOff] != "", RuleBackOff, topology.SeverityWarning,
+		subject+" has a backoff, which lengthens the delay of each delayed nak and replaces ack_wait.", "Remove backoff.")
+	f.add(c[AckPolicy] != "explicit", RuleAckPolicy, topology.SeverityWarning,
+		fmt.Sprintf("%s has ack_policy %q, so a message that failed can count as acked.", subject, c[AckPolicy]),
+		`Recreate the consumer with ack_policy "explicit".`)
+	f.add(c[InactiveTimeout] != "" || c[MemoryConsumer] != "", RuleConsumerExpires, topology.SeverityWarning,
+		subject+" is deleted when it is idle or the server restarts, and loses its position and retry counts.",
+		"Remove inactive_threshold and mem_storage.")
+	return f.list
+}
+
+// FailureStreamDiff lists the settings by which a dead-letter or parked queue's stream does not take or confirm messages.
+func FailureStreamDiff(name string, live topology.JetStreamSettings) []topology.Difference {
+	want := maps.Clone(live)
+	if !OverlapsAny(ListOf(live, Subjects), name) {
+		want[Subjects] = name
+	}
+	for _, setting := range []string{NoAck, "sealed", "mirror"} {
+		delete(want, setting)
+	}
+	return Stream.Diff(want, live)
+}
+
+// IsStore reports whether a stream backs a key-value store, an object store or MQTT, and so is no queue.
+func IsStore(s topology.JetStreamSettings) bool {
+	return slices.ContainsFunc([]string{"$KV.", "$O.", "$MQTT."}, func(prefix string) bool { return strings.HasPrefix(s[Subjects], prefix) })
+}
+
+// IsDurable reports whether a consumer is meant to outlive its clients.
+func IsDurable(c Config) bool {
+	return text.read(c["durable_name"]) != "" || duration.read(c[InactiveTimeout]) == ""
+}

@@ -1,0 +1,76 @@
+package natstopology
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Broker is the broker's entry in the table of brokers.
+var Broker = topology.Broker{
+	Name: Name, Title: "NATS JetStream", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
+	QueueObject: "jetstream", Names: queueNames,
+	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
+	Limits: func(m topology.Manifest) topology.Limits {
+		q := m.WorkQueue.JetStream
+		return topology.Limits{
+			Lease:  DurationOf(q.ConsumerSettings, AckWait),
+			Bounds: topology.BoundsAmong(q.StreamSettings, MaxMessages, MaxBytes, MaxPerSubject),
+		}
+	},
+}
+
+func queueNames(n topology.Names, _ topology.NameOptions) (topology.QueueNames, error) {
+	if err := (Spec{Names: n, AllowMessageLoss: true}).Validate(); err != nil {
+		return topology.QueueNames{}, err
+	}
+	return topology.QueueNames{Work: n.Topic, DeadLetter: n.DeadLetterQueue(), Parked: n.ParkedQueue()}, nil
+}
+
+func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
+	c := topology.Capabilities{
+		Counts: topology.CountsDeliveries, DelayStep: time.Millisecond, Defers: topology.DefersInConsumer, DiscardByAck: true, Routes: true,
+		MaxUnacked: MaxDelay,
+	}
+	if role == topology.RoleWork {
+		c.DeliveryLimit = int64(m.Retry.MaxRetries) + topology.DeliveryHeadroom
+	}
+	if q := QueueOf(m, role); q != nil {
+		c.Retention = DurationOf(q.StreamSettings, MaxAge)
+	}
+	return c
+}
+
+// route picks the subject of a new message, which is its routing key.
+func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
+	subjects := m.WorkQueue.JetStream.Subjects
+	to := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: p.RoutingKey, DeduplicationID: p.ID}
+	switch {
+	case p.Delay > 0:
+		return to, fmt.Errorf("%w of %s: a topic on NATS cannot delay a new message; publish it at once, and let the handler return DeferFor",
+			topology.ErrUnsupportedDelay, p.Delay)
+	case p.Exchange != "":
+		return to, fmt.Errorf("%w: NATS has no exchanges; leave Exchange empty, and set RoutingKey to the subject", topology.ErrUnroutable)
+	case p.RoutingKey == "" && len(subjects) == 1 && IsLiteral(subjects[0]):
+		to.RoutingKey = subjects[0]
+	case ValidateSubject(p.RoutingKey) != nil || !IsLiteral(p.RoutingKey) || len(subjects) > 0 && !OverlapsAny(subjects, p.RoutingKey):
+		return to, fmt.Errorf("%w: RoutingKey is %q; set it to a subject without wildcards that matches %s", topology.ErrUnroutable, p.RoutingKey, subjectsText(m.WorkQueue.JetStream))
+	}
+	return to, nil
+}
+
+func subjectsText(q *topology.JetStreamQueue) string {
+	if len(q.Subjects) == 0 {
+		return "the subjects of stream " + q.Stream
+	}
+	return strings.Join(q.Subjects, ", ")
+}
+
+func draw(g *topology.Graph, m topology.Manifest, details []string) {
+	q := m.WorkQueue.JetStream
+	work := g.Node(m.WorkQueue.Name, "work queue", topology.ShapeQueue, "work", "stream "+q.Stream, "consumer "+q.Consumer)
+	g.Edge(g.Node("publishers", "", topology.ShapeRound, "client", details...), work, strings.Join(q.Subjects, ", "))
+	g.DrawInPlace(m, work, details)
+}

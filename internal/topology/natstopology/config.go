@@ -1,0 +1,118 @@
+package natstopology
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Config is a stream's or consumer's configuration as the JetStream API has it, with fields that this package does not
+// know.
+type Config map[string]json.RawMessage
+
+// The notes that record an unfinished change on the server, so that the next apply can finish or undo it.
+const (
+	// RenamingTo is on the old stream of a rename, and RenamedFrom on the new one.
+	RenamingTo  = "renaming_to"
+	RenamedFrom = "renamed_from"
+	// Replacing is on a consumer that is being replaced, and on its replacement. It names the first.
+	Replacing = "replacing"
+	// Owner stays on a stream or consumer that an update created. It is a random text that the resource's state has
+	// too.
+	Owner = "owner"
+)
+
+// Stranded stands among a consumer's settings for the number of messages that it will never deliver again.
+const Stranded = "stranded_messages"
+
+const (
+	notePrefix = "redeliver."
+	cappedNote = "capped."
+)
+
+// Note returns one of the provider's entries in the metadata; "" if there is none.
+func (c Config) Note(name string) string {
+	return decode[map[string]string](c["metadata"])[notePrefix+name]
+}
+
+// SetNote sets one of the provider's entries in the metadata, or removes it if the value is "".
+func (c Config) SetNote(name, value string) {
+	if c.Note(name) == value {
+		return
+	}
+	metadata := map[string]string{}
+	maps.Copy(metadata, decode[map[string]string](c["metadata"]))
+	if metadata[notePrefix+name] = value; value == "" {
+		delete(metadata, notePrefix+name)
+	}
+	c["metadata"] = encode(metadata)
+}
+
+// Cap is a default that was lowered to a limit of the server, the account or the stream.
+type Cap struct{ Wanted, Limit string }
+
+// cappable are the settings whose defaults can exceed a limit.
+var cappable = map[string]kind{MaxAckPending: limit, DuplicateWindow: duration}
+
+// Cap lowers a setting to a limit in its API form, and records that.
+func (c Config) Cap(name string, limit int64) {
+	wanted := cmp.Or(c.Capped()[name].Wanted, cappable[name].read(c[name]))
+	c[name] = encode(limit)
+	c.SetNote(cappedNote+name, wanted+" "+cappable[name].read(c[name]))
+}
+
+// Capped returns the settings that still have the value that [Config.Cap] gave them.
+func (c Config) Capped() map[string]Cap {
+	caps := map[string]Cap{}
+	for name, kind := range cappable {
+		if wanted, limit, ok := strings.Cut(c.Note(cappedNote+name), " "); ok && limit == kind.read(c[name]) {
+			caps[name] = Cap{wanted, limit}
+		}
+	}
+	return caps
+}
+
+// CapWarnings has a sentence for each capped setting of an object, which is named like `Stream "orders"`.
+func (c Config) CapWarnings(object string) (sentences []string) {
+	for name, capped := range c.Capped() { // an object has at most one
+		sentences = append(sentences, fmt.Sprintf("%s is subject to a limit of NATS, so its %s is %s instead of %s.",
+			object, name, capped.Limit, capped.Wanted))
+	}
+	return sentences
+}
+
+// IsDefault reports whether a setting has a default that yields to limits.
+func IsDefault(s topology.JetStreamSettings, name string) bool {
+	defaults := Spec{StreamOptions: StreamOptions{MaxAge: DurationOf(s, MaxAge)}}.Queue()
+	return s[name] != "" && s[name] == cmp.Or(defaults.StreamSettings[name], defaults.ConsumerSettings[name])
+}
+
+// Number returns a field as the server applies it; 0 if it sets no limit.
+func (c Config) Number(name string) int64 { return max(0, decode[int64](c[name])) }
+
+// MaxBatch is the most messages that one pull request may ask a consumer for; 0 is no limit.
+func (c Config) MaxBatch() int { return int(c.Number("max_batch")) }
+
+// ConsumerLimits are the limits that a stream sets for its consumers, by the names of their settings.
+func (c Config) ConsumerLimits() Config { return decode[Config](c["consumer_limits"]) }
+
+// WithSubjects returns a stream's configuration with other subjects.
+func (c Config) WithSubjects(subjects ...string) Config {
+	out := maps.Clone(c)
+	out[Subjects] = encode(subjects)
+	delete(out, SubjectTransform) // it must match a subject
+	return out
+}
+
+// StartAt makes a new consumer start at a sequence of its stream, or at the first message if that is 0.
+func (c Config) StartAt(sequence uint64) {
+	delete(c, "opt_start_time")
+	c[DeliverPolicy], c["opt_start_seq"] = encode("by_start_sequence"), encode(sequence)
+	if sequence == 0 {
+		c[DeliverPolicy] = encode(DeliverAll)
+	}
+}

@@ -1,0 +1,144 @@
+package natstopology
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Headers that the server acts on.
+const (
+	// HeaderMessageID is the id by which a stream drops duplicates.
+	HeaderMessageID = "Nats-Msg-Id"
+	// HeaderExpectedStream makes the server refuse a message that another stream would store.
+	HeaderExpectedStream = "Nats-Expected-Stream"
+)
+
+// Headers of the server's answers to a pull request or an ack.
+const (
+	HeaderStatus          = "Status"
+	HeaderDescription     = "Description"
+	HeaderPendingMessages = "Nats-Pending-Messages"
+)
+
+// Settings of a consumer, and a value, that a pulling client acts on.
+const (
+	MaxExpires     = "max_expires"
+	PriorityGroups = "priority_groups"
+	AckExplicit    = "explicit"
+)
+
+// IsServerHeader reports whether the server may act on a header. A copy must not carry it.
+func IsServerHeader(name string) bool {
+	const prefix = "Nats-"
+	return len(name) > len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
+}
+
+// Headers returns the headers in which a convention keeps a message's history on NATS.
+func Headers(c topology.Convention) topology.Headers {
+	if c == topology.Shove {
+		return topology.Headers{RetryCount: "Shove-Retry-Count", Error: "Shove-Death-Reason", OriginalQueue: "Shove-Original-Queue"}
+	}
+	return c.Headers()
+}
+
+// HeaderUnreadable holds, as a quoted string, the header block of a stored message that is malformed.
+const HeaderUnreadable = "x-redeliver-unreadable-headers"
+
+// DecodeHeaders returns a message's id, and its headers as a handler gets them: a string each, or a []any of strings if
+// a name repeats. A copy has a new deduplication id, so [topology.HeaderMessageID] comes first.
+func DecodeHeaders(wire map[string][]string) (id string, headers map[string]any) {
+	for name, values := range wire {
+		if name == HeaderMessageID || len(values) == 0 {
+			continue
+		}
+		if headers == nil {
+			headers = make(map[string]any, len(wire))
+		}
+		if len(values) == 1 {
+			headers[name] = values[0]
+			continue
+		}
+		list := make([]any, len(values))
+		for i, value := range values {
+			list[i] = value
+		}
+		headers[name] = list
+	}
+	if ids := wire[HeaderMessageID]; len(ids) > 0 {
+		id = ids[0]
+	}
+	return cmp.Or(topology.HeaderText(headers[topology.HeaderMessageID]), id), headers
+}
+
+// EncodeHeaders returns headers as text, with a deduplication id unless that is "". It leaves out the server's headers.
+func EncodeHeaders(id string, headers map[string]any) (map[string][]string, error) {
+	wire := make(map[string][]string, len(headers)+1)
+	for name, value := range headers {
+		if IsServerHeader(name) {
+			continue
+		}
+		if name == "" || validName(name) != name {
+			return nil, fmt.Errorf("header %q: NATS does not allow this name; use ASCII letters, digits and any of %s", name, namePunctuation)
+		}
+		values, repeats := value.([]any)
+		if !repeats {
+			values = []any{value}
+		}
+		for _, value := range values {
+			text, ok := topology.ScalarText(value)
+			if !ok {
+				return nil, fmt.Errorf("header %q: NATS has no header for a %T; use text or a number", name, value)
+			}
+			wire[name] = append(wire[name], oneLine(text))
+		}
+	}
+	if id != oneLine(id) {
+		return nil, fmt.Errorf("id %q: NATS would change it; remove line breaks and surrounding spaces", id)
+	}
+	if id != "" {
+		wire[HeaderMessageID] = []string{id}
+	}
+	return wire, nil
+}
+
+// CopyHeaders returns the headers of a dead letter: the message's own without those in unset, and those in set. It adds the
+// message's id and the queue that it failed in.
+func CopyHeaders(id, failedIn string, own, set map[string]any, unset []string) map[string]any {
+	headers := make(map[string]any, len(own)+len(set)+2)
+	if id != "" {
+		headers[topology.HeaderMessageID] = id
+	}
+	for name, value := range own {
+		headers[validName(name)] = value // other clients allow more names than nats.go
+	}
+	for _, name := range unset {
+		delete(headers, name)
+	}
+	for name, value := range set {
+		if value != "" {
+			headers[name] = value
+		}
+	}
+	headers[topology.HeaderFailedIn] = failedIn
+	return headers
+}
+
+const namePunctuation = "!#$%&'*+-.^_`|~"
+
+// validName replaces the characters that a header's name cannot have.
+func validName(name string) string {
+	return strings.Map(func(r rune) rune {
+		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune(namePunctuation, r) {
+			return r
+		}
+		return '_'
+	}, name)
+}
+
+var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")
+
+// oneLine is a header's value as it arrives.
+func oneLine(text string) string { return strings.Trim(lineBreaks.Replace(text), " \t") }

@@ -1,0 +1,172 @@
+// Package natsdiscover finds the topics among the streams and consumers of a NATS account. It does no I/O.
+//
+// NATS does not record where failed messages go, so only names link a topic to its dead-letter and parked queues.
+package natsdiscover
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// Account is the streams of an account, sorted by name.
+type Account []Stream
+
+// Stream is a live stream with its durable consumers.
+type Stream struct {
+	Name      string
+	Settings  topology.JetStreamSettings
+	Consumers []Consumer
+	// AllConsumers also counts those that are not durable, and Ephemeral names those.
+	AllConsumers int
+	Ephemeral    []string
+}
+
+// Consumer is a live durable consumer.
+type Consumer struct {
+	Name     string
+	Settings topology.JetStreamSettings
+	// Expires is its inactive_threshold. Settings leaves out one that the stream imposes.
+	Expires string
+	// Stranded is the number of messages that reached max_deliver, and are still in a work queue.
+	Stranded uint64
+}
+
+// Role is what a stream's name and subject say that it is for.
+func (s Stream) Role() topology.Role {
+	var suffixes topology.Names
+	switch {
+	case s.Settings[natstopology.Subjects] != s.Name:
+	case strings.HasSuffix(s.Name, suffixes.DeadLetterQueue()):
+		return topology.RoleDeadLetter
+	case strings.HasSuffix(s.Name, suffixes.ParkedQueue()):
+		return topology.RoleParked
+	}
+	return topology.RoleWork
+}
+
+func (s Stream) workQueue() bool {
+	return s.Settings[natstopology.Retention] == natstopology.RetentionWorkQueue
+}
+
+// Topic is a consumer of a stream that is no dead-letter or parked queue.
+type Topic struct {
+	Name   string
+	Stream Stream
+	// Consumer has no settings if it is missing from a work-queue stream.
+	Consumer Consumer
+	// DeadLetterQueue and ParkedQueue are the streams that are named after the topic, or "".
+	DeadLetterQueue, ParkedQueue string
+}
+
+// OwnsStream reports whether the stream exists for this topic alone.
+func (t Topic) OwnsStream() bool {
+	return t.Name == t.Stream.Name && t.Stream.workQueue() && len(t.Stream.Consumers) <= 1 && t.Consumer.Settings[natstopology.FilterSubjects] == ""
+}
+
+// Topics lists the topics. Each is named after its consumer, or else after its own stream.
+func (a Account) Topics() []Topic {
+	var topics []Topic
+	uses, roles := map[string]int{}, map[string]topology.Role{}
+	for _, s := range a {
+		if roles[s.Name] = s.Role(); s.Role() != topology.RoleWork {
+			uses[s.Name]++
+			continue
+		}
+		consumers := s.Consumers
+		if len(consumers) == 0 && s.workQueue() {
+			consumers = []Consumer{{Name: natstopology.ConsumerName(s.Name)}}
+		}
+		for _, c := range consumers {
+			t := Topic{Name: s.Name, Stream: s, Consumer: c}
+			if name, ok := strings.CutSuffix(c.Name, natstopology.ConsumerName("")); ok && name != "" {
+				t.Name = name
+			} else if !t.OwnsStream() {
+				t.Name = c.Name
+			}
+			uses[t.Name]++
+			topics = append(topics, t)
+		}
+	}
+	for i := range topics {
+		t := &topics[i]
+		if uses[t.Name] > 1 && !t.OwnsStream() {
+			for t.Name = t.Stream.Name + "-" + t.Consumer.Name; uses[t.Name] > 0; {
+				t.Name += "_"
+			}
+			uses[t.Name]++
+		}
+		names := topology.Names{Topic: t.Name}
+		if roles[names.DeadLetterQueue()] == topology.RoleDeadLetter {
+			t.DeadLetterQueue = names.DeadLetterQueue()
+		}
+		if roles[names.ParkedQueue()] == topology.RoleParked {
+			t.ParkedQueue = names.ParkedQueue()
+		}
+	}
+	return topics
+}
+
+// Manifests describes each topic, and each dead-letter or parked queue that has none.
+func (a Account) Manifests() []topology.Manifest {
+	blank := topology.Manifest{
+		Version: topology.ManifestVersion, Broker: natstopology.Name, Convention: topology.Redeliver, Headers: natstopology.Headers(topology.Redeliver),
+		Retry: topology.ManifestRetry{Strategy: topology.InPlace}, Final: topology.FinalPublish, Park: topology.ParkPublish,
+	}
+	var topics []topology.Manifest
+	for _, t := range a.Topics() {
+		q := &topology.JetStreamQueue{
+			Stream: t.Stream.Name, Existing: true, Consumer: t.Consumer.Name, ConsumerSettings: t.Consumer.Settings,
+			Subjects: natstopology.ListOf(t.Consumer.Settings, natstopology.FilterSubjects),
+		}
+		if t.OwnsStream() {
+			q.Existing, q.StreamSettings, q.Subjects = false, t.Stream.Settings, natstopology.ListOf(t.Stream.Settings, natstopology.Subjects)
+		}
+		m := blank
+		m.Topic, m.WorkQueue = t.Name, topology.ManifestQueue{Name: t.Name, JetStream: q}
+		m.DeadLetter, m.Parked = natstopology.Target(t.DeadLetterQueue), natstopology.Target(t.ParkedQueue)
+		// A dead-letter queue with a name of its own looks like a topic whose subject is its name.
+		mayHoldDeadLetters := t.OwnsStream() && slices.Equal(q.Subjects, []string{t.Name})
+		m.Discovery, m.Fingerprint = &topology.Discovery{ByName: []string{t.DeadLetterQueue, t.ParkedQueue}, InUse: !mayHoldDeadLetters}, m.Digest()
+		topics = append(topics, m)
+	}
+	var failure []string
+	roles := map[string]topology.Role{}
+	for _, s := range a {
+		if roles[s.Name] = s.Role(); s.Role() != topology.RoleWork {
+			failure = append(failure, s.Name)
+		}
+	}
+	return topology.WithLoneQueues(topics, failure, func(name string) topology.Manifest {
+		return blank.Alone(roles[name], natstopology.Target(name).ManifestQueue)
+	})
+}
+
+// Audit reports the settings of all streams and durable consumers that lose messages or leave them stuck.
+func (a Account) Audit() []topology.Finding {
+	var findings []topology.Finding
+	for _, s := range a {
+		findings = append(findings, natstopology.AuditStream(s.Name, s.Settings, s.AllConsumers)...)
+		for _, c := range s.Consumers {
+			settings := maps.Clone(c.Settings)
+			if c.Expires != "" {
+				settings[natstopology.InactiveTimeout] = c.Expires
+			}
+			findings = append(findings, natstopology.AuditConsumer(s.Name, c.Name, settings)...)
+		}
+	}
+	settings := map[string]topology.JetStreamSettings{}
+	for _, s := range a {
+		settings[s.Name] = s.Settings
+	}
+	for _, t := range a.Topics() {
+		for _, name := range []string{t.DeadLetterQueue, t.ParkedQueue} {
+			findings = append(findings,
+				natstopology.AuditReplicas(t.Stream.Name, t.Stream.Settings, name, settings[name])...)
+		}
+	}
+	return findings
+}

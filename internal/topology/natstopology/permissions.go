@@ -1,0 +1,99 @@
+package natstopology
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// InboxPrefix is where a role's connections get their replies. Roles and topics have their own, so that no user can read
+// another one's messages.
+func InboxPrefix(topic string, role topology.AccessRole) string {
+	return "_INBOX.redeliver." + string(role) + "." + topic
+}
+
+// DiscoveryInbox is where the command gets its replies if it has no manifest.
+const DiscoveryInbox = "_INBOX.redeliver.discovery"
+
+// permissions has the form of a user's permissions in the server's configuration.
+type permissions struct {
+	Publish   allowed `json:"publish"`
+	Subscribe allowed `json:"subscribe"`
+}
+
+type allowed struct {
+	Allow []string `json:"allow"`
+}
+
+func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
+	var (
+		g       topology.Grant
+		publish []string
+		failure []*topology.JetStreamQueue
+	)
+	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
+		if q := QueueOf(m, role); q != nil {
+			failure = append(failure, q)
+		}
+	}
+	work := m.WorkQueue.JetStream
+	// A filter that starts with a wildcard can match the server's own subjects, which no role may publish to.
+	subjects := slices.DeleteFunc(slices.Clone(work.Subjects), func(subject string) bool {
+		return OverlapsAny([]string{"$JS.API.>", "$JS.*.API.>", "$JS.ACK.>", "$SYS.REQ.>", "_INBOX.redeliver.>"},
+			subject)
+	})
+	switch role {
+	case topology.AccessConsumer, topology.AccessConfirmingConsumer:
+		publish = consuming(work)
+		for _, q := range failure {
+			publish = append(publish, q.Stream, streamAPI("INFO", q))
+		}
+	case topology.AccessPublisher:
+		publish = append([]string{streamAPI("INFO", work)}, subjects...)
+	case topology.AccessOperator:
+		publish = append([]string{
+			streamAPI("INFO", work), consumerAPI("INFO", work),
+			"$JS.API.CONSUMER.LIST." + work.Stream,
+		}, subjects...)
+		for _, q := range failure {
+			publish = append(publish, q.Stream, streamAPI("MSG.GET", q), streamAPI("MSG.DELETE", q), streamAPI("PURGE", q))
+			publish = append(publish, consuming(q)...)
+		}
+		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow publishing to $JS.API.STREAM.LIST and "+
+			"$JS.API.CONSUMER.LIST.*, and subscribing to "+DiscoveryInbox+".>.")
+	default:
+		return g, fmt.Errorf("role %q does not exist on NATS, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)
+	}
+	if len(subjects) < max(1, len(work.Subjects)) && role != topology.AccessConsumer && role != topology.AccessConfirmingConsumer {
+		g.Notes = append(g.Notes, fmt.Sprintf("Also allow publishing to the subjects of stream %q, which the topic does not name.", work.Stream))
+	}
+	for _, subject := range publish { // a server of the domain itself checks the subject without the domain
+		if operation, ok := strings.CutPrefix(subject, APIPrefix("")); ok && work.Domain != "" {
+			publish = append(publish, APIPrefix(work.Domain)+operation)
+		}
+	}
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false) // ">" is a wildcard
+	encoder.SetIndent("", "  ")
+	err := encoder.Encode(permissions{allowed{publish}, allowed{[]string{InboxPrefix(m.Topic, role) + ".>"}}})
+	g.Policy = strings.TrimSpace(text.String())
+	return g, err
+}
+
+// consuming lists what a consumer of a queue publishes to. Acks have a longer subject in the format that 2.14 added.
+func consuming(q *topology.JetStreamQueue) []string {
+	ack := q.Stream + "." + q.Consumer + ".>"
+	return []string{streamAPI("INFO", q), consumerAPI("INFO", q), consumerAPI("MSG.NEXT", q), "$JS.ACK." + ack, "$JS.ACK.*.*." + ack}
+}
+
+func streamAPI(verb string, q *topology.JetStreamQueue) string {
+	return "$JS.API.STREAM." + verb + "." + q.Stream
+}
+
+func consumerAPI(verb string, q *topology.JetStreamQueue) string {
+	return "$JS.API.CONSUMER." + verb + "." + q.Stream + "." + q.Consumer
+}

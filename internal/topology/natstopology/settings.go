@@ -1,0 +1,314 @@
+package natstopology
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// The settings that other packages read, by their names in the JetStream API.
+const (
+	Subjects         = "subjects"
+	Retention        = "retention"
+	Storage          = "storage"
+	Discard          = "discard"
+	Replicas         = "num_replicas"
+	MaxAge           = "max_age"
+	MaxMessages      = "max_msgs"
+	MaxBytes         = "max_bytes"
+	MaxMessageSize   = "max_msg_size"
+	MaxPerSubject    = "max_msgs_per_subject"
+	DuplicateWindow  = "duplicate_window"
+	PersistMode      = "persist_mode"
+	NoAck            = "no_ack"
+	DenyDelete       = "deny_delete"
+	SubjectTransform = "subject_transform"
+	AckPolicy        = "ack_policy"
+	AckWait          = "ack_wait"
+	MaxAckPending    = "max_ack_pending"
+	DeliverPolicy    = "deliver_policy"
+	ReplayPolicy     = "replay_policy"
+	FilterSubjects   = "filter_subjects"
+	MaxDeliver       = "max_deliver"
+	BackOff          = "backoff"
+	InactiveTimeout  = "inactive_threshold"
+	DeliverSubject   = "deliver_subject"
+	HeadersOnly      = "headers_only"
+	MemoryConsumer   = "mem_storage"
+	PriorityPolicy   = "priority_policy"
+	PriorityTimeout  = "priority_timeout"
+	filterSubjectOld = "filter_subject"
+)
+
+// Object is a kind of JetStream object with the settings that affect messages. Its other fields are left alone.
+type Object map[string]setting
+
+type setting struct {
+	kind kind
+	// fixed: the server cannot change the setting, or cannot unset it.
+	fixed       bool
+	consequence string
+}
+
+type kind uint8
+
+const (
+	text kind = iota
+	flag
+	limit
+	duration
+	list
+	durations
+	document
+	// note is kept in the object's metadata.
+	note
+	// observed is not configuration, and is neither read nor written.
+	observed
+)
+
+// Stream is the settings of streams.
+var Stream = Object{
+	Subjects:            {list, false, "The stream stores only the listed subjects, and the consumer receives all of them."},
+	Retention:           {text, true, "Retention decides whether an acked message is deleted, and whether one without a consumer is kept."},
+	Storage:             {text, true, "A stream in memory loses its messages when the server restarts."},
+	Discard:             {text, false, "With \"old\", a full stream deletes its oldest messages, also unacked ones, instead of refusing new ones."},
+	Replicas:            {limit, false, "The number of replicas decides how many servers can fail without an outage or a loss."},
+	MaxAge:              {duration, false, "The server deletes older messages, also those that wait for a retry."},
+	MaxMessages:         {limit, false, "The stream is full when it holds this many messages."},
+	MaxBytes:            {limit, false, "The stream is full when it holds this many bytes."},
+	MaxMessageSize:      {limit, false, "The stream refuses larger messages, headers included."},
+	MaxPerSubject:       {limit, false, "The server deletes the oldest messages of a subject beyond this number, also unacked ones."},
+	DuplicateWindow:     {duration, false, "A message that is published again after this time is stored twice."},
+	PersistMode:         {text, true, "With \"async\", the server confirms messages before it writes them, and a crash loses them."},
+	NoAck:               {flag, false, "The server confirms no message, so every publish times out."},
+	"sealed":            {flag, true, "A sealed stream takes no new messages."},
+	DenyDelete:          {flag, true, "Single messages cannot be deleted, so a replay cannot remove them."},
+	"deny_purge":        {flag, true, "The stream cannot be purged."},
+	"allow_rollup_hdrs": {flag, false, "One message with a rollup header deletes all earlier messages."},
+	"allow_msg_ttl":     {flag, true, "A message with a TTL header expires, also while it waits for a retry."},
+	SubjectTransform:    {document, false, "Messages are stored under other subjects than they were published to."},
+	"mirror":            {document, true, "A mirror takes no published messages."},
+	RenamingTo:          {note, false, "A rename was interrupted, and the named stream may have some of the messages."},
+}
+
+// Consumer is the settings of consumers. max_batch is not among them, because a server with max_request_batch sets it.
+var Consumer = Object{
+	AckPolicy:         {text, true, "Without explicit acks, the server drops messages that failed or still wait for a retry."},
+	AckWait:           {duration, false, "Messages of a crashed consumer come back after another time, and waiting retries shift by the difference."},
+	MaxAckPending:     {limit, false, "Deliveries stop when this many messages are unacked or wait for a retry."},
+	DeliverPolicy:     {text, false, "The policy applies only when the consumer is created."},
+	ReplayPolicy:      {text, true, "With \"original\", a backlog is delivered only as fast as it was published."},
+	FilterSubjects:    {list, false, "The consumer receives other subjects, and skips messages outside its filter."},
+	MaxDeliver:        {limit, false, "After this many deliveries a message is stuck: it is neither redelivered nor dead-lettered."},
+	BackOff:           {durations, false, "BackOff is added to the delay of each retry, and replaces ack_wait."},
+	InactiveTimeout:   {duration, false, "The server deletes the idle consumer with its retry counts."},
+	DeliverSubject:    {text, true, "A push consumer cannot be pulled from."},
+	HeadersOnly:       {flag, false, "Handlers and dead letters get no message bodies."},
+	MemoryConsumer:    {flag, true, "A restart loses the consumer with its retry counts and delays."},
+	"max_expires":     {duration, false, "The server refuses pull requests that wait longer."},
+	MaxBytes:          {limit, false, "The server refuses pull requests for more bytes."},
+	"priority_groups": {list, false, "The server refuses pull requests that name no priority group."},
+	PriorityPolicy:    {text, false, "The server prefers some pull requests to others."},
+	PriorityTimeout:   {duration, false, "The server keeps an idle client pinned for this long."},
+	Replacing: {
+		note, false,
+		"A replacement of the consumer was interrupted, and may have left a second consumer.",
+	},
+	Stranded: {observed, false, "These messages reached max_deliver, and only a new consumer receives them."},
+}
+
+// Fixed reports whether only recreating the object repairs a setting.
+func (o Object) Fixed(name string) bool { return o[name].fixed }
+
+// Read returns the settings of a configuration in canonical form. Unset ones are absent, however the server spells them.
+// A default that a limit has capped reads as the default.
+func (o Object) Read(config Config) topology.JetStreamSettings {
+	out := topology.JetStreamSettings{}
+	for name, s := range o {
+		if out[name] = s.kind.read(config[name]); s.kind == note {
+			out[name] = config.Note(name)
+		}
+	}
+	for name, c := range config.Capped() {
+		out[name] = c.Wanted
+	}
+	if _, filters := o[FilterSubjects]; filters {
+		out[FilterSubjects] = cmp.Or(out[FilterSubjects], text.read(config[filterSubjectOld]))
+	}
+	if out[PersistMode] == "default" {
+		delete(out, PersistMode)
+	}
+	return withoutUnset(out)
+}
+
+// Write returns base with the settings in it. An update resets omitted fields, so base is the live configuration, if any.
+func (o Object) Write(base Config, settings topology.JetStreamSettings) Config {
+	out := Config{}
+	maps.Copy(out, base)
+	for name, s := range o {
+		switch {
+		case s.kind == note:
+			out.SetNote(name, settings[name])
+		case s.kind == observed, name == DeliverPolicy && base != nil:
+		case settings[name] == "":
+			delete(out, name)
+		default:
+			out[name] = s.kind.write(settings[name])
+		}
+		out.SetNote(cappedNote+name, "")
+	}
+	delete(out, "discard_new_per_subject") // it needs max_msgs_per_subject
+	if _, filters := o[FilterSubjects]; filters {
+		delete(out, filterSubjectOld)
+		out[MaxAckPending] = limit.write(cmp.Or(settings[MaxAckPending], "-1")) // omitted is 1,000
+	}
+	return out
+}
+
+// Diff lists the settings in which live differs from want, by name.
+func (o Object) Diff(want, live topology.JetStreamSettings) []topology.Difference {
+	var out []topology.Difference
+	for _, name := range slices.Sorted(maps.Keys(o)) {
+		if want[name] != live[name] {
+			out = append(out, topology.Difference{
+				Key: name, Want: want[name], Live: live[name], Meaning: topology.ChangesBehaviour, Explanation: o[name].consequence,
+			})
+		}
+	}
+	return out
+}
+
+// validate refuses a setting that is unknown or not in canonical form.
+func (o Object) validate(settings topology.JetStreamSettings) error {
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		s, known := o[name]
+		if value := settings[name]; !known || value == "" || s.kind.read(s.kind.write(value)) != value {
+			return fmt.Errorf("setting %q is unknown or has the invalid value %q; export the manifest from Terraform again", name, value)
+		}
+	}
+	return nil
+}
+
+func (k kind) read(raw json.RawMessage) string {
+	switch k {
+	case text, note:
+		return decode[string](raw)
+	case flag:
+		if decode[bool](raw) {
+			return "true"
+		}
+	case limit:
+		return limitText(decode[int64](raw))
+	case duration:
+		return durationText(decode[time.Duration](raw))
+	case list:
+		return listText(decode[[]string](raw))
+	case durations:
+		return topology.JoinDurations(toDurations(decode[[]time.Duration](raw)))
+	case document:
+		if string(raw) != "null" {
+			return string(raw)
+		}
+	}
+	return ""
+}
+
+// write encodes a value. No spec sets a document.
+func (k kind) write(value string) json.RawMessage {
+	switch k {
+	case flag:
+		return encode(value == "true")
+	case limit:
+		n, _ := strconv.ParseInt(value, 10, 64)
+		return encode(n)
+	case duration:
+		d, _ := topology.ParseDuration(value)
+		return encode(d)
+	case list:
+		return encode(strings.Fields(value))
+	case durations:
+		var all []time.Duration
+		for text := range strings.SplitSeq(value, ",") {
+			d, _ := topology.ParseDuration(strings.TrimSpace(text))
+			all = append(all, d)
+		}
+		return encode(all)
+	default:
+		return encode(value)
+	}
+}
+
+type field interface {
+	string | bool | int64 | uint64 | time.Duration | []string | []time.Duration | map[string]string | Config
+}
+
+// decode returns the zero value for an absent field.
+func decode[T field](raw json.RawMessage) (value T) {
+	_ = json.Unmarshal(raw, &value)
+	return value
+}
+
+func encode[T field](value T) json.RawMessage {
+	raw, _ := json.Marshal(value) // these types always encode
+	return raw
+}
+
+func toDurations(in []time.Duration) []topology.Duration {
+	out := make([]topology.Duration, len(in))
+	for i, d := range in {
+		out[i] = topology.Duration(d)
+	}
+	return out
+}
+
+func limitText(n int64) string {
+	if n <= 0 {
+		return ""
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+func durationText(d time.Duration) string {
+	if d <= 0 {
+		return ""
+	}
+	return topology.FormatDuration(d)
+}
+
+// listText joins with spaces, which no subject contains.
+func listText(items []string) string { return strings.Join(slices.Sorted(slices.Values(items)), " ") }
+
+func withoutUnset(s topology.JetStreamSettings) topology.JetStreamSettings {
+	maps.DeleteFunc(s, func(_, value string) bool { return value == "" })
+	return s
+}
+
+// DurationOf returns a setting that is a duration; 0 if it is unset.
+func DurationOf(s topology.JetStreamSettings, name string) time.Duration {
+	d, _ := topology.ParseDuration(s[name])
+	return d
+}
+
+// LimitOf returns a setting that is a number; 0 if there is no limit.
+func LimitOf(s topology.JetStreamSettings, name string) int64 {
+	n, _ := strconv.ParseInt(s[name], 10, 64)
+	return n
+}
+
+// ListOf returns a setting that is a list of subjects.
+func ListOf(s topology.JetStreamSettings, name string) []string { return strings.Fields(s[name]) }
+
+// FilterOf returns the subjects that a consumer receives.
+func FilterOf(consumer topology.JetStreamSettings) []string {
+	return strings.Fields(cmp.Or(consumer[FilterSubjects], ">"))
+}
+
+// TakesPublishes reports whether publishers can add messages to a stream with these settings.
+func TakesPublishes(s topology.JetStreamSettings) bool { return s[Subjects] != "" && s["sealed"] == "" }

@@ -1,0 +1,103 @@
+package natstopology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// maxName is the longest name of a stream or consumer, in bytes.
+const maxName = 255
+
+func unprintable(r rune) bool {
+	return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == utf8.RuneError
+}
+
+// ValidateName refuses a name that no stream or consumer can have. what is the attribute that holds it.
+func ValidateName(what, name string) error {
+	switch {
+	case name == "":
+		return fmt.Errorf("%s is empty: give it a name", what)
+	case len(name) > maxName:
+		return fmt.Errorf("%s %q is %d bytes long, and NATS allows %d; shorten it", what, name, len(name), maxName)
+	case strings.ContainsAny(name, `.*>/\"`) || strings.ContainsFunc(name, unprintable) || name[0] == '$':
+		return fmt.Errorf(`%s %q: a name on NATS cannot start with $ or contain spaces or any of . * > / \ "; use - or _ instead`, what, name)
+	}
+	return nil
+}
+
+// ValidateSubject refuses a malformed subject. Wildcards are allowed.
+func ValidateSubject(subject string) error {
+	tokens := strings.Split(subject, ".")
+	if slices.Contains(tokens, "") || slices.Contains(tokens[:len(tokens)-1], ">") || strings.ContainsFunc(subject, unprintable) {
+		return fmt.Errorf(`subject %q is invalid: use words without spaces, separated by dots, and ">" only as the last word`, subject)
+	}
+	return nil
+}
+
+// IsLiteral reports whether a subject has no wildcard.
+func IsLiteral(subject string) bool {
+	for token := range strings.SplitSeq(subject, ".") {
+		if token == "*" || token == ">" {
+			return false
+		}
+	}
+	return true
+}
+
+// Overlap reports whether some subject matches both patterns.
+func Overlap(a, b string) bool {
+	for {
+		x, restA, moreA := strings.Cut(a, ".")
+		y, restB, moreB := strings.Cut(b, ".")
+		switch {
+		case x == ">" || y == ">":
+			return true
+		case x != y && x != "*" && y != "*":
+			return false
+		case !moreA || !moreB:
+			return moreA == moreB
+		}
+		a, b = restA, restB
+	}
+}
+
+// Covers reports whether pattern a matches every subject that pattern b matches.
+func Covers(a, b string) bool {
+	for {
+		x, restA, moreA := strings.Cut(a, ".")
+		y, restB, moreB := strings.Cut(b, ".")
+		switch {
+		case x == ">":
+			return true
+		case y == ">" || x != y && x != "*":
+			return false
+		case !moreA || !moreB:
+			return moreA == moreB
+		}
+		a, b = restA, restB
+	}
+}
+
+// APIPrefix starts the subjects of the JetStream API in a domain, which may be "".
+func APIPrefix(domain string) string {
+	if domain == "" {
+		return "$JS.API."
+	}
+	return "$JS." + domain + ".API."
+}
+
+// OverlapsAny reports whether a subject overlaps one of the patterns.
+func OverlapsAny(patterns []string, subject string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return Overlap(pattern, subject) })
+}
+
+// Intersect reports whether some subject matches a pattern of each list.
+func Intersect(a, b []string) bool {
+	return slices.ContainsFunc(a, func(subject string) bool { return OverlapsAny(b, subject) })
+}
+
+// DeletingSubject replaces the subjects of a stream that is about to be deleted. Nothing publishes to it.
+func DeletingSubject(stream string) string { return "_redeliver.deleting." + stream }

@@ -1,0 +1,114 @@
+package redistopology
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// The audit rules of Redis.
+const (
+	RuleEviction         topology.AuditRule = "redis-eviction"
+	RuleNoPersistence    topology.AuditRule = "redis-no-persistence"
+	RuleExpires          topology.AuditRule = "redis-stream-expires"
+	RuleNoGroup          topology.AuditRule = "redis-no-group"
+	RuleGroupSkips       topology.AuditRule = "redis-group-skips"
+	RulePendingTrimmed   topology.AuditRule = "redis-pending-trimmed"
+	RulePendingAbandoned topology.AuditRule = "redis-pending-abandoned"
+	RuleUnreadTrimmed    topology.AuditRule = "redis-unread-trimmed"
+	RuleForgottenGroup   topology.AuditRule = "redis-forgotten-group"
+)
+
+// AuditRules lists the audit rules of Redis.
+func AuditRules() []topology.AuditRule {
+	return []topology.AuditRule{
+		RuleEviction, RuleNoPersistence, RuleExpires, RuleNoGroup, RuleGroupSkips, RulePendingTrimmed, RulePendingAbandoned,
+		RuleUnreadTrimmed, RuleForgottenGroup,
+	}
+}
+
+// ServerSettings are a server's settings that decide whether streams survive, by their names in redis.conf. One that the
+// server does not show is absent.
+type ServerSettings map[string]string
+
+// The settings in [ServerSettings].
+const (
+	AppendOnly     = "appendonly"
+	EvictionPolicy = "maxmemory-policy"
+	MaxMemory      = "maxmemory"
+)
+
+// AuditServer reports the settings by which a server loses streams. The findings have no scope.
+func AuditServer(address string, s ServerSettings) []topology.Finding {
+	var out []topology.Finding
+	if strings.HasPrefix(s[EvictionPolicy], "allkeys-") && s[MaxMemory] != "0" {
+		out = append(out, topology.Finding{
+			Rule: RuleEviction, Severity: topology.SeverityError, Object: address,
+			Consequence: fmt.Sprintf("Redis at %s deletes whole streams when its memory is full, because %s is %q.", address, EvictionPolicy, s[EvictionPolicy]),
+			Fix:         fmt.Sprintf("Set %s to noeviction.", EvictionPolicy),
+		})
+	}
+	if s[AppendOnly] == "no" {
+		out = append(out, topology.Finding{
+			Rule: RuleNoPersistence, Severity: topology.SeverityWarning, Object: address,
+			Consequence: fmt.Sprintf("Redis at %s has no append-only file, so a crash loses all messages and groups since its last snapshot.", address),
+			Fix:         fmt.Sprintf("Set %s to yes.", AppendOnly),
+		})
+	}
+	return out
+}
+
+// StaleCountersNote describes entries that a group may have missed. It is "" if there are none.
+func StaleCountersNote(s Stream, g Group) string {
+	if g.MaybeMissed == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Group %q of stream %q may have missed %d trimmed messages, but a restart of Redis before 7.4 "+
+		"leaves the same counters. Check that no client uses MAXLEN or XTRIM.", g.Name, s.Name, g.MaybeMissed)
+}
+
+// GroupObject is a group's name in findings and reports.
+func GroupObject(stream, group string) string { return stream + "/" + group }
+
+// AuditStream reports how a stream and its groups lose entries or leave them stuck. trimming is the group whose
+// consumers trim the stream, or "".
+func AuditStream(s Stream, trimming string) (out []topology.Finding) {
+	if s.Expiry > 0 {
+		out = append(out, topology.Finding{
+			Rule: RuleExpires, Severity: topology.SeverityError, Object: s.Name,
+			Consequence: fmt.Sprintf("Stream %q expires in %s, with all its messages and groups.", s.Name, topology.FormatDuration(s.Expiry.Round(time.Second))),
+			Fix:         "Remove its expiry with PERSIST, and stop the client that sets it.",
+		})
+	}
+	for _, g := range s.Groups {
+		add := func(found bool, rule topology.AuditRule, severity topology.Severity, what, fix string) {
+			if found {
+				out = append(out, topology.Finding{
+					Rule: rule, Severity: severity, Object: GroupObject(s.Name, g.Name),
+					Consequence: fmt.Sprintf("Group %q of stream %q %s.", g.Name, s.Name, what), Fix: fix,
+				})
+			}
+		}
+		add(g.Trimmed > 0, RulePendingTrimmed, topology.SeverityError,
+			fmt.Sprintf("has lost pending messages (at least %d), because the stream was trimmed before they were acked", g.Trimmed),
+			"Remove MAXLEN from XADD and XTRIM, and trim only below the oldest pending entry.")
+		severity := topology.SeverityError
+		if g.NeverRead() { // it may be newer than the trimming
+			severity = topology.SeverityWarning
+		}
+		add(g.Missed > 0, RuleUnreadTrimmed, severity,
+			fmt.Sprintf("has missed messages (at least %d), because the stream was trimmed before it read them", g.Missed),
+			"Remove MAXLEN from XADD and XTRIM, and publish those messages again.")
+		add(s.StopsTrimming(g, trimming), RuleForgottenGroup, topology.SeverityWarning,
+			fmt.Sprintf("has no consumers and stops all trimming, so the stream grows (%d entries)", s.Length),
+			"Start its consumers, or delete it with XGROUP DESTROY if it is no longer needed.")
+		add(g.Abandoned > 0, RulePendingAbandoned, topology.SeverityWarning,
+			fmt.Sprintf("has pending messages (at least %d) that no consumer has claimed for %s", g.Abandoned, topology.FormatDuration(AbandonedAfter)),
+			"Start a consumer that claims idle entries; XGROUP DELCONSUMER would discard them.")
+		add(g.Skips, RuleGroupSkips, topology.SeverityError, "is positioned beyond the end of the stream, so it skips new messages",
+			"Move it back with XGROUP SETID.")
+	}
+	return out
+}

@@ -1,0 +1,127 @@
+package redistopology
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Name is the manifest's broker kind for Redis Streams.
+const Name = "redis"
+
+// MinServerVersion is the oldest supported Redis. Valkey reports a later one.
+const MinServerVersion = "7.0"
+
+// Defaults and limits.
+const (
+	DefaultBodyField = "payload"
+	DefaultLease     = 30 * time.Second
+	MinLease         = time.Second
+	MaxLease         = time.Hour
+	// MaxDelay is the longest delay of a retry. A waiting entry is due when its idle time reaches it, so it can never change.
+	MaxDelay = 30 * topology.Day
+)
+
+// WaitingPrefix starts the name of every consumer that owns waiting entries instead of handling them.
+const WaitingPrefix = "redeliver-waiting"
+
+// Conventions lists the conventions that exist on Redis, the default first.
+func Conventions() []topology.Convention {
+	return []topology.Convention{topology.Redeliver, topology.Shove}
+}
+
+// Identity is what a topic's keys are derived from.
+type Identity struct {
+	topology.Names
+	// ExistingStream binds the topic to a stream that is managed elsewhere.
+	ExistingStream string
+}
+
+// Key is the key of the work stream.
+func (id Identity) Key() string { return cmp.Or(id.ExistingStream, id.Topic) }
+
+// FailureKey is the convention's key for the dead-letter or parked queue; "" if it has none. Under
+// [topology.Redeliver] it has the work stream's hash tag, so that one script can change both streams in a cluster.
+func (id Identity) FailureKey(role topology.Role) string {
+	names := id.Names
+	if id.Convention.OrDefault() == topology.Redeliver {
+		if names.Topic = id.Key(); HashTag(id.Key()) == id.Key() {
+			names.Topic = "{" + id.Key() + "}"
+		}
+		if id.Key() != id.Topic {
+			names.Topic += "-" + id.Topic
+		}
+	}
+	if role == topology.RoleParked {
+		return names.ParkedQueue()
+	}
+	return names.DeadLetterQueue()
+}
+
+// DefaultGroup is the convention's name for the topic's group. On an existing stream it is the topic's name, so that
+// several topics can read one stream.
+func (id Identity) DefaultGroup() string {
+	if id.ExistingStream != "" && id.Convention != topology.Shove {
+		return id.Topic
+	}
+	return string(id.Convention.OrDefault())
+}
+
+// HashTag is the part of a key that decides its slot in a cluster.
+func HashTag(key string) string {
+	_, rest, _ := strings.Cut(key, "{")
+	if tag, _, closed := strings.Cut(rest, "}"); closed && tag != "" {
+		return tag
+	}
+	return key
+}
+
+// Spec is the configuration of a topic.
+type Spec struct {
+	Identity
+	// Group, BodyField and Lease replace their defaults.
+	Group, BodyField string
+	Lease            time.Duration
+	// KeepAcked is the age until which acked entries stay in the topic's own stream.
+	KeepAcked time.Duration
+	// DeadLetterQueue and ParkedQueue are keys of streams; "" is none.
+	DeadLetterQueue, ParkedQueue string
+	// AllowMessageLoss accepts a topic without a dead-letter queue.
+	AllowMessageLoss bool
+	Retry            topology.RetryPolicy
+}
+
+// Queue computes the work queue's stream and group.
+func (s Spec) Queue() topology.RedisQueue {
+	return topology.RedisQueue{
+		Stream: s.Key(), Existing: s.ExistingStream != "", Group: cmp.Or(s.Group, s.DefaultGroup()),
+		BodyField: cmp.Or(s.BodyField, DefaultBodyField), Lease: topology.Duration(cmp.Or(s.Lease, DefaultLease)), KeepAcked: topology.Duration(s.KeepAcked),
+	}
+}
+
+// FailureQueue is the configuration of a dead-letter or parked queue. Its group serves handlers of dead letters, which
+// delete what they ack, so the stream's length is the queue's depth.
+type FailureQueue struct {
+	Identity
+	// Role is [topology.RoleDeadLetter] or [topology.RoleParked].
+	Role topology.Role
+	// Name replaces the convention's key.
+	Name string
+}
+
+// QueueName is the key of the queue's stream.
+func (q FailureQueue) QueueName() string { return cmp.Or(q.Name, q.FailureKey(q.Role)) }
+
+// Queue computes the stream and the group.
+func (q FailureQueue) Queue() topology.RedisQueue {
+	return failureQueue(q.QueueName(), DefaultBodyField)
+}
+
+// FailureGroup is the group of every dead-letter and parked queue.
+const FailureGroup = string(topology.Redeliver)
+
+func failureQueue(key, bodyField string) topology.RedisQueue {
+	return topology.RedisQueue{Stream: key, Group: FailureGroup, BodyField: bodyField, Lease: topology.Duration(DefaultLease)}
+}

@@ -1,0 +1,201 @@
+// Package adopt describes existing queues under the custom convention, by following their routes. It is pure.
+// import-config and the provider's import both use it, so a generated configuration plans no change.
+package adopt
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// VHost is a vhost whose routes have been followed. It does not change.
+type VHost struct {
+	// Names are those of the queues that Terraform can own, sorted.
+	Names []string
+
+	all      bool
+	name     string
+	routes   *routes.Map
+	queues   map[string]definitions.Queue
+	settings map[string]topology.Arguments
+	hints    map[string]definitions.Hints
+	bindings map[string][]rmqtopology.Binding // by queue
+	own      map[string]rmqtopology.Policy    // by queue
+
+	// loops has the hold queue of each work queue that is in a dead-letter loop.
+	loops map[string]string
+	// holds has the hold queues that route back to each work queue.
+	holds map[string][]rmqtopology.HoldRef
+	// failures has the dead-letter and parked queues of each work queue.
+	failures map[string]failureQueues
+	roles    map[string]topology.Role
+}
+
+// New follows the routes of a vhost.
+func New(s definitions.Snapshot) *VHost { return follow(s, false) }
+
+// All is [New] for reading a broker: it also gives roles to the queues that Terraform cannot own.
+func All(s definitions.Snapshot) *VHost { return follow(s, true) }
+
+func follow(s definitions.Snapshot, all bool) *VHost {
+	v := &VHost{
+		all:  all,
+		name: s.VHost, routes: s.Routes(), own: rmqtopology.OwnPolicies(s.Policies), hints: map[string]definitions.Hints{},
+		queues: map[string]definitions.Queue{}, settings: map[string]topology.Arguments{}, bindings: map[string][]rmqtopology.Binding{},
+		loops: map[string]string{}, holds: map[string][]rmqtopology.HoldRef{}, failures: map[string]failureQueues{}, roles: map[string]topology.Role{},
+	}
+	for _, q := range s.Queues {
+		v.queues[q.Name], v.settings[q.Name] = q, v.routes.Settings(q.Topology(), q.Policy)
+		v.hints[q.Name] = definitions.HintsOf(q.Name)
+	}
+	for _, b := range s.Bindings {
+		if b.DestinationType != rmqtopology.BindingToExchange {
+			v.bindings[b.Destination] = append(v.bindings[b.Destination], b)
+		}
+	}
+	v.Names = slices.DeleteFunc(slices.Sorted(maps.Keys(v.queues)), func(name string) bool { return v.Unmanageable(name) != "" })
+	v.findHoldQueues(v.Names)
+	v.findFailureQueues(v.Names)
+	return v
+}
+
+// Unmanageable says why Terraform should not own a queue; "" if it can.
+func (v *VHost) Unmanageable(name string) string {
+	switch q := v.queues[name]; {
+	case v.all:
+	case q.Exclusive:
+		return "it is exclusive: the broker deletes it when its connection closes"
+	case q.AutoDelete:
+		return "it is auto-delete: the broker deletes it when its last consumer leaves"
+	case q.Arguments[rmqtopology.ArgExpires] != nil:
+		return "it has " + rmqtopology.ArgExpires + ": the broker deletes it when it is unused"
+	case !q.Durable:
+		return "it is transient: the broker deletes it on restart"
+	case q.Type != rmqtopology.Classic && q.Type != rmqtopology.Quorum:
+		return "it is a " + string(q.Type) + ": only classic and quorum queues are managed"
+	}
+	return ""
+}
+
+// Role says what a queue appears to be for.
+func (v *VHost) Role(name string) topology.Role {
+	if role, ok := v.roles[name]; ok {
+		return role
+	}
+	return topology.RoleWork
+}
+
+// Queue is a queue as its resource states it.
+type Queue struct {
+	rmqtopology.CustomQueue
+	// Ignore names arguments that the resource computes and a policy supplies.
+	Ignore []string
+	// ViaPolicy: the queue has a policy that the provider wrote. Arguments include its settings.
+	ViaPolicy bool
+}
+
+// Queue describes a queue in a role. Bindings with arguments are left out: they are resources of their own.
+func (v *VHost) Queue(role topology.Role, name string) Queue {
+	live := v.queues[name]
+	q := Queue{CustomQueue: rmqtopology.CustomQueue{Role: role, VHost: v.name, Name: name, Type: live.Type, Arguments: live.Arguments.Clone()}}
+	if own, ok := v.own[name]; ok {
+		q.Arguments, q.ViaPolicy = own.Over(live.Arguments), true
+	}
+	delete(q.Arguments, rmqtopology.ArgQueueType)
+	if role == topology.RoleHold {
+		q.Delay = v.ttl(name)
+		if stated, ok := q.Arguments[rmqtopology.ArgMessageTTL].(int64); ok {
+			q.Delay = time.Duration(stated) * time.Millisecond
+		} else {
+			q.Ignore = []string{rmqtopology.ArgMessageTTL}
+		}
+		delete(q.Arguments, rmqtopology.ArgMessageTTL)
+	}
+	for _, b := range v.bindings[name] {
+		if len(b.Arguments) == 0 {
+			q.Bindings = append(q.Bindings, b)
+		}
+	}
+	slices.SortFunc(q.Bindings, func(a, b rmqtopology.Binding) int { return strings.Compare(a.Key(), b.Key()) })
+	return q
+}
+
+// Topic is a work queue as a topic resource states it.
+type Topic struct {
+	rmqtopology.Spec
+	Holds []rmqtopology.HoldRef
+}
+
+// Topic describes a queue as a topic. The broker does not know how often consumers retry, so the retry policy is the
+// first one that fits.
+func (v *VHost) Topic(name string) Topic {
+	q, failures := v.Queue(topology.RoleWork, name), v.failures[name]
+	t := Topic{Spec: rmqtopology.Spec{
+		Identity: rmqtopology.Identity{Topic: name, VHost: v.name, Convention: topology.Custom}, QueueType: q.Type, Bindings: q.Bindings,
+		DeadLetterQueue: failures.deadLetter, ParkedQueue: failures.parked, AllowMessageLoss: failures.deadLetter == "",
+		Extra: map[topology.Role]topology.Arguments{topology.RoleWork: q.Arguments},
+		Retry: topology.RetryPolicy{Jitter: topology.DefaultJitter},
+	}}
+	if failures.published {
+		t.DeadLetterVia = rmqtopology.ViaPublish
+	}
+	if failures.parked != "" {
+		t.Park = topology.ParkPublish
+	}
+	holds, strategy := v.holds[name], topology.Republish
+	if wait, ok := v.loops[name]; ok {
+		holds, strategy = []rmqtopology.HoldRef{{Name: wait, Delay: v.Queue(topology.RoleHold, wait).Delay}}, topology.DeadLetterLoop
+	}
+	if retrying, err := t.WithHoldQueues(holds); err == nil && len(holds) > 0 {
+		t.Spec, t.Holds = retrying, holds
+		t.Retry.Strategy, t.Retry.MaxRetries = strategy, topology.DefaultMaxRetries
+	} else if t.AllowMessageLoss && v.settings[name][rmqtopology.ArgConsumerTimeout] == nil {
+		patient := t // otherwise the first failure would discard a message
+		patient.Retry.MaxRetries, patient.Retry.Delays = topology.DefaultMaxRetries, delaysWithoutDeadLetters
+		if patient.Validate() == nil {
+			return patient
+		}
+	}
+	return t
+}
+
+var delaysWithoutDeadLetters = []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute}
+
+// ttl is the message TTL that applies to a queue; 0 if there is none.
+func (v *VHost) ttl(name string) time.Duration {
+	ms, _ := v.settings[name][rmqtopology.ArgMessageTTL].(int64)
+	return time.Duration(max(0, min(ms, topology.MaxDelay.Milliseconds()))) * time.Millisecond
+}
+
+func (v *VHost) settingsOf(name string) topology.Arguments { return v.settings[name] }
+
+// Route is how a queue dead-letters, by argument or by policy.
+func (v *VHost) Route(name string) (routes.Route, bool) { return routes.RouteOf(v.settings[name]) }
+
+// targets are the other queues that a queue's dead letters can reach. Those that all of them reach come first.
+func (v *VHost) targets(name string) []string {
+	route, routed := v.Route(name)
+	if !routed {
+		return nil
+	}
+	reached := v.routes.DeadLetters(name, route)
+	targets := slices.Clone(reached.Certain)
+	if route.KeepsKey && len(reached.Possible) > 0 {
+		for _, key := range append(v.routes.Keys(name), routes.Key{Text: name}) {
+			targets = append(targets, v.routes.Publish(route.Exchange, routes.Message{Key: key.Text, AnyHeaders: true}).Certain...)
+		}
+	}
+	if len(targets) == 0 && len(reached.Possible) == 1 {
+		targets = reached.Possible
+	}
+	return slices.DeleteFunc(slices.Clone(targets), func(target string) bool { return target == name })
+}
+
+// Routes returns the vhost's routing map.
+func (v *VHost) Routes() *routes.Map { return v.routes }

@@ -1,0 +1,112 @@
+package audit
+
+import (
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// The audit rules of RabbitMQ.
+const (
+	RuleUnroutable       topology.AuditRule = "dead-letter-unroutable"
+	RuleCycle            topology.AuditRule = "dead-letter-cycle"
+	RuleDeliveryLimit    topology.AuditRule = "delivery-limit-drops"
+	RuleExpires          topology.AuditRule = "dlq-expires"
+	RuleOverflows        topology.AuditRule = "dlq-overflows"
+	RuleTemporary        topology.AuditRule = "dlq-temporary"
+	RuleHoldConsumed     topology.AuditRule = "hold-queue-consumed"
+	RuleHoldNoReturn     topology.AuditRule = "hold-queue-no-return"
+	RuleNoExit           topology.AuditRule = "retry-loop-no-exit"
+	RulePolicyShadowed   topology.AuditRule = "policy-shadowed"
+	RulePolicyNotApplied topology.AuditRule = "policy-not-applied"
+	RuleWorkDrops        topology.AuditRule = "work-queue-drops"
+	RuleRouteMissing     topology.AuditRule = "dead-letter-route-missing"
+	RuleFanout           topology.AuditRule = "dead-letter-fanout"
+	RuleAlternate        topology.AuditRule = "alternate-exchange-unroutable"
+)
+
+// Rules lists the audit rules of RabbitMQ.
+func Rules() []topology.AuditRule {
+	return []topology.AuditRule{
+		RuleUnroutable, RuleCycle, RuleDeliveryLimit, RuleExpires, RuleOverflows, RuleTemporary, RuleHoldConsumed, RuleHoldNoReturn, RuleNoExit,
+		RulePolicyShadowed, RulePolicyNotApplied, RuleWorkDrops, RuleRouteMissing, RuleFanout, RuleAlternate,
+	}
+}
+
+// vhost is the state of one audit.
+type vhost struct {
+	definitions.Snapshot
+	routes *routes.Map
+	// queues has the snapshot's order.
+	queues []*queue
+	byName map[string]*queue
+	// sources counts the queues that dead-letter to each exchange.
+	sources  map[string]int
+	findings []topology.Finding
+}
+
+// Run audits a vhost. If the broker's version is unknown, it assumes RabbitMQ 4.0 or later.
+func Run(s definitions.Snapshot) []topology.Finding {
+	v := &vhost{Snapshot: s, routes: s.Routes(), byName: make(map[string]*queue, len(s.Queues))}
+	v.sources = map[string]int{}
+	for _, defined := range s.Queues {
+		q := v.newQueue(defined)
+		v.queues, v.byName[q.Name] = append(v.queues, q), q
+		if q.routed {
+			v.sources[q.route.Exchange]++
+		}
+	}
+	v.traceAll()
+	v.findHoldQueues()
+	v.findDeadLetterQueues()
+	for _, q := range v.queues {
+		if q.hold {
+			v.checkHoldConsumers(q)
+			v.checkHoldReturn(q)
+		} else {
+			v.checkRoute(q)
+		}
+		if q.dlq {
+			v.checkExpiry(q)
+			v.checkOverflow(q)
+			v.checkTemporary(q)
+		}
+		v.checkDrops(q)
+		v.checkCycle(q)
+		v.checkDeliveryLimit(q)
+	}
+	v.checkExits()
+	v.checkUnusedQueues()
+	v.checkFanouts()
+	v.checkAlternates()
+	v.checkShadowed()
+	v.checkNotApplied()
+	return v.findings
+}
+
+func (v *vhost) report(rule topology.AuditRule, severity topology.Severity, object, consequence, fix string) {
+	v.findings = append(v.findings, topology.Finding{Rule: rule, Severity: severity, Scope: v.VHost, Object: object, Consequence: consequence, Fix: fix})
+}
+
+// group is the objects that one finding covers.
+type group struct {
+	first string
+	size  int
+}
+
+func (g group) with(object string) group {
+	if g.size == 0 {
+		g.first = object
+	}
+	g.size++
+	return g
+}
+
+func (g group) String() string {
+	if g.size == 1 {
+		return g.first
+	}
+	return fmt.Sprintf("%s and %d more", g.first, g.size-1)
+}

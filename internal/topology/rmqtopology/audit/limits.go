@@ -1,0 +1,126 @@
+package audit
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// deliveries describes the queue to the delivery limit checks that plans use. They warn only about failure queues.
+func (q *queue) deliveries() rmqtopology.Deliveries {
+	return rmqtopology.Deliveries{Queue: rmqtopology.Queue{Role: topology.RoleDeadLetter, Name: q.Name, Type: q.Type, Arguments: q.settings}}
+}
+
+// deliveryLimit returns the queue's delivery limit, and whether a message can reach it.
+func (v *vhost) deliveryLimit(q *queue) (limit int64, low bool) {
+	limit, _ = q.deliveries().Limit(v.Version)
+	return limit, q.deliveries().Check(v.Version) != nil
+}
+
+func (v *vhost) checkDeliveryLimit(q *queue) {
+	if q.hold || q.deliveries().Warning(v.Version) == "" {
+		return
+	}
+	limit, _ := v.deliveryLimit(q)
+	_, stated := q.settings[rmqtopology.ArgDeliveryLimit]
+	severity, which := topology.SeverityError, "its delivery limit"
+	fix := "Set a dead-letter exchange by policy (redeliver_rabbitmq_policy), and bind a dead-letter queue to it."
+	if q.dlq {
+		fix = "Set delivery-limit to 1000000 by policy (redeliver_rabbitmq_policy), and remove any lower limit."
+	}
+	switch {
+	case !stated && v.Version == "":
+		severity, which = topology.SeverityWarning, "RabbitMQ 4's default delivery limit"
+	case !stated:
+		which = "the default delivery limit"
+	case !q.dlq:
+		severity = topology.SeverityWarning
+	}
+	v.report(RuleDeliveryLimit, severity, q.Name,
+		fmt.Sprintf("Quorum %s discards a message that exceeds %s of %d, because it has no dead-letter exchange.", q, which, limit), fix)
+}
+
+// checkDrops finds work queues that discard messages by age or length. A temporary queue is meant to lose messages.
+func (v *vhost) checkDrops(q *queue) {
+	if q.routed || q.hold || q.dlq || q.isTemporary() {
+		return
+	}
+	var losses []string
+	if q.hasTTL {
+		losses = append(losses, "messages after "+duration(q.ttl))
+	}
+	if capacity := q.capacity(); lengthLimit(capacity) != "" && !capacity.Refuses {
+		losses = append(losses, "its oldest messages at its length limit of "+lengthLimit(capacity))
+	}
+	if len(losses) > 0 {
+		v.report(RuleWorkDrops, topology.SeverityWarning, q.Name,
+			fmt.Sprintf("Work %s discards %s, because it has no dead-letter exchange.", q, strings.Join(losses, " and ")),
+			"Set a dead-letter exchange by policy and bind a dead-letter queue to it, or remove the limit.")
+	}
+}
+
+// lengthLimit describes a length limit. It is "" if there is none.
+func lengthLimit(c rmqtopology.Capacity) string {
+	switch {
+	case c.Messages != rmqtopology.Unlimited:
+		return fmt.Sprintf("%d messages", c.Messages)
+	case c.Bytes != rmqtopology.Unlimited:
+		return fmt.Sprintf("%d bytes", c.Bytes)
+	}
+	return ""
+}
+
+func (v *vhost) checkExpiry(q *queue) {
+	if q.hasTTL && !q.routed {
+		v.report(RuleExpires, topology.SeverityWarning, q.Name,
+			fmt.Sprintf("Dead-letter %s discards its messages after %s.", q, duration(q.ttl)),
+			"Remove the message TTL from its arguments or policy, or alert on its depth well within that time.")
+	}
+}
+
+func (v *vhost) checkOverflow(q *queue) {
+	capacity := q.capacity()
+	limit := lengthLimit(capacity)
+	var loss string
+	switch {
+	case limit == "":
+		return
+	case !capacity.Refuses && !q.routed:
+		loss = "discards its oldest messages"
+	case capacity.Refuses && q.lossySource != nil && (!q.routed || q.settings[rmqtopology.ArgOverflow] != "reject-publish-dlx"):
+		loss = fmt.Sprintf("discards new dead letters of %s", q.lossySource)
+	default:
+		return
+	}
+	v.report(RuleOverflows, topology.SeverityWarning, q.Name,
+		fmt.Sprintf("Dead-letter %s %s when it reaches its length limit of %s.", q, loss, limit),
+		"Remove the limit, or combine overflow reject-publish with at-least-once dead-lettering from quorum queues.")
+}
+
+func (v *vhost) checkTemporary(q *queue) {
+	var when string
+	switch expires, ok := q.settings[rmqtopology.ArgExpires].(int64); {
+	case ok:
+		when = fmt.Sprintf("after %s without use, and new dead letters do not count as use", duration(expires))
+	case q.Exclusive:
+		when = "when its connection closes"
+	case q.AutoDelete:
+		when = "when its last consumer leaves"
+	case !q.Durable:
+		when = "when its node restarts"
+	default:
+		return
+	}
+	v.report(RuleTemporary, topology.SeverityError, q.Name,
+		fmt.Sprintf("RabbitMQ deletes dead-letter %s with its messages %s.", q, when),
+		"Use a durable queue that is not exclusive or auto-delete, and has no expiry by argument or policy.")
+}
+
+// duration formats milliseconds.
+func duration(ms int64) string {
+	return topology.FormatDuration(time.Duration(min(max(ms, 0), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond)
+}

@@ -1,0 +1,118 @@
+package audit
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// queue is a queue with the facts that the rules need.
+type queue struct {
+	definitions.Queue
+	// settings are its arguments under the vhost's policies.
+	settings topology.Arguments
+	// route is valid if routed is true.
+	route  routes.Route
+	routed bool
+	// ttl is in milliseconds, and valid if hasTTL is true.
+	ttl    int64
+	hasTTL bool
+	name   definitions.Hints
+
+	traced
+
+	hold, dlq bool
+	// lossySource is a queue that dead-letters to this one at most once. It is nil if there is none.
+	lossySource *queue
+}
+
+func (v *vhost) newQueue(defined definitions.Queue) *queue {
+	q := &queue{Queue: defined, name: definitions.HintsOf(defined.Name)}
+	if q.isStream() {
+		return q // a stream does not dead-letter, and its consumers remove nothing
+	}
+	q.settings = v.routes.Settings(q.Topology(), q.Policy)
+	q.route, q.routed = routes.RouteOf(q.settings)
+	q.ttl, q.hasTTL = q.settings[rmqtopology.ArgMessageTTL].(int64)
+	return q
+}
+
+func (q *queue) String() string { return fmt.Sprintf("queue %q", q.Name) }
+
+func (q *queue) isStream() bool { return q.Type == "stream" }
+
+func (q *queue) isConsumed() bool { return q.Consumers != nil && *q.Consumers > 0 }
+
+// forwards reports whether the queue passes messages on after a delay. Publishers can set the delay on each message.
+func (q *queue) forwards() bool { return q.routed && (q.hasTTL || q.name.Hold) }
+
+// atLeastOnce reports whether the queue keeps a dead letter until a target accepts it.
+func (q *queue) atLeastOnce() bool {
+	return q.Type == rmqtopology.Quorum && q.settings[rmqtopology.ArgDeadLetterStrategy] == "at-least-once" && q.settings[rmqtopology.ArgOverflow] == "reject-publish"
+}
+
+// fate says what happens to dead letters that no queue accepts.
+func (q *queue) fate() string {
+	if q.atLeastOnce() {
+		return "stuck"
+	}
+	return "discarded"
+}
+
+// capacity is the queue's length limit under the vhost's policies.
+func (q *queue) capacity() rmqtopology.Capacity {
+	return rmqtopology.Queue{Type: q.Type, Arguments: q.settings}.Capacity(nil)
+}
+
+// isTemporary reports whether the queue lives only as long as a client uses it.
+func (q *queue) isTemporary() bool { return q.Exclusive || q.AutoDelete }
+
+// findHoldQueues sets hold. A TTL and a dead-letter exchange do not make a hold queue, because work queues have them
+// too. It also takes a fitting name, or a loop that returns dead letters to their source.
+func (v *vhost) findHoldQueues() {
+	for _, q := range v.queues {
+		// A consumed queue that does not pass its messages on for another attempt is a work queue, whatever its name.
+		works := q.isConsumed() && (!q.routed || slices.ContainsFunc(q.targets, func(t *queue) bool { return t.name.Failure }))
+		q.hold = q.hold || q.name.Hold && q.hasTTL && !works
+		if q.name.Hold || q.name.Failure {
+			continue
+		}
+		for _, step := range q.loop {
+			switch {
+			case step == q:
+			case step.hasTTL:
+				step.hold = step.hold || !q.hasTTL || step.ttl < q.ttl
+			default:
+				step.hold = step.hold || !step.isConsumed()
+			}
+		}
+	}
+}
+
+// findDeadLetterQueues sets dlq for the targets of work queues, and for queues with a fitting name.
+func (v *vhost) findDeadLetterQueues() {
+	stems := map[string]bool{}
+	for _, q := range v.queues {
+		stems[q.name.Stem] = stems[q.name.Stem] || !q.name.Exit
+	}
+	for _, q := range v.queues {
+		q.dlq = q.dlq || !q.hold && (q.name.Failure || q.name.Exit && stems[q.name.Stem] && !q.isTemporary())
+		if q.hold || q.name.Hold && !q.isConsumed() || q.name.Failure {
+			continue // its dead letters return to a work queue
+		}
+		for _, target := range q.targets {
+			// A temporary queue beside another target only monitors dead letters.
+			if target.hold || slices.Contains(q.loop, target) || target.isTemporary() && len(q.targets) > 1 {
+				continue
+			}
+			target.dlq = true
+			if target.lossySource == nil && !q.atLeastOnce() {
+				target.lossySource = q
+			}
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package audit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+func (v *vhost) checkRoute(q *queue) {
+	if key := v.lostKey(q); key != nil {
+		severity, cause, fix := v.explainLost(q, *key)
+		v.report(RuleUnroutable, severity, q.Name, fmt.Sprintf("Dead letters of %s are %s, because %s.", q, q.fate(), cause), fix)
+	}
+}
+
+// lostKey returns a key with which the queue's dead letters reach no queue, or nil.
+func (v *vhost) lostKey(q *queue) *routes.Key {
+	switch {
+	case q.lost == nil, q.fed && (q.hold || q.dlq): // these get their keys from other queues, not from publishers
+		return q.lostFed
+	case q.name.Hold && q.lost.Open && !v.routes.DeadLetters(q.Name, q.route).Nowhere():
+		return q.lostFed // consumers publish to a hold queue with the original key, which routes to the work queue
+	}
+	return q.lost
+}
+
+// explainLost says why dead letters with a key reach no queue. It is a warning if publishers may never use the key.
+func (v *vhost) explainLost(q *queue, key routes.Key) (severity topology.Severity, cause, fix string) {
+	exchange := q.route.Exchange
+	switch {
+	case !v.routes.Exists(exchange):
+		return topology.SeverityError, fmt.Sprintf("its dead-letter exchange %q does not exist", exchange),
+			fmt.Sprintf("Declare exchange %q and bind a queue to it.", exchange)
+	case key.Open && v.routes.DeadLetters(q.Name, q.route).Nowhere():
+		return topology.SeverityError, fmt.Sprintf("its dead-letter exchange %q routes to no queue", exchange),
+			fmt.Sprintf("Bind a queue to exchange %q.", exchange)
+	case key.Open:
+		return topology.SeverityWarning, fmt.Sprintf("they keep their routing keys, and no queue is bound to %s", routes.Route{Exchange: exchange, Key: key.Text}),
+			"Set a dead-letter routing key that reaches a queue, or bind a queue for every key that publishers use."
+	case exchange == "":
+		return topology.SeverityError, fmt.Sprintf("they go to queue %q, which does not exist", key.Text),
+			fmt.Sprintf("Declare queue %q, or set a dead-letter routing key that names an existing queue.", key.Text)
+	}
+	return topology.SeverityError, fmt.Sprintf("no queue is bound to %s", routes.Route{Exchange: exchange, Key: key.Text}),
+		fmt.Sprintf("Bind a queue to exchange %q with the key %q, or set a dead-letter routing key that is bound.", exchange, key.Text)
+}
+
+func (v *vhost) checkHoldConsumers(q *queue) {
+	if q.isConsumed() {
+		v.report(RuleHoldConsumed, topology.SeverityError, q.Name,
+			fmt.Sprintf("Hold %s has consumers, so its messages skip the delay and never return to the work queue.", q),
+			"Stop these consumers, or point them at the work queue.")
+	}
+}
+
+func (v *vhost) checkHoldReturn(q *queue) {
+	severity, fate := topology.SeverityError, q.fate()
+	var cause, fix string
+	expires, temporary := q.settings[rmqtopology.ArgExpires].(int64)
+	switch key := v.lostKey(q); {
+	case !q.routed:
+		// Only the name suggests a hold queue.
+		severity, fate, cause = topology.SeverityWarning, "discarded when they expire", "it has no dead-letter exchange"
+		fix = "Set a dead-letter exchange and routing key that reach the work queue."
+	case !q.hasTTL:
+		// Publishers may set an expiration on their messages, but RabbitMQ removes it from dead letters.
+		severity, fate, cause, fix = topology.SeverityWarning, "stuck", "it has no message TTL", "Set a message TTL, which is the retry delay."
+	case temporary && expires <= q.ttl:
+		fate, cause = "discarded", fmt.Sprintf("the queue itself expires after %s, before their TTL of %s", duration(expires), duration(q.ttl))
+		fix = "Remove the queue's expiry, or set it well above the message TTL."
+	case key != nil:
+		severity, cause, fix = v.explainLost(q, *key)
+	case len(q.loop) == 1 && !q.copied:
+		cause, fix = "they are dead-lettered to the hold queue itself", "Set a dead-letter routing key that reaches the work queue."
+	default:
+		return
+	}
+	v.report(RuleHoldNoReturn, severity, q.Name, fmt.Sprintf("Messages in hold %s are %s, because %s.", q, fate, cause), fix)
+}
+
+// checkCycle finds dead letters that return without a rejection on their way. RabbitMQ does not deliver those.
+func (v *vhost) checkCycle(q *queue) {
+	if q.loop == nil || q.copied {
+		return
+	}
+	between := q.loop[:len(q.loop)-1]
+	if slices.ContainsFunc(between, func(step *queue) bool { return !step.hasTTL || q.hold && !step.hold }) || q.hold && len(between) == 0 {
+		return // other rules report these, or this rule does for the work queue
+	}
+	var cause string
+	capacity := q.capacity()
+	switch limit, low := v.deliveryLimit(q); {
+	case q.hasTTL:
+		cause = "expire in"
+	case low:
+		cause = fmt.Sprintf("exceed the delivery limit of %d in", limit)
+	case capacity != rmqtopology.Boundless() && !capacity.Refuses:
+		cause = "overflow from"
+	default:
+		return
+	}
+	last := q
+	if len(between) > 0 {
+		last = between[len(between)-1]
+	}
+	v.report(RuleCycle, topology.SeverityError, q.Name,
+		fmt.Sprintf("Messages that %s %s are %s, because RabbitMQ stops a dead-letter cycle with no rejection in it (%s).", cause, q, last.fate(), describeLoop(q)),
+		"Dead-letter to a queue outside the cycle, or lift that limit.")
+}
+
+func describeLoop(q *queue) string {
+	names := []string{fmt.Sprintf("%q", q.Name)}
+	for _, step := range q.loop {
+		names = append(names, fmt.Sprintf("%q", step.Name))
+	}
+	return strings.Join(names, " -> ")
+}
+
+// checkExits finds retry loops without a queue for final failures. Only the consumer can end a loop, so a queue with a
+// fitting name counts as its exit. Work queues that share a hold queue get one finding.
+func (v *vhost) checkExits() {
+	exits := map[string]bool{}
+	for _, q := range v.queues {
+		if (q.name.Failure || q.name.Exit) && !q.hold && q.loop == nil {
+			exits[q.name.Stem] = true
+		}
+	}
+	looping := map[*queue]group{}
+	for _, q := range v.queues {
+		if q.loop == nil || q.hold || q.dlq || exits[q.name.Stem] || exits[""] {
+			continue
+		}
+		if first := q.loop[0]; first == q || first.hold && first.hasTTL {
+			looping[first] = looping[first].with(q.String())
+		}
+	}
+	for _, q := range v.queues {
+		if work, found := looping[q]; found {
+			v.report(RuleNoExit, topology.SeverityWarning, q.Name,
+				fmt.Sprintf("A message that always fails in %s is retried through %s forever, unless the consumer limits the attempts.", work, q),
+				"Have the consumer count attempts in the x-death header, and publish final failures to an error queue.")
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package audit
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// maxSteps bounds the hold queues that one dead letter is followed through, so that an audit takes linear time.
+const maxSteps = 32
+
+// traced is where the dead letters of a queue go.
+type traced struct {
+	// targets are the queues that certainly receive some of them.
+	targets []*queue
+	// lost is a key with which they reach no queue, if publishers use the queue's bindings. lostFed is such a key of the
+	// dead letters that the queue receives.
+	lost, lostFed *routes.Key
+	// fed: the queue receives dead letters of another queue.
+	fed bool
+	// loop is the queues through which they return, and ends with the queue itself. It is nil if they do not return.
+	loop []*queue
+	// copied: a queue outside the loop receives a copy.
+	copied bool
+}
+
+func (v *vhost) traceAll() {
+	for _, q := range v.queues {
+		if !q.routed {
+			continue
+		}
+		for _, key := range v.publishedKeys(q) {
+			t := trace{vhost: v, origin: q, key: key}
+			t.follow(q, key, nil, false)
+		}
+		slices.SortFunc(q.targets, func(a, b *queue) int { return strings.Compare(a.Name, b.Name) })
+		q.targets = slices.Compact(q.targets)
+	}
+}
+
+// publishedKeys returns the routing keys that publishers use for a queue. A queue without bindings is reached by its name.
+func (v *vhost) publishedKeys(q *queue) []routes.Key {
+	keys := v.routes.Keys(q.Name)
+	if len(keys) == 0 || !q.route.KeepsKey {
+		return []routes.Key{{Text: q.Name}}
+	}
+	// A wildcard binding on a dead-letter exchange brings messages back. It does not add keys.
+	returns := func(k routes.Key) bool { return k.Open && v.sources[k.Exchange] > 0 }
+	if own := slices.DeleteFunc(slices.Clone(keys), returns); len(own) > 0 {
+		return own
+	}
+	return keys
+}
+
+// trace follows one dead letter of origin.
+type trace struct {
+	*vhost
+	origin *queue
+	// key is the routing key that the message last had in origin.
+	key   routes.Key
+	steps int
+}
+
+// follow dead-letters the message from q. path is the queues that it has entered since it left the origin.
+func (t *trace) follow(q *queue, key routes.Key, path []*queue, copied bool) {
+	if !q.route.KeepsKey {
+		key = routes.Key{Text: q.route.Key}
+	}
+	reached := t.routes.Publish(q.route.Exchange, routes.Message{Key: key.Text, AnyHeaders: true})
+	if reached.Nowhere() {
+		lost := &q.lostFed
+		if q == t.origin {
+			lost = &q.lost
+		}
+		if *lost == nil || (*lost).Open && !key.Open {
+			*lost = &key
+		}
+	}
+	copied = copied || len(reached.Certain)+len(reached.Possible) > 1
+	for _, name := range reached.Certain {
+		next := t.byName[name]
+		if q == t.origin {
+			q.targets = append(q.targets, next)
+		}
+		next.fed = next.fed || next != q
+		if next == t.origin && next.loop == nil {
+			next.loop, next.copied = append(slices.Clone(path), next), copied
+		}
+		switch {
+		case t.steps == maxSteps:
+		case next == t.origin && next.route.KeepsKey && key != t.key: // its next failure takes another route
+			t.steps, t.key = t.steps+1, key
+			t.follow(next, key, nil, copied)
+		case next != t.origin && next.forwards() && !slices.Contains(path, next):
+			t.steps++
+			t.follow(next, key, append(slices.Clone(path), next), copied)
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package rmqtopology
+
+import (
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Broker is the broker's entry in the table of brokers.
+var Broker = topology.Broker{
+	Name: Name, Title: "RabbitMQ", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
+	Limits: func(m topology.Manifest) topology.Limits {
+		limit, limited := DeliveriesOf(m.WorkQueue).Limit("4")
+		limits := topology.Limits{Redeliveries: limit, Limited: limited}
+		limits.Bounds = topology.BoundsAmong(m.WorkQueue.Arguments.Canonical(),
+			ArgMessageTTL, ArgExpires, ArgMaxLength, ArgMaxLengthBytes)
+		if to := RejectTarget(m); to != nil {
+			limits.Other = strconv.Quote(to.Exchange) + to.RoutingKey
+		}
+		return limits
+	},
+	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
+	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
+		permissions, err := Permissions(m, role)
+		return topology.Grant{PermissionSet: permissions}, err
+	},
+}
+
+// capabilities are those of RabbitMQ. A topic's manifest does not know the arguments of its dead-letter and parked
+// queues, and their messages are not requeued to be counted.
+func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
+	if role != topology.RoleWork {
+		return topology.Capabilities{Routes: true, MaxUnacked: topology.InPlaceBound(topology.DefaultConsumerTimeout)}
+	}
+	c := topology.Capabilities{Routes: true, MaxUnacked: topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout))}
+	if m.WorkQueue.Type == Quorum {
+		c.Counts = topology.CountsRequeues
+		if c.NativeLimit, _ = m.WorkQueue.Arguments[ArgDeliveryLimit].(int64); c.NativeLimit <= 0 {
+			c.NativeLimit = implicitDeliveryLimit
+		}
+	}
+	_, c.NativeDeadLetter = m.WorkQueue.Arguments[ArgDeadLetterExchange]
+	c.DropsDeadLetters = m.WorkQueue.Arguments[ArgDeadLetterStrategy] != "at-least-once"
+	if m.Convention == topology.Custom { // a policy may set the exchange, and the exchange may lead elsewhere
+		c.NativeDeadLetter = m.DeadLetter != nil && m.Final == topology.FinalBroker
+	}
+	if m.Retry.Strategy == topology.DeadLetterLoop { // x-death counts, and a rejected message comes back
+		c.Counts, c.DiscardByAck = topology.CountsNothing, true
+		c.DeliveryLimit = c.NativeLimit // at its limit, the broker would send a message into the loop
+	}
+	c.FixedWindow = m.WorkQueue.Arguments[ArgSingleActiveConsumer] == true
+	top, _ := m.WorkQueue.Arguments[ArgMaxPriority].(int64)
+	c.MaxPriority = uint8(max(0, min(top, math.MaxUint8)))
+	return c
+}

@@ -1,0 +1,42 @@
+package rmqtopology
+
+import (
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// DeadLetterVia says how a message that failed permanently reaches the dead-letter queue.
+type DeadLetterVia string
+
+const (
+	// ViaReject rejects the message, and the broker dead-letters it. The error is not recorded.
+	ViaReject DeadLetterVia = "reject"
+	// ViaPublish publishes a copy with the cause, the error and the attempts, and then acks the message.
+	ViaPublish DeadLetterVia = "publish"
+)
+
+// final returns the manifest's final mode. Consumers publish if they republish retries anyway, if a reject is a retry,
+// and if the convention has no dead-letter exchange. A custom topic can get its exchange from a policy.
+func (s Spec) final() topology.FinalMode {
+	must := schemeOf(s.Convention).deadExchange == nil && !s.custom() ||
+		s.Retry.Strategy == topology.Republish || s.Retry.Strategy == topology.DeadLetterLoop
+	if s.DeadLetterQueue != "" && (must || s.DeadLetterVia == ViaPublish) {
+		return topology.FinalPublish
+	}
+	return topology.FinalBroker
+}
+
+func (s Spec) validateDeadLetterVia() error {
+	switch via := s.DeadLetterVia; {
+	case via == "":
+	case via != ViaReject && via != ViaPublish:
+		return fmt.Errorf("dead_letter_via %q: use %q or %q", via, ViaReject, ViaPublish)
+	case s.DeadLetterQueue == "":
+		return fmt.Errorf("dead_letter_via = %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", via, s.Topic)
+	case via == ViaReject && s.final() == topology.FinalPublish:
+		return fmt.Errorf("dead_letter_via = %q: with strategy %q and convention %q, consumers always publish dead letters; leave dead_letter_via out",
+			via, s.Retry.StrategyOrDefault(), s.Convention.OrDefault())
+	}
+	return nil
+}

@@ -1,0 +1,162 @@
+package definitions
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// builtIn are the types of the exchanges that every vhost has. Exports leave them out.
+var builtIn = map[string]string{
+	"amq.direct": "direct", "amq.fanout": "fanout", "amq.headers": "headers", "amq.match": "headers", "amq.topic": "topic",
+	"amq.rabbitmq.trace": "topic",
+}
+
+// snapshots splits the file by vhost.
+func (f file) snapshots() ([]Snapshot, error) {
+	parts := f.byVHost()
+	var out []Snapshot
+	for _, name := range slices.Sorted(maps.Keys(parts)) {
+		if name == "" && len(parts) > 1 {
+			return nil, fmt.Errorf(`the file has %d vhosts, and some objects have no "vhost": add it to each object`, len(parts)-1)
+		}
+		s, err := parts[name].snapshot()
+		if err != nil && name != "" {
+			err = fmt.Errorf("vhost %q: %w", name, err)
+		}
+		if err != nil {
+			return nil, err
+		}
+		s.VHost, s.Version = name, string(cmp.Or(f.RabbitMQVersion, f.RabbitVersion))
+		out = append(out, s)
+	}
+	return out, nil
+}
+
+// byVHost returns one file for each vhost. If the file names only one vhost, objects without a vhost belong to it.
+func (f file) byVHost() map[string]*file {
+	parts := f.split(f.OriginalVHost)
+	if parts[""] != nil && len(parts) == 2 {
+		return f.split(slices.Max(slices.Collect(maps.Keys(parts))))
+	}
+	if len(parts) == 0 {
+		parts[f.OriginalVHost] = &file{}
+	}
+	return parts
+}
+
+func (f file) split(fallback string) map[string]*file {
+	parts := map[string]*file{}
+	in := func(vhost string) *file {
+		vhost = cmp.Or(vhost, fallback)
+		if parts[vhost] == nil {
+			parts[vhost] = &file{Metadata: f.Metadata}
+		}
+		return parts[vhost]
+	}
+	for _, v := range f.VHosts {
+		in(v.Name).Metadata.DefaultQueueType = cmp.Or(v.Metadata.DefaultQueueType, v.DefaultQueueType)
+	}
+	for _, q := range f.Queues {
+		in(q.VHost).Queues = append(in(q.VHost).Queues, q)
+	}
+	for _, e := range f.Exchanges {
+		in(e.VHost).Exchanges = append(in(e.VHost).Exchanges, e)
+	}
+	for _, b := range f.Bindings {
+		in(b.VHost).Bindings = append(in(b.VHost).Bindings, b)
+	}
+	for _, p := range f.Policies {
+		in(p.VHost).Policies = append(in(p.VHost).Policies, p)
+	}
+	for _, p := range f.Parameters {
+		if p.isOperatorPolicy() {
+			in(p.VHost).Parameters = append(in(p.VHost).Parameters, p)
+		}
+	}
+	return parts
+}
+
+// snapshot converts the file of one vhost. As in RabbitMQ, the first definition of a queue or an exchange counts.
+func (f file) snapshot() (s Snapshot, err error) {
+	queues := map[string]Queue{}
+	for i, raw := range slices.Backward(f.Queues) {
+		if raw.Name == "" {
+			return s, fmt.Errorf(`queue number %d has no "name": add one`, i+1)
+		}
+		if queues[raw.Name], err = raw.parse(queueType(f.Metadata.DefaultQueueType)); err != nil {
+			return s, fmt.Errorf("queue %q: %w", raw.Name, err)
+		}
+	}
+	exchanges := map[string]Exchange{}
+	for _, raw := range slices.Backward(f.Exchanges) {
+		if exchanges[raw.Name], err = raw.parse(); err != nil {
+			return s, fmt.Errorf("exchange %q: %w", raw.Name, err)
+		}
+	}
+	delete(exchanges, "")
+	for name, kind := range builtIn {
+		exchanges[name] = Exchange{Name: name, Type: kind, Durable: true, Internal: name == "amq.rabbitmq.trace", Arguments: topology.Arguments{}}
+	}
+	s.Queues, s.Exchanges = byName(queues), byName(exchanges)
+	if s.Bindings, s.Dangling, err = f.bindings(queues, exchanges); err != nil {
+		return s, err
+	}
+	s.Policies, err = f.policies()
+	return s, err
+}
+
+func byName[T Queue | Exchange | rmqtopology.Policy](objects map[string]T) []T {
+	var out []T
+	for _, name := range slices.Sorted(maps.Keys(objects)) {
+		out = append(out, objects[name])
+	}
+	return out
+}
+
+func (f file) bindings(queues map[string]Queue, exchanges map[string]Exchange) (bound, dangling []rmqtopology.Binding, err error) {
+	seen := map[[5]string]bool{}
+	for _, raw := range f.Bindings {
+		b, err := raw.parse()
+		if err != nil {
+			return nil, nil, fmt.Errorf("binding from %q to %q: %w", b.Source, b.Destination, err)
+		}
+		_, hasSource := exchanges[b.Source]
+		_, exists := queues[b.Destination]
+		if _, isExchange := exchanges[b.Destination]; b.DestinationType == rmqtopology.BindingToExchange || b.DestinationType == "" && isExchange && !exists {
+			b.DestinationType, exists = rmqtopology.BindingToExchange, isExchange
+		} else {
+			b.DestinationType = rmqtopology.BindingToQueue
+		}
+		id := [5]string{b.Source, b.DestinationType, b.Destination, b.RoutingKey, topology.CanonicalJSON(b.Arguments)}
+		switch {
+		case b.Source == "" || seen[id]:
+		case hasSource && exists:
+			bound = append(bound, b)
+		default:
+			dangling = append(dangling, b)
+		}
+		seen[id] = true
+	}
+	return bound, dangling, nil
+}
+
+// policies returns the policies, then the operator policies. As in RabbitMQ, the last definition of a name counts.
+func (f file) policies() (_ []rmqtopology.Policy, err error) {
+	policies, operator := map[string]rmqtopology.Policy{}, map[string]rmqtopology.Policy{}
+	for _, raw := range f.Policies {
+		if policies[raw.Name], err = raw.parse(false); err != nil {
+			return nil, fmt.Errorf("policy %q: %w", raw.Name, err)
+		}
+	}
+	for _, raw := range f.Parameters {
+		if operator[raw.Name], err = raw.parse(); err != nil {
+			return nil, fmt.Errorf("operator policy %q: %w", raw.Name, err)
+		}
+	}
+	return append(byName(policies), byName(operator)...), nil
+}

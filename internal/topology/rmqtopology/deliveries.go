@@ -1,0 +1,146 @@
+package rmqtopology
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+const (
+	// enoughDeliveries is a delivery limit that looks and replays do not use up.
+	enoughDeliveries = 100_000
+	// limitSince4 is the delivery limit of quorum queues that state none, since RabbitMQ 4.0.
+	limitSince4 = 20
+)
+
+// ErrMayLose says that a queue may drop messages that are taken from it and given back, or that it has no room for.
+var ErrMayLose = errors.New("may lose messages")
+
+// Deliveries is what decides how often a queue delivers a message, as far as it is known.
+type Deliveries struct {
+	// VHost, if known, lets the advice be a complete command.
+	VHost string
+	Queue Queue
+	// Policies are those of its vhost, and Policy is the one that the broker says it applies.
+	Policies []Policy
+	Policy   string
+	// Unstated: the manifest does not state the queue's type, so it counts as a quorum queue.
+	Unstated bool
+}
+
+// DeliveriesOf is what the manifest alone knows.
+func DeliveriesOf(q topology.ManifestQueue) Deliveries {
+	return Deliveries{Queue: Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}, Unstated: q.Type == "" && q.Arguments != nil}
+}
+
+// Limit is the delivery limit on a version of RabbitMQ. 0 is a limit, and before 4.0 a negative one is that too.
+func (d Deliveries) Limit(version string) (limit int64, limited bool) {
+	if d.Queue.Type != Quorum && !d.Unstated {
+		return 0, false
+	}
+	limit, stated := d.Queue.Settings()[ArgDeliveryLimit].(int64)
+	for _, e := range d.Queue.Effects(d.Policies, d.Policy) {
+		if n, err := strconv.ParseInt(e.Effective, 10, 64); e.Key == ArgDeliveryLimit && err == nil {
+			limit, stated = n, true
+			break
+		}
+	}
+	switch {
+	case strings.HasPrefix(version, "3."):
+		return max(0, limit), stated
+	case stated:
+		return max(0, limit), limit >= 0
+	default:
+		return limitSince4, true
+	}
+}
+
+// Check is [ErrMayLose] where the limit is so low that giving a message back may drop it.
+func (d Deliveries) Check(version string) error {
+	limit, limited := d.Limit(version)
+	if !limited || limit >= enoughDeliveries {
+		return nil
+	}
+	if d.Unstated {
+		return fmt.Errorf("reading queue %q %w: the manifest does not state its type, and a quorum queue of RabbitMQ %s drops a message after %d deliveries by default. "+
+			"A classic queue is safe, and so is a high delivery limit", d.Queue.Name, ErrMayLose, version, limit)
+	}
+	return fmt.Errorf("reading queue %q %w: on RabbitMQ %s this quorum queue drops a message after %d deliveries. "+
+		"Each requeue (after a peek, a failed move or an interruption) counts, and so do deliveries from the work queue. %s",
+		d.Queue.Name, ErrMayLose, version, limit, d.advice(version))
+}
+
+// Setting returns the value of an argument under the policies, or nil.
+func (d Deliveries) Setting(key string) any {
+	for _, e := range d.Queue.Effects(d.Policies, d.Policy) {
+		if e.Key == key {
+			effective, _ := topology.ParseCanonical(map[string]string{key: e.Effective}) // it was written as that
+			return effective[key]
+		}
+	}
+	return d.Queue.Settings()[key]
+}
+
+// DeadLetters reports whether the queue has a dead-letter exchange of its own.
+func (d Deliveries) DeadLetters() bool { return d.Setting(ArgDeadLetterExchange) != nil }
+
+// Warning describes how a dead-letter or parked queue drops messages at its delivery limit. It is "" for other queues,
+// if the limit is high enough, or if the queue has a dead-letter exchange of its own.
+func (d Deliveries) Warning(version string) string {
+	q := d.Queue
+	if !q.keepsFailures() || d.Check(version) == nil || d.DeadLetters() {
+		return ""
+	}
+	limit, _ := d.Limit(version)
+	return fmt.Sprintf("The %s %q has a delivery limit of %d on RabbitMQ %s. "+
+		"The broker drops a message that is requeued more often, and deliveries from the work queue can count too. "+
+		"One look in the management UI or one consumer restart can therefore lose messages. %s.",
+		q.Role.Text(), q.Name, limit, version, d.advice(version))
+}
+
+// advice says how to raise a low limit. The lowest of the argument, the policy and the operator policy applies. Only one
+// policy applies to a queue, so a new one must outrank the present one and repeat its settings.
+func (d Deliveries) advice(version string) string {
+	const key = "delivery-limit"
+	isLow := func(value any) bool {
+		n, stated := value.(int64)
+		return stated && n < enoughDeliveries && (n >= 0 || strings.HasPrefix(version, "3."))
+	}
+	if isLow(d.Queue.Arguments[ArgDeliveryLimit]) {
+		return fmt.Sprintf("Recreate the queue with %s = %d, because a policy cannot raise that argument",
+			ArgDeliveryLimit, failureQueueDeliveryLimit)
+	}
+	definition, priority := topology.Arguments{}, 0
+	for _, p := range d.Queue.Policies(d.Policies, d.Policy) {
+		if !p.Operator {
+			maps.Copy(definition, p.Definition)
+			priority = max(0, p.Priority+1)
+		} else if isLow(p.Definition[key]) {
+			return fmt.Sprintf("Set %s to %d in %s", key, failureQueueDeliveryLimit, p)
+		}
+	}
+	definition[key] = int64(failureQueueDeliveryLimit)
+	pattern, settings := shellQuote(exactly([]string{d.Queue.Name})), shellQuote(topology.CanonicalJSON(definition))
+	if d.VHost == "" {
+		return fmt.Sprintf("Raise the limit with a policy (pattern %s, definition %s)", pattern, settings)
+	}
+	return fmt.Sprintf("Raise the limit with a policy (rabbitmqctl set_policy -p %s --apply-to queues --priority %d %s %s %s)",
+		shellQuote(d.VHost), priority, shellQuote(key+"-"+d.Queue.Name), pattern, settings)
+}
+
+func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
+// keepsFailures reports whether the queue is a dead-letter or parked queue.
+func (q Queue) keepsFailures() bool {
+	return q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
+}
+
+// isHighLimit reports whether a delivery limit, in canonical JSON, is too high to be reached.
+func isHighLimit(limit string) bool {
+	n, err := strconv.ParseInt(limit, 10, 64)
+	return err == nil && n >= enoughDeliveries
+}

@@ -1,0 +1,136 @@
+package rmqtopology
+
+import (
+	"slices"
+	"sort"
+	"strconv"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Keys of differences that are no arguments but properties of the queue.
+const (
+	KeyDurable    = "durable"
+	KeyAutoDelete = "auto_delete"
+	KeyExclusive  = "exclusive"
+)
+
+// LiveQueue is a queue as a broker reports it.
+type LiveQueue struct {
+	Name string
+	// Type is the type the broker reports; "" where it is not known, and the arguments are believed.
+	Type                           topology.QueueType
+	Durable, AutoDelete, Exclusive bool
+	Arguments                      topology.Arguments
+}
+
+// DiffArguments compares arguments by AMQP value and returns what differs,
+// sorted by key. Integers are compared by value and not by width; the string
+// "5000" is not the number 5000; x-queue-type "classic" and its absence are
+// equal in effect. Arguments of a queue are better compared by [DiffQueue],
+// which knows its type.
+func DiffArguments(want, live topology.Arguments) []topology.Difference {
+	var out []topology.Difference
+	for _, key := range unionOfKeys(want, live) {
+		wantValue, wanted := want[key]
+		liveValue, present := live[key]
+		d := topology.Difference{Key: key, Meaning: topology.ChangesBehaviour}
+		if wanted {
+			d.Want = topology.CanonicalValue(wantValue)
+		}
+		if present {
+			d.Live = topology.CanonicalValue(liveValue)
+		}
+		if d.Want == d.Live {
+			continue
+		}
+		switch e, known := effects[key]; {
+		case key == ArgQueueType && typeOf(d.Want) == typeOf(d.Live), e.harmless && !wanted:
+			d.Meaning = topology.EqualInEffect
+		case !known && !wanted:
+			d.Meaning = topology.UnknownArgument
+		}
+		d.Explanation = explain(d)
+		out = append(out, d)
+	}
+	return out
+}
+
+// DiffQueue compares a live queue with what the contract computes for it, and
+// returns what differs, sorted by key. A difference in an argument that a queue
+// of this type ignores is equal in effect.
+func DiffQueue(want Queue, live LiveQueue) []topology.Difference {
+	diffs := DiffArguments(want.Arguments, live.Arguments)
+	diffs = diffType(diffs, want, live)
+	if want.Type == Classic && !slices.ContainsFunc(diffs, func(d topology.Difference) bool { return d.Key == ArgQueueType && d.Meaning != topology.EqualInEffect }) {
+		for i, d := range diffs {
+			if reason := ignoredByClassic[d.Key]; reason != "" {
+				diffs[i].Meaning, diffs[i].Explanation = topology.EqualInEffect, reason
+			}
+		}
+	}
+	for _, p := range []struct {
+		key        string
+		want, live bool
+	}{
+		{KeyDurable, true, live.Durable},
+		{KeyAutoDelete, false, live.AutoDelete},
+		{KeyExclusive, false, live.Exclusive},
+	} {
+		if p.want != p.live {
+			d := topology.Difference{Key: p.key, Want: strconv.FormatBool(p.want), Live: strconv.FormatBool(p.live), Meaning: topology.ChangesBehaviour}
+			d.Explanation = explain(d)
+			diffs = append(diffs, d)
+		}
+	}
+	sort.SliceStable(diffs, func(i, j int) bool { return diffs[i].Key < diffs[j].Key })
+	return diffs
+}
+
+// diffType puts the type that the broker reports in the place of what the
+// arguments say about it: a vhost's default queue type can make a quorum queue
+// without the argument.
+func diffType(diffs []topology.Difference, want Queue, live LiveQueue) []topology.Difference {
+	if live.Type == "" || want.Type == "" {
+		return diffs
+	}
+	at := slices.IndexFunc(diffs, func(d topology.Difference) bool { return d.Key == ArgQueueType })
+	if at < 0 {
+		if live.Type == want.Type {
+			return diffs
+		}
+		at = len(diffs)
+		diffs = append(diffs, topology.Difference{Key: ArgQueueType})
+	}
+	d := &diffs[at]
+	d.Meaning = topology.EqualInEffect
+	if live.Type != want.Type {
+		d.Meaning = topology.ChangesBehaviour
+		d.Want, d.Live = topology.CanonicalJSON(string(want.Type)), topology.CanonicalJSON(string(live.Type))
+	}
+	d.Explanation = explain(*d)
+	return diffs
+}
+
+// typeOf is the queue type that an x-queue-type argument stands for: classic
+// where there is none. The argument is in canonical JSON.
+func typeOf(argument string) string {
+	if argument == "" {
+		return topology.CanonicalJSON(string(Classic))
+	}
+	return argument
+}
+
+func unionOfKeys(a, b topology.Arguments) []string {
+	keys := make([]string, 0, len(a)+len(b))
+	for key := range a {
+		keys = append(keys, key)
+	}
+	for key := range b {
+		if _, both := a[key]; !both {
+			keys = append(keys, key)
+		}
+	}
+	sort.Strings(keys)
+	return keys
+}

@@ -1,0 +1,123 @@
+package rmqtopology
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Failure is the failure that brought a message to a dead-letter or parked queue.
+type Failure struct {
+	topology.Failure
+	// Reason is the broker's reason if it dead-lettered the message, and otherwise the consumer's error or cause.
+	Reason string
+}
+
+// OriginOf returns where a message failed last.
+func OriginOf(headers map[string]any, body []byte, h topology.Headers) topology.Origin {
+	return LatestFailure(headers, body, h).Origin
+}
+
+// LatestFailure chooses among the failures that the broker, the convention and other frameworks recorded. A message
+// keeps the headers of earlier failures when it is republished. The route is the first one, if a copy recorded it.
+func LatestFailure(headers map[string]any, body []byte, h topology.Headers) Failure {
+	headers, h = topology.WithBodyStamps(headers, body), h.OfDeadLetter()
+	deaths, own := Deaths(headers), conventionFailure(headers, h)
+	foreign, hasForeign := topology.FrameworkFailure(headers)
+	if _, moved := headers[topology.HeaderFailedIn]; moved && own.Error == "" && own.At.IsZero() {
+		foreign.Queue = own.Queue // a move on Amazon SQS records the origin alone
+	}
+	var f Failure
+	switch {
+	case hasForeign && !conventionIsLater(own, foreign) && !brokerIsLater(deaths, foreign):
+		f.Failure = foreign
+	case len(deaths) == 0, own.Error != "" && (deaths[0].Reason == DeathExpired || own.At.After(deaths[0].Time)):
+		f.Failure = own
+		f.Error = cmp.Or(f.Error, topology.RetryError(headers))
+	default:
+		f.Origin, f.Reason, f.At = brokerOrigin(deaths, own.Queue), deaths[0].Reason, deaths[0].Time
+		f.Error = cmp.Or(own.Error, topology.RetryError(headers))
+	}
+	if f.Reason == "" {
+		f.Reason = cmp.Or(f.Error, f.Cause)
+		f.completeFrom(deaths)
+	}
+	if route, ok := h.RecordedRoute(headers); ok {
+		f.Route, f.KeyKnown = route, true
+	} else if !f.KeyKnown && foreign.KeyKnown {
+		f.Route, f.KeyKnown = foreign.Route, foreign.KeyKnown
+	}
+	return f
+}
+
+func conventionFailure(headers map[string]any, h topology.Headers) topology.Failure {
+	text := func(name string) string { return topology.LastHeaderText(headers[name]) }
+	f := topology.Failure{Cause: text(topology.HeaderCause), Error: text(h.Error)}
+	f.Queue = text(topology.HeaderFailedIn)
+	if fresh := f.Queue != "" && f.Cause != ""; !fresh && h.OriginalQueue != "" { // a replay removes the cause
+		f.Queue = cmp.Or(text(h.OriginalQueue), f.Queue)
+	}
+	if at := text(h.LastFailedAt); at != "" {
+		f.At, _ = time.Parse(time.RFC3339, at)
+	}
+	return f
+}
+
+// conventionIsLater compares whole seconds. A replay removes the convention's time, so a failure without one is old.
+func conventionIsLater(own, foreign topology.Failure) bool {
+	return !own.At.IsZero() && own.At.Unix() >= foreign.At.Unix()
+}
+
+// brokerIsLater reports whether the broker dead-lettered a message after a framework's failure. An expiry in another
+// queue is a delay, and no failure.
+func brokerIsLater(deaths []Death, f topology.Failure) bool {
+	at := slices.IndexFunc(deaths, func(d Death) bool { return d.Reason != DeathExpired || d.Queue == f.Queue })
+	if at < 0 {
+		return false
+	}
+	d := deaths[at]
+	if !d.Time.IsZero() && !f.At.IsZero() {
+		// A dead letter can fail again within a second, but a message rarely leaves an error queue that fast.
+		return d.Time.Unix() > f.At.Unix()
+	}
+	// A message returns from an error queue by a queue's name or by its original route.
+	return at == 0 && (!f.KeyKnown || d.Exchange == "" || d.Exchange == f.Exchange)
+}
+
+// brokerOrigin is the newest death that is no expiry. If there are only expiries, a queue that the convention recorded
+// comes first.
+func brokerOrigin(deaths []Death, recorded string) topology.Origin {
+	if at := slices.IndexFunc(deaths, Death.failed); at >= 0 {
+		return deaths[at].origin()
+	}
+	if recorded != "" && recorded != deaths[0].Queue || topology.IsFrameworkDelayQueue(deaths[0].Queue) {
+		return topology.Origin{Queue: recorded}
+	}
+	return deaths[0].origin()
+}
+
+// completeFrom fills in a consumer's origin from a death in the same queue. A consumer that names no queue is taken to
+// be in a dead-letter loop if a delay followed that death.
+func (f *Failure) completeFrom(deaths []Death) {
+	at := slices.IndexFunc(deaths, Death.failed)
+	if at < 0 {
+		return
+	}
+	if d := deaths[at]; f.Queue == d.Queue || f.Queue == "" && at > 0 {
+		if f.Queue = d.Queue; len(d.RoutingKeys) > 0 {
+			f.Origin = d.origin()
+		}
+	}
+}
+
+func (d Death) failed() bool { return d.Reason != DeathExpired }
+
+func (d Death) origin() topology.Origin {
+	o := topology.Origin{Queue: d.Queue, Route: topology.Route{Exchange: d.Exchange}}
+	if len(d.RoutingKeys) > 0 {
+		o.RoutingKey, o.KeyKnown = d.RoutingKeys[0], true
+	}
+	return o
+}

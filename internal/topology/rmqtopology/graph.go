@@ -1,0 +1,193 @@
+package rmqtopology
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// draw draws a topic on RabbitMQ.
+func draw(g *topology.Graph, m topology.Manifest, of []string) {
+	g.VHost = m.VHost
+	var work []string
+	for _, q := range m.WorkQueues() {
+		work = append(work, g.Node(q.Name, "work queue", topology.ShapeQueue, "work", argumentDetails(q, ArgDeadLetterExchange, ArgDeadLetterKey)...))
+	}
+	drawPublishers(g, m, work, of)
+	consumer := g.Node("consumer", "", topology.ShapeRound, "client", append(of, permissionDetails(m, topology.AccessConsumer)...)...)
+	for _, queue := range work {
+		g.Edge(queue, consumer, "")
+	}
+	drawRetries(g, m, work, consumer)
+	drawSetAside(g, m, work, consumer)
+}
+
+func drawPublishers(g *topology.Graph, m topology.Manifest, work, of []string) {
+	publishers := g.Node("publishers", "", topology.ShapeRound, "client", append(of, permissionDetails(m, topology.AccessPublisher)...)...)
+	entry, direct := work[0], "default exchange"
+	if entryOf(m) != "" {
+		entry = g.Exchange(entryOf(m))
+		direct = "routing key = the message's key"
+		for _, queue := range work {
+			g.Edge(entry, queue, "by the hash of the routing key")
+		}
+	}
+	if len(m.Bindings) == 0 {
+		g.Edge(publishers, entry, direct)
+		return
+	}
+	for _, b := range m.Bindings {
+		key := b.RoutingKey
+		if len(b.Arguments) > 0 {
+			key = strings.TrimSpace(key + " " + topology.CanonicalJSON(b.Arguments))
+		}
+		exchange := g.Exchange(b.Exchange)
+		g.Edge(publishers, exchange, "")
+		g.Edge(exchange, entry, key)
+	}
+}
+
+// drawRetries draws where a retried message waits.
+func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer string) {
+	waits, again := "waits here "+topology.JoinDurations(m.Retry.Delays), "then back to the queue"
+	if m.WorkQueue.Type == Classic || m.Sequence != nil { // counts nothing, or keeps the order: what is retried stays with the consumer
+		again = "then handled again"
+	}
+	back := func(label string) {
+		for _, queue := range work {
+			g.Edge(consumer, queue, label)
+		}
+	}
+	budget := fmt.Sprintf("at most %d retries", m.Retry.MaxRetries)
+	if m.Discovery != nil {
+		budget = "limit unknown"
+	}
+	switch {
+	case m.Retry.MaxRetries == 0, m.Discovery != nil && m.Retry.Strategy != topology.BrokerDelayed:
+	case m.Retry.Strategy == topology.InPlace:
+		back("retry, " + waits + ", " + again + ", " + budget)
+	case m.Retry.Strategy == topology.BrokerDelayed:
+		back(fmt.Sprintf("retry, back to the queue at once, which delays it %s per retry up to %s, %s", m.Retry.DelayMin, m.Retry.DelayMax, budget))
+	case m.Retry.Strategy == topology.Hybrid:
+		back(fmt.Sprintf("retry below %s, waits here, %s, %s", m.Retry.HoldFrom, again, budget))
+	}
+	publishes := m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid ||
+		m.Discovery != nil && m.Retry.Strategy != topology.DeadLetterLoop
+	source := consumer
+	if m.RetryExchange != "" && len(m.HoldQueues) > 0 {
+		exchange := g.Exchange(m.RetryExchange)
+		if publishes {
+			g.Edge(consumer, exchange, "retry, a copy, "+budget)
+		}
+		source = exchange
+	}
+	for _, q := range m.HoldQueues {
+		home := work[0]
+		if len(work) > 1 && q.Shard < len(work) {
+			home = work[q.Shard]
+		}
+		hold := g.Node(q.Name, "hold queue "+q.Delay.String(), topology.ShapeQueue, "hold", argumentDetails(q.ManifestQueue, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey)...)
+		switch {
+		case m.RetryExchange != "":
+			g.Edge(source, hold, "")
+		case publishes:
+			drawRoute(g, source, hold, m.HoldTarget(q), "retry, a copy")
+		case m.Retry.Strategy == topology.DeadLetterLoop:
+			drawRoute(g, home, hold, rejectRoute(m), "retry, rejected, "+budget)
+		}
+		after := "after " + q.Delay.String()
+		if through, _ := q.Arguments[ArgDeadLetterExchange].(string); through != "" {
+			exchange := g.Exchange(through)
+			g.Edge(hold, exchange, after)
+			g.Edge(exchange, home, m.WorkQueue.Name)
+		} else {
+			g.Edge(hold, home, after)
+		}
+	}
+}
+
+// drawSetAside draws where a message goes that is not retried.
+func drawSetAside(g *topology.Graph, m topology.Manifest, work []string, consumer string) {
+	switch {
+	case m.DeadLetter == nil && m.Discovery != nil: // its dead letters may go to another work queue
+	case m.DeadLetter == nil:
+		gone := g.Node("discarded", "", topology.ShapeRound, "gone")
+		if m.Retry.Strategy == topology.DeadLetterLoop {
+			work = []string{consumer}
+		}
+		for _, from := range work {
+			g.Edge(from, gone, "rejected or retries spent")
+		}
+	default:
+		dlq := g.Node(m.DeadLetter.Name, "dead-letter queue", topology.ShapeQueue, "dead", argumentDetails(m.DeadLetter.ManifestQueue)...)
+		if m.Final == topology.FinalPublish {
+			drawRoute(g, consumer, dlq, m.DeadLetter, "rejected or retries spent, published")
+			if limit, limited := m.WorkQueue.Arguments[ArgDeliveryLimit]; limited && m.Convention != topology.Custom {
+				drawRoute(g, work[0], dlq, m.DeadLetter, "over the delivery limit of "+topology.CanonicalJSON(limit))
+			}
+		} else {
+			for _, queue := range work {
+				drawRoute(g, queue, dlq, rejectRoute(m), "rejected or retries spent")
+			}
+		}
+	}
+	if m.Parked != nil {
+		parked := g.Node(m.Parked.Name, "parked queue", topology.ShapeQueue, "parked", argumentDetails(m.Parked.ManifestQueue)...)
+		if m.Park == topology.ParkPublish {
+			drawRoute(g, consumer, parked, m.Parked, "unreadable, published")
+		} else if m.Parked.Exchange != "" {
+			exchange := g.Exchange(m.Parked.Exchange)
+			g.Edge(exchange, parked, m.Parked.RoutingKey)
+		}
+	}
+}
+
+// rejectRoute is the route that the work queue's arguments give a rejected message.
+func rejectRoute(m topology.Manifest) *topology.ManifestTarget {
+	exchange, _ := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
+	key, _ := m.WorkQueue.Arguments[ArgDeadLetterKey].(string)
+	return &topology.ManifestTarget{Exchange: exchange, RoutingKey: key}
+}
+
+// drawRoute draws the way to a target through its exchange, or straight where that is the default one.
+func drawRoute(g *topology.Graph, from, to string, target *topology.ManifestTarget, why string) {
+	if target.Exchange == "" {
+		g.Edge(from, to, why)
+		return
+	}
+	exchange := g.Exchange(target.Exchange)
+	g.Edge(from, exchange, why)
+	g.Edge(exchange, to, target.RoutingKey)
+}
+
+// argumentDetails are the type and the arguments of a queue, one a line, without those that the picture shows anyway.
+func argumentDetails(q topology.ManifestQueue, drawn ...string) []string {
+	var details []string
+	if q.Type != "" {
+		details = append(details, string(q.Type))
+	}
+	for _, key := range slices.Sorted(maps.Keys(q.Arguments)) {
+		if key != ArgQueueType && !slices.Contains(drawn, key) {
+			details = append(details, key+" = "+showText(topology.CanonicalJSON(q.Arguments[key])))
+		}
+	}
+	return details
+}
+
+// permissionDetails are the patterns of what a role may do, but for those that allow nothing.
+func permissionDetails(m topology.Manifest, role topology.AccessRole) []string {
+	set, err := Permissions(m, role)
+	if err != nil || m.Discovery != nil { // they depend on the retry strategy
+		return nil
+	}
+	var details []string
+	for _, may := range [][2]string{{"configure", set.Configure}, {"write", set.Write}, {"read", set.Read}} {
+		if may[1] != exactly(nil) {
+			details = append(details, "may "+may[0]+" "+may[1])
+		}
+	}
+	return details
+}

@@ -1,0 +1,151 @@
+package rmqtopology
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// HoldRef is a hold queue as a ladder hands it to its topic.
+type HoldRef struct {
+	// Name is the queue's name.
+	Name string
+	// Delay is how long the queue holds a message.
+	Delay time.Duration
+	// Shard is 0, or the sub-queue's number where a tier is split.
+	Shard int
+	// Route leads to the hold queue of a custom topic; nil is the default exchange.
+	Route *topology.ManifestRoute
+}
+
+// HoldRefs are the hold queues of objects, to hand over to a topic.
+func (o Objects) HoldRefs() []HoldRef {
+	var refs []HoldRef
+	for _, q := range o.Queues {
+		if q.Role == topology.RoleHold {
+			refs = append(refs, HoldRef{Name: q.Name, Delay: q.Delay, Shard: q.Shard})
+		}
+	}
+	return refs
+}
+
+// WithHoldQueues returns the spec with the ladder that refs describe, in the
+// order in which a ladder hands them over: tier by tier, shard 0 first. Queues
+// that the convention would not give this topic are refused: they are another
+// topic's, and expired messages would go there. The shards of a sequenced
+// topic's ladder are the topic's.
+func (s Spec) WithHoldQueues(refs []HoldRef) (Spec, error) {
+	s.HoldDelays, s.shardDelays, s.JitterShards, s.JitterFactor = nil, nil, 0, 0
+	if s.custom() {
+		return s.withCustomHolds(refs)
+	}
+	var tiers [][]time.Duration
+	for i, ref := range refs {
+		last := len(tiers) - 1
+		switch {
+		case ref.Route != nil:
+			return Spec{}, fmt.Errorf("hold queue %d (%q) has an exchange or a routing key, which the %s convention computes; leave them out, or set convention = %q",
+				i+1, ref.Name, s.Convention.OrDefault(), topology.Custom)
+		case ref.Shard == 0:
+			s.HoldDelays = append(s.HoldDelays, ref.Delay)
+			tiers = append(tiers, []time.Duration{ref.Delay})
+		case last < 0 || ref.Shard != len(tiers[last]):
+			return Spec{}, fmt.Errorf("hold queue %d (%q) is shard %d out of order; pass the ladder's queues unchanged", i+1, ref.Name, ref.Shard)
+		case s.SequenceShards > 0 && ref.Delay != tiers[last][0]:
+			return Spec{}, fmt.Errorf("hold queue %d (%q) waits %s, but shard 0 waits %s; pass the ladder's queues unchanged",
+				i+1, ref.Name, topology.FormatDuration(ref.Delay), topology.FormatDuration(tiers[last][0]))
+		default:
+			tiers[last] = append(tiers[last], ref.Delay)
+		}
+		tier := len(s.HoldDelays) - 1
+		if want := s.holdQueueName(tier, s.HoldDelays[tier], ref.Shard); want != ref.Name {
+			return Spec{}, fmt.Errorf("hold queue %d is %q, but under the %s convention topic %q expects %q; "+
+				"pass the queues of this topic's own ladder%s",
+				i+1, ref.Name, s.Convention.OrDefault(), s.Topic, want, s.shardHint())
+		}
+	}
+	for tier, shards := range tiers {
+		switch {
+		case s.SequenceShards > 0 && len(shards) != s.SequenceShards:
+			return Spec{}, fmt.Errorf("tier %d has the hold queues of %d shards and topic %q has %d; give the ladder the topic's sequence_shards", tier, len(shards), s.Topic, s.SequenceShards)
+		case len(shards) != len(tiers[0]):
+			return Spec{}, fmt.Errorf("tier %d has %d shards and tier 0 has %d; pass the ladder's queues unchanged", tier, len(shards), len(tiers[0]))
+		}
+	}
+	if len(tiers) > 0 && s.SequenceShards == 0 {
+		s.shardDelays, s.JitterShards = tiers, len(tiers[0])
+	}
+	return s, nil
+}
+
+// shardHint says what else may be wrong with a ladder under a convention whose sequenced topics have shards.
+func (s Spec) shardHint() string {
+	if schemeOf(s.Convention).shard == nil {
+		return ""
+	}
+	return ", with the same sequence_shards as the topic"
+}
+
+// RecogniseLadder finds the topic's hold queues among queues of a broker, by
+// the names that the convention gives them, where they send messages home to
+// and their x-message-ttl. sequenceShards is the number of shards of a
+// sequenced topic that they belong to, 0 where that is no matter of shards.
+func (id Identity) RecogniseLadder(queues []Queue) (refs []HoldRef, sequenceShards int) {
+	refs = recogniseHolds(queues, id.WorkQueueName(), id.HoldQueueName)
+	if len(refs) > 0 || id.ShardQueueName(0) == "" {
+		return refs, 0
+	}
+	for shard := range MaxSequenceShards {
+		own := recogniseHolds(queues, id.ShardQueueName(shard), func(tier int, delay time.Duration, split int) string {
+			if split > 0 {
+				return "" // a shard's tiers are not split
+			}
+			return id.shardHoldQueueName(tier, delay, shard)
+		})
+		if len(own) == 0 {
+			break
+		}
+		for i := range own {
+			own[i].Shard = shard
+		}
+		refs, sequenceShards = append(refs, own...), shard+1
+	}
+	slices.SortStableFunc(refs, func(a, b HoldRef) int { return cmp.Compare(a.Delay, b.Delay) })
+	return refs, sequenceShards
+}
+
+// recogniseHolds finds the hold queues from which messages go home to a queue.
+func recogniseHolds(queues []Queue, home string, name func(tier int, delay time.Duration, shard int) string) []HoldRef {
+	byName := map[string]time.Duration{}
+	for _, q := range queues {
+		ttl, ok := q.Arguments[ArgMessageTTL].(int64)
+		if ok && q.Arguments[ArgDeadLetterKey] == home {
+			byName[q.Name] = time.Duration(ttl) * time.Millisecond
+		}
+	}
+	candidates := slices.SortedFunc(maps.Keys(byName), func(a, b string) int {
+		return cmp.Or(cmp.Compare(byName[a], byName[b]), cmp.Compare(a, b))
+	})
+	var refs []HoldRef
+	for tier := 0; ; tier++ {
+		at := slices.IndexFunc(candidates, func(c string) bool { return name(tier, byName[c], 0) == c })
+		if at < 0 {
+			return refs
+		}
+		first := candidates[at]
+		candidates = slices.Delete(candidates, at, at+1)
+		refs = append(refs, HoldRef{Name: first, Delay: byName[first]})
+		for shard := 1; ; shard++ {
+			split := name(tier, byName[first], shard)
+			delay, found := byName[split]
+			if !found {
+				break
+			}
+			refs = append(refs, HoldRef{Name: split, Delay: delay, Shard: shard})
+		}
+	}
+}

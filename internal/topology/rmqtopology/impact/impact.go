@@ -1,0 +1,276 @@
+// Package impact finds what a change of a policy does to the messages of a vhost. It does no I/O.
+//
+// RabbitMQ applies one policy to a queue or exchange: the matching one with the highest priority. A change can
+// therefore displace another policy, or uncover one. [VHost.Risks] finds the policies that apply before and after, and
+// settings.go compares the settings that result.
+package impact
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// Change creates, updates, renames or deletes one policy.
+type Change struct {
+	// Old is the policy's current name, or "" for a new policy. New is nil for a delete.
+	Old string
+	New *rmqtopology.Policy
+	// AcceptsDiscards and AcceptsDeletes are the user's opt-outs for the risks [Discards] and [Deletes].
+	AcceptsDiscards, AcceptsDeletes bool
+}
+
+// Apply returns the policies of a vhost after the change.
+func (c Change) Apply(policies []rmqtopology.Policy) []rmqtopology.Policy {
+	after := slices.DeleteFunc(slices.Clone(policies), c.replaces)
+	if c.New != nil {
+		after = append(after, *c.New)
+	}
+	return after
+}
+
+func (c Change) replaces(p rmqtopology.Policy) bool {
+	return !p.Operator && (p.Name == c.Old || c.New != nil && p.Name == c.New.Name)
+}
+
+func (c Change) String() string {
+	if c.New != nil {
+		return fmt.Sprintf("the change of policy %q", c.New.Name)
+	}
+	return fmt.Sprintf("the deletion of policy %q", c.Old)
+}
+
+// Kind says how a risk can be accepted.
+type Kind int
+
+// The kinds of risks.
+const (
+	// Conflict: the policy competes with a queue's own policy. There is no opt-out.
+	Conflict Kind = iota
+	// Tie: it is undefined which of two policies applies. There is no opt-out.
+	Tie
+	// Discards: the broker starts to discard or strand messages.
+	Discards
+	// Deletes: the broker deletes stored messages, if the queue holds more than [Risk.Keeps].
+	Deletes
+	// Surprise: nothing is lost, but the result may be unintended.
+	Surprise
+)
+
+// Risk is one consequence of a change.
+type Risk struct {
+	Kind Kind
+	// Queue or Exchange is the object that the risk concerns.
+	Queue, Exchange string
+	// Problem names the object, and Fix says how to avoid it. Neither ends with a period.
+	Problem, Fix string
+	Keeps        int64
+	// Accepted is true if the change opts out of this kind of risk.
+	Accepted bool
+}
+
+// VHost is a vhost before a change.
+type VHost struct {
+	Version string
+	// Routes resolves exchanges and bindings.
+	Routes *routes.Map
+	// Queues have a Policy only if they are about to be created with their own.
+	Queues    []rmqtopology.Queue
+	Exchanges []routes.Exchange
+	Policies  []rmqtopology.Policy
+}
+
+// maxConcurrent bounds the other changes of one object's policies whose orders are tried.
+const maxConcurrent = 6
+
+// Risks returns the risks of a change. The concurrent changes may be made before or after it, in any order.
+func (v VHost) Risks(change Change, concurrent []Change) []Risk {
+	a := newAnalysis(v, change)
+	var risks []Risk
+	for _, q := range v.Queues {
+		match := func(p rmqtopology.Policy) (matches, known bool) {
+			return len(withoutOwn(q).Policies([]rmqtopology.Policy{p}, "")) > 0, !p.MayMatch(q)
+		}
+		o := object{a.index.Policies(q.Name), match}
+		if !o.concerns(change) {
+			continue
+		}
+		found := o.competition(q, change, concurrent)
+		if q.Policy == nil && !slices.ContainsFunc(found, func(r Risk) bool { return r.Kind == Conflict }) {
+			found = append(found, o.risks(change, concurrent, func(before, after rmqtopology.Policy) []Risk {
+				return a.compareQueue(q, before, after)
+			})...)
+		}
+		for _, r := range found {
+			r.Queue = q.Name
+			risks = append(risks, r)
+		}
+	}
+	for _, e := range v.Exchanges {
+		o := object{a.index.Policies(e.Name), func(p rmqtopology.Policy) (matches, known bool) {
+			if e.Name == "" || p.ApplyTo != "all" && p.ApplyTo != "exchanges" {
+				return false, true
+			}
+			return p.MatchesName(e.Name)
+		}}
+		if o.concerns(change) {
+			risks = append(risks, o.risks(change, concurrent, func(before, after rmqtopology.Policy) []Risk {
+				return a.compareExchange(e, before, after)
+			})...)
+		}
+	}
+	return risks
+}
+
+func withoutOwn(q rmqtopology.Queue) rmqtopology.Queue {
+	q.Policy = nil
+	return q
+}
+
+// object is a queue or an exchange.
+type object struct {
+	// policies include all that match it before the change.
+	policies []rmqtopology.Policy
+	// match is not known for a pattern that only the broker can evaluate.
+	match func(rmqtopology.Policy) (matches, known bool)
+}
+
+func (o object) mayMatch(p rmqtopology.Policy) bool {
+	matches, known := o.match(p)
+	return !p.Operator && (matches || !known)
+}
+
+// concerns reports whether the old or the new policy may match the object.
+func (o object) concerns(c Change) bool {
+	return c.New != nil && o.mayMatch(*c.New) ||
+		slices.ContainsFunc(o.policies, func(p rmqtopology.Policy) bool { return c.replaces(p) && o.mayMatch(p) })
+}
+
+// candidates returns the policies of which the broker applies one. The zero policy stands for none.
+func (o object) candidates(policies []rmqtopology.Policy) []rmqtopology.Policy {
+	policies = slices.DeleteFunc(slices.Clone(policies), func(p rmqtopology.Policy) bool { return !o.mayMatch(p) })
+	slices.SortFunc(policies, func(a, b rmqtopology.Policy) int {
+		return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.Name, b.Name))
+	})
+	for _, best := range policies {
+		if _, known := o.match(best); known {
+			return slices.DeleteFunc(policies, func(p rmqtopology.Policy) bool { return p.Priority < best.Priority })
+		}
+	}
+	return append(policies, rmqtopology.Policy{})
+}
+
+// risks compares the object's policy before and after each step of every order of the changes.
+func (o object) risks(change Change, concurrent []Change, compare func(before, after rmqtopology.Policy) []Risk) []Risk {
+	changes := []Change{change}
+	for _, c := range concurrent {
+		if len(changes) <= maxConcurrent && o.concerns(c) {
+			changes = append(changes, c)
+		}
+	}
+	var risks []Risk
+	for done := range 1 << len(changes) { // a bit for each change that is already made
+		policies, made := o.policies, ""
+		for i, c := range changes {
+			if done&(1<<i) != 0 {
+				policies, made = c.Apply(policies), c.String()
+			}
+		}
+		for i, next := range changes {
+			if done&(1<<i) != 0 || i > 0 && done&1 == 0 { // without this change, the other one has its own check
+				continue
+			}
+			for _, r := range o.step(policies, next, compare) {
+				r.Accepted = r.Kind == Discards && next.AcceptsDiscards || r.Kind == Deletes && next.AcceptsDeletes
+				if done != 0 {
+					r.Problem += fmt.Sprintf(", if %s follows %s", next, made)
+					r.Fix += ", or make the two changes in separate applies"
+				}
+				repeated := slices.ContainsFunc(risks, func(have Risk) bool {
+					return have.Kind == r.Kind && have.Accepted == r.Accepted && have.Keeps <= r.Keeps
+				})
+				if !repeated && (i == 0 || !r.Accepted) {
+					risks = append(risks, r)
+				}
+			}
+		}
+	}
+	return risks
+}
+
+func (o object) step(policies []rmqtopology.Policy, c Change, compare func(before, after rmqtopology.Policy) []Risk) []Risk {
+	before, after := o.candidates(policies), o.candidates(c.Apply(policies))
+	if slices.EqualFunc(before, after, sameDefinition) {
+		return nil
+	}
+	var risks []Risk
+	for _, b := range before {
+		for _, a := range after {
+			for _, r := range compare(b, a) {
+				switch {
+				case b.Name == "" || a.Name == "" || a.Name == b.Name:
+				case !c.replaces(b):
+					r.Problem += fmt.Sprintf(" (%s displaces %s)", a, b)
+				case !c.replaces(a):
+					r.Problem += fmt.Sprintf(" (%s applies instead)", a)
+				}
+				risks = append(risks, r)
+			}
+		}
+	}
+	return risks
+}
+
+func sameDefinition(a, b rmqtopology.Policy) bool {
+	return topology.CanonicalJSON(a.Definition) == topology.CanonicalJSON(b.Definition)
+}
+
+// competition compares the new policy with the queue's own policy, and with others of the same priority.
+func (o object) competition(q rmqtopology.Queue, change Change, concurrent []Change) []Risk {
+	p := change.New
+	if p == nil || !o.mayMatch(*p) {
+		return nil
+	}
+	const merge = "or set merge_policy = true on the queue's resource and list this policy in its depends_on"
+	switch own := rmqtopology.OwnPolicy(q.Name, o.policies); {
+	case q.Policy != nil:
+		return []Risk{{
+			Kind: Conflict, Problem: fmt.Sprintf("queue %q gets its own policy, and only one policy applies", q.Name),
+			Fix: "Exclude the queue from pattern, " + merge,
+		}}
+	case own != nil && own.Priority <= p.Priority:
+		return []Risk{{
+			Kind: Conflict, Problem: fmt.Sprintf("queue %q would lose the settings in its own %s", q.Name, own),
+			Fix: fmt.Sprintf("Exclude the queue from pattern, or set a priority below %d", own.Priority),
+		}}
+	case own != nil:
+		return []Risk{
+			{
+				Kind:    Surprise,
+				Problem: fmt.Sprintf("queue %q ignores this policy, because its own %s applies", q.Name, own),
+				Fix:     "Exclude the queue from pattern, " + merge,
+			},
+		}
+	}
+	final := change.Apply(o.policies)
+	for _, c := range concurrent {
+		final = c.Apply(final)
+	}
+	candidates := o.candidates(final)
+	for _, other := range candidates {
+		matches, _ := o.match(other)
+		tied := matches && other.Name != "" && other.Priority == p.Priority && !sameDefinition(other, *p)
+		if tied && slices.ContainsFunc(candidates, change.replaces) {
+			return []Risk{{
+				Kind: Tie, Fix: "Give the policies different priorities, or narrow a pattern",
+				Problem: fmt.Sprintf("queue %q also matches %s at priority %d, so it is undefined which one applies",
+					q.Name, other, p.Priority),
+			}}
+		}
+	}
+	return nil
+}

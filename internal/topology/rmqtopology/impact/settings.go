@@ -1,0 +1,339 @@
+package impact
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// analysis is the state of one call of [VHost.Risks].
+type analysis struct {
+	VHost
+	// index has the policies before the change, and changed those after it.
+	index, changed *routes.Map
+	// others returns the settings of every queue after the change.
+	others func() map[string]settings
+}
+
+func newAnalysis(v VHost, c Change) *analysis {
+	a := &analysis{
+		VHost: v, index: routes.New(routes.VHost{Policies: v.Policies}),
+		changed: routes.New(routes.VHost{Policies: c.Apply(v.Policies)}),
+	}
+	a.others = sync.OnceValue(func() map[string]settings {
+		all := make(map[string]settings, len(v.Queues))
+		for _, q := range v.Queues {
+			all[q.Name] = settings{Name: q.Name, Type: q.Type, Arguments: a.changed.Settings(q, "")}
+		}
+		return all
+	})
+	return a
+}
+
+// settings is a queue whose arguments include what policies set.
+type settings rmqtopology.Queue
+
+// under returns the settings of a queue to which this policy and the operator policies apply.
+func (a *analysis) under(q rmqtopology.Queue, p rmqtopology.Policy) settings {
+	policies := slices.DeleteFunc(a.index.Policies(q.Name), func(p rmqtopology.Policy) bool { return !p.Operator })
+	if p.Name != "" {
+		policies = append(policies, p)
+	}
+	arguments := q.Arguments.Clone()
+	for _, e := range q.Effects(policies, p.Name) {
+		effective, _ := topology.ParseCanonical(map[string]string{e.Key: e.Effective}) // Effects wrote that form
+		maps.Copy(arguments, effective)
+	}
+	return settings{Name: q.Name, Type: q.Type, Arguments: arguments}
+}
+
+func (s settings) limit(key string) int64 {
+	if n, ok := s.Arguments[key].(int64); ok {
+		return n
+	}
+	return rmqtopology.Unlimited
+}
+
+func (s settings) hasTTL() bool { return s.limit(rmqtopology.ArgMessageTTL) != rmqtopology.Unlimited }
+
+// rejects reports whether the queue rejects new messages if it is full. Quorum queues ignore reject-publish-dlx.
+func (s settings) rejects() bool {
+	overflow := s.Arguments[rmqtopology.ArgOverflow]
+	return overflow == "reject-publish" || overflow == "reject-publish-dlx" && s.Type == rmqtopology.Classic
+}
+
+func (s settings) atLeastOnce() bool {
+	_, routed := routes.RouteOf(s.Arguments)
+	return routed && s.Type == rmqtopology.Quorum && s.rejects() &&
+		s.Arguments[rmqtopology.ArgDeadLetterStrategy] == "at-least-once"
+}
+
+var lengthLimits = []string{rmqtopology.ArgMaxLength, rmqtopology.ArgMaxLengthBytes}
+
+// compareQueue returns the risks of replacing the policy that applies to a queue.
+func (a *analysis) compareQueue(q rmqtopology.Queue, from, to rmqtopology.Policy) []Risk {
+	if q.Type == stream {
+		return compareStream(q, from, to)
+	}
+	before, after := a.under(q, from), a.under(q, to)
+	risks := storedRisks(before, after)
+	if problem, fix := a.discards(before, after); problem != "" {
+		risks = append(risks, Risk{Kind: Discards, Problem: fmt.Sprintf("queue %q %s", q.Name, problem), Fix: fix})
+	}
+	for _, key := range a.keys(q.Name) {
+		was, now := a.deadLetters(before, key).Certain, a.deadLetters(after, key).Certain
+		if len(now) > max(1, len(was)) {
+			return append(risks, Risk{
+				Kind: Surprise, Fix: "If that is not intended, use a dead-letter routing key that reaches one queue",
+				Problem: fmt.Sprintf("each dead letter of queue %q is copied to %s", q.Name, topology.QuotedList(now)),
+			})
+		}
+	}
+	return risks
+}
+
+// storedRisks finds the settings that remove messages which the queue already has. A new message TTL is not one: it
+// applies only to later messages (measured on 3.10 and 4.3).
+func storedRisks(before, after settings) []Risk {
+	var risks []Risk
+	add := func(key string, keeps int64, does string) {
+		risks = append(risks, Risk{
+			Kind: Deletes, Keeps: keeps, Fix: "Drain the queue first, or raise " + rmqtopology.PolicyKey(key),
+			Problem: fmt.Sprintf("%s = %d %s queue %q", rmqtopology.PolicyKey(key), after.limit(key), does, after.Name),
+		})
+	}
+	if after.limit(rmqtopology.ArgExpires) < before.limit(rmqtopology.ArgExpires) {
+		add(rmqtopology.ArgExpires, 0, "can delete")
+	}
+	// A classic queue applies a new limit before a new overflow (measured on 3.10 and 4.3).
+	if after.rejects() && (before.rejects() || after.Type == rmqtopology.Quorum) {
+		return risks
+	}
+	for _, key := range lengthLimits {
+		limit := after.limit(key)
+		switch {
+		case limit == rmqtopology.Unlimited, limit >= before.limit(key) && !before.rejects():
+		case key == rmqtopology.ArgMaxLength:
+			add(key, limit, "drops the oldest messages of")
+		default: // the size of the messages is unknown
+			add(key, 0, "may drop the oldest messages of")
+		}
+	}
+	return risks
+}
+
+const (
+	routeFix = "Set a dead-letter-exchange that routes to another queue"
+	bindFix  = "Bind a queue first. If this configuration does that, list the queue or binding in depends_on"
+)
+
+// discards describes the first way in which the queue starts to lose messages. problem is "" if there is none.
+func (a *analysis) discards(before, after settings) (problem, fix string) {
+	route, routed := routes.RouteOf(after.Arguments)
+	oldRoute, wasRouted := routes.RouteOf(before.Arguments)
+	rerouted := routed != wasRouted || route != oldRoute
+	nowhere := func(r routes.Route) (string, string) {
+		return fmt.Sprintf("dead-letters to %s, which reaches no queue", r), bindFix
+	}
+	if rerouted && routed && a.Routes.DeadLetters(after.Name, route).Nowhere() {
+		return nowhere(route)
+	}
+	for _, key := range append(a.keys(after.Name), after.Name) { // a replay publishes by name
+		switch {
+		case !rerouted || !a.keeps(before, key) || a.keeps(after, key):
+		case routed && route.KeepsKey:
+			return nowhere(routes.Route{Exchange: route.Exchange, Key: key})
+		default:
+			return "loses its dead-letter route, and discards rejected and expired messages", routeFix
+		}
+	}
+	if before.atLeastOnce() && !after.atLeastOnce() {
+		return "stops dead-lettering at least once, and discards dead letters that no queue has confirmed",
+			`Keep dead-letter-strategy = "at-least-once" and overflow = "reject-publish"`
+	}
+	if before.hasTTL() && !after.hasTTL() && wasRouted &&
+		(definitions.HintsOf(after.Name).Hold || a.cycle(before, func(settings) bool { return true }) != nil) {
+		return "loses its message TTL, so retries wait in it forever", "Keep message-ttl"
+	}
+	was, now := a.lossyLimits(before), a.lossyLimits(after)
+	for _, key := range slices.Sorted(maps.Keys(now)) {
+		if limit, had := was[key]; !had || now[key].value < limit.value {
+			return fmt.Sprintf(
+					"discards messages at %s = %d, because %s",
+					rmqtopology.PolicyKey(key),
+					now[key].value,
+					now[key].why,
+				),
+				now[key].fix
+		}
+	}
+	return "", ""
+}
+
+// lossyLimit is a limit at which a queue discards messages.
+type lossyLimit struct {
+	value    int64
+	why, fix string
+}
+
+// lossyLimits returns the limits at which the queue discards messages, by argument.
+func (a *analysis) lossyLimits(s settings) map[string]lossyLimit {
+	limits := map[string]lossyLimit{}
+	add := func(key string, value int64, why, fix string) {
+		if value != rmqtopology.Unlimited && why != "" {
+			limits[key] = lossyLimit{value, why, fix}
+		}
+	}
+	add(rmqtopology.ArgExpires, s.limit(rmqtopology.ArgExpires), "the broker deletes it when it is unused", "Remove expires")
+	why := ""
+	if slices.ContainsFunc(a.keys(s.Name), func(key string) bool { return !a.keeps(s, key) }) {
+		why = "its dead letters reach no other queue"
+	} else if cycle := a.cycle(s, settings.hasTTL); cycle != nil && !definitions.HintsOf(s.Name).Hold {
+		why = "RabbitMQ drops them in the dead-letter cycle " + topology.QuotedList(cycle)
+	}
+	add(rmqtopology.ArgMessageTTL, s.limit(rmqtopology.ArgMessageTTL), why, routeFix)
+	deliveries := rmqtopology.Deliveries{Queue: rmqtopology.Queue(s)}
+	if limit, _ := deliveries.Limit(a.Version); deliveries.Check(a.Version) != nil {
+		add(rmqtopology.ArgDeliveryLimit, limit, why, routeFix+", or set delivery-limit = 1000000")
+	}
+	for _, key := range lengthLimits {
+		switch {
+		case s.limit(key) == rmqtopology.Unlimited:
+		case !s.rejects():
+			add(key, s.limit(key), why, routeFix+`, or set overflow = "reject-publish"`)
+		case s.Arguments[rmqtopology.ArgOverflow] == "reject-publish" || why != "":
+			if source := a.lossySource(s.Name); source != "" {
+				add(key, s.limit(key), fmt.Sprintf("queue %q does not resend rejected dead letters", source),
+					"Remove the limit, or dead-letter at least once from quorum queues")
+			}
+		}
+	}
+	return limits
+}
+
+// keys returns examples of the routing keys in a queue. A queue without bindings is reached by its name.
+func (a *analysis) keys(queue string) []string {
+	var keys []string
+	for _, key := range a.Routes.Keys(queue) {
+		keys = append(keys, key.Text)
+	}
+	if len(keys) == 0 {
+		return []string{queue}
+	}
+	return keys
+}
+
+// deadLetters returns the queues that receive a dead letter which had this routing key.
+func (a *analysis) deadLetters(s settings, key string) routes.Reached {
+	route, routed := routes.RouteOf(s.Arguments)
+	if !routed {
+		return routes.Reached{}
+	}
+	if !route.KeepsKey {
+		key = route.Key
+	}
+	return a.Routes.Publish(route.Exchange, routes.Message{Key: key, AnyHeaders: true})
+}
+
+// keeps reports whether a dead letter with this routing key can reach another queue.
+func (a *analysis) keeps(s settings, key string) bool {
+	reached := a.deadLetters(s, key)
+	return slices.ContainsFunc(
+		slices.Concat(reached.Certain, reached.Possible),
+		func(q string) bool { return q != s.Name },
+	)
+}
+
+// cycle returns the queues through which dead letters return to a queue, if forwards is true of all the others.
+func (a *analysis) cycle(s settings, forwards func(settings) bool) []string {
+	cycle := a.Routes.Cycle(func(name string) topology.Arguments {
+		if name == s.Name {
+			return s.Arguments
+		}
+		if other := a.others()[name]; forwards(other) {
+			return other.Arguments
+		}
+		return nil
+	}, s.Name)
+	if len(cycle) < 2 { // a copy that returns directly is no loss
+		return nil
+	}
+	return cycle
+}
+
+// lossySource returns a queue that dead-letters to this one at most once, or "".
+func (a *analysis) lossySource(target string) string {
+	for _, q := range a.Queues {
+		s := a.others()[q.Name]
+		reaches := func(key string) bool { return slices.Contains(a.deadLetters(s, key).Certain, target) }
+		if q.Name != target && !s.atLeastOnce() && slices.ContainsFunc(a.keys(q.Name), reaches) {
+			return q.Name
+		}
+	}
+	return ""
+}
+
+// compareExchange finds an alternate exchange that stops working. An argument overrides every policy.
+func (a *analysis) compareExchange(e routes.Exchange, from, to rmqtopology.Policy) []Risk {
+	const key = rmqtopology.ArgAlternateExchange
+	before, had := from.Definition[key].(string)
+	after, has := to.Definition[key].(string)
+	reaches := func(exchange string) bool {
+		return exchange != "" && !a.Routes.Publish(exchange, routes.Message{AnyKey: true, AnyHeaders: true}).Nowhere()
+	}
+	risk := Risk{Kind: Discards, Exchange: e.Name}
+	switch {
+	case e.Arguments[key] != nil, had == has && before == after:
+		return nil
+	case has && !reaches(after):
+		risk.Problem = fmt.Sprintf("exchange %q sends unroutable messages to exchange %q, which reaches no queue",
+			e.Name, after)
+		risk.Fix = bindFix
+		if !reaches(before) { // it has always discarded them
+			risk.Kind = Surprise
+		}
+	case !has && reaches(before):
+		risk.Problem = fmt.Sprintf("exchange %q loses its alternate exchange, and discards unroutable messages", e.Name)
+		risk.Fix = "Keep " + key
+	default:
+		return nil
+	}
+	return []Risk{risk}
+}
+
+const stream topology.QueueType = "stream"
+
+// ageUnits are the units of max-age, in seconds.
+var ageUnits = map[string]int64{"Y": 365 * 86400, "M": 30 * 86400, "D": 86400, "h": 3600, "m": 60, "s": 1}
+
+// compareStream finds a shorter retention. On a stream, a policy overrides the argument.
+func compareStream(q rmqtopology.Queue, from, to rmqtopology.Policy) []Risk {
+	retention := func(p rmqtopology.Policy, key string) int64 {
+		s := settings{Arguments: q.Arguments.Clone()}
+		maps.Copy(s.Arguments, p.Over(nil))
+		age, _ := s.Arguments[key].(string)
+		for unit, seconds := range ageUnits {
+			if n, err := strconv.ParseInt(strings.TrimSuffix(age, unit), 10, 32); err == nil {
+				return n * seconds
+			}
+		}
+		return s.limit(key)
+	}
+	for _, key := range []string{"x-max-age", rmqtopology.ArgMaxLengthBytes} {
+		if retention(to, key) < retention(from, key) {
+			return []Risk{{
+				Kind: Deletes, Fix: "Raise " + rmqtopology.PolicyKey(key),
+				Problem: fmt.Sprintf("a lower %s may delete the oldest messages of stream %q", rmqtopology.PolicyKey(key), q.Name),
+			}}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,113 @@
+package rmqtopology
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// ArgAlternateExchange names the exchange that receives what an exchange cannot route.
+const ArgAlternateExchange = "alternate-exchange"
+
+// ArgConsumerPriority is the consumer argument that decides which of a queue's consumers is served first.
+const ArgConsumerPriority = "x-priority"
+
+// RabbitMQ stores unknown arguments and ignores them. These keep the progress of a change on the broker.
+const (
+	argReplacing = "x-redeliver-replacing" // on a switch: the queue's old arguments
+	argSuccessor = "x-redeliver-successor" // on a switch: the queue that takes over
+	argHolder    = "x-redeliver-holder"    // on a lock: its owner
+	argStep      = "x-redeliver-step"      // on a record: the step that is pending
+)
+
+// Migrating are the objects that exist while a queue is migrated. Their names are reserved under every convention.
+type Migrating struct {
+	// Queue stores the messages while the real queue is recreated.
+	Queue Queue
+	// Switch is the exchange that the queue's bindings route through, and Branch is its alternate exchange. Both are
+	// durable fanouts.
+	Switch, Branch string
+	// Lock is an empty queue that is exclusive to the running migration. It has the branch's name, so it needs no
+	// other permissions.
+	Lock string
+}
+
+// Migrating returns the objects for a migration to q. The temporary queue has q's type and dead-letter route, and none
+// of its limits.
+func (q Queue) Migrating() Migrating {
+	settings := q.Settings()
+	args := topology.Arguments{ArgQueueType: string(q.Type)}
+	for _, key := range []string{ArgDeadLetterExchange, ArgDeadLetterKey, ArgDeadLetterStrategy, ArgQuorumGroupSize} {
+		if value, ok := settings[key]; ok {
+			args[key] = value
+		}
+	}
+	if q.Type == Quorum {
+		args[ArgDeliveryLimit] = int64(failureQueueDeliveryLimit)
+	}
+	if _, ok := args[ArgDeadLetterStrategy]; ok {
+		args[ArgOverflow] = "reject-publish" // at-least-once requires it
+	}
+	name := q.Name + topology.MigratingSuffix
+	if len(name+topology.MigratingSuffix) > MaxNameBytes {
+		name = hashedName(q.Name, q.Name)
+	}
+	branch := name + topology.MigratingSuffix
+	return Migrating{Queue: Queue{Name: name, Type: q.Type, Arguments: args}, Switch: name, Branch: branch, Lock: branch}
+}
+
+// hashedName returns a reserved name that starts like prefix and is unique to content. A second suffix still fits.
+func hashedName(prefix, content string) string {
+	sum := sha256.Sum256([]byte(content))
+	suffix := "-" + hex.EncodeToString(sum[:5]) + topology.MigratingSuffix
+	limit := MaxNameBytes - len(suffix) - len(topology.MigratingSuffix)
+	return strings.ToValidUTF8(prefix[:min(len(prefix), limit)], "") + suffix
+}
+
+// SwitchArguments returns the switch's arguments. They record the queue's old arguments and its successor, which is ""
+// if the queue keeps its name.
+func (m Migrating) SwitchArguments(replacing topology.Arguments, successor string) topology.Arguments {
+	args := topology.Arguments{ArgAlternateExchange: m.Branch, argReplacing: topology.CanonicalJSON(replacing)}
+	if successor != "" {
+		args[argSuccessor] = successor
+	}
+	return args
+}
+
+// Replacing returns the old arguments that a switch records. It returns false for any other exchange.
+func Replacing(switchArguments topology.Arguments) (topology.Arguments, bool) {
+	text, ok := switchArguments[argReplacing].(string)
+	var args topology.Arguments
+	return args, ok && json.Unmarshal([]byte(text), &args) == nil
+}
+
+// Successor returns the successor that a switch records, or "".
+func Successor(switchArguments topology.Arguments) string {
+	name, _ := switchArguments[argSuccessor].(string)
+	return name
+}
+
+// LockArguments returns the lock's arguments, which name its holder.
+func (m Migrating) LockArguments(holder string) topology.Arguments {
+	return topology.Arguments{ArgQueueType: string(Classic), argHolder: holder}
+}
+
+// Holder returns the holder that a lock's arguments name, or "".
+func Holder(lockArguments topology.Arguments) string {
+	holder, _ := lockArguments[argHolder].(string)
+	return holder
+}
+
+// StepRecord returns the name and arguments of the exchange that records a pending step of an object.
+func StepRecord(object, step string) (name string, arguments topology.Arguments) {
+	return hashedName(strings.TrimPrefix(object, "amq."), step), topology.Arguments{argStep: step}
+}
+
+// RecordedStep returns the step that an exchange records, or "".
+func RecordedStep(arguments topology.Arguments) string {
+	step, _ := arguments[argStep].(string)
+	return step
+}

@@ -1,0 +1,28 @@
+package rmqtopology
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// UnitePermissions returns patterns that allow exactly what any of the sets allows. The order of the sets does not matter.
+func UnitePermissions(sets []topology.PermissionSet) topology.PermissionSet {
+	var configure, write, read []string
+	for _, set := range sets {
+		configure, write, read = append(configure, set.Configure), append(write, set.Write), append(read, set.Read)
+	}
+	return topology.PermissionSet{Configure: anyOf(configure), Write: anyOf(write), Read: anyOf(read)}
+}
+
+// anyOf joins anchored patterns as alternatives.
+func anyOf(patterns []string) string {
+	nothing := exactly(nil)
+	patterns = slices.DeleteFunc(patterns, func(pattern string) bool { return pattern == nothing })
+	if len(patterns) == 0 {
+		return nothing
+	}
+	slices.Sort(patterns)
+	return strings.Join(slices.Compact(patterns), "|")
+}

@@ -1,0 +1,40 @@
+package rmqtopology
+
+import (
+	"slices"
+	"time"
+)
+
+// A migration asks consumers to requeue their waiting messages with a pulse: it subscribes and cancels PulseConsumers
+// idle consumers in turn. The consumer count is the only signal that needs no permission beyond read on the queue,
+// that other consumers never receive, and that ends with a killed migration.
+//
+// Deployed consumers depend on these values.
+const (
+	// PulseConsumers is how many consumers a pulse adds.
+	PulseConsumers = 5
+	// PulsePoll is how often a consumer reads the count.
+	PulsePoll = 500 * time.Millisecond
+	// PulseStep is how long the migration keeps each count.
+	PulseStep = 600 * time.Millisecond
+	// ArgReleases is a consumer argument. It says that the consumer keeps no waiting message during a pulse.
+	ArgReleases = "x-redeliver-releases"
+)
+
+// A pulse is pulseSteps steps within pulseSamples counts.
+const pulseSteps, pulseSamples = 3, 10
+
+// PulseDetector recognizes a pulse in successive consumer counts. The zero value is ready to use.
+type PulseDetector struct{ counts []int }
+
+// Observe adds a count, and reports whether it continues a pulse.
+func (d *PulseDetector) Observe(consumers int) bool {
+	d.counts = append(d.counts[max(0, len(d.counts)-pulseSamples+1):], consumers)
+	previous := d.counts[max(0, len(d.counts)-2)]
+	low, high := min(previous, consumers), max(previous, consumers)
+	if low == 0 || high-low != PulseConsumers { // a queue without a leader reports 0 consumers
+		return false
+	}
+	levels := slices.DeleteFunc(slices.Clone(d.counts), func(n int) bool { return n != low && n != high })
+	return len(slices.Compact(levels)) > pulseSteps
+}

@@ -1,0 +1,102 @@
+package rmqdiscover
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
+)
+
+// Fit reports whether a topic evidently follows its convention, so that its plan changes nothing and its manifest
+// verifies. drift names the first difference of a topic that the convention created and that has changed since.
+func (v *Index) Fit(t Topic, custom *adopt.VHost) (fits bool, drift string) {
+	_, ours := v.exchanges[t.RetryExchangeName()]
+	named := t.DeadLetterQueue == t.DeadLetterQueueName() || t.Ladder || t.Convention == topology.AceMQ
+	if !ours && (!t.WorkQueue || !named) || custom.Cycles(t.Topic) {
+		return false, ""
+	}
+	why := v.misfit(t)
+	if ours && t.WorkQueue && v.queues[t.Topic].Arguments[rmqtopology.ArgDeadLetterStrategy] != nil {
+		drift = why
+	}
+	return why == "", drift
+}
+
+// Objects are what the convention computes for each resource of a topic.
+func (v *Index) Objects(t Topic) ([]rmqtopology.Objects, error) {
+	var builds []func() (rmqtopology.Objects, error)
+	if t.DeadLetterQueue != "" {
+		builds = append(builds, v.FailureSpec(t, t.DeadLetterQueue).BuildDeadLetterQueue)
+	}
+	if t.ParkedQueue != "" {
+		builds = append(builds, v.FailureSpec(t, t.ParkedQueue).BuildParkedQueue)
+	}
+	if t.Ladder {
+		builds = append(builds, t.LadderSpec().BuildLadder)
+	}
+	if t.WorkQueue {
+		builds = append(builds, t.Spec.BuildWorkQueue)
+	}
+	var all []rmqtopology.Objects
+	for _, build := range builds {
+		objects, err := build()
+		if err != nil {
+			return all, err
+		}
+		all = append(all, objects)
+	}
+	return all, nil
+}
+
+// FailureSpec computes a topic's dead-letter or parked queue. If the convention leaves its type open, it is the live one.
+func (v *Index) FailureSpec(t Topic, name string) rmqtopology.Spec {
+	s := rmqtopology.Spec{Identity: t.Identity, DeadLetterQueue: t.DeadLetterQueue, ParkedQueue: t.ParkedQueue}
+	if kind := v.queues[name].Type; rmqtopology.NeedsWorkQueueType(t.Convention, kind) {
+		s.QueueType = kind
+	}
+	return s
+}
+
+// misfit names the first difference between a topic and its convention; "" if there is none.
+func (v *Index) misfit(t Topic) string {
+	all, err := v.Objects(t)
+	if err != nil {
+		return err.Error()
+	}
+	if _, exists := v.queues[t.Spec.DeadLetterQueue]; t.Spec.DeadLetterQueue != "" && !exists {
+		return fmt.Sprintf("queue %q is missing", t.Spec.DeadLetterQueue)
+	}
+	for _, objects := range all {
+		extra, left := v.Extra(objects.Queues)
+		if len(left) > 0 {
+			return left[0]
+		}
+		if extra[rmqtopology.ArgExpires] != nil {
+			return "a queue has " + rmqtopology.ArgExpires
+		}
+		for _, q := range objects.Queues {
+			live, _ := v.live(q.Name)
+			q.Arguments = live.Arguments
+			if beyond, _ := q.LibraryMismatch(t.Convention); len(beyond) > 0 && len(extra) > 0 {
+				return fmt.Sprintf("queue %q has arguments that its library does not declare", q.Name)
+			}
+			if _, overridden := q.Drift(t.Convention, live, v.Policies, v.queues[q.Name].Policy); len(overridden) > 0 {
+				return fmt.Sprintf("queue %q: %s", q.Name, overridden[0])
+			}
+		}
+		if at := slices.IndexFunc(objects.Exchanges, func(e rmqtopology.Exchange) bool {
+			live := v.exchanges[e.Name]
+			return live.Type != e.Type || !live.Durable || live.AutoDelete || live.Internal
+		}); at >= 0 {
+			return fmt.Sprintf("exchange %q is missing or has a different type", objects.Exchanges[at].Name)
+		}
+		for _, b := range objects.Bindings {
+			if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, v.inbound[destinationOf(b)]); len(missing) > 0 {
+				return fmt.Sprintf("the binding of %q to %q is missing", b.Source, b.Destination)
+			}
+		}
+	}
+	return ""
+}

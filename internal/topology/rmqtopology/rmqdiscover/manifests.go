@@ -1,0 +1,165 @@
+// Package rmqdiscover finds the topics of a vhost. It is pure. find.go, fit.go and drift.go recognise the conventions, for
+// import-config too. [Manifests] adds the remaining queues as package adopt describes them.
+package rmqdiscover
+
+import (
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+)
+
+// Manifests describes a vhost. Every queue is in at least one manifest. No manifest has a work queue as its dead-letter
+// or parked queue.
+func Manifests(s definitions.Snapshot) []topology.Manifest {
+	f := &finder{Index: NewIndex(s), custom: adopt.All(s), roles: map[string]topology.Role{}, deadExchanges: map[string]bool{}}
+	topics := f.conventional()
+	for _, q := range s.Queues {
+		if route, routed := f.custom.Route(q.Name); routed {
+			f.deadExchanges[route.Exchange] = true
+		}
+	}
+	for _, q := range s.Queues {
+		if _, taken := f.roles[q.Name]; !taken && f.role(q.Name) == topology.RoleWork {
+			topics = append(topics, f.customTopic(q.Name))
+		}
+	}
+	for i := range topics {
+		f.finish(&topics[i])
+	}
+	all, r := topology.WithLoneQueues(topics, f.custom.Names, f.alone), newRouter(f.custom, topics)
+	for _, m := range all {
+		m.Discovery.Router = r
+	}
+	return all
+}
+
+type finder struct {
+	*Index
+	custom *adopt.VHost
+	// roles has the queues whose role a convention states.
+	roles map[string]topology.Role
+	// deadExchanges are the dead-letter exchanges of all queues.
+	deadExchanges map[string]bool
+}
+
+// conventional returns the topics that follow a convention, or have drifted from it.
+func (f *finder) conventional() []topology.Manifest {
+	var topics []topology.Manifest
+	for _, t := range f.Topics(topology.Conventions(), "", func(t Topic) bool {
+		fits, drift := f.Fit(t, f.custom)
+		return t.WorkQueue && (fits || drift != "")
+	}) {
+		m, err := t.Spec.Manifest()
+		if err != nil {
+			continue // its queues are described as custom ones
+		}
+		m.Discovery = &topology.Discovery{}
+		for _, q := range rmqtopology.ObjectsOf(m).Queues {
+			// The dead-letter key of a topic can name any queue.
+			if q.Role != topology.RoleDeadLetter || q.Name == t.DeadLetterQueueName() && f.roles[q.Name] != topology.RoleWork {
+				f.roles[q.Name] = q.Role
+			}
+		}
+		topics = append(topics, m)
+	}
+	return topics
+}
+
+// role is stricter than import's: a queue that shows signs of live work is a work queue, unless its name says otherwise.
+func (f *finder) role(name string) topology.Role {
+	if role, stated := f.roles[name]; stated {
+		return role
+	}
+	role, hints := f.custom.Role(name), definitions.HintsOf(name)
+	if role != topology.RoleDeadLetter || hints.Failure {
+		return role
+	}
+	if f.inUse(name) || f.published(name) && !hints.Exit {
+		return topology.RoleWork
+	}
+	return role
+}
+
+// published reports whether a queue is bound to an exchange that is no dead-letter exchange.
+func (f *finder) published(name string) bool {
+	return slices.ContainsFunc(f.Inbound(name), func(b rmqtopology.Binding) bool { return !f.deadExchanges[b.Source] })
+}
+
+func (f *finder) inUse(name string) bool {
+	q := f.queues[name]
+	return q.Consumers != nil && *q.Consumers > 0 || q.Exclusive || q.Type != rmqtopology.Classic && q.Type != rmqtopology.Quorum
+}
+
+// customTopic describes a work queue that follows no convention.
+func (f *finder) customTopic(name string) topology.Manifest {
+	t := f.custom.Topic(name)
+	m, err := t.Manifest()
+	if err != nil { // the broker accepts queues that the provider would refuse to create
+		m = f.blank()
+		m.Topic, m.WorkQueue, m.DeadLetter, m.Parked = name, f.queue(name), f.target(t.DeadLetterQueue), f.target(t.ParkedQueue)
+		m.Retry.Strategy = t.Retry.StrategyOrDefault()
+		if t.DeadLetterVia != "" {
+			m.Final = topology.FinalPublish
+		}
+		for tier, ref := range t.Holds {
+			m.HoldQueues = append(m.HoldQueues, topology.ManifestHoldQueue{ManifestQueue: f.queue(ref.Name), Delay: topology.Duration(ref.Delay), Tier: tier, Route: ref.Route})
+		}
+	}
+	m.Discovery = &topology.Discovery{ByName: []string{t.ParkedQueue}}
+	if t.DeadLetterVia != "" || f.custom.Ambiguous(name) {
+		m.Discovery.ByName = append(m.Discovery.ByName, t.DeadLetterQueue)
+	}
+	route, routed := f.custom.Route(name)
+	if _, exists := f.queues[route.Key]; routed && route.Exchange == "" && !exists && m.DeadLetter == nil && !definitions.HintsOf(name).Hold {
+		m.DeadLetter = f.target(route.Key) // so that status reports it as missing
+	}
+	return m
+}
+
+// finish removes dead-letter and parked queues that have another role.
+func (f *finder) finish(m *topology.Manifest) {
+	_, routed := f.custom.Route(m.WorkQueue.Name)
+	m.Discovery.InUse = routed || f.inUse(m.WorkQueue.Name)
+	for _, target := range []**topology.ManifestTarget{&m.DeadLetter, &m.Parked} {
+		if *target == nil {
+			continue
+		}
+		_, exists := f.queues[(*target).Name]
+		if role := f.role((*target).Name); exists && (role == topology.RoleWork || role == topology.RoleHold) {
+			*target = nil
+		}
+	}
+	m.Fingerprint = m.Digest()
+}
+
+func (f *finder) alone(name string) topology.Manifest {
+	m := f.blank().Alone(f.role(name), f.queue(name))
+	if f.inUse(name) && f.published(name) { // such as "video-dl"
+		m.Discovery.ByName, m.Discovery.InUse = []string{name}, true
+	}
+	if len(m.HoldQueues) > 0 {
+		m.HoldQueues[0].Delay = topology.Duration(f.custom.Queue(topology.RoleHold, name).Delay)
+	}
+	return m
+}
+
+func (f *finder) blank() topology.Manifest {
+	return topology.Manifest{
+		Version: topology.ManifestVersion, Broker: rmqtopology.Name, VHost: f.VHost, Convention: topology.Custom,
+		Headers: topology.Custom.Headers(), Final: topology.FinalBroker, Park: topology.ParkReject,
+	}
+}
+
+func (f *finder) queue(name string) topology.ManifestQueue {
+	return topology.ManifestQueue{Name: name, Type: f.queues[name].Type, Arguments: f.queues[name].Arguments}
+}
+
+func (f *finder) target(name string) *topology.ManifestTarget {
+	if name == "" {
+		return nil
+	}
+	return &topology.ManifestTarget{ManifestQueue: f.queue(name), RoutingKey: name}
+}

@@ -1,0 +1,126 @@
+package rmqtopology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// maxDelay is the longest delay that consumers accept in the not-before header.
+const maxDelay = 366 * 24 * time.Hour
+
+// route sends a new message through one of the topic's bindings, or directly to a topic that has none. A delayed message
+// goes to a hold queue instead. [Permissions] grants the same exchanges.
+func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
+	r := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: m.WorkQueue.Name}
+	if exchange := entryOf(*m); exchange != "" {
+		if len(m.Bindings) > 0 && p.RoutingKey != "" && p.RoutingKey != p.OrderingKey {
+			return r, fmt.Errorf("%w: RoutingKey %q differs from OrderingKey %q, and the routing key selects the shard; leave RoutingKey empty",
+				topology.ErrInvalidMessage, p.RoutingKey, p.OrderingKey)
+		}
+		p.RoutingKey = p.OrderingKey
+		r = topology.Destination{Exchange: exchange, RoutingKey: p.OrderingKey}
+	}
+	if len(m.Bindings) > 0 {
+		var err error
+		if r.Exchange, r.RoutingKey, err = selectBinding(m.Bindings, p.Exchange, p.RoutingKey); err != nil {
+			return r, err
+		}
+	}
+	if p.OrderingKey != "" {
+		p.Headers[topology.HeaderOrderingKey] = p.OrderingKey
+	}
+	if m.Headers.FirstSeen != "" {
+		p.Headers[m.Headers.FirstSeen] = p.Due.UnixMilli()
+	}
+	if m.Convention == topology.Shove {
+		p.Headers[topology.HeaderMessageID] = p.ID
+	}
+	if p.Delay > 0 {
+		topology.Route{Exchange: r.Exchange, RoutingKey: r.RoutingKey}.Record(p.Headers)
+		return holdRoute(m, p)
+	}
+	return r, nil
+}
+
+// selectBinding returns the exchange and routing key for a message. A manifest does not state exchange types. So binding
+// keys are read as topic patterns, and an empty one, as fanout and headers exchanges have, leaves the decision to the broker.
+func selectBinding(all []topology.ManifestBinding, exchange, key string) (string, string, error) {
+	bindings := all
+	if exchange != "" {
+		bindings = slices.DeleteFunc(slices.Clone(all), func(b topology.ManifestBinding) bool { return b.Exchange != exchange })
+	}
+	if key == "" && len(bindings) == 1 && !strings.ContainsAny(bindings[0].RoutingKey, "*#") {
+		key = bindings[0].RoutingKey
+	}
+	i := slices.IndexFunc(bindings, func(b topology.ManifestBinding) bool { return matches(words(b.RoutingKey), words(key)) })
+	if i < 0 {
+		i = slices.IndexFunc(bindings, func(b topology.ManifestBinding) bool { return b.RoutingKey == "" })
+	}
+	if i >= 0 {
+		return bindings[i].Exchange, key, nil
+	}
+	known := make([]string, len(all))
+	for i, b := range all {
+		known[i] = fmt.Sprintf("%q on %s", b.RoutingKey, b.Exchange)
+	}
+	return "", "", fmt.Errorf("%w: no binding matches routing key %q on %s; use a key that matches %s",
+		topology.ErrUnroutable, key, cmp.Or(exchange, "any exchange"), strings.Join(known, " or "))
+}
+
+func words(key string) []string {
+	if key == "" {
+		return nil
+	}
+	return strings.Split(key, ".")
+}
+
+// matches reports whether a topic exchange's pattern matches a routing key.
+func matches(pattern, key []string) bool {
+	switch {
+	case len(pattern) == 0:
+		return len(key) == 0
+	case pattern[0] == "#":
+		return matches(pattern[1:], key) || len(key) > 0 && matches(pattern, key[1:])
+	default:
+		return len(key) > 0 && (pattern[0] == "*" || pattern[0] == key[0]) && matches(pattern[1:], key[1:])
+	}
+}
+
+// holdRoute selects the shortest hold queue that covers the delay. A longer delay takes several hops, which the consumer
+// makes. That needs a consumer that republishes and reads the not-before header. Other conventions' libraries do not read
+// it, and would handle the message early.
+func holdRoute(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
+	if m.Retry.Strategy == topology.DeadLetterLoop {
+		return topology.Destination{}, fmt.Errorf("%w of %s: under retry strategy %q only rejected messages reach its hold queue; use %q",
+			topology.ErrUnsupportedDelay, p.Delay, topology.DeadLetterLoop, topology.Republish)
+	}
+	var tiers []*topology.ManifestHoldQueue
+	var delays []time.Duration
+	for i, q := range m.HoldQueues {
+		if q.Shard == 0 { // other shards have jitter
+			tiers, delays = append(tiers, &m.HoldQueues[i]), append(delays, time.Duration(q.Delay))
+		}
+	}
+	if len(tiers) == 0 {
+		return topology.Destination{}, fmt.Errorf("%w of %s: it has no hold queues; add a hold ladder and set the topic's hold_queues", topology.ErrUnsupportedDelay, p.Delay)
+	}
+	hold := tiers[topology.NextHop(delays, p.Delay)]
+	hops := m.Convention == topology.Redeliver && (m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid)
+	switch {
+	case time.Duration(hold.Delay) >= p.Delay:
+	case !hops:
+		return topology.Destination{}, fmt.Errorf("%w of %s: its longest hold queue, %q, delays by %s; add a longer delay to the ladder",
+			topology.ErrUnsupportedDelay, p.Delay, hold.Name, time.Duration(hold.Delay))
+	case p.Delay > maxDelay:
+		return topology.Destination{}, fmt.Errorf("%w of %s: use at most 366 days", topology.ErrUnsupportedDelay, p.Delay)
+	default:
+		p.Headers[topology.HeaderNotBefore] = p.Due.Add(time.Millisecond - 1).UnixMilli()
+	}
+	to := m.HoldTarget(*hold)
+	return topology.Destination{Queue: hold.Name, Exchange: to.Exchange, RoutingKey: to.RoutingKey}, nil
+}

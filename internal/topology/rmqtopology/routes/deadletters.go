@@ -1,0 +1,122 @@
+package routes
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Route is how a queue dead-letters.
+type Route struct {
+	// Exchange is the dead-letter exchange, "" being the default one.
+	Exchange string
+	// Key is what dead letters are routed by. KeepsKey: they keep the keys that they came with.
+	Key      string
+	KeepsKey bool
+}
+
+// String describes the route for diagnostics.
+func (r Route) String() string {
+	exchange, key := fmt.Sprintf("exchange %q", r.Exchange), fmt.Sprintf("with the routing key %q", r.Key)
+	if r.Exchange == "" {
+		exchange = "the default exchange"
+	}
+	if r.KeepsKey {
+		key = "with the messages' original routing keys"
+	}
+	return exchange + " " + key
+}
+
+// DeadLetterRoute is where a queue dead-letters to by its arguments and the policies of the vhost. live is the name of the
+// policy that the broker says applies to it, "" where it does not say. ok is false if dead letters are discarded.
+func (m *Map) DeadLetterRoute(q rmqtopology.Queue, live string) (route Route, ok bool) {
+	return RouteOf(m.Settings(q, live))
+}
+
+// RouteOf is the dead-letter route in the result of [Map.Settings].
+func RouteOf(applies topology.Arguments) (route Route, ok bool) {
+	exchange, ok := applies[rmqtopology.ArgDeadLetterExchange].(string)
+	key, hasKey := applies[rmqtopology.ArgDeadLetterKey].(string)
+	return Route{Exchange: exchange, Key: key, KeepsKey: !hasKey}, ok
+}
+
+// DeadLetters says where the dead letters of a queue get by a route. A queue is certain if every one of them gets there,
+// whatever key it came with.
+func (m *Map) DeadLetters(queue string, route Route) Reached {
+	if !route.KeepsKey {
+		return m.Publish(route.Exchange, Message{Key: route.Key, AnyHeaders: true})
+	}
+	var out Reached
+	for i, message := range m.keysOf(queue) {
+		next := m.Publish(route.Exchange, message)
+		if i == 0 {
+			out = next
+			continue
+		}
+		out = out.or(next)
+	}
+	return out
+}
+
+// or is where one of two messages gets, of which nobody knows which it is.
+func (r Reached) or(other Reached) Reached {
+	both := slices.DeleteFunc(slices.Clone(r.Certain), func(queue string) bool { return !has(other.Certain, queue) })
+	all := slices.Concat(r.Certain, r.Possible, other.Certain, other.Possible)
+	slices.Sort(all)
+	out := Reached{Certain: both, Possible: slices.DeleteFunc(slices.Compact(all), func(queue string) bool { return has(both, queue) })}
+	if len(out.Possible) > 0 {
+		out.Unknown = "the route depends on the messages' original routing keys"
+	}
+	return out
+}
+
+func has(sorted []string, name string) bool {
+	_, found := slices.BinarySearch(sorted, name)
+	return found
+}
+
+// Key is the routing key of messages that a binding routes to a queue.
+type Key struct {
+	// Text is the key. If the binding accepts many keys, Open is true and Text is an example that no other binding names.
+	Text string
+	Open bool
+	// Exchange is the source of the binding.
+	Exchange string
+}
+
+// Keys returns one key for each binding of a queue.
+func (m *Map) Keys(queue string) []Key {
+	var out []Key
+	for _, b := range m.inbound[queue] {
+		text := b.RoutingKey
+		switch m.exchanges[b.Source].Type {
+		case "direct":
+		case "topic":
+			text = example(text)
+		default:
+			text = example(anyWords)
+		}
+		out = append(out, Key{Text: text, Open: text != b.RoutingKey, Exchange: b.Source})
+	}
+	return out
+}
+
+// keysOf are the messages that can be in a queue, by their routing keys: its own name, by which the default exchange leads to
+// it, and what its bindings take.
+func (m *Map) keysOf(queue string) []Message {
+	keys := map[string]bool{queue: true}
+	for _, key := range m.Keys(queue) {
+		if key.Open {
+			return []Message{{AnyKey: true, AnyHeaders: true}}
+		}
+		keys[key.Text] = true
+	}
+	var out []Message
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		out = append(out, Message{Key: key, AnyHeaders: true})
+	}
+	return out
+}

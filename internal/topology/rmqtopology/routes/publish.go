@@ -1,0 +1,229 @@
+package routes
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Message is what an exchange looks at.
+type Message struct {
+	Key     string
+	Headers topology.Arguments
+	// AnyKey and AnyHeaders: they are not known.
+	AnyKey, AnyHeaders bool
+}
+
+// Reached says which queues a message gets to.
+type Reached struct {
+	// Certain are the queues that receive it, and Possible those that may: sorted, and none in both.
+	Certain, Possible []string
+	// Unknown says in words what Possible depends on; "" if it is empty.
+	Unknown string
+}
+
+// Nowhere reports whether the message certainly reaches no queue.
+func (r Reached) Nowhere() bool { return len(r.Certain)+len(r.Possible) == 0 }
+
+// match says whether a message takes a step.
+type match int
+
+const (
+	never match = iota
+	maybe
+	always
+)
+
+// step is a way on from an exchange.
+type step struct {
+	to    string
+	queue bool
+	match match
+	// unknown says what a step that may be taken depends on.
+	unknown string
+}
+
+// Publish says where a message gets that is published to an exchange, the default one being "". Without such an exchange it
+// gets nowhere. Callers do not change the answer, which others may get too.
+func (m *Map) Publish(exchange string, message Message) Reached {
+	if m.ignoresKey(exchange) {
+		message.Key, message.AnyKey = "", true
+	}
+	if !message.AnyKey || !message.AnyHeaders {
+		return m.follow(exchange, message)
+	}
+	// Of a message of which nothing is known the answer is long, and the same for every queue that it may come from.
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	reached, asked := m.anything[exchange]
+	if !asked {
+		reached = m.follow(exchange, message)
+		m.anything[exchange] = reached
+	}
+	return reached
+}
+
+// ignoresKey reports whether the answer for an exchange is the same for all routing keys.
+func (m *Map) ignoresKey(name string) bool {
+	e := m.exchanges[name]
+	return e.exists() && e.Type != "direct" && e.Type != "topic" && !e.forwards && len(m.alternates(e)) == 0
+}
+
+func (m *Map) follow(exchange string, message Message) Reached {
+	certain, possible := map[string]bool{}, map[string]bool{}
+	// The exchanges that it certainly passes come first, so that what it may pass adds only what is not certain.
+	w := walk{m: m, message: message, seen: map[string]match{exchange: always}, next: []string{exchange}}
+	for len(w.next) > 0 {
+		at := w.next[0]
+		w.next = w.next[1:]
+		w.from(at, certain, possible)
+	}
+	for queue := range certain {
+		delete(possible, queue)
+	}
+	out := Reached{Certain: slices.Sorted(maps.Keys(certain)), Possible: slices.Sorted(maps.Keys(possible))}
+	if len(out.Possible) > 0 {
+		out.Unknown = w.unknown
+	}
+	return out
+}
+
+// walk is a message on its way.
+type walk struct {
+	m       *Map
+	message Message
+	// seen are the exchanges that it passes, and how certainly.
+	seen    map[string]match
+	next    []string
+	unknown string
+}
+
+func (w *walk) from(exchange string, certain, possible map[string]bool) {
+	here := w.seen[exchange]
+	for _, s := range w.m.steps(exchange, w.message) {
+		through := min(here, s.match)
+		if w.unknown == "" {
+			w.unknown = s.unknown
+		}
+		switch {
+		case s.queue && through == always:
+			certain[s.to] = true
+		case s.queue:
+			possible[s.to] = true
+		case s.to == "": // as an alternate exchange the default one leads nowhere
+		case w.seen[s.to] < through:
+			w.seen[s.to] = through
+			w.next = append(w.next, s.to)
+		}
+	}
+}
+
+// steps are the ways on that a message takes from an exchange, or may take.
+func (m *Map) steps(name string, message Message) []step {
+	if name == "" {
+		return m.byName(message)
+	}
+	e := m.exchanges[name]
+	if !e.exists() {
+		return nil
+	}
+	steps := e.steps(message)
+	if slices.ContainsFunc(steps, func(s step) bool { return s.match == always }) {
+		return steps
+	}
+	// The alternate exchange gets what takes no binding, whatever becomes of it behind one that it takes.
+	alternates := m.alternates(e)
+	for i := range alternates {
+		if len(steps) > 0 {
+			alternates[i].match = maybe
+		}
+	}
+	return append(steps, alternates...)
+}
+
+// byName are the steps from the default exchange: to the queue that the routing key names.
+func (m *Map) byName(message Message) []step {
+	if !message.AnyKey {
+		if !m.queues[message.Key] {
+			return nil
+		}
+		return []step{{to: message.Key, queue: true, match: always}}
+	}
+	steps := make([]step, 0, len(m.queues))
+	for queue := range m.queues {
+		steps = append(steps, step{to: queue, queue: true, match: maybe, unknown: keyUnknown})
+	}
+	return steps
+}
+
+const keyUnknown = "the routing key of the message is not known"
+
+// steps are the ways through the exchange's own bindings.
+func (e *exchange) steps(message Message) []step {
+	var out []step
+	add := func(how match, unknown string, bindings ...rmqtopology.Binding) {
+		for _, b := range bindings {
+			out = append(out, step{to: b.Destination, queue: b.DestinationType != rmqtopology.BindingToExchange, match: how, unknown: unknown})
+		}
+	}
+	switch e.Type {
+	case "fanout":
+		add(always, "", e.bindings...)
+	case "direct":
+		if message.AnyKey {
+			add(maybe, keyUnknown, e.bindings...)
+		} else {
+			add(always, "", e.byKey[message.Key]...)
+		}
+	case "topic":
+		if !message.AnyKey {
+			add(always, "", e.words.match(message.Key)...)
+			break
+		}
+		for _, b := range e.bindings {
+			if takesAll(b.RoutingKey) {
+				add(always, "", b)
+			} else {
+				add(maybe, keyUnknown, b)
+			}
+		}
+	case "headers":
+		for _, b := range e.bindings {
+			switch {
+			case message.AnyHeaders && !headersMatch(b.Arguments, nil):
+				add(maybe, fmt.Sprintf("exchange %q routes by headers, which are not known", e.Name), b)
+			case message.AnyHeaders || headersMatch(b.Arguments, message.Headers):
+				add(always, "", b)
+			}
+		}
+	default:
+		add(maybe, fmt.Sprintf("exchange %q is of type %q, whose routing rules are unknown", e.Name, e.Type), e.bindings...)
+	}
+	return out
+}
+
+// alternates are the steps to the exchange's alternate exchange, of which there is one at most. Several are possible where
+// nobody but the broker can read which policy applies.
+func (m *Map) alternates(e *exchange) []step {
+	if to, ok := e.Arguments[argAlternateExchange].(string); ok {
+		return []step{{to: to, match: always}} // an argument comes before a policy
+	}
+	var out []step
+	how, unknown := always, ""
+	for _, p := range m.ExchangePolicies(e.Name) { // the first that matches applies alone
+		_, known := p.MatchesName(e.Name)
+		if !known {
+			how, unknown = maybe, fmt.Sprintf("the pattern of policy %q cannot be evaluated, and the policy may give exchange %q an alternate exchange", p.Name, e.Name)
+		}
+		if to, ok := p.Definition[argAlternateExchange].(string); ok {
+			out = append(out, step{to: to, match: how, unknown: unknown})
+		}
+		if known {
+			break
+		}
+	}
+	return out
+}

@@ -1,0 +1,133 @@
+package routes
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// SettingsOf returns a queue's [Map.Settings], or nil if there is no such queue.
+type SettingsOf func(queue string) topology.Arguments
+
+// Break is a route that a topic relies on and that does not reach its queue.
+type Break struct {
+	// From dead-letters, and To must receive.
+	From, To string
+	// Certain: no message arrives. Otherwise that depends on the message, or cannot be known.
+	Certain bool
+	// Unpublishable: consumers publish to To, and their route does not lead there. They keep the message.
+	Unpublishable bool
+	// Why describes the route as it is.
+	Why string
+}
+
+// Breaks follows the routes that consumers of a custom topic rely on: from the work queue to where rejected messages
+// go, and through each hold queue back to the work queue.
+func (m *Map) Breaks(topic topology.Manifest, settings SettingsOf) []Break {
+	work := topic.WorkQueue.Name
+	breaks := m.rejected(topic, settings, m.keysOf(work))
+	if topic.Retry.Strategy == topology.DeadLetterLoop {
+		return breaks
+	}
+	for _, hold := range topic.HoldQueues {
+		to := topic.HoldTarget(hold)
+		message := Message{Key: to.RoutingKey, AnyHeaders: true}
+		if reached := m.Publish(to.Exchange, message); !has(reached.Certain, hold.Name) {
+			breaks = append(breaks, Break{
+				From: work, To: hold.Name, Unpublishable: true,
+				Why: fmt.Sprintf("retries are published to %s, which routes to %s", Route{Exchange: to.Exchange, Key: to.RoutingKey}, reached),
+			})
+			continue
+		}
+		breaks = append(breaks, m.Follow(settings, []Message{message}, hold.Name, work)...)
+	}
+	return breaks
+}
+
+// ReplayBreaks is [Map.Breaks] for a rejected message that was published by the work queue's name, as a replay does.
+func (m *Map) ReplayBreaks(topic topology.Manifest, settings SettingsOf) []Break {
+	return m.rejected(topic, settings, []Message{{Key: topic.WorkQueue.Name, AnyHeaders: true}})
+}
+
+func (m *Map) rejected(topic topology.Manifest, settings SettingsOf, messages []Message) []Break {
+	work, to := topic.WorkQueue.Name, rmqtopology.RejectsTo(topic)
+	switch {
+	case to == "":
+		return nil
+	case topic.Retry.Strategy == topology.DeadLetterLoop:
+		return m.Follow(settings, messages, work, to, work)
+	default:
+		return m.Follow(settings, messages, work, to)
+	}
+}
+
+// Follow dead-letters messages from each queue of a path to the next, and returns the first break. Without messages it
+// follows all that can be in the first queue.
+func (m *Map) Follow(settings SettingsOf, messages []Message, path ...string) []Break {
+	if messages == nil {
+		messages = m.keysOf(path[0])
+	}
+	var doubts []Break
+	for i, from := range path[:len(path)-1] {
+		b := Break{From: from, To: path[i+1]}
+		route, routed := RouteOf(settings(from))
+		if !routed {
+			b.Certain, b.Why = true, fmt.Sprintf("queue %q has no dead-letter exchange, by argument or by policy", from)
+			return []Break{b}
+		}
+		if !route.KeepsKey {
+			messages = []Message{{Key: route.Key, AnyHeaders: true}}
+		}
+		var arrived []Message
+		for _, message := range ownNameLast(messages, path[0]) {
+			reached := m.Publish(route.Exchange, message)
+			if has(reached.Certain, b.To) || has(reached.Possible, b.To) {
+				arrived = append(arrived, message)
+			}
+			if !has(reached.Certain, b.To) && b.Why == "" {
+				b.Why = fmt.Sprintf("queue %q dead-letters to %s, %s", from, route, outcome(route, message, reached, b.To))
+			}
+		}
+		if b.Certain = len(arrived) == 0; b.Certain {
+			return []Break{b}
+		}
+		if messages = arrived; b.Why != "" {
+			doubts = append(doubts, b)
+		}
+	}
+	return doubts[:min(1, len(doubts))]
+}
+
+// ownNameLast puts the keys that publishers use before the queue's name, which only replays use.
+func ownNameLast(messages []Message, queue string) []Message {
+	if at := slices.IndexFunc(messages, func(m Message) bool { return m.Key == queue }); at >= 0 {
+		return slices.Concat(messages[:at], messages[at+1:], messages[at:at+1])
+	}
+	return messages
+}
+
+// outcome says why a message is not certain to reach a queue.
+func outcome(route Route, message Message, reached Reached, to string) string {
+	switch {
+	case has(reached.Possible, to):
+		return "and " + reached.Unknown
+	case route.KeepsKey && !message.AnyKey:
+		return fmt.Sprintf("and the key %q routes to %s", message.Key, reached)
+	default:
+		return "which routes to " + reached.String()
+	}
+}
+
+// String names the queues for diagnostics.
+func (r Reached) String() string {
+	switch all := slices.Concat(r.Certain, r.Possible); len(all) {
+	case 0:
+		return "no queue"
+	case 1, 2, 3:
+		return topology.QuotedList(all)
+	default:
+		return fmt.Sprintf("%s and %d more queues", topology.QuotedList(all[:2]), len(all)-2)
+	}
+}

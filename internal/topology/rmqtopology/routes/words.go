@@ -1,0 +1,98 @@
+package routes
+
+import (
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// The wildcards of a topic exchange: one word, and any number of words.
+const (
+	oneWord  = "*"
+	anyWords = "#"
+)
+
+// words are the bindings of a topic exchange in a tree, word by word of their routing keys.
+type words struct {
+	next map[string]*words
+	// repeats: the node is behind "#", which takes any number of words.
+	repeats bool
+	// bindings are those whose keys end here.
+	bindings []rmqtopology.Binding
+}
+
+func (w *words) add(b rmqtopology.Binding) {
+	at := w
+	for _, word := range split(b.RoutingKey) {
+		if at.next == nil {
+			at.next = map[string]*words{}
+		}
+		if at.next[word] == nil {
+			at.next[word] = &words{repeats: word == anyWords}
+		}
+		at = at.next[word]
+	}
+	at.bindings = append(at.bindings, b)
+}
+
+// match returns the bindings that take a routing key. It walks all matching branches side by side, so that keys with many
+// words and patterns with many wildcards take no longer than their product.
+func (w *words) match(key string) []rmqtopology.Binding {
+	at := map[*words]bool{}
+	reach(at, w)
+	for _, word := range split(key) {
+		next := map[*words]bool{}
+		for node := range at {
+			if node.repeats {
+				reach(next, node)
+			}
+			reach(next, node.next[oneWord])
+			reach(next, node.next[word])
+		}
+		at = next
+	}
+	var out []rmqtopology.Binding
+	for node := range at {
+		out = append(out, node.bindings...)
+	}
+	return out
+}
+
+// reach adds a node, and what is behind it without a further word.
+func reach(at map[*words]bool, node *words) {
+	for ; node != nil && !at[node]; node = node.next[anyWords] {
+		at[node] = true
+	}
+}
+
+// split is how RabbitMQ takes keys apart: an empty one has no words.
+func split(key string) []string {
+	if key == "" {
+		return nil
+	}
+	return strings.Split(key, ".")
+}
+
+// example returns a routing key that matches a topic pattern, with placeholders for its wildcards.
+func example(pattern string) string {
+	words := split(pattern)
+	for i, word := range words {
+		switch word {
+		case oneWord:
+			words[i] = "<word>"
+		case anyWords:
+			words[i] = "<any>.<words>"
+		}
+	}
+	return strings.Join(words, ".")
+}
+
+// takesAll reports whether a topic exchange's binding takes every routing key.
+func takesAll(key string) bool {
+	for _, word := range split(key) {
+		if word != anyWords {
+			return false
+		}
+	}
+	return key != ""
+}

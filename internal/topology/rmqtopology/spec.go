@@ -1,0 +1,95 @@
+package rmqtopology
+
+import (
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// implicitDeliveryLimit is the limit that 4.x brokers give a quorum queue that
+// states none; 3.10 gives none.
+const implicitDeliveryLimit = 20
+
+// Spec is what can be asked for: one topic with everything that belongs to it.
+// A resource that owns a part of it fills in what it knows.
+type Spec struct {
+	Identity
+	// QueueType is the work queue's type; "" is the convention's default.
+	QueueType topology.QueueType
+	// DeadLetterQueue is the dead-letter queue's name; "" is none. A name of its own need not be the derived one.
+	DeadLetterQueue string
+	// ParkedQueue is the parked queue's name; "" is none.
+	ParkedQueue string
+	// AllowMessageLoss accepts a topic without a dead-letter queue, whose rejected messages are discarded.
+	AllowMessageLoss bool
+	// HoldDelays are the delays of the ladder's hold queues, shortest first; empty is no ladder.
+	HoldDelays []time.Duration
+	// JitterShards splits every tier into so many hold queues with staggered delays; 0 and 1 do not split.
+	JitterShards int
+	// JitterFactor is how far the delays of shards spread, from 0 to below 1.
+	JitterFactor float64
+	// shardDelays are the delays of every tier's shards where a ladder handed them over; nil where they are computed.
+	shardDelays [][]time.Duration
+	// customHolds are the hold queues of a custom topic, one for each of HoldDelays.
+	customHolds []HoldRef
+	// DeliveryLimit is the work queue's x-delivery-limit; 0 lets the convention say.
+	DeliveryLimit int
+	// MaxPriority is the work queue's x-max-priority; nil lets the convention say, 0 leaves it out.
+	MaxPriority *int
+	// Retry is the retry policy.
+	Retry topology.RetryPolicy
+	// Sequenced keeps messages of one key in order: one consumer at a time receives them, also while they are retried.
+	Sequenced bool
+	// SequenceShards is the number of queues that a sequenced topic is spread over by the hash of the routing key; 0 is
+	// none, which leaves it to the one work queue. [Shove] has them and needs them.
+	SequenceShards int
+	// Park says how Park is carried out where messages settle in place; "" is [ParkReject]. [Republish] publishes to the
+	// parked queue wherever there is one.
+	Park topology.ParkMode
+	// DeadLetterVia says how a message that failed permanently reaches the dead-letter queue; "" leaves it to the
+	// strategy and the convention.
+	DeadLetterVia DeadLetterVia
+	// Bindings are the topic's own: where its messages come from. Destination and its type are filled in, which with
+	// shards are those of the exchange that spreads messages over them; order and repetitions do not matter.
+	Bindings []Binding
+	// Extra are arguments beyond the contract, by the role of the queues they are for. They cannot replace the
+	// contract's, and hold no nulls, which the management API refuses.
+	Extra map[topology.Role]topology.Arguments
+}
+
+// maxPriority is the work queue's x-max-priority; 0 is none.
+func (s Spec) maxPriority() int {
+	if s.MaxPriority != nil {
+		return *s.MaxPriority
+	}
+	return schemeOf(s.Convention).maxPriority
+}
+
+// holdShards is the number of hold queues of a tier: one for every jittered delay, or for every shard of a sequenced topic.
+func (s Spec) holdShards() int { return max(1, s.JitterShards, s.SequenceShards) }
+
+// holdQueueName is [Identity.HoldQueueName], or the name of the hold queue of a sequenced topic's shard.
+func (s Spec) holdQueueName(tier int, delay time.Duration, shard int) string {
+	if s.SequenceShards > 0 {
+		return s.shardHoldQueueName(tier, delay, shard)
+	}
+	return s.HoldQueueName(tier, delay, shard)
+}
+
+func (s Spec) queueType() topology.QueueType {
+	if types := schemeOf(s.Convention).workTypes; s.QueueType == "" && len(types) > 0 {
+		return types[0]
+	}
+	return s.QueueType
+}
+
+// ConsumerTimeout is how long the broker lets a consumer hold one of the
+// topic's messages.
+func (s Spec) ConsumerTimeout() time.Duration {
+	if extra, err := s.extra(topology.RoleWork); err == nil {
+		if ms, ok := extra[ArgConsumerTimeout].(int64); ok {
+			return time.Duration(ms) * time.Millisecond
+		}
+	}
+	return topology.DefaultConsumerTimeout
+}

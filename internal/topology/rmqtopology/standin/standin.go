@@ -1,0 +1,95 @@
+// Package standin computes, for local development, the objects that manifests rely on and do not describe: the
+// exchanges of their bindings, and the routes of custom topics.
+package standin
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Exchange guesses an exchange's type from its bindings. A topic exchange also routes as a direct one does.
+func Exchange(name string, bindings []rmqtopology.Binding) rmqtopology.Exchange {
+	e := rmqtopology.Exchange{Name: name, Type: "fanout"}
+	for _, b := range bindings {
+		switch {
+		case b.Source != name:
+		case b.Arguments["x-match"] != nil, len(b.Arguments) > 0 && b.RoutingKey == "":
+			return rmqtopology.Exchange{Name: name, Type: "headers"}
+		case b.RoutingKey != "":
+			e.Type = "topic"
+		}
+	}
+	return e
+}
+
+// Objects is [rmqtopology.ObjectsOf] with routes for the retries and dead letters of a custom topic.
+func Objects(m topology.Manifest) rmqtopology.Objects {
+	o := objects{rmqtopology.ObjectsOf(m)}
+	if m.Convention != topology.Custom {
+		return o.Objects
+	}
+	keys := o.routeRejects(m)
+	for _, hold := range m.HoldQueues {
+		if m.Retry.Strategy != topology.DeadLetterLoop {
+			to := m.HoldTarget(hold)
+			keys = []string{to.RoutingKey}
+			o.bind(to.Exchange, hold.Name, keys)
+		}
+		// Messages return by the key that they came with, so topics can share the hold queue.
+		q, back := o.queue(hold.Name), hold.Name+".dev-return"
+		q.Arguments = q.Arguments.Clone()
+		q.Arguments[rmqtopology.ArgDeadLetterExchange] = back
+		o.Exchanges = append(o.Exchanges, rmqtopology.Exchange{Name: back, Type: "topic"})
+		o.bind(back, m.WorkQueue.Name, keys)
+	}
+	return o.Objects
+}
+
+type objects struct{ rmqtopology.Objects }
+
+// routeRejects completes the work queue's dead-letter route, and returns the keys of the messages that take it.
+func (o *objects) routeRejects(m topology.Manifest) (keys []string) {
+	work, to := o.queue(m.WorkQueue.Name), rmqtopology.RejectsTo(m)
+	exchange, stated := work.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
+	if to == "" && stated && m.DeadLetter != nil {
+		to = m.DeadLetter.Name
+	}
+	key, fixed := work.Arguments[rmqtopology.ArgDeadLetterKey].(string)
+	if fixed {
+		keys = []string{key}
+	}
+	switch {
+	case to == "":
+		return nil
+	case !stated: // production has a policy, and an argument would be drift
+		exchange, keys = work.Name+".dev-rejected", append(keys, to)
+		route := topology.Arguments{rmqtopology.ArgDeadLetterExchange: exchange, rmqtopology.ArgDeadLetterKey: keys[0]}
+		work.Policy = rmqtopology.Queue{Name: work.Name, Type: work.Type, Arguments: route}.ViaPolicy().Policy
+		o.Exchanges = append(o.Exchanges, rmqtopology.Exchange{Name: exchange, Type: "direct"})
+	case !fixed:
+		keys = []string{work.Name}
+		for _, b := range m.Bindings {
+			keys = append(keys, cmp.Or(b.RoutingKey, "#"))
+		}
+	}
+	o.bind(exchange, to, keys)
+	return keys
+}
+
+func (o *objects) queue(name string) *rmqtopology.Queue {
+	return &o.Queues[slices.IndexFunc(o.Queues, func(q rmqtopology.Queue) bool { return q.Name == name })]
+}
+
+func (o *objects) bind(exchange, queue string, keys []string) {
+	if exchange == "" {
+		return
+	}
+	for _, key := range keys {
+		o.Bindings = append(o.Bindings, rmqtopology.Binding{
+			Source: exchange, Destination: queue, DestinationType: rmqtopology.BindingToQueue, RoutingKey: key,
+		})
+	}
+}

@@ -1,0 +1,273 @@
+package rmqtopology
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Validate refuses a topic that the broker or the convention cannot carry, or
+// that would lose messages without saying so. Every error says what, why and
+// what to do instead.
+func (s Spec) Validate() error {
+	if err := s.Identity.Validate(); err != nil {
+		return err
+	}
+	return errors.Join(s.validateQueueType(), s.validateFailureQueues(), s.validateDeadLetterVia(), s.ValidateLadder(), s.validateSequence(), s.validateRetry(), s.validateLimits(),
+		s.validateBindings(), s.validateExtra())
+}
+
+func (s Spec) validateQueueType() error {
+	types := schemeOf(s.Convention).workTypes
+	if !slices.Contains(types, s.queueType()) {
+		return fmt.Errorf("queue_type %q: under the %s convention a work queue is %s; use that or leave queue_type out", s.QueueType, s.Convention.OrDefault(), topology.QuotedList(types))
+	}
+	return nil
+}
+
+func (s Spec) validateFailureQueues() error {
+	if s.DeadLetterQueue == "" && !s.AllowMessageLoss {
+		derived := ""
+		if name := s.DeadLetterQueueName(); name != "" {
+			derived = fmt.Sprintf(" (%q is its name under this convention)", name)
+		}
+		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue%s, "+
+			"or accept the loss with allow_message_loss = true", s.Topic, derived)
+	}
+	if err := s.ValidateFailureQueue(topology.RoleDeadLetter, s.DeadLetterQueue); err != nil {
+		return err
+	}
+	if s.ParkedQueue != "" && !s.Convention.HasParkedQueue() {
+		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue",
+			s.ParkedQueue, s.Convention.OrDefault())
+	}
+	if err := s.ValidateFailureQueue(topology.RoleParked, s.ParkedQueue); err != nil {
+		return err
+	}
+	if s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue {
+		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered",
+			s.Topic, s.ParkedQueue)
+	}
+	switch s.Park {
+	case "":
+	case topology.ParkReject:
+		if s.parkMode() != topology.ParkReject {
+			return fmt.Errorf("park = %q has no effect with the strategy %q, whose consumers always publish to the parked queue; "+
+				"remove park or parked_queue",
+				s.Park, s.Retry.StrategyOrDefault())
+		}
+	case topology.ParkPublish:
+		if s.ParkedQueue == "" {
+			return fmt.Errorf("park = %q: topic %q has no parked queue to publish to; set parked_queue, or leave park out", s.Park, s.Topic)
+		}
+	default:
+		return fmt.Errorf("park %q: use %q or %q", s.Park, topology.ParkReject, topology.ParkPublish)
+	}
+	return nil
+}
+
+// ValidateFailureQueue refuses a dead-letter or parked queue's name that the topic
+// itself has another use for. An empty name is none and passes.
+func (s Spec) ValidateFailureQueue(role topology.Role, name string) error {
+	if name == "" {
+		return nil
+	}
+	if err := ValidateName(role.Text(), name); err != nil {
+		return err
+	}
+	return s.names().ValidateSetAside(role, name)
+}
+
+// ValidateLadder refuses a ladder that cannot be: see [Convention.ValidateTiers] for the
+// delays; a convention without ladders; shards it does not have.
+func (s Spec) ValidateLadder() error {
+	scheme := schemeOf(s.Convention)
+	if len(s.HoldDelays) > 0 && scheme.noLadder != "" {
+		return fmt.Errorf("the %s convention does not support a hold ladder: %s", s.Convention.OrDefault(), scheme.noLadder)
+	}
+	if err := s.Convention.ValidateTiers(s.HoldDelays); err != nil {
+		return err
+	}
+	if s.custom() && len(s.HoldDelays) != len(s.customHolds) {
+		return fmt.Errorf("the %s convention derives no names for hold queues; name them in hold_queues", topology.Custom)
+	}
+	if s.JitterShards < 0 || s.JitterShards > 100 {
+		return fmt.Errorf("jitter_shards %d: use 1 (not split) to 100", s.JitterShards)
+	}
+	if s.JitterShards > 1 {
+		if !scheme.sharded {
+			return fmt.Errorf("jitter_shards %d: the %s convention has one hold queue per tier; leave it out", s.JitterShards, s.Convention.OrDefault())
+		}
+		if s.shardDelays == nil && !(s.JitterFactor > 0 && s.JitterFactor < 1) {
+			return fmt.Errorf("jitter_factor %v: with jitter_shards it must be above 0 and below 1", s.JitterFactor)
+		}
+	} else if s.JitterFactor != 0 {
+		return fmt.Errorf("jitter_factor %v has no effect without jitter_shards above 1; leave it out or set jitter_shards", s.JitterFactor)
+	}
+	if err := s.validateShards(); err != nil {
+		return err
+	}
+	for tier, delay := range s.HoldDelays {
+		for shard := range s.holdShards() {
+			if err := s.validateDerived(s.holdQueueName(tier, delay, shard)); err != nil {
+				return err
+			}
+			if ttl := s.shardTTL(tier, shard); ttl < 1 || ttl > topology.MaxDelay.Milliseconds() {
+				return fmt.Errorf("delay %s: its shard %d would wait %d ms, outside the range of 1 to %d; change the delay or jitter_factor",
+					topology.FormatDuration(delay), shard, ttl, topology.MaxDelay.Milliseconds())
+			}
+		}
+	}
+	return nil
+}
+
+func (s Spec) validateBindings() error {
+	for _, b := range s.Bindings {
+		if b.Source == "" {
+			return fmt.Errorf("a binding of topic %q names no exchange: every queue is bound to the default exchange already; leave the binding out", s.Topic)
+		}
+		if err := validateText("exchange of a binding", b.Source); err != nil {
+			return err
+		}
+		switch {
+		case len(b.RoutingKey) > MaxNameBytes:
+			return fmt.Errorf("binding to exchange %q: its routing key has %d bytes and RabbitMQ allows %d; shorten it", b.Source, len(b.RoutingKey), MaxNameBytes)
+		case !utf8.ValidString(b.RoutingKey):
+			return fmt.Errorf("binding to exchange %q: its routing key %q is not valid UTF-8, and RabbitMQ's management API cannot carry it; use UTF-8", b.Source, b.RoutingKey)
+		}
+		if _, err := settable(b.Arguments); err != nil {
+			return fmt.Errorf("binding to exchange %q: %w", b.Source, err)
+		}
+	}
+	return nil
+}
+
+func (s Spec) validateExtra() error {
+	for _, role := range []topology.Role{topology.RoleWork, topology.RoleHold, topology.RoleDeadLetter, topology.RoleParked} {
+		if _, err := s.extra(role); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// extra are the arguments beyond the contract for a role, in the types of
+// [Arguments].
+func (s Spec) extra(role topology.Role) (topology.Arguments, error) {
+	args, err := settable(s.Extra[role])
+	if err != nil {
+		return nil, fmt.Errorf("extra_arguments: %w", err)
+	}
+	if value, ok := args[ArgExpires]; ok {
+		return nil, fmt.Errorf("extra_arguments %q = %s: RabbitMQ would delete the queue with its messages while it has no consumers; leave it out",
+			ArgExpires, topology.CanonicalJSON(value))
+	}
+	if value, ok := args[ArgConsumerTimeout]; ok {
+		if ms, isInt := value.(int64); !isInt || ms < 1 || ms > longestTimeout {
+			return nil, fmt.Errorf("extra_arguments %q = %s: a consumer timeout must be a whole number of milliseconds from 1 to %d",
+				ArgConsumerTimeout, topology.CanonicalJSON(value), longestTimeout)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(args)) {
+		if allowed, ok := extraValues[key]; ok && !allowed.fits(args[key]) {
+			return nil, fmt.Errorf("extra_arguments %q = %s: it must be %s, or the broker would refuse the queue",
+				key, topology.CanonicalJSON(args[key]), allowed.text)
+		}
+	}
+	return args, nil
+}
+
+// longestTimeout is the longest consumer timeout in milliseconds that a [time.Duration] holds. RabbitMQ takes any.
+const longestTimeout = math.MaxInt64 / int64(time.Millisecond)
+
+// extraValue says which values an argument beyond the contract may have.
+type extraValue struct {
+	text string
+	fits func(value any) bool
+}
+
+// extraValues are the arguments beyond the contract whose values every broker checks, from RabbitMQ 3.10 on.
+var extraValues = map[string]extraValue{
+	ArgMaxLength:                  wholeNumber(0, math.MaxInt64),
+	ArgMaxLengthBytes:             wholeNumber(0, math.MaxInt64),
+	"x-max-in-memory-length":      wholeNumber(0, math.MaxInt64),
+	"x-max-in-memory-bytes":       wholeNumber(0, math.MaxInt64),
+	"x-quorum-initial-group-size": wholeNumber(1, math.MaxInt64),
+	ArgMessageTTL:                 wholeNumber(0, topology.MaxDelay.Milliseconds()),
+	ArgSingleActiveConsumer: {"true or false", func(value any) bool {
+		_, ok := value.(bool)
+		return ok
+	}},
+	ArgOverflow:              oneOfTexts("drop-head", "reject-publish", "reject-publish-dlx"),
+	"x-queue-leader-locator": oneOfTexts("client-local", "balanced", "random", "least-leaders"),
+}
+
+func wholeNumber(least, most int64) extraValue {
+	text := fmt.Sprintf("a whole number from %d", least)
+	if most < math.MaxInt64 {
+		text += fmt.Sprintf(" to %d", most)
+	}
+	return extraValue{text, func(value any) bool {
+		n, ok := value.(int64)
+		return ok && n >= least && n <= most
+	}}
+}
+
+func oneOfTexts(texts ...string) extraValue {
+	return extraValue{"one of " + topology.QuotedList(texts), func(value any) bool {
+		text, ok := value.(string)
+		return ok && slices.Contains(texts, text)
+	}}
+}
+
+// settable normalises arguments that are to be set, and refuses nulls: the
+// management API does (null_not_allowed).
+func settable(args topology.Arguments) (topology.Arguments, error) {
+	normal, err := topology.NormaliseArguments(args)
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(normal)) {
+		if holdsNull(normal[key]) {
+			return nil, fmt.Errorf("argument %q is or contains null, which RabbitMQ refuses; leave it out", key)
+		}
+	}
+	return normal, nil
+}
+
+func holdsNull(value any) bool {
+	switch v := value.(type) {
+	case nil:
+		return true
+	case []any:
+		return slices.ContainsFunc(v, holdsNull)
+	case map[string]any:
+		for _, element := range v {
+			if holdsNull(element) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Dropping are those of extra arguments by which a dead-letter or parked queue
+// drops messages, sorted. None do where the queue dead-letters in its turn; and
+// a full queue that refuses new messages drops none where what dead-letters to
+// it keeps what is refused.
+func Dropping(c topology.Convention, extra topology.Arguments) []string {
+	if _, onwards := extra[ArgDeadLetterExchange]; onwards {
+		return nil
+	}
+	keys := []string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL}
+	if schemeOf(c).strict && extra[ArgOverflow] == "reject-publish" {
+		keys = []string{ArgMessageTTL}
+	}
+	return slices.DeleteFunc(keys, func(key string) bool { _, set := extra[key]; return !set })
+}

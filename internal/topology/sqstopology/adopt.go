@@ -1,0 +1,64 @@
+package sqstopology
+
+import (
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// SpecOf describes a live work queue as a topic. The provider's import and import-config both use it, so the written
+// configuration equals the imported state. No queue stores retry delays: the delay is the one that SQS applies to a
+// message that is not deleted, shortened to fit the retention.
+func SpecOf(id Identity, live Attributes) Spec {
+	s := Spec{Identity: id, QueueSettings: id.settingsOf(live, topology.RoleWork)}
+	s.Retry.Jitter = topology.DefaultJitter
+	arn, count, redrives := live.RedriveTarget()
+	s.AllowMessageLoss = !redrives
+	switch {
+	case redrives:
+		_, s.DeadLetterQueue, _ = ParseARN(arn)
+		s.Retry.MaxRetries = count - 1
+	default: // SQS redelivers until the retention ends, so a consumer must not discard sooner
+		s.Retry.MaxRetries = live.retriesInRetention(s.Retry.Jitter)
+	}
+	if s.Retry.MaxRetries > 0 {
+		s.Retry.Delays = []time.Duration{live.IdleWait(s.Retry.MaxRetries, s.Retry.Jitter)}
+	}
+	return s
+}
+
+// retriesInRetention is how many visibility timeouts fit into the retention, or on a FIFO queue into one receive.
+func (a Attributes) retriesInRetention(jitter float64) int {
+	life := topology.WaitsUntil(a.Retention()) - a.Delay() - time.Second
+	if a.FIFO() {
+		life = min(life, HoldBound)
+	}
+	return max(1, int(float64(life)/(float64(a.IdleWait(1, jitter))*(1+jitter))))
+}
+
+// FailureQueueOf describes a live queue as a dead-letter or parked queue.
+func FailureQueueOf(id Identity, role topology.Role, name string, live Attributes) FailureQueue {
+	e := FailureQueue{Identity: id, QueueSettings: id.settingsOf(live, role), Role: role}
+	if name != e.QueueName() {
+		e.Name = name
+	}
+	e.SourceQueues = e.SourceQueuesIn(live)
+	switch policy := live.Managed()[AttrRedriveAllowPolicy]; {
+	case !id.Custom() || policy == "":
+	case policy == denyAllPolicy:
+		e.Sources = SourcesNone
+	case len(e.SourceQueues) == 0 || e.validateSources() != nil:
+		e.Sources, e.SourceQueues = SourcesUnmanaged, nil
+	}
+	return e
+}
+
+// settingsOf is [SettingsOf] with the defaults of the identity's convention.
+func (id Identity) settingsOf(live Attributes, role topology.Role) QueueSettings {
+	if !id.Custom() {
+		return SettingsOf(live, role)
+	}
+	q := SettingsOf(live, topology.RoleWork) // AWS's defaults
+	q.ZeroVisibility = live.VisibilityTimeout() == 0
+	return q
+}

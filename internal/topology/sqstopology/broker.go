@@ -1,0 +1,42 @@
+package sqstopology
+
+import (
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Broker is the broker's entry in the table of brokers.
+var Broker = topology.Broker{
+	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
+	Schedule: WholeSeconds, Names: queueNames, Location: location, OwnRoles: []topology.AccessRole{AccessLambda},
+	Limits: func(m topology.Manifest) topology.Limits {
+		receives := int64(MaxReceiveCount(m))
+		return topology.Limits{Redeliveries: receives - 1, Limited: receives > 0, Lease: Attributes(m.WorkQueue.Attributes).VisibilityTimeout()}
+	},
+	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
+		policy, notes, err := IAMPolicy(m, role)
+		return topology.Grant{PermissionSet: topology.PermissionSet{Notes: notes}, Policy: policy}, err
+	},
+}
+
+func queueNames(n topology.Names, o topology.NameOptions) (topology.QueueNames, error) {
+	id := Identity{Topic: n.Topic, Convention: n.Convention, ConsumerGroup: n.ConsumerGroup, FIFO: o.Flag("fifo")}
+	if err := id.Validate(topology.RoleWork); err != nil {
+		return topology.QueueNames{}, err
+	}
+	return topology.QueueNames{Work: id.WorkQueueName(), DeadLetter: id.DeadLetterQueueName(), Parked: id.ParkedQueueName()}, nil
+}
+
+// capabilities are those of Amazon SQS. A message that waits for its retry is invisible, and a message group waits for
+// each of its messages that is in flight.
+func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
+	c := topology.Capabilities{
+		Counts: topology.CountsDeliveries, DelayStep: time.Second, DiscardByAck: true, NativeOrderKey: true, StopKeepsOrder: true,
+		ReceiveBatch: MaxReceiveBatch, MaxUnacked: HoldBound,
+	}
+	if role == topology.RoleWork {
+		c.NativeDeadLetter, c.Retention = m.DeadLetter != nil, Attributes(m.WorkQueue.Attributes).Retention()
+	}
+	return c
+}

@@ -1,0 +1,257 @@
+package sqstopology
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// defaults are what AWS has where a managed attribute is not set.
+var defaults = Attributes{
+	AttrVisibilityTimeout: seconds(DefaultVisibilityTimeout), AttrRetention: seconds(DefaultRetention), AttrDelay: "0", AttrReceiveWait: "0",
+	AttrMaxMessageSize: strconv.Itoa(MaxMessageSize), AttrManagedSSE: "true", AttrKMSKey: "", AttrKMSReuse: seconds(DefaultKMSReuse),
+	AttrPolicy: "", AttrRedrivePolicy: "", AttrRedriveAllowPolicy: "",
+	AttrFIFO: "false", AttrContentBasedDedup: "false", AttrDeduplicationScope: ScopeQueue, AttrFIFOThroughputLimit: LimitPerQueue,
+}
+
+// fifoOnly are the attributes that only FIFO queues have.
+var fifoOnly = []string{AttrContentBasedDedup, AttrDeduplicationScope, AttrFIFOThroughputLimit}
+
+// encryption are the attributes that are set together: without its key a queue that had one is not encrypted at all, and
+// SQS refuses a key beside its own encryption.
+var encryption = []string{AttrManagedSSE, AttrKMSKey, AttrKMSReuse}
+
+// Managed are the attributes that [SQSSpec.Attributes] and [SQSFailureQueue.Attributes] have, complete and in one form: what is
+// absent has AWS's default, numbers and policies that mean the same are the same text, and those that mean nothing are
+// left out, "" included. What differs between two queues differs in it.
+func (a Attributes) Managed() Attributes {
+	out := Attributes{}
+	for _, name := range slices.Sorted(maps.Keys(defaults)) {
+		value := a[name]
+		if name == AttrManagedSSE && value == "" && a[AttrKMSKey] != "" {
+			value = "false" // one excludes the other
+		}
+		if value = canonicalAttribute(name, cmp.Or(value, defaults[name])); value != "" {
+			out[name] = value
+		}
+	}
+	if !out.FIFO() {
+		delete(out, AttrFIFO) // standard queues do not have it
+		for _, name := range fifoOnly {
+			delete(out, name)
+		}
+	}
+	if out[AttrKMSKey] == "" {
+		delete(out, AttrKMSReuse) // has no effect without a key
+	}
+	return out
+}
+
+// ManagedOn is [SQSAttributes.Managed] on a queue that has the attributes have: of AWS's defaults, the one that is there.
+func (a Attributes) ManagedOn(have Attributes) Attributes {
+	out := a.Managed()
+	if a[AttrMaxMessageSize] == "" && have.MaxMessageSize() == OldMaxMessageSize {
+		out[AttrMaxMessageSize] = strconv.Itoa(OldMaxMessageSize)
+	}
+	return out
+}
+
+// Set are the attributes to create a queue with: those that are set.
+func (a Attributes) Set() Attributes {
+	out := maps.Clone(a)
+	maps.DeleteFunc(out, func(_, value string) bool { return value == "" })
+	return out
+}
+
+// Repair are the attributes to set on a queue that has the attributes have, so that it has these. Where one of the
+// attributes of its encryption differs all of them are there. What SQS does not unset by "" is set to its default. A queue
+// cannot become a FIFO queue.
+func (a Attributes) Repair(have Attributes) Attributes {
+	out := Attributes{}
+	for _, d := range DiffAttributes(a, have) {
+		names := []string{d.Key}
+		if slices.Contains(encryption, d.Key) {
+			names = encryption
+		}
+		for _, name := range names {
+			if value, managed := a[name]; managed {
+				out[name] = cmp.Or(value, defaults[name])
+			}
+		}
+	}
+	delete(out, AttrFIFO)
+	return out
+}
+
+// canonicalAttribute writes an attribute's value in one form. What cannot be read stays as it is.
+func canonicalAttribute(name, value string) string {
+	switch name {
+	case AttrPolicy:
+		if policy, err := CanonicalPolicy(value); err == nil {
+			return policy
+		}
+	case AttrRedrivePolicy, AttrRedriveAllowPolicy:
+		return canonicalRedrive(value)
+	case AttrKMSKey, AttrDeduplicationScope, AttrFIFOThroughputLimit:
+	case AttrManagedSSE, AttrFIFO, AttrContentBasedDedup:
+		return strings.ToLower(value)
+	default:
+		if n, err := strconv.ParseInt(value, 10, 64); err == nil {
+			return strconv.FormatInt(n, 10)
+		}
+	}
+	return value
+}
+
+// canonicalRedrive writes a redrive policy or a redrive-allow policy in one form: SQS takes the count as a number and as
+// text, and sources in any order; one that allows everything is none.
+func canonicalRedrive(value string) string {
+	read, err := topology.DecodeStrict([]byte(value))
+	policy, isObject := read.(map[string]any)
+	if err != nil || !isObject {
+		return value
+	}
+	if len(policy) == 0 || policy[redrivePermission] == redriveAllowAll {
+		return ""
+	}
+	if count, ok := wholeOf(policy[redriveCount]); ok {
+		policy[redriveCount] = count
+	}
+	if sources, ok := policy[redriveSources].([]any); ok {
+		policy[redriveSources] = sortedSet(sources)
+	}
+	return topology.CanonicalValue(policy)
+}
+
+// wholeOf is a JSON value's whole number, which may be written as text.
+func wholeOf(value any) (int64, bool) {
+	var text string
+	switch v := value.(type) {
+	case json.Number:
+		text = v.String()
+	case string:
+		text = v
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	return n, err == nil
+}
+
+// sortedSet sorts a list by the text of its elements and drops repetitions.
+func sortedSet(list []any) []any {
+	sorted := slices.SortedFunc(slices.Values(list), func(a, b any) int { return strings.Compare(topology.CanonicalValue(a), topology.CanonicalValue(b)) })
+	return slices.CompactFunc(sorted, func(a, b any) bool { return topology.CanonicalValue(a) == topology.CanonicalValue(b) })
+}
+
+// Difference is one attribute in which a live queue is not what it should be.
+type Difference struct {
+	// Key is the attribute's name.
+	Key string
+	// Want and Have are in the form of [SQSAttributes.Managed]; "" is not set.
+	Want, Have string
+	// Explanation says in one sentence what the difference means for messages.
+	Explanation string
+}
+
+// String writes the difference on one line, for logs and diagnostics.
+func (d Difference) String() string {
+	return topology.Difference{Key: d.Key, Want: d.Want, Live: d.Have, Explanation: d.Explanation}.String()
+}
+
+// DiffAttributes compares the attributes of a live queue with those it should have, by meaning, and returns what
+// differs, sorted by name. Attributes that are not managed are not looked at, and an absent one has AWS's default. An
+// access policy and a redrive-allow policy are managed only if want has them, be they "": others attach theirs.
+func DiffAttributes(want, have Attributes) []Difference {
+	wanted, live := want.ManagedOn(have), have.Managed()
+	for _, name := range []string{AttrPolicy, AttrRedriveAllowPolicy} {
+		if _, managed := want[name]; !managed {
+			delete(live, name)
+		}
+	}
+	var out []Difference
+	for _, name := range slices.Sorted(maps.Keys(defaults)) {
+		if wanted[name] == live[name] || (slices.Contains(fifoOnly, name) || name == AttrKMSReuse) && (wanted[name] == "" || live[name] == "") {
+			continue // what only FIFO queues or keys have follows from another difference
+		}
+		out = append(out, Difference{Key: name, Want: wanted[name], Have: live[name], Explanation: explain(name, wanted[name], live[name])})
+	}
+	return out
+}
+
+// explain says what a difference in an attribute means for messages.
+func explain(name, want, have string) string {
+	texts := effects[name]
+	text := texts.changed
+	switch {
+	case have == "" && texts.missing != "":
+		text = texts.missing
+	case want == "" && texts.added != "":
+		text = texts.added
+	}
+	show := func(value string) string { return value }
+	if texts.seconds {
+		show = showSeconds
+	}
+	return strings.NewReplacer("{want}", show(want), "{have}", show(have)).Replace(text)
+}
+
+// effect says what a difference in one attribute means for messages, as [effect] does. missing and added may be left out
+// where changed says it all.
+type effect struct {
+	changed, missing, added string
+	seconds                 bool
+}
+
+var effects = map[string]effect{
+	AttrVisibilityTimeout: {changed: "a message whose consumer has stopped is received again after {have} instead of {want}", seconds: true},
+	AttrRetention:         {changed: "SQS silently deletes a message {have} after it was sent instead of {want}", seconds: true},
+	AttrDelay:             {changed: "new messages are delayed by {have} instead of {want}", seconds: true},
+	AttrReceiveWait:       {changed: "a receive that sets no wait time waits {have} instead of {want}", seconds: true},
+	AttrMaxMessageSize:    {changed: "the maximum message size is {have} bytes instead of {want}"},
+	AttrManagedSSE:        {changed: "encryption with SQS-managed keys is {have} instead of {want}"},
+	AttrKMSKey: {
+		changed: "messages are encrypted with the key {have} instead of {want}: producers and consumers need permission on it",
+		missing: "messages are not encrypted with the key {want}",
+		added:   "messages are encrypted with the key {have}: producers and consumers need permission on it",
+	},
+	AttrKMSReuse: {changed: "a data key is reused for {have} instead of {want}", seconds: true},
+	AttrPolicy: {
+		changed: "the access policy grants different permissions than configured",
+		missing: "the access policy is missing: the services and accounts that it allows are denied",
+		added:   "the queue has an access policy that is not configured, which may grant access to others",
+	},
+	AttrRedrivePolicy: {
+		changed: "failed messages follow the redrive policy {have} instead of {want}",
+		missing: "failed messages are received again until their retention ends and then deleted, " +
+			"instead of following the redrive policy {want}",
+		added: "failed messages follow the redrive policy {have}, but none is configured",
+	},
+	AttrRedriveAllowPolicy: {
+		changed: "different queues may use this one as their dead-letter queue: {have} instead of {want}",
+		missing: "any queue of the account may use this one as its dead-letter queue, instead of {want}",
+		added:   "only some queues may use this one as their dead-letter queue: {have}",
+	},
+	AttrFIFO: {
+		changed: "the queue has a different type: ordering and deduplication differ, and its type cannot be changed",
+		missing: "this is a standard queue and not a FIFO queue: messages can arrive in any order or twice; its type cannot be changed",
+		added:   "this is a FIFO queue and not a standard one: a failing message blocks its group; its type cannot be changed",
+	},
+	AttrContentBasedDedup: {changed: "content-based deduplication is {have} instead of {want}: if it is false, " +
+		"SQS rejects messages without a deduplication id"},
+	AttrDeduplicationScope:  {changed: "messages are deduplicated per {have} instead of {want}"},
+	AttrFIFOThroughputLimit: {changed: "the throughput limit is {have} instead of {want}"},
+}
+
+// showSeconds shows a number of seconds as a duration, and anything else as it is.
+func showSeconds(text string) string {
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || n < 0 {
+		return text
+	}
+	return topology.FormatDuration(time.Duration(n) * time.Second)
+}

@@ -1,0 +1,74 @@
+package sqstopology
+
+import (
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// ManagedKeyFix says how to encrypt a queue that AWS services send to.
+const ManagedKeyFix = `Use a KMS key whose policy allows the service kms:GenerateDataKey and kms:Decrypt, ` +
+	`or SQS-managed encryption (encryption = "sqs", without kms_key).`
+
+// HasManagedKey reports whether the queue is encrypted with the AWS managed key, named by its alias or the alias's ARN.
+func (a Attributes) HasManagedKey() bool {
+	return a[AttrKMSKey] == managedKMSAlias || strings.HasSuffix(a[AttrKMSKey], ":"+managedKMSAlias)
+}
+
+// BlockedServices lists the AWS services that the access policy allows to send, if the queue has the AWS managed key.
+// That key's policy admits no service, and cannot be changed.
+func (a Attributes) BlockedServices() (services []string) {
+	var policy struct {
+		Statement []struct {
+			Effect    string
+			Action    []string
+			Principal struct{ Service []string }
+			Condition map[string]map[string][]string
+		}
+	}
+	canonical, err := CanonicalPolicy(a[AttrPolicy])
+	if !a.HasManagedKey() || err != nil || json.Unmarshal([]byte(canonical), &policy) != nil {
+		return nil
+	}
+	sends := func(action string) bool {
+		matches, _ := path.Match(strings.ToLower(action), strings.ToLower(ActionSend))
+		return matches
+	}
+	for _, s := range policy.Statement {
+		if s.Effect != "Allow" || !slices.ContainsFunc(s.Action, sends) {
+			continue
+		}
+		services = append(services, s.Principal.Service...)
+		// Older policies allow any principal, and name the service only in the source's ARN.
+		for operator, keys := range s.Condition {
+			for _, arn := range keys["aws:sourcearn"] {
+				if parts := strings.Split(arn, ":"); len(parts) > 3 && slices.Contains(sendingServices, parts[2]) &&
+					!strings.Contains(operator, "Not") {
+					services = append(services, parts[2]+".amazonaws.com")
+				}
+			}
+		}
+	}
+	slices.Sort(services)
+	return slices.Compact(services)
+}
+
+// sendingServices send to a queue as themselves, and not with a role of the account.
+var sendingServices = []string{"sns", "s3", "events"}
+
+// AuditSenders reports the services that cannot send to a queue. The finding has no scope.
+func AuditSenders(name string, queue Attributes) []topology.Finding {
+	services := queue.BlockedServices()
+	if len(services) == 0 {
+		return nil
+	}
+	return []topology.Finding{{
+		Rule: RuleManagedKey, Severity: topology.SeverityError, Object: name, Fix: ManagedKeyFix,
+		Consequence: fmt.Sprintf("Queue %q receives no messages from %s. Its access policy allows them, but AWS services "+
+			"cannot use the AWS managed key %s.", name, strings.Join(services, ", "), managedKMSAlias),
+	}}
+}

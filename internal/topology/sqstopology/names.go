@@ -1,0 +1,216 @@
+package sqstopology
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// MaxNameLength is the longest name of a queue on SQS, [fifoSuffix] included.
+const MaxNameLength = 80
+
+// fifoSuffix ends the name of every FIFO queue.
+const fifoSuffix = ".fifo"
+
+// Identity is what a topic's names on Amazon SQS are computed from.
+type Identity struct {
+	// Topic is the topic's name, which is its work queue's name too but for [FIFO] queues' suffix.
+	Topic string
+	// Convention is the naming scheme; "" is [Redeliver].
+	Convention topology.Convention
+	// ConsumerGroup is put between the topic's name and what is derived from it; only [Shove] has it.
+	ConsumerGroup string
+	// FIFO: the topic's queues are FIFO queues, all of them.
+	FIFO bool
+	// Region and Account say where the queues are. Names do not depend on them, ARNs and URLs do.
+	Region, Account string
+	// Partition is AWS's, which ARNs start with; "" is that of the region.
+	Partition string
+}
+
+// names are the topic's on every broker, without the suffix of FIFO queues.
+func (id Identity) names() topology.Names {
+	return topology.Names{Topic: id.Topic, Convention: id.Convention, ConsumerGroup: id.ConsumerGroup}
+}
+
+// Custom reports whether the queues follow no convention: no name or attribute is implied, and hazards are warnings.
+func (id Identity) Custom() bool { return id.Convention == topology.Custom }
+
+func (id Identity) queueType() topology.QueueType {
+	if id.FIFO {
+		return FIFO
+	}
+	return Standard
+}
+
+// suffixed gives a name the suffix that queues of the topic's type have; "" stays "".
+func (id Identity) suffixed(name string) string {
+	if name != "" && id.FIFO {
+		return name + fifoSuffix
+	}
+	return name
+}
+
+// WorkQueueName is the name of the topic's work queue.
+func (id Identity) WorkQueueName() string { return id.suffixed(id.Topic) }
+
+// DeadLetterQueueName is the name the convention gives the topic's dead-letter queue.
+func (id Identity) DeadLetterQueueName() string {
+	return id.suffixed(id.names().DeadLetterQueue())
+}
+
+// ParkedQueueName is the name the convention gives the topic's parked queue; "" where the convention has none.
+func (id Identity) ParkedQueueName() string { return id.suffixed(id.names().ParkedQueue()) }
+
+// ForeignFailureQueue reports the topic that name, used as the topic's dead-letter or parked queue, looks derived from where
+// that is another topic; "" where it is the topic's own or nobody's.
+func (id Identity) ForeignFailureQueue(name string) string {
+	return id.names().Foreign(strings.TrimSuffix(name, fifoSuffix))
+}
+
+// Conventions are the conventions whose names SQS can hold, the default first.
+func Conventions() []topology.Convention {
+	var out []topology.Convention
+	for _, c := range topology.Conventions() {
+		if !strings.Contains(topology.Names{Topic: "x", Convention: c}.DeadLetterQueue(), ".") {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// TopicOf reads a queue's name back: the topic that a queue of this name belongs to under the convention, and what it
+// is there. A name that the convention derives from no topic is a work queue's. ok is false where no topic has such a queue.
+func TopicOf(c topology.Convention, group, queue string) (topic string, role topology.Role, fifo, ok bool) {
+	name, fifo := strings.CutSuffix(queue, fifoSuffix)
+	topic, role = name, topology.RoleWork
+	if base, _ := c.Reserved(name); base != "" {
+		topic = base
+		if group != "" {
+			topic, _ = strings.CutSuffix(base, "-"+group)
+		}
+	}
+	id := Identity{Topic: topic, Convention: c, ConsumerGroup: group, FIFO: fifo}
+	switch queue {
+	case id.DeadLetterQueueName():
+		role = topology.RoleDeadLetter
+	case id.ParkedQueueName():
+		role = topology.RoleParked
+	case id.WorkQueueName():
+	default:
+		return "", "", false, false
+	}
+	if id.Validate(role) != nil {
+		return "", "", false, false
+	}
+	return topic, role, fifo, true
+}
+
+// Validate refuses names that SQS or the convention cannot have. role says which of the topic's queues is asked for.
+func (id Identity) Validate(role topology.Role) error {
+	convention, err := topology.ParseConvention(string(id.Convention))
+	if err != nil {
+		return err
+	}
+	if id.Topic != "" && strings.HasSuffix(id.Topic, fifoSuffix) {
+		return fmt.Errorf("topic %q: the suffix %q is reserved for FIFO queues and is added automatically; "+
+			"set fifo = true and call the topic %q",
+			id.Topic, fifoSuffix, strings.TrimSuffix(id.Topic, fifoSuffix))
+	}
+	switch {
+	case id.Topic != "" || role == topology.RoleWork:
+		if err := validateText("topic", id.Topic); err != nil {
+			return err
+		}
+	case !id.Custom():
+		return fmt.Errorf("topic: a %s under the %s convention belongs to a topic; set topic, or set name and convention = %q", role.Text(), convention, topology.Custom)
+	}
+	if derived := (topology.Names{Topic: id.Topic, Convention: convention}).DeadLetterQueue(); strings.Contains(derived, ".") {
+		return fmt.Errorf("convention %q: it names the dead-letter queue %q, but SQS names cannot contain dots; use one of %s", convention, derived, topology.QuotedList(Conventions()))
+	}
+	if base, ending := convention.Reserved(id.Topic); base != "" {
+		return fmt.Errorf("topic %q: under the %s convention the suffix %q is reserved for a queue derived from topic "+
+			"%q; give the topic another name", id.Topic, convention, ending, base)
+	}
+	if id.ConsumerGroup != "" {
+		if convention.HasConsumerGroups() {
+			if err := validateText("consumer group", id.ConsumerGroup); err != nil {
+				return err
+			}
+		}
+		if err := id.names().ValidateGroup(); err != nil {
+			return err
+		}
+	}
+	if role == topology.RoleParked && !id.Convention.HasParkedQueue() {
+		return noParkedQueue(convention)
+	}
+	for _, derived := range []string{id.WorkQueueName(), id.DeadLetterQueueName(), id.ParkedQueueName()} {
+		if over := len(derived) - MaxNameLength; over > 0 {
+			return fmt.Errorf("topic %q: the name %q has %d characters and SQS allows %d; shorten the topic's name by %d", id.Topic, derived, len(derived), MaxNameLength, over)
+		}
+	}
+	return id.validateWhere()
+}
+
+func noParkedQueue(convention topology.Convention) error {
+	return fmt.Errorf("the %s convention has no parked queue, because its libraries have none; "+
+		"unreadable messages go to the dead-letter queue", convention)
+}
+
+var (
+	notName    = regexp.MustCompile(`[^A-Za-z0-9_-]`)
+	awsAccount = regexp.MustCompile(`^[0-9]{12}$`)
+	awsRegion  = regexp.MustCompile(`^[a-z0-9-]+$`)
+)
+
+// validateText refuses what cannot be a part of a queue's name before its suffix.
+func validateText(kind, name string) error {
+	if name == "" {
+		return fmt.Errorf("%s: the name is empty; give it one", kind)
+	}
+	if wrong := notName.FindString(name); wrong != "" {
+		return fmt.Errorf(`%s %q: SQS names allow only letters, digits, "-" and "_", and this one has a %q; replace it`, kind, name, wrong)
+	}
+	return nil
+}
+
+// validateSQSQueue refuses what cannot be the name of a queue of the topic's type.
+func (id Identity) validateSQSQueue(kind, name string) error {
+	base, fifo := strings.CutSuffix(name, fifoSuffix)
+	switch {
+	case id.Topic == "" && name != "" && id.FIFO != fifo:
+		return fmt.Errorf("%s %q: fifo is %t, and only the names of FIFO queues end in %q; change the name, or set fifo = %t", kind, name, id.FIFO, fifoSuffix, fifo)
+	case id.FIFO && !fifo:
+		return fmt.Errorf("%s %q: topic %q is FIFO, so it needs FIFO dead-letter and parked queues, "+
+			"with names that end in %q; call it %q",
+			kind, name, id.Topic, fifoSuffix, name+fifoSuffix)
+	case !id.FIFO && fifo:
+		return fmt.Errorf("%s %q: the suffix %q marks a FIFO queue, but topic %q is not FIFO, "+
+			"and SQS moves messages only between queues of the same type; choose another name, or set fifo = true",
+			kind, name, fifoSuffix, id.Topic)
+	}
+	if err := validateText(kind, base); err != nil {
+		return err
+	}
+	if over := len(name) - MaxNameLength; over > 0 {
+		return fmt.Errorf("%s %q: the name has %d characters and SQS allows %d; shorten it by %d", kind, name, len(name), MaxNameLength, over)
+	}
+	return nil
+}
+
+// validateFailureQueue refuses a dead-letter or parked queue's name that SQS cannot have or the topic has another use for.
+func (id Identity) validateFailureQueue(role topology.Role, name string) error {
+	if id.Custom() && name == "" {
+		return fmt.Errorf("%s: the %s convention derives no names; set name", role.Text(), topology.Custom)
+	}
+	if err := id.validateSQSQueue(role.Text(), name); err != nil {
+		return err
+	}
+	if id.Custom() && name != id.WorkQueueName() {
+		return nil // no suffix is reserved
+	}
+	return id.names().ValidateSetAside(role, strings.TrimSuffix(name, fifoSuffix))
+}

@@ -1,0 +1,57 @@
+package sqstopology
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"regexp"
+	"time"
+	"unicode/utf8"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// fifoID matches a valid message group id or deduplication id.
+var fifoID = regexp.MustCompile(`^[!-~]{1,128}$`)
+
+// route sends a new message to the work queue. SQS assigns its own message id and records the time of sending, so the
+// publisher's id becomes an attribute and no first-seen attribute is needed.
+func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
+	r := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: cmp.Or(p.OrderingKey, p.MessageGroup)}
+	attributes := Attributes(m.WorkQueue.Attributes)
+	if len(p.Body) == 0 || !utf8.Valid(p.Body) || bytes.ContainsFunc(p.Body, forbiddenInBody) {
+		return r, fmt.Errorf("%w: SQS needs a body of UTF-8 text that is not empty and has no control characters; encode binary data, for example as base64",
+			topology.ErrInvalidMessage)
+	}
+	switch {
+	case p.MessageGroup == "":
+	case p.MessageGroup != r.RoutingKey:
+		return r, fmt.Errorf("%w: MessageGroup %q differs from OrderingKey %q, which is the group on a FIFO queue; "+
+			"leave MessageGroup empty", topology.ErrInvalidMessage, p.MessageGroup, p.OrderingKey)
+	case !fifoID.MatchString(p.MessageGroup):
+		return r, fmt.Errorf("%w: MessageGroup is %q; use at most 128 ASCII letters, digits and punctuation marks",
+			topology.ErrInvalidMessage, p.MessageGroup)
+	}
+	if m.WorkQueue.Type == FIFO {
+		if !fifoID.MatchString(p.OrderingKey) || !fifoID.MatchString(p.ID) {
+			return r, fmt.Errorf("%w: OrderingKey is %q and ID is %q; on a FIFO queue use at most 128 ASCII letters, digits and punctuation marks for each",
+				topology.ErrInvalidMessage, p.OrderingKey, p.ID)
+		}
+		if !p.Generated || attributes[AttrContentBasedDedup] != "true" {
+			r.DeduplicationID = p.ID
+		}
+	}
+	if longest := min(MaxQueueDelay, topology.WaitsUntil(attributes.Retention())).Truncate(time.Second); p.Delay > longest {
+		return r, fmt.Errorf("%w of %s: SQS delays a message by at most %s, and only within the queue's retention; use at most %s",
+			topology.ErrUnsupportedDelay, p.Delay, MaxQueueDelay, longest)
+	}
+	if p.Delay > attributes.Delay() { // a message's delay replaces the queue's, and must not shorten it
+		r.Delay = topology.RoundUp(p.Delay, time.Second)
+	}
+	p.Headers[topology.HeaderMessageID] = p.ID
+	return r, nil
+}
+
+func forbiddenInBody(r rune) bool {
+	return r < ' ' && r != '\t' && r != '\n' && r != '\r' || r == 0xFFFE || r == 0xFFFF
+}

@@ -1,0 +1,153 @@
+package sqsdiscover
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// Resource is a live queue as the configuration would describe it.
+type Resource struct {
+	Queue string
+	ID    sqstopology.Identity
+	Role  topology.Role
+	// Spec describes a work queue, and Failure a dead-letter or parked queue.
+	Spec    sqstopology.Spec
+	Failure sqstopology.FailureQueue
+	// Mismatch is why a plan would refuse the resource or change the queue; nil if it would do neither.
+	Mismatch error
+}
+
+// Resources describes the queues in groups: first each topic that matches a convention exactly, then each other queue
+// alone under the custom convention, if that is chosen. Only a group of one can have a mismatch.
+func (v *Region) Resources(chosen []topology.Convention, group string) [][]Resource {
+	var groups [][]Resource
+	named := slices.DeleteFunc(slices.Clone(chosen), func(c topology.Convention) bool { return c == topology.Custom })
+	for _, t := range v.topics(named, group) {
+		if parts := v.parts(t); !slices.ContainsFunc(parts, v.departs) {
+			groups = append(groups, parts)
+		}
+	}
+	// A topic keeps its convention only if its dead-letter queue does.
+	exact := queuesOf(groups)
+	groups = slices.DeleteFunc(groups, func(parts []Resource) bool {
+		target := parts[len(parts)-1].Spec.DeadLetterQueue
+		return target != "" && !exact[target]
+	})
+	if slices.Contains(chosen, topology.Custom) {
+		groups = append(groups, v.custom(queuesOf(groups))...)
+	}
+	return groups
+}
+
+func queuesOf(groups [][]Resource) map[string]bool {
+	queues := map[string]bool{}
+	for _, r := range slices.Concat(groups...) {
+		queues[r.Queue] = true
+	}
+	return queues
+}
+
+// parts are the resources of a topic under its convention, the work queue last.
+func (v *Region) parts(t foundTopic) (parts []Resource) {
+	for _, name := range []string{t.deadLetter, t.other} {
+		if name != "" {
+			parts = append(parts, v.failureQueue(t.Identity, topology.RoleDeadLetter, name))
+		}
+	}
+	if t.parked != "" {
+		parts = append(parts, v.failureQueue(t.Identity, topology.RoleParked, t.parked))
+	}
+	if t.work != "" {
+		parts = append(parts, v.workQueue(t.Identity))
+	}
+	return parts
+}
+
+// departs reports whether a queue departs from its convention: a plan would change it, or verify would report a dead-letter
+// or parked queue whose retention is shorter than the work queue's.
+func (v *Region) departs(r Resource) bool {
+	return r.Mismatch != nil || slices.ContainsFunc([]string{r.Spec.DeadLetterQueue, r.Spec.ParkedQueue}, func(name string) bool {
+		return v.Queues[name] != nil && v.Queues[name].Retention() < v.Queues[r.Queue].Retention()
+	})
+}
+
+// deadLetterName matches the usual names of dead-letter queues. Those of SNS, Lambda and EventBridge have no other sign.
+var deadLetterName = regexp.MustCompile(`(?i)dlq|dead[-_]?letter`)
+
+// custom describes each queue that is not taken, after the queue that it redrives to. A queue that redrives is a topic,
+// even if it is also a dead-letter queue.
+func (v *Region) custom(taken map[string]bool) (groups [][]Resource) {
+	targets := map[string]bool{}
+	for name := range v.Queues {
+		targets[v.Target(name)] = true
+	}
+	var add func(name string)
+	add = func(name string) {
+		live := v.Queues[name]
+		if live == nil || taken[name] {
+			return
+		}
+		taken[name] = true
+		add(v.Target(name))
+		id := v.Where
+		id.Convention, id.FIFO = topology.Custom, live.FIFO()
+		if _, _, redrives := live.RedriveTarget(); !redrives && (targets[name] || deadLetterName.MatchString(name)) {
+			groups = append(groups, []Resource{v.failureQueue(id, topology.RoleDeadLetter, name)})
+			return
+		}
+		id.Topic = strings.TrimSuffix(name, ".fifo")
+		groups = append(groups, []Resource{v.workQueue(id)})
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.Queues)) {
+		add(name)
+	}
+	return groups
+}
+
+func (v *Region) failureQueue(id sqstopology.Identity, role topology.Role, name string) Resource {
+	e := sqstopology.FailureQueueOf(id, role, name, v.Queues[name])
+	e.Tags = v.Tags[name]
+	return Resource{Queue: name, ID: id, Role: role, Failure: e, Mismatch: v.mismatch(name, e.Attributes)}
+}
+
+func (v *Region) workQueue(id sqstopology.Identity) Resource {
+	name := id.WorkQueueName()
+	s := sqstopology.SpecOf(id, v.Queues[name])
+	s.Tags = v.Tags[name]
+	if target := v.Queues[v.Target(name)]; target != nil {
+		s.DeadLetterRetention, s.DeadLetterMessageSize = target.Retention(), target.MaxMessageSize()
+		if id.Custom() {
+			s.DeadLetterKMSKey = target[sqstopology.AttrKMSKey]
+		}
+	}
+	if parked := id.ParkedQueueName(); v.URLs[parked] != "" {
+		s.ParkedQueue = parked
+	}
+	return Resource{Queue: name, ID: id, Role: topology.RoleWork, Spec: s, Mismatch: v.mismatch(name, s.Attributes)}
+}
+
+// mismatch compares a live queue with the attributes that its resource computes.
+func (v *Region) mismatch(name string, compute func() (sqstopology.Attributes, error)) error {
+	want, err := compute()
+	if err != nil {
+		return fmt.Errorf("a plan would reject it: %w", err)
+	}
+	if want[sqstopology.AttrPolicy] == "" {
+		delete(want, sqstopology.AttrPolicy) // the provider leaves a policy alone that is not configured
+	}
+	var lines []string
+	for _, d := range sqstopology.DiffAttributes(want, v.Queues[name]) {
+		lines = append(lines, d.String())
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return errors.New("a plan would change it: " + strings.Join(lines, "; "))
+}

@@ -1,0 +1,25 @@
+package sqstopology
+
+import (
+	"maps"
+	"strconv"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// StandIn returns the attributes of a topic's queue on an emulator, where its dead-letter queue has another ARN.
+func StandIn(m topology.Manifest, role topology.Role, deadLetterARN string) Attributes {
+	q, attributes := m.QueueOf(role), Attributes{}
+	if role != topology.RoleWork {
+		attributes[AttrRetention] = strconv.Itoa(int(MaxRetention.Seconds()))
+	}
+	if q.Type == FIFO {
+		attributes[AttrFIFO] = "true"
+	}
+	maps.Copy(attributes, q.Attributes)
+	if target, _, _ := attributes.RedriveTarget(); target != "" && deadLetterARN != "" {
+		attributes[AttrRedrivePolicy] = strings.Replace(attributes[AttrRedrivePolicy], target, deadLetterARN, 1)
+	}
+	return attributes
+}

@@ -1,0 +1,115 @@
+package sqstopology
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Where a topic is warned about.
+const (
+	// fewRetries is a budget that a few receives which are nobody's fault spend.
+	fewRetries = 5
+	// longWaits is how long a message's retries take in all where many of them that wait fill the queue's room.
+	longWaits = time.Hour
+	// shortLook is the least time that somebody should have to look into a dead-letter queue.
+	shortLook = topology.Day
+)
+
+// The ids of warnings.
+const (
+	WarnFewReceives   = "few_receives"
+	WarnInFlight      = "waiting_in_flight"
+	WarnShortDeadLife = "short_dead_letter_retention"
+	WarnFIFORedrive   = "fifo_redrive"
+	WarnShortLife     = "short_retention"
+	WarnSmallDeadSize = "small_dead_letter_queue"
+	WarnShoveRedrive  = "shove_redrive"
+)
+
+// WarningIDs lists the ids of all warnings.
+func WarningIDs() []string {
+	return []string{
+		WarnFewReceives, WarnInFlight, WarnShortDeadLife, WarnFIFORedrive, WarnShortLife, WarnSmallDeadSize,
+		WarnShoveRedrive,
+	}
+}
+
+// Warnings are what works and may not be meant. Those of a topic that [SQSSpec.Validate] refuses make no sense.
+func (s Spec) Warnings() []Warning {
+	var out []Warning
+	if count := s.MaxReceiveCount(); count > 0 && s.Retry.MaxRetries < fewRetries {
+		deferred := "Defer, "
+		if s.FIFO {
+			deferred = "" // waits in the same receive, as a retry does
+		}
+		out = append(out, Warning{
+			WarnFewReceives, "Every receive counts as a retry",
+			fmt.Sprintf("Topic %q dead-letters a message that was received %d times without success (retry.max_retries "+
+				"= %d). SQS counts every receive, including one after %sa crash, a shutdown that released the message, "+
+				"or an expired visibility timeout.",
+				s.Topic, s.Retry.MaxRetries+1, s.Retry.MaxRetries, deferred),
+		})
+	}
+	life := s.longestLife()
+	if life >= float64(longWaits) && s.Retry.MaxRetries > 0 {
+		out = append(out, Warning{
+			WarnInFlight, "Messages that wait for a retry are in flight",
+			fmt.Sprintf("A message of topic %q that always fails waits up to %s in total, "+
+				"and counts toward the SQS quota of %d messages in flight per queue. "+
+				"At %s or more failing messages per second, the queue stops delivering until some finish.", s.Topic, topology.FormatWait(life), MaxInFlight, rate(life)),
+		})
+	}
+	hazard := func(id, summary string, err error) {
+		if err != nil {
+			text := err.Error()
+			out = append(out, Warning{id, summary, strings.ToUpper(text[:1]) + text[1:] + "."})
+		}
+	}
+	hazard(WarnShortLife, "Retries may outlast the queue's retention", s.validateRetention())
+	hazard(WarnSmallDeadSize, "The dead-letter queue accepts smaller messages than the topic", s.validateDeadLetterSize())
+	if err := s.validateDeadLetterRetention(); err != nil {
+		hazard(WarnShortDeadLife, "A dead letter may be deleted as it arrives", err)
+	} else if left, short := timeToInspect(s.DeadLetterRetention, life, s.FIFO); s.DeadLetterQueue != "" && s.DeadLetterRetention > 0 && short {
+		out = append(out, Warning{
+			WarnShortDeadLife, "A dead letter may be deleted soon after it arrives",
+			fmt.Sprintf("The retries of topic %q take up to %s, and its dead-letter queue %q keeps a message for %s "+
+				"from the first send. A message that exhausts its retries stays there for only %s. "+
+				"Raise the dead-letter queue's retention (up to %s).", s.Topic, topology.FormatWait(life), s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention),
+				topology.FormatWait(left), topology.FormatDuration(MaxRetention)),
+		})
+	}
+	if s.FIFO && s.MaxReceiveCount() > 1 && s.deadLetterVia() == ViaRedrive {
+		out = append(out, Warning{
+			WarnFIFORedrive, "A permanently failed message may be handled again, out of order",
+			fmt.Sprintf("SQS dead-letters a message of topic %q after %d receives, "+
+				"but on a FIFO queue all retries use one receive. Another process can receive a failed message and "+
+				"handle it again, after later messages of its group. With more than one consuming process, set dead_letter_via = %q.", s.Topic, s.MaxReceiveCount(), ViaSend),
+		})
+	}
+	if count := s.MaxReceiveCount(); s.Convention == topology.Shove && count > 0 && count != shoveReceives {
+		out = append(out, Warning{
+			WarnShoveRedrive, "shove declares another redrive policy",
+			fmt.Sprintf("Topic %q has maxReceiveCount %d. shove declares its queues with %d, and cannot start if SQS "+
+				"has another value. If shove uses this topic, set retry.max_retries = %d and dead_letter_via = %q.",
+				s.Topic, count, shoveReceives, shoveReceives-1, ViaRedrive),
+		})
+	}
+	return out
+}
+
+// RetriesEndWithin reports whether a message that always fails leaves the queue before this retention ends.
+func (s Spec) RetriesEndWithin(retention time.Duration) bool {
+	return s.longestLife() <= float64(topology.WaitsUntil(retention))
+}
+
+// rate is how many messages a second fill a queue whose messages wait so long, in nanoseconds.
+func rate(ns float64) string {
+	perSecond := MaxInFlight / (ns / float64(time.Second))
+	if perSecond >= 10 {
+		return fmt.Sprintf("%.0f", perSecond)
+	}
+	return fmt.Sprintf("%.1f", perSecond)
+}
