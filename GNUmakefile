@@ -123,7 +123,7 @@ test-newest: need-npm withbroker ## the consumer and the life of a topic, on the
 
 .PHONY: test-kafka
 test-kafka: ## the Kafka packages on three nodes, and on the oldest supported Kafka
-	@export PACKAGES=./.../kafka/...; unset REDELIVER_TEST_KAFKA_BROKERS; failed=; \
+	@export PACKAGES=./...kafka...; unset REDELIVER_TEST_KAFKA_BROKERS; failed=; \
 	for setting in NODES=3 VERSION=oldest; do \
 		echo "=== Kafka with $$setting"; \
 		env REDELIVER_TEST_KAFKA_$$setting scripts/test.sh -timeout 80m $(TESTFLAGS) || failed="$$failed $$setting"; \
@@ -253,7 +253,7 @@ fuzz: ## every fuzz target for FUZZTIME each
 	scripts/fuzz.sh $(FUZZTIME)
 
 # Go lines that were added or changed after this commit must fit in 120 columns.
-LINE_LENGTH_BASE := 067c145f273d876fdfe9ca9a0ceb508d973302f1
+LINE_LENGTH_BASE := 543fdeabc56be4a59262cfeb4d158400ec496de9
 .PHONY: lint-lines
 lint-lines: ## check that new and changed Go lines fit in 120 columns
 	@if git cat-file -e $(LINE_LENGTH_BASE) 2>/dev/null; then \

@@ -37,7 +37,8 @@ if [ "$(basename "$TF_ACC_TERRAFORM_PATH")" = tofu ]; then
 fi
 
 # The race detector watches packages whose goroutines share memory, and in a full run all.
-race='-redeliver/(internal/(consumer|rabbitmq/(amqp|transfer)|sqs/transfer)|redeliver)(/|$)'
+shared_memory='consumer|follow|broker/(rabbitmq/(amqp|rmqtransfer)|sqs/sqstransfer)|testkit/(conformance|consumersearch)'
+race="-redeliver/(internal/($shared_memory)|redeliver)(/|\$)"
 [ -z "${REDELIVER_TEST_FULL-}" ] || race=.
 if [ "$(go env CGO_ENABLED)" = 0 ]; then
 	race='^$'
@@ -69,12 +70,12 @@ queue=$(
 	{
 		sed -n 's/./-race &/p' <<<"$raced"
 		echo "$others"
-	} | awk 'NF { print (/\/internal\/provider$/ ? 0 : /\/(redeliver\/(rabbitmq|sqs|kafka)|migration|command|admin)$/ ? 1 : 2), $0 }' |
+	} | awk 'NF { print (/\/internal\/provider$/ ? 0 : /\/(redeliver\/(rabbitmq|sqs|kafka)|migration|command|[a-z]+admin)$/ ? 1 : 2), $0 }' |
 		sort -s -k1,1 | cut -d ' ' -f 2-
 )
 # The consumers' tests bound duplicates under load, so they run one per processor. Short packages fill the time until
 # both have ended. The rest often wait for a broker, so one more runs at a time, except in a full run.
-first='/redeliver/(rabbitmq|sqs)$|/internal/(topology|ops|provider/)'
+first='/redeliver/(rabbitmq|sqs)$|/internal/(topology|ops|provider/|suites/applysearch)'
 [ -z "${REDELIVER_TEST_FULL-}" ] || first=.
 processors=$(getconf _NPROCESSORS_ONLN)
 sed -En "\#$first#p" <<<"$queue" | xargs -r -L 1 -P "$processors" go test -vet=off "$@" || code=$?

@@ -17,4 +17,4 @@
 // environment, files or a prompt, and a URL with a password in a flag is refused.
 package command
 
-//go:generate go run ./generate -markdown ../../docs/commands -man ../../docs/man
+//go:generate go run ../gen/manual -markdown ../../docs/commands -man ../../docs/man

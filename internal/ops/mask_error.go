@@ -1,7 +1,7 @@
 package ops
 
 import (
-	"net/http" //nolint:depguard // only for the names of status codes
+	"net/http"
 	"regexp"
 	"strconv"
 	"strings"

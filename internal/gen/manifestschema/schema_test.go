@@ -18,7 +18,7 @@ const committed = "../../../schemas/manifest.v1.json"
 
 func TestCommittedSchemaIsGenerated(t *testing.T) {
 	t.Parallel()
-	want, err := Generate("..")
+	want, err := Generate("../../topology")
 	if err != nil {
 		t.Fatal(err)
 	}

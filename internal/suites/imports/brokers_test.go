@@ -13,13 +13,14 @@ import (
 )
 
 // ownBroker matches the files that may ask which broker they are on: those of one broker, and the type of the table of brokers.
-var ownBroker = regexp.MustCompile(`(^|/)(rabbitmq|sqs|nats|redis|kafka|sqstest|brokertest)/|_test\.go$|^internal/topology/(kind|manifest_decode|manifest_streams)\.go$`)
+var ownBroker = regexp.MustCompile(`(^|/)(rabbitmq|rmq|sqs|nats|redis|kafka)(topology|provider|transport|ops|test)?/|` +
+	`_test\.go$|^internal/topology/(kind|manifest_decode|manifest_streams)\.go$`)
 
 // TestBrokersAreNotCompared: everything else asks a table or a capability, so that a new broker is new packages and an entry
 // in each table.
 func TestBrokersAreNotCompared(t *testing.T) {
 	t.Parallel()
-	root := filepath.Join("..", "..")
+	root := filepath.Join("..", "..", "..")
 	files := token.NewFileSet()
 	checked := 0
 	err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {

@@ -15,6 +15,9 @@ import (
 
 const module = "github.com/redeliver/terraform-provider-redeliver/"
 
+// batching is a leaf that the public API links. It is no part of the engine.
+const batching = module + "internal/consumer/batching"
+
 // Modules that only some packages may link, by the beginning of their packages' paths.
 const (
 	terraform  = "github.com/hashicorp/terraform-plugin"
@@ -49,7 +52,7 @@ var rules = []rule{
 		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, goRedis, franz},
 	},
 	{
-		why:  "brokertest is what the others are tested with",
+		why:  "rmqtest is what the others are tested with",
 		dirs: []string{"internal/testkit/rmqtest", "internal/testkit/testproc"},
 		deny: []string{terraform, rabbitHole, aws, module},
 	},
@@ -104,7 +107,7 @@ var rules = []rule{
 	{
 		why:    "the sidecar reaches brokers only through its table",
 		dirs:   []string{"internal/sidecar"},
-		except: []string{"brokers"},
+		except: []string{"sidecarbrokers"},
 		deny:   []string{terraform, rabbitHole, amqp, aws, natsClient, goRedis, franz, cobra, module + "internal/command"},
 	},
 	{
@@ -141,7 +144,7 @@ var rules = []rule{
 	{
 		why:    "an application that does not use SQS does not link its SDK",
 		dirs:   []string{"redeliver", "internal/consumer", "internal/broker/rabbitmq"},
-		except: []string{"sqs", "sqslambda"},
+		except: []string{"sqs", "sqstransport", "sqslambda"},
 		deny:   []string{aws},
 	},
 	{
@@ -153,7 +156,7 @@ var rules = []rule{
 	{
 		why:    "an application that does not use RabbitMQ does not link its client",
 		dirs:   []string{"redeliver", "internal/consumer"},
-		except: []string{"rabbitmq"},
+		except: []string{"rabbitmq", "rmqtransport"},
 		deny:   []string{amqp},
 	},
 	{
@@ -196,13 +199,13 @@ var rules = []rule{
 	{
 		why:    "an application that does not use Kafka does not link its client",
 		dirs:   []string{"redeliver", "internal/consumer"},
-		except: []string{"kafka"},
+		except: []string{"kafka", "kafkatransport"},
 		deny:   []string{franz},
 	},
 	{
 		why:    "an application that does not use Redis does not link its client",
 		dirs:   []string{"redeliver", "internal/consumer"},
-		except: []string{"redis", "redisstore"},
+		except: []string{"redis", "redistransport", "redisstore"},
 		deny:   []string{goRedis},
 	},
 	{
@@ -213,13 +216,13 @@ var rules = []rule{
 	{
 		why:    "an application that does not use NATS does not link its client",
 		dirs:   []string{"redeliver", "internal/consumer"},
-		except: []string{"nats"},
+		except: []string{"nats", "natstransport"},
 		deny:   []string{natsClient},
 	},
 	{
-		why:  "tests bring brokertest along, programs do not",
-		dirs: []string{"cmd"},
-		deny: []string{module + "internal/testkit/rmqtest", module + "internal/testkit/testproc"},
+		why:  "no shipped package links the test kit, a suite or a generator",
+		dirs: []string{"cmd", "redeliver", "internal/provider"},
+		deny: []string{module + "internal/testkit", module + "internal/suites", module + "internal/gen"},
 	},
 }
 
@@ -247,7 +250,8 @@ func TestRedeliverIsALeaf(t *testing.T) {
 			continue
 		}
 		for _, dep := range pkg.Deps {
-			if strings.HasPrefix(dep, module) && !isBelow(dep, module+"internal/topology") && dep != module+"internal/consumer/batching" {
+			if strings.HasPrefix(dep, module) && !isBelow(dep, module+"internal/topology") &&
+				dep != batching {
 				t.Errorf("%s links %s: it has types alone, which the engine imports", pkg.ImportPath, dep)
 			}
 		}
@@ -262,6 +266,9 @@ func (r rule) binds(path string) bool {
 }
 
 func (r rule) denies(dep string) bool {
+	if dep == batching {
+		return false
+	}
 	if slices.ContainsFunc(r.dirs, func(dir string) bool { return isBelow(dep, module+dir) }) {
 		return false // its own kin
 	}
@@ -315,6 +322,19 @@ func noteSources(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+// TestRulesNameExistingPackages finds a rule that a move has left without effect.
+func TestRulesNameExistingPackages(t *testing.T) {
+	t.Parallel()
+	for _, r := range rules {
+		for _, path := range slices.Concat(r.dirs, r.deny) {
+			dir := strings.TrimPrefix(path, module)
+			if _, err := os.Stat("../../../" + dir); err != nil && !strings.Contains(dir, ".") {
+				t.Errorf("%s: %v", r.why, err)
+			}
+		}
 	}
 }
 

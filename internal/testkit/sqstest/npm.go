@@ -22,7 +22,7 @@ func Install(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	script := filepath.Join(dir, "..", "..", "..", "scripts", "npm-install.sh")
+	script := filepath.Join(dir, "..", "..", "..", "..", "scripts", "npm-install.sh")
 	if out, err := exec.CommandContext(ctx, script).CombinedOutput(); err != nil {
 		return fmt.Errorf("installing the SQS emulators: %s: %w\n%s", script, err, out)
 	}
@@ -56,7 +56,7 @@ func npmDir() (string, error) {
 		return "", err
 	}
 	for at := dir; ; at = filepath.Dir(at) {
-		if npm := filepath.Join(at, "internal", "sqstest", "npm"); exists(filepath.Join(npm, "package.json")) {
+		if npm := filepath.Join(at, "internal/testkit/sqstest", "npm"); exists(filepath.Join(npm, "package.json")) {
 			return npm, nil
 		}
 		if at == filepath.Dir(at) {
