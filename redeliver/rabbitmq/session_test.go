@@ -312,7 +312,7 @@ func TestDrainDeadline(t *testing.T) {
 	call := g.next(t)
 	begun := time.Now()
 	err := l.stopped()
-	if took := time.Since(begun); took > 2500*time.Millisecond {
+	if took := time.Since(begun); took > 10*time.Second { // the engine's test of this name has the exact deadline
 		t.Errorf("closed after %s", took)
 	}
 	if err == nil || !strings.Contains(err.Error(), `id "stuck"`) {

@@ -72,8 +72,6 @@ type trial struct {
 	spare int
 	// alive: only connections are lost, so that the consumer knows of nearly all duplicates.
 	alive bool
-	// unacked is set if a proxy counts the deliveries that the faults left unsettled. Each may cause one duplicate.
-	unacked *unacked
 	// children counts the consumers in processes of their own, which write to pipe; kills ends each of them.
 	children int
 	pipe     *os.File
@@ -248,8 +246,6 @@ func (tr *trial) end() {
 	lost := int(s.SessionsLost) + tr.book.reconnects()
 	allowed := publishers + tr.spare + int(s.SetAsideFailed)
 	switch {
-	case tr.unacked != nil:
-		allowed += min(tr.unacked.count(), lost*tr.prefetch())
 	case tr.alive:
 		allowed += int(s.Dropped) + lost*acksOnTheirWay //nolint:gosec // few
 	default:

@@ -2,6 +2,7 @@ package natsops
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -19,8 +20,9 @@ func FuzzRecord(f *testing.F) {
 	f.Fuzz(func(t *testing.T, name, first, second string, body []byte) {
 		var file bytes.Buffer
 		w := jsonl.NewWriter(&file)
-		if w.Write(recordOf(&natstransfer.Message{Header: nats.Header{name: {first, second}}, Data: body})) != nil || w.Close(nil) != nil {
-			t.Skip("too large")
+		record := recordOf(&natstransfer.Message{Header: nats.Header{name: {first, second}}, Data: body})
+		if err := errors.Join(w.Write(record), w.Close(nil)); err != nil {
+			t.Fatal(err)
 		}
 		var got *natstransfer.Message
 		err := jsonl.Read(&file, func(_ int, r *jsonl.Record) (err error) {

@@ -2,6 +2,7 @@ package redisops
 
 import (
 	"bytes"
+	"errors"
 	"reflect"
 	"testing"
 
@@ -20,8 +21,9 @@ func FuzzRecord(f *testing.F) {
 	f.Fuzz(func(t *testing.T, a, first, b, second string) {
 		var file bytes.Buffer
 		w, want := jsonl.NewWriter(&file), &redistransfer.Entry{ID: "1-0", Fields: []string{a, first, b, second, a, second}}
-		if w.Write(recordOf(topology.RedisQueue{BodyField: "payload"}, want)) != nil || w.Close(nil) != nil {
-			t.Skip("too large")
+		record := recordOf(topology.RedisQueue{BodyField: "payload"}, want)
+		if err := errors.Join(w.Write(record), w.Close(nil)); err != nil {
+			t.Fatal(err)
 		}
 		var got *redistransfer.Entry
 		err := jsonl.Read(&file, func(_ int, r *jsonl.Record) (err error) {

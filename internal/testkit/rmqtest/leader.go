@@ -15,8 +15,9 @@ import (
 // requests off until that happens. arguments is a JSON object.
 func HalfDeclare(t testing.TB, b *Broker, vhost, queue, arguments string) {
 	t.Helper()
-	for try := range 400 {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(2+try%40)*200*time.Microsecond)
+	for try := range 2000 {
+		step := 200 * time.Microsecond << (try / 40 % 4) // a busy machine needs longer
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(2+try%40)*step)
 		_, _, _ = b.request(ctx, http.MethodPut, queuePath(vhost, queue), durable(arguments))
 		cancel()
 		awaitQuorumWork(t, b, vhost) // the broker may still be starting the queue's member
@@ -25,7 +26,7 @@ func HalfDeclare(t testing.TB, b *Broker, vhost, queue, arguments string) {
 		}
 		Request(t, b, http.MethodDelete, queuePath(vhost, queue), nil)
 	}
-	t.Skip("no declaration was cut off at the right moment")
+	t.Fatal("no declaration was cut off at the right moment")
 }
 
 func queuePath(vhost, queue string) string {
