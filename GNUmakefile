@@ -93,12 +93,20 @@ need-npm:
 test: need-npm withbroker ## unit and acceptance tests on private brokers, without the long ones; PACKAGES and TESTFLAGS select some
 	bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
 
+.PHONY: test-unit
+test-unit: ## the tests that need only Go
+	go test -short -vet=off -ldflags=-s $(TESTFLAGS) $(or $(PACKAGES),./...)
+
 # The first series runs everything. The others repeat what depends on RabbitMQ's version.
 RABBITMQ_PACKAGES := ./bench/... ./internal/testkit/rmqtest/... ./internal/command ./internal/suites/compat ./internal/consumer/rmqtransport \
 	./internal/command/dev \
 	./internal/ops/... ./internal/provider ./internal/broker/rabbitmq/... ./internal/topology/rmqtopology/... ./redeliver/rabbitmq
 .PHONY: test-full
-test-full: need-npm withbroker ## all tests, also the long ones, on each supported RabbitMQ series and on the oldest Kafka
+test-full: ## all tests, also the long ones, on each supported RabbitMQ series and on the oldest Kafka
+	REDELIVER_TEST_FULL=1 $(MAKE) --keep-going test-long lint-workflows test-kafka test-amqp test-interop test-install
+
+.PHONY: test-long
+test-long: need-npm withbroker ## the full tier of Go tests, on each RabbitMQ series in VERSIONS
 	@elasticmq=$$(scripts/elasticmq.sh); \
 	export REDELIVER_TEST_ELASTICMQ=$$elasticmq REDELIVER_TEST_MOTO=$$(scripts/moto.sh) REDELIVER_TEST_FULL=1; failed= skip=; \
 	for version in $(VERSIONS); do \
@@ -106,9 +114,7 @@ test-full: need-npm withbroker ## all tests, also the long ones, on each support
 		bin/withbroker -version $$version -- scripts/test.sh -timeout 80m $$skip $(TESTFLAGS) || failed="$$failed $$version"; \
 		export PACKAGES=$${PACKAGES:-$(RABBITMQ_PACKAGES)}; skip=-skip=^TestSQS; \
 	done; \
-	$(MAKE) --keep-going lint-workflows test-kafka test-amqp test-interop test-install || status=$$?; \
-	test -z "$$failed" || { echo "make: failed on RabbitMQ$$failed" >&2; exit 1; }; \
-	exit $${status:-0}
+	test -z "$$failed" || { echo "make: failed on RabbitMQ$$failed" >&2; exit 1; }
 
 .PHONY: test-matrix
 test-matrix: test-full

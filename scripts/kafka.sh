@@ -19,7 +19,7 @@ dir=${XDG_CACHE_HOME:-$HOME/.cache}/redeliver/kafka-$version
 
 has_java() { java -version 2>&1 | grep -qE 'version "(1[7-9]|[2-9][0-9])'; }
 has_tools() { has_java && { [ -d "$dir" ] || command -v mvn >/dev/null; }; }
-if ! has_tools && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
+if ! has_tools && [ -z "${REDELIVER_NO_APT-}" ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
 	echo "installing Debian's Java and Maven" >&2
 	sh internal/testkit/rmqtest/scripts/apt-install.sh default-jre-headless maven >&2
 fi

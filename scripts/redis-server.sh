@@ -21,7 +21,7 @@ fi
 for name in "${REDELIVER_TEST_REDIS_SERVER:-redis-server}" valkey-server; do
 	command -v "$name" && exit
 done
-if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
+if [ -n "${REDELIVER_NO_APT-}" ] || [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
 	echo "redis-server is not on PATH. Install it: sudo apt-get install redis-server, or brew install redis" >&2
 	exit 1
 fi

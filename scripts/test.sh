@@ -56,10 +56,14 @@ code=0
 compile -race <<<"$raced" || code=$?
 compile <<<"$others" || code=$?
 
-# The searches of all brokers run the same two programs.
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+export REDELIVER_TEST_LEFT_OUT=$work/left-out
+mkdir "$REDELIVER_TEST_LEFT_OUT"
+
+# Many packages run the same two programs.
 if grep -q /applysearch/ <<<"$packages"; then
-	programs=$(mktemp -d)
-	trap 'rm -rf "$programs"' EXIT
+	programs=$work/bin
 	go build -o "$programs/" . ./cmd/redeliver
 	export REDELIVER_SEARCH_PROVIDER=${REDELIVER_SEARCH_PROVIDER:-$programs/terraform-provider-redeliver}
 	export REDELIVER_SEARCH_COMMAND=${REDELIVER_SEARCH_COMMAND:-$programs/redeliver}
@@ -86,4 +90,6 @@ if [ -z "${PACKAGES-}" ]; then
 		go test -C "$(dirname "$mod")" "$@" ./... || code=$?
 	done
 fi
+left_out=$(find "$REDELIVER_TEST_LEFT_OUT" -type f | wc -l)
+[ "$left_out" -eq 0 ] || echo "$((left_out)) long tests were left out; make test-full runs them"
 exit "$code"

@@ -12,8 +12,11 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
+  full:
+    uses: ./.github/workflows/full.yml
+
   release:
-    needs: test
+    needs: [test, full]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:

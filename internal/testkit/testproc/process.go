@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"testing"
 	"time"
 )
 
@@ -98,6 +99,9 @@ func Script(ctx context.Context, name string, args ...string) (string, error) {
 		return "", fmt.Errorf("finding the repository: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, filepath.Join(filepath.Dir(strings.TrimSpace(string(gomod))), "scripts", name), args...)
+	if testing.Testing() { // only make and the demos install system packages
+		cmd.Env = append(os.Environ(), "REDELIVER_NO_APT=1")
+	}
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {

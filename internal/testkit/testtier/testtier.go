@@ -21,6 +21,8 @@ import (
 const (
 	// EnvFull is "1" where everything is to be run.
 	EnvFull = "REDELIVER_TEST_FULL"
+	// envLeftOut names a directory that gets one file for each test that [Full] skips.
+	envLeftOut = "REDELIVER_TEST_LEFT_OUT"
 	// EnvSeed repeats the random choices of an earlier run, whose log has the number.
 	EnvSeed = "REDELIVER_TEST_SEED"
 )
@@ -32,6 +34,11 @@ func IsFull() bool { return os.Getenv(EnvFull) == "1" }
 func Full(t testing.TB) {
 	t.Helper()
 	if !IsFull() {
+		if dir := os.Getenv(envLeftOut); dir != "" {
+			if mark, err := os.CreateTemp(dir, ""); err == nil {
+				_ = mark.Close()
+			}
+		}
 		t.Skip("long test: set " + EnvFull + "=1 to run it")
 	}
 }
