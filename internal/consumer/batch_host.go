@@ -15,23 +15,26 @@ const unbatched = "a batch handler gets one message at a time; set Config.Batch.
 // newBatchHost returns what a batch handler needs from the engine.
 func (c *Consumer) newBatchHost() *batching.Host {
 	b := c.cfg.Batch
-	h := &batching.Host{
+	return &batching.Host{
 		Size: b.Size, Bytes: b.Bytes, Concurrency: b.Concurrency, Wait: b.Wait,
-		AfterFunc: c.clock.AfterFunc, Moving: c.activity.add, Call: c.callBatch,
+		AfterFunc: c.clock.AfterFunc, Moving: c.activity.add, Call: c.callBatch, IsStarved: c.isStarved,
 		OnUnconfigured: func() {
 			if !c.isUnbatched.Swap(true) {
 				c.log.Warn(unbatched)
 			}
 		},
 	}
-	if q := c.scheduler; c.lanes != nil { // if every key has a message in the batch, only successors are left
-		h.IsStarved = func(n int) (is bool) {
-			keys := c.lanes.activeKeys()
-			q.read(func() { is = keys-q.held.len()-q.overtaken.len() <= n && c.lanes.waiting() >= n })
-			return is
-		}
+}
+
+// isStarved reports whether the messages that could fill a batch of n are waiting for its end. Suspects take turns, and
+// so do the messages of one key.
+func (c *Consumer) isStarved(n int) (is bool) {
+	q, keys, successors := c.scheduler, 0, 0
+	if c.lanes != nil {
+		keys, successors = c.lanes.activeKeys(), c.lanes.waiting()
 	}
-	return h
+	q.read(func() { is = q.suspects.running != nil || successors >= n && keys-q.held.len()-q.overtaken.len() <= n })
+	return is
 }
 
 // callBatch is [Consumer.handleWithin] for a batch.

@@ -20,7 +20,7 @@ type Host struct {
 	Moving    func(change int)
 	// Call runs one call of a sink. It applies the timeout, and turns a panic into an error.
 	Call func(context.Context, func(context.Context) error) error
-	// IsStarved reports whether no further message can come while a batch has this many. It may be nil.
+	// IsStarved reports whether no further message can come while a batch has this many.
 	IsStarved func(n int) bool
 	// OnUnconfigured is called for each message if Size is 0.
 	OnUnconfigured func()
@@ -100,7 +100,7 @@ func (h *Host) add(s *Sink, m *Member) *batch {
 	}
 	b.members, b.bytes = append(b.members, m), b.bytes+m.Bytes
 	isFull := len(b.members) == h.Size || h.Bytes > 0 && b.bytes >= h.Bytes
-	if isFull || h.flushing || h.IsStarved != nil && h.IsStarved(len(b.members)) {
+	if isFull || h.flushing || h.IsStarved(len(b.members)) {
 		h.markDue(b)
 	}
 	return b

@@ -234,3 +234,25 @@ func TestNoSettingCapsABatchSilently(t *testing.T) {
 		}
 	}
 }
+
+// Messages that may have crashed a process run one at a time, so no other message could join their batches.
+func TestSuspectsDoNotWait(t *testing.T) {
+	t.Parallel()
+	onEveryBroker(t, func(t *testing.T, topic redelivertest.Topic) {
+		cfg := sized(100)
+		cfg.Batch.Wait = 5 * time.Minute
+		w := start(t, topic, cfg, 10, ackAll)
+		for range 5 {
+			w.Disconnect()
+			w.Advance(time.Minute)
+		}
+		if w.Advance(cfg.Batch.Wait); w.Stats().Acked != 10 {
+			t.Fatalf("calls %v, %+v", w.sizes, w.Stats())
+		}
+		w.sizes = nil
+		w.Publish(slices.Repeat([]redeliver.Message{{Body: []byte("1")}}, 10)...)
+		if w.Finish(); !slices.Equal(w.sizes, []int{10}) {
+			t.Errorf("later calls: %v", w.sizes)
+		}
+	})
+}
