@@ -33,10 +33,11 @@ type pulling struct {
 	paused bool
 }
 
-// pull asks for the free places, once half of those that no worker needs are free. s.leases is locked.
+// pull asks for the free places, once half of those that no worker needs are free. A request adds at least half to
+// the open ones, because the server limits their number (max_waiting). s.leases is locked.
 func (s *session) pull() {
-	free := s.leases.Free() - s.asked
-	if s.stopped || s.paused || free < max(1, (s.leases.Places()-s.b.workers)/2) || len(s.unconfirmed) >= maxUnconfirmed {
+	free, least := s.leases.Free()-s.asked, max(1, (s.leases.Places()-s.b.workers)/2, s.asked/2)
+	if s.stopped || s.paused || free < least || len(s.unconfirmed) >= maxUnconfirmed {
 		return
 	}
 	now := time.Now()
