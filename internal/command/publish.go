@@ -67,7 +67,7 @@ func (a *app) publishCommand() *cobra.Command {
 	f.StringArrayVar(&headers.texts, "header", nil, "add a header, as `'NAME: VALUE'`")
 	f.StringVar(&template.OrderingKey, "ordering-key", "", "`key` of the messages; a sequenced topic needs it")
 	f.StringVar(&template.RoutingKey, "routing-key", "",
-		"routing `key` on RabbitMQ, or subject on NATS (default: the topic's only one)")
+		"routing `key` on RabbitMQ, subject on NATS, or record key on Kafka")
 	f.StringVar(&template.Exchange, "exchange", "", "RabbitMQ exchange, if several bindings match the routing key")
 	f.StringVar(&template.ContentType, "content-type", "", "media `type` on RabbitMQ (default: JSON is recognized)")
 	f.StringVar(&template.Type, "type", "", "message type on RabbitMQ")
