@@ -14,7 +14,7 @@ import (
 // opWrite is the [Error.Op] of a request that creates or updates.
 const opWrite = "write"
 
-// accessView is the part of a [View] that takes the tag "administrator". Writes do not update it.
+// accessView is the part of a [View] that needs the user tag "administrator". Writes do not update it.
 type accessView struct {
 	self        *readCache[User]
 	vhosts      *readCache[map[string]LiveVHost]
@@ -37,7 +37,7 @@ func (c *Client) whoami(ctx context.Context) (User, error) {
 // Administrator returns the name of the client's own user. It fails with [ErrPermission] if that user is not an administrator.
 // The broker is asked once.
 func (c *Client) Administrator(ctx context.Context) (string, error) {
-	self, _, err := c.view.access.self.get(ctx, everything)
+	self, _, err := c.view.access.self.get(ctx, onlyKey)
 	if err == nil && !self.IsAdministrator() {
 		err = &Error{
 			Op: "manage", Object: "vhosts, users and permissions", kinds: []error{ErrUnauthorized, ErrPermission},

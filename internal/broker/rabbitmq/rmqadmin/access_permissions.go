@@ -40,7 +40,7 @@ func (c *Client) Permissions(ctx context.Context) (map[UserInVHost]Permissions, 
 
 // Permissions is [Client.Permissions].
 func (v *View) Permissions(ctx context.Context) (map[UserInVHost]Permissions, error) {
-	all, _, err := v.access.permissions.get(ctx, everything)
+	all, _, err := v.access.permissions.get(ctx, onlyKey)
 	return all, err
 }
 

@@ -28,7 +28,7 @@ func (c *Client) Users(ctx context.Context) (map[string]User, error) {
 
 // Users is [Client.Users].
 func (v *View) Users(ctx context.Context) (map[string]User, error) {
-	all, _, err := v.access.users.get(ctx, everything)
+	all, _, err := v.access.users.get(ctx, onlyKey)
 	return all, err
 }
 

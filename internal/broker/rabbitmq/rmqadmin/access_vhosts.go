@@ -38,7 +38,7 @@ func (c *Client) LiveVHosts(ctx context.Context) (map[string]LiveVHost, error) {
 
 // LiveVHosts is [Client.LiveVHosts].
 func (v *View) LiveVHosts(ctx context.Context) (map[string]LiveVHost, error) {
-	all, _, err := v.access.vhosts.get(ctx, everything)
+	all, _, err := v.access.vhosts.get(ctx, onlyKey)
 	return all, err
 }
 
@@ -48,7 +48,7 @@ func (c *Client) PutVHost(ctx context.Context, v LiveVHost) error {
 	if v.DefaultQueueType != "" {
 		body["default_queue_type"] = v.DefaultQueueType
 	}
-	defer c.view.about.wrote(everything)
+	defer c.view.vhostList.invalidate(onlyKey)
 	return put(ctx, c, describeVHost(v.Name), body, "vhosts", v.Name)
 }
 
@@ -73,8 +73,9 @@ func (c *Client) CreateVHost(ctx context.Context, v LiveVHost) error {
 	if err := c.PutVHost(ctx, v); err != nil {
 		return err
 	}
-	// RabbitMQ grants these itself, unless the first try timed out. A user from OAuth or LDAP is not found.
-	return gone(c.PutPermissions(ctx, UserInVHost{User: self, VHost: v.Name}, Permissions{Configure: ".*", Write: ".*", Read: ".*"}))
+	// RabbitMQ grants these permissions itself, unless the first try timed out. A user from OAuth or LDAP is not found.
+	return ignoreNotFound(c.PutPermissions(ctx, UserInVHost{User: self, VHost: v.Name},
+		Permissions{Configure: ".*", Write: ".*", Read: ".*"}))
 }
 
 // DeleteVHostIfIdle deletes a vhost whose queues have neither consumers nor messages, or else returns the queues that
@@ -158,7 +159,7 @@ func (c *Client) forgetVHost(name string) {
 	maps.DeleteFunc(c.readable, func(at vhostAt, _ bool) bool { return at.vhost == name })
 	c.mu.Unlock()
 	c.view.vhosts.forget(name)
-	c.view.about.wrote(everything)
+	c.view.vhostList.invalidate(onlyKey)
 	c.queues.outdated(name)
 	c.exchangeList.outdated(name)
 }

@@ -22,22 +22,22 @@ type amqpDepths struct {
 	cfg         Config
 	endpoints   []*url.URL
 	dialTimeout time.Duration
-	// found is set if the endpoints are not configured.
-	found *foundAMQP
+	// found is set if the endpoints were discovered instead of configured.
+	found *discoveredAMQP
 
 	mu     sync.Mutex
 	vhosts map[string]*amqpVHost
 }
 
-// amqpVHost is the connection to one vhost. Its user holds turn, so that breaking the connection off, which is the only
-// way to stop a request on it, disturbs nobody else.
+// amqpVHost is the connection to one vhost. A request can only be cancelled by closing the connection, so a caller
+// holds lock while it uses the connection. Closing it then disturbs no other caller.
 type amqpVHost struct {
-	turn chan struct{}
+	lock chan struct{}
 	conn *amqp091.Connection
 	raw  net.Conn
 }
 
-// amqpDepth is what a passive declare tells.
+// amqpDepth is the result of a passive declare.
 type amqpDepth struct {
 	exists              bool
 	messages, consumers int
@@ -60,17 +60,17 @@ func (a *amqpDepths) depths(ctx context.Context, vhost string, queues []string) 
 		return map[string]amqpDepth{}, nil
 	}
 	v := a.vhost(vhost)
-	if err := take(ctx, v.turn); err != nil {
+	if err := take(ctx, v.lock); err != nil {
 		return nil, ctx.Err()
 	}
-	defer release(v.turn, 1)
+	defer release(v.lock, 1)
 	if a.found != nil && a.found.failed.Load() { // while this call waited
-		return nil, errFoundFailed
+		return nil, errDiscoveryFailed
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.RequestTimeout)
 	defer cancel()
 	for round := 0; ; round++ {
-		kept := v.conn != nil
+		reused := v.conn != nil
 		out, err := a.ask(ctx, v, vhost, queues)
 		switch {
 		case err == nil:
@@ -78,15 +78,16 @@ func (a *amqpDepths) depths(ctx context.Context, vhost string, queues []string) 
 		case ctx.Err() != nil:
 			v.drop()
 			return nil, fmt.Errorf("%w (%w)", ctx.Err(), err)
-		case round >= a.cfg.MaxRetries && !kept, !passing(err) && (!kept || a.cfg.Token == nil): // a new connection has the token of now
+		case round >= a.cfg.MaxRetries && !reused,
+			!isTransient(err) && (!reused || a.cfg.Token == nil): // a new connection uses the current token
 			if a.found != nil {
 				a.found.failed.Store(true)
 			}
 			return nil, err
 		}
 		v.drop()
-		if kept {
-			// It may have died since the last question: there is nothing to wait for.
+		if reused {
+			// The reused connection may have died while it was idle, so reconnect without a pause.
 			continue
 		}
 		if sleep.For(ctx, backoff(round)) != nil {
@@ -95,8 +96,9 @@ func (a *amqpDepths) depths(ctx context.Context, vhost string, queues []string) 
 	}
 }
 
-// passing reports whether a failure may be gone the next time: the connection's, not the broker's refusals.
-func passing(err error) bool {
+// isTransient reports whether a retry may succeed. That holds for connection failures, but not for the broker's
+// refusals.
+func isTransient(err error) bool {
 	var refusal *amqp091.Error
 	if errors.As(err, &refusal) {
 		switch refusal.Code {
@@ -113,7 +115,7 @@ func (a *amqpDepths) vhost(name string) *amqpVHost {
 	defer a.mu.Unlock()
 	v := a.vhosts[name]
 	if v == nil {
-		v = &amqpVHost{turn: make(chan struct{}, 1)}
+		v = &amqpVHost{lock: make(chan struct{}, 1)}
 		a.vhosts[name] = v
 	}
 	return v
@@ -125,7 +127,7 @@ func (a *amqpDepths) ask(ctx context.Context, v *amqpVHost, vhost string, queues
 			return nil, err
 		}
 	}
-	// The library's requests take no context. Without its connection they end at once.
+	// amqp091's requests take no context. Closing the socket ends them at once.
 	raw := v.raw
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	defer stop()
@@ -140,7 +142,8 @@ func (a *amqpDepths) ask(ctx context.Context, v *amqpVHost, vhost string, queues
 	for _, name := range queues {
 		if channel == nil {
 			var err error
-			if channel, err = v.conn.Channel(); err != nil {
+			channel, err = v.conn.Channel()
+			if err != nil {
 				return nil, fmt.Errorf("reading the exact depth of queue %q in vhost %q over AMQP: %w", name, vhost, err)
 			}
 		}
@@ -160,13 +163,14 @@ func (a *amqpDepths) ask(ctx context.Context, v *amqpVHost, vhost string, queues
 	return out, nil
 }
 
-// get sends a basic.get if the vhost's connection is open, and requeues a message. A refusal is no answer.
+// get sends a basic.get if the vhost's connection is open, and requeues any message that it gets. If the broker
+// refuses, answered is false.
 func (a *amqpDepths) get(ctx context.Context, vhost, queue string) (answered, empty bool) {
 	v := a.vhost(vhost)
-	if take(ctx, v.turn) != nil {
+	if take(ctx, v.lock) != nil {
 		return false, false
 	}
-	defer release(v.turn, 1)
+	defer release(v.lock, 1)
 	if v.conn == nil {
 		return false, false
 	}
@@ -214,7 +218,7 @@ func (a *amqpDepths) connect(ctx context.Context, v *amqpVHost, vhost, queue str
 			v.conn, v.raw = conn, raw
 			return nil
 		}
-		if why := a.cfg.amqpNotAccepted(err); why != "" {
+		if why := a.cfg.amqpLoginAdvice(err); why != "" {
 			err = fmt.Errorf("%w (%s)", err, why)
 		}
 		e.Endpoints = append(e.Endpoints, endpoint.String())
@@ -264,7 +268,7 @@ func (a *amqpDepths) dialAs(ctx context.Context, endpoint *url.URL, vhost string
 	return conn, raw, err
 }
 
-// drop gives the connection up. The caller holds the turn.
+// drop closes the connection. The caller holds v.lock.
 func (v *amqpVHost) drop() {
 	if v.raw != nil {
 		_ = v.raw.Close()
@@ -281,11 +285,11 @@ func (a *amqpDepths) close() {
 	a.vhosts = map[string]*amqpVHost{}
 	a.mu.Unlock()
 	for _, v := range vhosts {
-		v.turn <- struct{}{}
+		v.lock <- struct{}{}
 		if v.conn != nil {
 			_ = v.conn.CloseDeadline(time.Now().Add(closeTimeout))
 		}
 		v.drop()
-		<-v.turn
+		<-v.lock
 	}
 }

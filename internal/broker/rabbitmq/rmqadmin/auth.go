@@ -14,7 +14,8 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// authorize puts what authenticates a request into its headers, where rabbit-hole has put basic authentication.
+// authorize replaces the basic authentication that rabbit-hole has set with the token, or removes it if there is no
+// user.
 func (cfg Config) authorize(headers http.Header) error {
 	switch {
 	case cfg.Token != nil:
@@ -29,7 +30,7 @@ func (cfg Config) authorize(headers http.Header) error {
 	return nil
 }
 
-// token returns the access token of this moment. What is no token is refused here: a header could not carry it.
+// token returns the current access token. It refuses a malformed token, which a header could not carry.
 func (cfg Config) token() (string, error) {
 	text, err := cfg.Token()
 	if err != nil {
@@ -45,22 +46,22 @@ func (cfg Config) token() (string, error) {
 	return token, nil
 }
 
-// SASL is how an AMQP connection of the same user is authenticated. It is asked for every connection, because a token
-// may have been renewed since the last one.
+// SASL returns the AMQP authentication of the same user. It is called for every connection, because the token may have
+// been renewed.
 func (cfg Config) SASL() (amqp091.Authentication, error) {
 	switch {
 	case cfg.External:
 		return &amqp091.ExternalAuth{}, nil
 	case cfg.Token != nil:
 		token, err := cfg.token()
-		// RabbitMQ takes the name from the token, and the token for the password.
+		// The token is sent as the password. RabbitMQ reads the user name from it.
 		return &amqp091.PlainAuth{Password: token}, err
 	}
 	return &amqp091.PlainAuth{Username: cfg.Username, Password: cfg.Password}, nil
 }
 
-// AMQP is how to reach the same broker as the same user over AMQP: its addresses, which are none where none are
-// configured, what TLS is made of, and what authenticates each connection.
+// AMQP returns the settings for reaching the same broker as the same user over AMQP: the configured endpoints, if any,
+// the TLS configuration, and the authentication for each connection.
 func (c *Client) AMQP() (endpoints []*url.URL, secure *tls.Config, sasl func() (amqp091.Authentication, error)) {
 	if c.amqp != nil {
 		endpoints = c.amqp.endpoints
@@ -68,7 +69,7 @@ func (c *Client) AMQP() (endpoints []*url.URL, secure *tls.Config, sasl func() (
 	return endpoints, c.cfg.TLS.Clone(), c.cfg.SASL
 }
 
-// identity says in errors as who the management API is asked.
+// identity describes the management API's user, for error messages.
 func (cfg Config) identity() string {
 	switch {
 	case cfg.Token != nil:
@@ -79,7 +80,7 @@ func (cfg Config) identity() string {
 	return fmt.Sprintf("user %q", cfg.Username)
 }
 
-// scope says how a token has what is missing; "" where there is no token.
+// scope returns a hint that names the scope which the token lacks, or "" if no token is used.
 func (cfg Config) scope(missing string) string {
 	if cfg.Token == nil {
 		return ""
@@ -87,7 +88,7 @@ func (cfg Config) scope(missing string) string {
 	return " (a token needs a scope like rabbitmq." + missing + ", where rabbitmq is the broker's resource_server_id)"
 }
 
-// amqpIdentity says as who AMQP is asked.
+// amqpIdentity describes the AMQP user, for error messages.
 func (cfg Config) amqpIdentity() string {
 	if cfg.External {
 		return "the client certificate's user"
@@ -95,8 +96,8 @@ func (cfg Config) amqpIdentity() string {
 	return cfg.identity()
 }
 
-// notAccepted says what a refusal of who the client is usually means.
-func (cfg Config) notAccepted() string {
+// loginAdvice returns the likely cause of a refused login to the management API.
+func (cfg Config) loginAdvice() string {
 	switch {
 	case cfg.Token != nil:
 		if token, err := cfg.token(); err == nil {
@@ -116,8 +117,8 @@ func (cfg Config) notAccepted() string {
 		"The same error occurs if the user lacks the management tag or is limited to localhost, like \"guest\"", cfg.Username)
 }
 
-// amqpNotAccepted says the same of AMQP; "" where the error is another one.
-func (cfg Config) amqpNotAccepted(err error) string {
+// amqpLoginAdvice returns the likely cause of a refused AMQP login, or "" for any other error.
+func (cfg Config) amqpLoginAdvice(err error) string {
 	var refusal *amqp091.Error
 	switch {
 	case errors.Is(err, amqp091.ErrSASL) && cfg.External:
@@ -127,12 +128,12 @@ func (cfg Config) amqpNotAccepted(err error) string {
 	case cfg.External:
 		return "the broker has no user with the name in the client certificate: create the user, or check ssl_cert_login_from"
 	case cfg.Token != nil:
-		return cfg.notAccepted()
+		return cfg.loginAdvice()
 	}
 	return ""
 }
 
-// expiry is when a token says it expires; zero where it does not say so in a way that can be read.
+// expiry returns the time in a JWT's exp claim, or zero if the claim cannot be read.
 func expiry(token string) time.Time {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
@@ -148,7 +149,7 @@ func expiry(token string) time.Time {
 	return time.Unix(int64(claims.Expires), 0)
 }
 
-// proxy is what decides which proxy a request takes.
+// proxy returns the function that selects a request's HTTP proxy.
 func (cfg Config) proxy() func(*http.Request) (*url.URL, error) {
 	if cfg.Proxy != nil {
 		return http.ProxyURL(cfg.Proxy)

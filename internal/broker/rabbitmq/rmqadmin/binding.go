@@ -67,7 +67,7 @@ func sameArguments(a, b topology.Arguments) bool {
 }
 
 // bindingsOf turns the API's list into bindings in a fixed order, without those of the default exchange, which every
-// queue has and nobody can remove.
+// queue has and which cannot be removed.
 func bindingsOf(wire []wireBinding) []rmqtopology.Binding {
 	out := make([]rmqtopology.Binding, 0, len(wire))
 	for _, w := range wire {
@@ -83,8 +83,8 @@ func bindingsOf(wire []wireBinding) []rmqtopology.Binding {
 	return out
 }
 
-// QueueBindings lists what leads to a queue, without the binding to the default exchange that every queue has. A queue
-// that does not exist has none: RabbitMQ does not say that it is missing.
+// QueueBindings lists the bindings to a queue, without the binding to the default exchange that every queue has. A
+// queue that does not exist has none: RabbitMQ does not say that it is missing.
 func (c *Client) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error) {
 	return c.readBindings(ctx, opRead, "the bindings of "+queueObject(queue), vhost, "queues", vhost, queue, "bindings")
 }
@@ -92,18 +92,19 @@ func (c *Client) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqt
 // ExchangeBindings lists the bindings that start at an exchange and those that lead to it. An exchange that does not
 // exist has none: RabbitMQ does not say that it is missing.
 func (c *Client) ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error) {
-	if source, err = c.BindingsFrom(ctx, vhost, exchange); err == nil {
+	source, err = c.BindingsFrom(ctx, vhost, exchange)
+	if err == nil {
 		destination, err = c.exchangeBindings(ctx, vhost, exchange, toExchange)
 	}
 	return source, destination, err
 }
 
-// BindingsFrom lists the bindings that start at an exchange, none where it does not exist.
+// BindingsFrom lists the bindings that start at an exchange. A missing exchange has none.
 func (c *Client) BindingsFrom(ctx context.Context, vhost, exchange string) ([]rmqtopology.Binding, error) {
 	return c.exchangeBindings(ctx, vhost, exchange, fromExchange)
 }
 
-// exchangeBindings lists the bindings of which an exchange is this end: fromExchange or toExchange.
+// exchangeBindings lists the bindings from or to an exchange. end is fromExchange or toExchange.
 func (c *Client) exchangeBindings(ctx context.Context, vhost, exchange, end string) ([]rmqtopology.Binding, error) {
 	side := rabbithole.BindingDestination
 	if end == fromExchange {
@@ -161,7 +162,8 @@ func bindingExchanges(b rmqtopology.Binding) []string {
 	return []string{b.Source}
 }
 
-// checkBinding refuses what RabbitMQ takes and its API cannot handle afterwards (measured on 3.10 and 4.3).
+// checkBinding refuses bindings that RabbitMQ accepts but its management API cannot handle afterwards (measured on 3.10
+// and 4.3).
 func checkBinding(vhost string, b rmqtopology.Binding) error {
 	var problem string
 	switch kind := destinationType(b); {
@@ -180,8 +182,8 @@ func checkBinding(vhost string, b rmqtopology.Binding) error {
 	return fmt.Errorf("cannot create %s in vhost %q: %s", bindingObject(b), vhost, problem)
 }
 
-// Unbind removes the binding that has the same source, destination, routing key and arguments. One that is gone is
-// fine, and so is one whose exchange or queue is gone.
+// Unbind removes the binding that has the same source, destination, routing key and arguments. It succeeds if the
+// binding, its exchange or its queue is already gone.
 func (c *Client) Unbind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
 	_, err := c.unbind(ctx, vhost, b, false)
 	return err
@@ -211,7 +213,7 @@ func (c *Client) unbind(ctx context.Context, vhost string, b rmqtopology.Binding
 		return x.unconfirmed, err
 	}
 	info.PropertiesKey = live.PropertiesKey
-	return true, gone(x.done(x.api().DeleteBinding(vhost, info)))
+	return true, ignoreNotFound(x.done(x.api().DeleteBinding(vhost, info)))
 }
 
 func (c *Client) findBinding(ctx context.Context, vhost string, b rmqtopology.Binding) (wireBinding, bool, error) {
@@ -222,5 +224,5 @@ func (c *Client) findBinding(ctx context.Context, vhost string, b rmqtopology.Bi
 			return w, true, nil
 		}
 	}
-	return wireBinding{}, false, gone(err)
+	return wireBinding{}, false, ignoreNotFound(err)
 }

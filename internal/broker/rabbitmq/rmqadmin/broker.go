@@ -15,13 +15,12 @@ type Broker struct {
 	Node string
 	// ExchangeTypes are the types of exchange that can be declared, those of plugins included.
 	ExchangeTypes []string
-	// StatisticsDisabled: the broker is configured to keep no message statistics, so that counts are known from queue
-	// totals alone.
+	// StatisticsDisabled is true if the broker keeps no message statistics. Counts then come only from queue totals.
 	StatisticsDisabled bool
-	// Queues and Exchanges are how many of them the user can see in all vhosts, when the broker was first asked.
+	// Queues and Exchanges count the objects that the user could see in all vhosts at the first Ping.
 	Queues, Exchanges int
 
-	// listeners are all of the cluster's; none where the user may not see them, or no statistics are kept.
+	// listeners covers the whole cluster. It is empty if the user may not see listeners, or statistics are disabled.
 	listeners []listener
 }
 
@@ -47,8 +46,8 @@ type wireOverview struct {
 	} `json:"exchange_types"`
 }
 
-// Ping asks the broker who it is, which also proves that the endpoint and the credentials are right. The first answer is
-// remembered.
+// Ping reads the broker's overview, which also proves that the endpoint and the credentials are right. The first answer
+// is cached.
 func (c *Client) Ping(ctx context.Context) (Broker, error) {
 	c.mu.Lock()
 	known := c.broker
@@ -57,7 +56,7 @@ func (c *Client) Ping(ctx context.Context) (Broker, error) {
 		return *known, nil
 	}
 	x := c.newCall(ctx, opRead, "the broker's overview", "")
-	// Without parameters: disable_stats would show as the configuration of the broker.
+	// Send no parameters: the response would report a disable_stats parameter as the broker's own setting.
 	got, err := get[wireOverview](x, nil, "overview")
 	if err == nil && got.RabbitMQVersion == "" {
 		e := x.failure(nil, x.answer.status, errors.New("no version in it"))

@@ -47,7 +47,8 @@ func deadLetteringByName(ctx context.Context, at reader, vhost, queue string) ([
 		route, routed := routes[q.Name]
 		points := routed && route.Exchange == "" && q.Name != queue && (route.KeepsKey || route.Key == queue)
 		if points && route.KeepsKey {
-			if points, err = boundWithKey(ctx, at, vhost, q.Name, queue); err != nil {
+			points, err = boundWithKey(ctx, at, vhost, q.Name, queue)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -60,15 +61,16 @@ func deadLetteringByName(ctx context.Context, at reader, vhost, queue string) ([
 	return out, nil
 }
 
-// keepsUntilRouted: a queue that dead-letters at least once keeps a message that finds no target, and tries again after
-// some minutes. Without overflow = reject-publish the broker takes the strategy and dead-letters at most once.
+// keepsUntilRouted reports whether a queue dead-letters at least once. Such a queue keeps an unroutable dead letter,
+// and tries again after some minutes. Without overflow = reject-publish the broker accepts that strategy, but
+// dead-letters at most once.
 func keepsUntilRouted(q LiveQueue, policies []rmqtopology.Policy) bool {
 	applies := effective(q, policies)
 	return q.Type == rmqtopology.Quorum && applies[rmqtopology.ArgDeadLetterStrategy] == topology.CanonicalJSON("at-least-once") &&
 		applies[rmqtopology.ArgOverflow] == topology.CanonicalJSON("reject-publish")
 }
 
-// effective are the settings that apply to a queue: its arguments, and what policies make of them.
+// effective returns a queue's arguments with its policies applied.
 func effective(q LiveQueue, policies []rmqtopology.Policy) map[string]string {
 	applies := q.Arguments.Canonical()
 	for _, e := range (rmqtopology.Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}).Effects(policies, q.Policy) {

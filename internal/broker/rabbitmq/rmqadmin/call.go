@@ -17,26 +17,27 @@ import (
 )
 
 const (
-	// base stands for the endpoint, which is chosen for each try.
+	// base is a placeholder for the endpoint, which is chosen for each try.
 	base = "http://rabbitmq.invalid"
-	// maxErrorBody and maxBody bound what is read of an answer.
+	// maxErrorBody and maxBody limit how many bytes of a response are read.
 	maxErrorBody = 64 << 10
 	maxBody      = 1 << 30
 	anyEndpoint  = -1
 )
 
-// call is one request, and what its errors say was being done. It is the http.RoundTripper under rabbit-hole ([call.api])
-// and under plain requests ([call.send]): it adds the context, other endpoints, retries and typed errors.
+// call is one request, with a description of the operation for its errors. It is the http.RoundTripper under
+// rabbit-hole ([call.api]) and under plain requests ([call.send]): it adds the context, endpoint failover, retries and
+// typed errors.
 type call struct {
 	client            *Client
-	ctx               context.Context //nolint:containedctx // rabbit-hole takes none; this is how it gets through
+	ctx               context.Context //nolint:containedctx // rabbit-hole's methods take no context
 	op, object, vhost string
-	// endpoint is the only one to use; anyEndpoint for all in turn.
+	// endpoint is the index of the only endpoint to use, or anyEndpoint to try all in turn.
 	endpoint int
 	// accept is the media type to accept, if it is not JSON.
 	accept string
 
-	// answer is what came of it; nil before.
+	// answer is the response, or nil until it arrives.
 	answer *answer
 	// unconfirmed is set if an earlier try may have reached the broker although no answer came back.
 	unconfirmed bool
@@ -53,7 +54,7 @@ func (x *call) api() *rabbithole.Client {
 	return rh
 }
 
-// done closes a response of rabbit-hole's.
+// done closes the response of a rabbit-hole method, or converts its error.
 func (x *call) done(res *http.Response, err error) error {
 	if err != nil {
 		return x.failed(err)
@@ -61,29 +62,32 @@ func (x *call) done(res *http.Response, err error) error {
 	return res.Body.Close()
 }
 
-// failed returns the error of this package that net/http has wrapped, or what rabbit-hole made of an answer.
+// failed converts an error from rabbit-hole. It unwraps this package's own error if net/http has wrapped it. Any other
+// error, such as a decoding failure, becomes an [*Error].
 func (x *call) failed(err error) error {
 	var wrapped *url.Error
 	switch {
 	case errors.As(err, &wrapped):
 		return wrapped.Err
 	case x.answer != nil:
-		return x.strange(x.answer, err)
+		return x.foreignResponse(x.answer, err)
 	default:
 		return x.failure(nil, 0, err)
 	}
 }
 
-// get reads JSON into a type of this package: rabbit-hole's round large integers and lack fields.
+// get decodes a response into a type of this package. rabbit-hole's types round large integers and lack fields.
 func get[T any](x *call, params url.Values, path ...string) (got T, err error) {
-	if err = x.send(http.MethodGet, params, nil, path...); err != nil {
+	err = x.send(http.MethodGet, params, nil, path...)
+	if err != nil {
 		if x.op == opList && errors.Is(err, ErrVHostGone) {
-			return got, nil // nothing is in it
+			return got, nil // a missing vhost has no objects
 		}
 		return got, err
 	}
-	if err = json.Unmarshal(x.answer.body, &got); err != nil {
-		return got, x.strange(x.answer, err)
+	err = json.Unmarshal(x.answer.body, &got)
+	if err != nil {
+		return got, x.foreignResponse(x.answer, err)
 	}
 	return got, nil
 }
@@ -98,7 +102,7 @@ func getExisting[T any](x *call, params url.Values, path ...string) ([]T, error)
 		}
 		var one T
 		if err := json.Unmarshal(item, &one); err != nil {
-			return nil, x.strange(x.answer, err)
+			return nil, x.foreignResponse(x.answer, err)
 		}
 		all = append(all, one)
 	}
@@ -118,13 +122,13 @@ func (x *call) send(method string, params url.Values, body []byte, path ...strin
 	req.SetBasicAuth(x.client.cfg.Username, x.client.cfg.Password)
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Accept", x.accept)
-	return x.exchange(req)
+	return x.roundTripChecked(req)
 }
 
-// RoundTrip implements http.RoundTripper. Every answer but a success is an error here: rabbit-hole takes a 404 to a DELETE
-// for a success, whoever it came from.
+// RoundTrip implements http.RoundTripper. It turns every unsuccessful response into an error, because rabbit-hole
+// treats any 404 to a DELETE as success, even a proxy's.
 func (x *call) RoundTrip(req *http.Request) (*http.Response, error) {
-	if err := x.exchange(req); err != nil {
+	if err := x.roundTripChecked(req); err != nil {
 		return nil, err
 	}
 	return &http.Response{
@@ -132,8 +136,8 @@ func (x *call) RoundTrip(req *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// exchange sends the request and judges the answer.
-func (x *call) exchange(req *http.Request) error {
+// roundTripChecked sends the request with retries, and turns an unsuccessful response into an error.
+func (x *call) roundTripChecked(req *http.Request) error {
 	a, err := x.retry(req)
 	if err != nil {
 		return err
@@ -143,7 +147,7 @@ func (x *call) exchange(req *http.Request) error {
 	case a.status >= http.StatusMultipleChoices:
 		return x.refused(a)
 	case x.writes(req) && a.status != http.StatusCreated && a.status != http.StatusNoContent:
-		return x.strange(a, nil)
+		return x.foreignResponse(a, nil)
 	}
 	return nil
 }
@@ -153,7 +157,7 @@ func (x *call) writes(req *http.Request) bool {
 	return req.Method != http.MethodGet && req.Method != http.MethodHead && x.op != opRead
 }
 
-// answer is what one endpoint said.
+// answer is one endpoint's HTTP response.
 type answer struct {
 	endpoint    int
 	method, url string
@@ -162,9 +166,9 @@ type answer struct {
 	body        []byte
 }
 
-// try sends the request to one endpoint and reads the whole answer, within the request timeout. A write that is under way
-// is not cut off when x.ctx ends: RabbitMQ 3.10 stops in the middle of a declaration, and leaves a quorum queue without a
-// leader, which takes no message and cannot be measured.
+// try sends the request to one endpoint and reads the whole answer, within the request timeout. A write that is under
+// way is not cut off when x.ctx ends: RabbitMQ 3.10 stops in the middle of a declaration, and leaves a quorum queue
+// without a leader, which accepts no messages and cannot be counted.
 func (x *call) try(req *http.Request, at int) (*answer, error) {
 	c := x.client
 	if err := x.ctx.Err(); err != nil {
@@ -200,8 +204,8 @@ func (x *call) try(req *http.Request, at int) (*answer, error) {
 	return got, nil
 }
 
-// request is a request that is addressed to an endpoint and has the configured headers. Unlike rabbit-hole's own it leaves
-// the connection open for the next.
+// request copies req, addresses it to an endpoint and adds the configured headers. Unlike rabbit-hole's requests, it
+// keeps the connection alive.
 func (c *Client) request(ctx context.Context, req *http.Request, at int) (*http.Request, error) {
 	target, err := url.Parse(string(c.endpoints[at]) + req.URL.EscapedPath())
 	if err != nil {
@@ -211,7 +215,8 @@ func (c *Client) request(ctx context.Context, req *http.Request, at int) (*http.
 	out := req.Clone(ctx)
 	out.URL, out.Host, out.Close = target, target.Host, false
 	if req.GetBody != nil {
-		if out.Body, err = req.GetBody(); err != nil {
+		out.Body, err = req.GetBody()
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -226,7 +231,7 @@ func (c *Client) request(ctx context.Context, req *http.Request, at int) (*http.
 	return out, nil
 }
 
-// send sends one request and reads the answer. Redirects are not followed: the credentials are not for others.
+// send sends one request and reads the answer. Redirects are not followed, so that no other host gets the credentials.
 func (c *Client) send(req *http.Request) (*answer, error) {
 	res, err := c.http.RoundTrip(req)
 	if err != nil {
@@ -241,13 +246,13 @@ func (c *Client) send(req *http.Request) (*answer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the answer: %w", err)
 	}
-	// What is asked for in the query is no help to a reader of errors.
+	// The query string would only clutter error messages.
 	shown := *req.URL
 	shown.RawQuery = ""
 	return &answer{method: req.Method, url: shown.Redacted(), status: res.StatusCode, header: res.Header, body: body}, nil
 }
 
-// failure is an error without an answer.
+// failure builds the error of a request that got no usable response.
 func (x *call) failure(req *http.Request, status int, cause error) *Error {
 	e := &Error{Op: x.op, Object: x.object, VHost: x.vhost, Status: status, cause: cause}
 	if req != nil {

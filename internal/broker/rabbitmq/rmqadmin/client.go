@@ -15,15 +15,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Client talks to one RabbitMQ cluster. Its methods may be called from several goroutines. Make one with [New], one
-// per run: what it learned about the broker (which vhosts are readable) is never asked again.
+// Client talks to one RabbitMQ cluster. It is safe for concurrent use. Call [New] once per run: a client caches facts
+// about the broker, such as which vhosts are readable, and does not refresh them.
 type Client struct {
 	cfg       Config
 	endpoints []endpoint
 	http      *http.Transport
-	amqp      *amqpDepths  // nil without AMQP endpoints
-	beside    amqpBeside   // for want of those
-	current   atomic.Int64 // the endpoint that answered last
+	amqp      *amqpDepths   // nil without AMQP endpoints
+	discovery amqpDiscovery // used if amqp is nil
+	current   atomic.Int64  // the endpoint that answered last
 	requests  atomic.Int64
 
 	bindingListFails atomic.Bool
@@ -31,7 +31,7 @@ type Client struct {
 	exchanges    exchangeLocks
 	deleted      deletions
 	emptied      emptied
-	policyWrites chan struct{} // a slot for each
+	policyWrites chan struct{} // a semaphore
 	counts       *sharedRead[map[string]counts]
 	queues       *sharedRead[[]LiveQueue]
 	exchangeList *sharedRead[[]LiveExchange]
@@ -45,7 +45,7 @@ type Client struct {
 	broker   *Broker
 	readable map[vhostAt]bool // vhosts that were readable, by endpoint
 	gone     map[string]bool  // vhosts that do not exist
-	large    map[string]bool  // what has more than a page in a vhost, by kind and vhost
+	large    map[string]bool  // lists that are longer than a page, by kind and vhost
 
 	// Tests shorten these.
 	pause       func(context.Context, time.Duration) error
@@ -58,7 +58,7 @@ type Client struct {
 }
 
 const (
-	// unknownWait is how long counts that are absent are waited for.
+	// unknownWait is how long to wait for a queue that has no counts yet.
 	unknownWait = 15 * time.Second
 	unknownPoll = time.Second
 	// countWait is how long new counts are waited for. At RabbitMQ's defaults they take 5 to 10 s.
@@ -107,7 +107,7 @@ func New(cfg Config) (*Client, error) {
 		countWait:    countWait,
 		countPoll:    countPoll,
 		leaderWait:   leaderWait,
-		beside:       amqpBeside{turn: make(chan struct{}, 1)},
+		discovery:    amqpDiscovery{lock: make(chan struct{}, 1)},
 		pageAbove:    pageAbove,
 	}
 	if len(amqpEndpoints) > 0 {
@@ -127,9 +127,9 @@ func (c *Client) Requests() int64 { return c.requests.Load() }
 // Close closes the client's connections. Calls that are running fail or finish. It may be called more than once.
 func (c *Client) Close() {
 	c.http.CloseIdleConnections()
-	c.beside.turn <- struct{}{}
-	defer release(c.beside.turn, 1)
-	for _, depths := range []*amqpDepths{c.amqp, c.beside.depths} {
+	c.discovery.lock <- struct{}{}
+	defer release(c.discovery.lock, 1)
+	for _, depths := range []*amqpDepths{c.amqp, c.discovery.depths} {
 		if depths != nil {
 			depths.close()
 		}

@@ -24,28 +24,28 @@ const (
 // Config says which broker a [Client] talks to, and how.
 type Config struct {
 	// Endpoints are the addresses of the management API, "http://host:15672" or "https://...", with or without a path
-	// prefix (what is in front of "/api") and a trailing slash. All must belong to one cluster: the first that answers
-	// is used, the others when it fails. Credentials in them are refused.
+	// prefix (the part before "/api") and a trailing slash. All must belong to one cluster: the first that answers is
+	// used, the others when it fails. Credentials in them are refused.
 	Endpoints []string
 	// AMQPEndpoints are "amqp://host:5672" or "amqps://host:5671", of the same cluster and for the same user. With them
-	// [Client.SafeDelete] asks for exact depths. Without them it looks for AMQP beside the management API. Optional.
+	// [Client.SafeDelete] asks for exact depths. Without them it looks for AMQP on the management API's host. Optional.
 	AMQPEndpoints []string
 	// Username and Password authenticate every request and connection. An empty Username sends no basic authentication:
-	// Headers may carry another one, or the server in front of the management API add one.
+	// Headers may carry other credentials, or a proxy may add them.
 	Username, Password string
-	// Token returns an OAuth 2 access token, which authenticates instead of a user and a password. It is asked before
-	// every request and connection, so that one which was renewed is used at once. Its error is shown, and ends the call.
+	// Token returns an OAuth 2 access token, which authenticates instead of a user and a password. It is called before
+	// every request and connection, so that a renewed token is used at once. Its error is shown, and ends the call.
 	Token func() (string, error)
-	// External authenticates AMQP connections by the client certificate in TLS (the SASL mechanism EXTERNAL), and not by
-	// what authenticates requests to the management API, which knows no certificates.
+	// External authenticates AMQP connections with the TLS client certificate (the SASL mechanism EXTERNAL) instead of
+	// the management API's credentials. The management API has no certificate login.
 	External bool
-	// Proxy is the HTTP proxy that requests to the management API take; nil is what HTTP_PROXY, HTTPS_PROXY and NO_PROXY
-	// of the environment say. AMQP takes none.
+	// Proxy is the HTTP proxy for the management API. If it is nil, HTTP_PROXY, HTTPS_PROXY and NO_PROXY apply. AMQP
+	// uses no proxy.
 	Proxy *url.URL
 	// TLS is used for https and amqps; nil verifies against the system's roots. It is copied.
 	TLS *tls.Config
-	// Headers are sent with every request to the management API, in addition to the client's own and instead of them
-	// where the names are the same. Their values count as secrets.
+	// Headers are sent with every request to the management API. They replace the client's own headers of the same
+	// name. Their values count as secrets.
 	Headers http.Header
 	// RequestTimeout bounds every try of every request, its body included; 0 is [DefaultRequestTimeout].
 	RequestTimeout time.Duration
@@ -55,8 +55,8 @@ type Config struct {
 	MaxRetries int
 	// UserAgent is sent with every request; "" is the provider's name.
 	UserAgent string
-	// Logf is told what the client does: requests, retries, waits. Neither credentials nor header values nor bodies are
-	// in it. Optional. It is called from several goroutines.
+	// Logf logs requests, retries and waits. It never gets credentials, header values or bodies. Optional. It is called
+	// from several goroutines.
 	Logf func(ctx context.Context, msg string, fields map[string]any)
 }
 
@@ -96,12 +96,12 @@ func invalid(setting, format string, args ...any) error {
 	return &SettingError{Setting: setting, Err: fmt.Errorf(format, args...)}
 }
 
-// Anonymous reports whether nothing authenticates requests to the management API, as far as can be known here.
+// Anonymous reports whether the configuration has no credentials for the management API. A proxy may still add some.
 func (cfg Config) Anonymous() bool {
 	return cfg.Username == "" && cfg.Token == nil && cfg.Headers == nil && !cfg.External
 }
 
-// validate refuses what cannot work. No value that may be secret is quoted.
+// validate rejects an unusable configuration. Its errors quote no value that may be secret.
 func (cfg Config) validate() error {
 	switch {
 	case len(cfg.Endpoints) == 0:

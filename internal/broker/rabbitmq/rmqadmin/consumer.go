@@ -9,10 +9,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Consumer is somebody who is subscribed to a queue.
+// Consumer is a subscription to a queue.
 type Consumer struct {
 	Queue string
-	// Tag is the consumer's and Connection the connection that it came by; both are "" where the user may not see them.
+	// Tag is the consumer tag, and Connection is the connection's name. Both are "" if the user may not see them.
 	Tag, Connection string
 	// Releases is true if the consumer requeues its waiting messages for a migration.
 	Releases bool
@@ -31,8 +31,8 @@ func (c Consumer) String() string {
 
 // wireConsumer is a consumer in the API's JSON.
 type wireConsumer struct {
-	Tag     string  `json:"consumer_tag"`
-	Channel details `json:"channel_details"`
+	Tag     string         `json:"consumer_tag"`
+	Channel channelDetails `json:"channel_details"`
 	Queue   struct {
 		Name string `json:"name"`
 	} `json:"queue"`
@@ -46,8 +46,9 @@ func (w wireConsumer) live() Consumer {
 	return Consumer{Queue: w.Queue.Name, Tag: w.Tag, Connection: w.Channel.Connection, Releases: releases}
 }
 
-// subscribed are the consumers that the answer about one queue tells of, whoever asks (3.10 and 4.3): unlike the list of
-// consumers it hides none. Where it tells of none there may be a count of them; nil is unknown.
+// subscribed returns the consumers in the response for a single queue. Unlike the list of consumers, that response
+// shows all of them to every user (3.10 and 4.3). If it has only a count, the consumers have no details. nil means
+// unknown.
 func (w wireQueue) subscribed() []Consumer {
 	switch {
 	case w.Subscribed == nil && w.Consumers > 0:
@@ -62,8 +63,8 @@ func (w wireQueue) subscribed() []Consumer {
 	return out
 }
 
-// listConsumers lists the consumers of a vhost by queue. Of the list of consumers a user without the tag "monitoring" is
-// shown their own alone (3.10 and 4.3): then the statistics of the queues say how many there are, up to 10 s late.
+// listConsumers lists the consumers of a vhost by queue. A user without the tag "monitoring" can list only their own
+// consumers (3.10 and 4.3). For such a user it takes the counts from the queue statistics, which are up to 10 s old.
 func (c *Client) listConsumers(ctx context.Context, vhost string) (map[string][]Consumer, error) {
 	all, err := c.seesAll(ctx)
 	if err != nil {
@@ -91,13 +92,13 @@ func (c *Client) countConsumers(ctx context.Context, vhost string) (map[string][
 	return out, err
 }
 
-// seesAll reports whether the user is shown what is not their own.
+// seesAll reports whether the user may see other users' objects.
 func (c *Client) seesAll(ctx context.Context) (bool, error) {
-	tags, _, err := c.view.user.get(ctx, everything)
+	tags, _, err := c.view.user.get(ctx, onlyKey)
 	return slices.Contains(tags, tagMonitoring) || slices.Contains(tags, tagAdministrator), err
 }
 
-// userTags are what the user may do with the management API.
+// userTags returns the user's tags, which control access to the management API.
 func (c *Client) userTags(ctx context.Context) ([]string, error) {
 	x := c.newCall(ctx, opRead, "the tags of the user", "")
 	user, err := x.api().Whoami()
@@ -107,10 +108,10 @@ func (c *Client) userTags(ctx context.Context) ([]string, error) {
 	return user.Tags, nil
 }
 
-// details are those of a channel, which the broker writes as an empty list while it has none.
-type details struct{ Connection string }
+// channelDetails describes a consumer's channel. The broker sends an empty list until it has the details.
+type channelDetails struct{ Connection string }
 
-func (d *details) UnmarshalJSON(text []byte) error {
+func (d *channelDetails) UnmarshalJSON(text []byte) error {
 	var known struct {
 		Connection string `json:"connection_name"`
 	}

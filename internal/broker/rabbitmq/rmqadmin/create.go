@@ -17,13 +17,13 @@ import (
 type Outcome int
 
 const (
-	// Unknown: the object is there and is as declared, but an earlier try of this very call may have made it, because its
-	// answer was lost. Who read in the same run that there was none may take it for Created; nobody may call it Existed, nor
-	// delete it as their own without having read before.
+	// Unknown: the object exists as declared, but the response to an earlier try of this call was lost, and that try
+	// may have created it. A caller that saw in the same run that the object was missing may treat this as Created.
+	// Without that read, it must not delete the object as its own. It must never treat this as Existed.
 	Unknown Outcome = iota
 	// Created: this call made the object.
 	Created
-	// Existed: the object was there before, equal in all that RabbitMQ compares.
+	// Existed: the object already existed, and RabbitMQ found it equivalent.
 	Existed
 )
 
@@ -38,16 +38,16 @@ func (o Outcome) String() string {
 	}
 }
 
-// CreateQueue is [Client.DeclareQueue] for those who need not know whether the queue was there before.
+// CreateQueue is [Client.DeclareQueue] for callers that need not know whether the queue was there before.
 func (c *Client) CreateQueue(ctx context.Context, vhost string, q rmqtopology.Queue) error {
 	_, err := c.DeclareQueue(ctx, vhost, q)
 	return err
 }
 
-// DeclareQueue creates a durable queue with exactly q's arguments. One that exists and differs in what RabbitMQ compares
-// is an [*InequivalentError]; that it does not differ there proves little: RabbitMQ does not compare every argument.
+// DeclareQueue creates a durable queue with exactly q's arguments. It returns an [*InequivalentError] if RabbitMQ finds
+// that an existing queue differs. Success does not prove that they are equal: RabbitMQ does not compare every argument.
 //
-// One that this client has deleted is made again a second after that at the earliest: see recreate.go.
+// If this client deleted the queue, DeclareQueue waits until a second has passed since: see recreate.go.
 func (c *Client) DeclareQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (Outcome, error) {
 	x := c.newCall(ctx, opCreate, queueObject(q.Name), vhost)
 	if err := checkName(x.object, vhost, q.Name); err != nil {
@@ -68,8 +68,8 @@ func (c *Client) DeclareQueue(ctx context.Context, vhost string, q rmqtopology.Q
 	return outcome, err
 }
 
-// outcome says what a declaration did that RabbitMQ answered: 201 when it made the object and 204 when it was there. A 204 to a second
-// try, after the answer to the first was lost, says neither.
+// outcome interprets the status of a declaration: 201 if RabbitMQ created the object, and 204 if it existed. A 204 to a
+// retry proves neither if the first response was lost.
 func (x *call) outcome(err error) Outcome {
 	switch {
 	case err == nil && x.answer.status == http.StatusCreated:
@@ -81,8 +81,8 @@ func (x *call) outcome(err error) Outcome {
 	}
 }
 
-// checkName refuses what RabbitMQ would change: it drops line breaks from names, so that the object is not to be found
-// again. Everything else is package topology's to judge, or the broker's.
+// checkName refuses a name with line breaks. RabbitMQ strips them, so the object could not be found again. All other
+// validation is left to package rmqtopology and the broker.
 func checkName(object, vhost, name string) error {
 	if strings.ContainsAny(name, "\r\n") {
 		return fmt.Errorf("cannot create %s in vhost %q: the name has a line break in it, which RabbitMQ would drop; choose another name", object, vhost)
@@ -90,8 +90,8 @@ func checkName(object, vhost, name string) error {
 	return nil
 }
 
-// inequivalent reports whether a declaration was refused because another object has the name. RabbitMQ has no code for
-// it, only a 400 and words, which have been the same since 2.x because they are AMQP's.
+// inequivalent reports whether a declaration was refused because a different object has the name. RabbitMQ has no code
+// for it, only a 400 and a reason. The reason is the AMQP error text, which has not changed since 2.x.
 func inequivalent(err error) (reason string, ok bool) {
 	var e *Error
 	if errors.As(err, &e) && e.Status == http.StatusBadRequest && strings.HasPrefix(e.Reason, "inequivalent arg ") {
@@ -100,17 +100,18 @@ func inequivalent(err error) (reason string, ok bool) {
 	return "", false
 }
 
-// gone turns "it is not there" into success.
-func gone(err error) error {
+// ignoreNotFound returns nil for [ErrNotFound], and any other error unchanged.
+func ignoreNotFound(err error) error {
 	if errors.Is(err, ErrNotFound) {
 		return nil
 	}
 	return err
 }
 
-// DeleteQueue deletes a queue with all that is in it; one that is gone is fine. [Client.SafeDelete] looks first.
+// DeleteQueue deletes a queue and its messages. The queue may be gone already. [Client.SafeDelete] checks for messages
+// first.
 func (c *Client) DeleteQueue(ctx context.Context, vhost, name string) error {
-	return gone(c.deleteQueue(ctx, vhost, name, false))
+	return ignoreNotFound(c.deleteQueue(ctx, vhost, name, false))
 }
 
 func (c *Client) deleteQueue(ctx context.Context, vhost, name string, ifEmpty bool) error {

@@ -7,7 +7,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Deliveries is what decides how often the live queue delivers a message. With an error it is what the manifest says.
+// Deliveries returns the live settings that decide how often a queue delivers a message. On an error it returns the
+// manifest's settings too.
 func (v *View) Deliveries(ctx context.Context, vhost string, q topology.ManifestQueue) (rmqtopology.Deliveries, error) {
 	live, err := v.Queue(ctx, vhost, q.Name)
 	if err != nil {

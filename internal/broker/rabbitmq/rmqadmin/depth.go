@@ -13,21 +13,21 @@ import (
 // Depth is how many messages a queue holds.
 type Depth struct {
 	Queue string
-	// Total is all of them: ready, unacknowledged, and those that wait to be dead-lettered or redelivered, which no other
-	// count shows.
+	// Total counts all messages: ready, unacknowledged, and those that wait to be dead-lettered or redelivered, which
+	// no other count shows.
 	Total, Ready, Unacknowledged int64
-	// Exists is false where RabbitMQ says that there is no such queue.
+	// Exists is false if RabbitMQ says that there is no such queue.
 	Exists bool
-	// Known is false where the broker has no counts yet: on a quorum queue for some seconds after it was created, and
-	// as long as it has no leader. The counts are then 0 and mean nothing.
+	// Known is false if the broker has no counts yet: on a quorum queue for some seconds after it was created, and as
+	// long as it has no leader. The counts are then 0 and mean nothing.
 	Known bool
 }
 
-// counts is one queue of a list with totals.
+// counts is a queue's entry in the list of queue totals.
 type counts struct {
 	total, ready, unacknowledged int64
 	kind                         topology.QueueType
-	// present is false where the broker left the counts out, or says that the queue is not running.
+	// present is false if the broker left the counts out, or says that the queue is not running.
 	present bool
 }
 
@@ -35,9 +35,9 @@ type counts struct {
 // queue's counts are those of its last tick.
 func (c counts) exact() bool { return c.present && c.kind == rmqtopology.Classic }
 
-// readCounts reads the names and counts of a vhost's queues, as fresh as the API has them. It asks for "queue totals"
-// without statistics. The statistics themselves are older: they collect every 5 s what queues report every 5 s, so that
-// a list with statistics said 0 for up to 9.4 s after a publish (measured on 3.10 and 4.3), and this one for 5.1 s.
+// readCounts reads the names and counts of a vhost's queues. It asks for "queue totals" without statistics, which are
+// the API's freshest counts. Statistics lag more: queues report every 5 s, and their reports are collected every 5 s.
+// After a publish, statistics showed 0 for up to 9.4 s, and totals for 5.1 s (measured on 3.10 and 4.3).
 func (c *Client) readCounts(ctx context.Context, vhost string) (map[string]counts, error) {
 	wire, err := c.listQueues(ctx, vhost, query("disable_stats", "true", "enable_queue_totals", "true",
 		"columns", "name,type,state,messages,messages_ready,messages_unacknowledged"))
@@ -70,8 +70,8 @@ func value(n *int64) int64 {
 	return *n
 }
 
-// Depths asks how many messages queues hold. Counts that are absent are waited for, up to 15 s; then they are unknown.
-// What was published in the last 5 s may be missing from the counts of a quorum queue: see [Client.SafeDelete].
+// Depths returns how many messages queues hold. It waits up to 15 s for missing counts, and then reports them as
+// unknown. A quorum queue's counts may lack the messages of the last 5 s: see [Client.SafeDelete].
 func (c *Client) Depths(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
 	return publicDepths(c.depths(ctx, vhost, queues, time.Now(), c.unknownWait))
 }
@@ -81,8 +81,8 @@ func (c *Client) DepthsNow(ctx context.Context, vhost string, queues []string) (
 	return publicDepths(c.depths(ctx, vhost, queues, time.Now(), 0))
 }
 
-// ExactDepths is [Client.Depths] with the messages that are ready at this moment, or, if AMQP cannot be had, with counts that
-// queues take after it was called. Those that do not are unknown.
+// ExactDepths is [Client.Depths] with the current ready count from AMQP. Without AMQP, it waits for counts that the
+// queues take after the call began. A queue that reports no new count is unknown.
 func (c *Client) ExactDepths(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
 	exact, err := c.exactDepths(ctx, vhost, queues)
 	if err != nil {
@@ -92,23 +92,23 @@ func (c *Client) ExactDepths(ctx context.Context, vhost string, queues []string)
 	if err != nil {
 		return nil, err
 	}
-	var open []string
+	var needCount []string
 	for i, name := range queues {
 		switch {
 		case exact[name].exists:
 			depths[i].setReady(exact[name].messages)
 		case exact == nil && depths[i].Exists && !depths[i].exact:
-			open = append(open, name)
+			needCount = append(needCount, name)
 		}
 	}
-	counted, err := c.countedSince(ctx, vhost, open)
+	counted, err := c.countedSince(ctx, vhost, needCount)
 	for _, d := range counted {
 		depths[slices.Index(queues, d.Queue)] = d
 	}
 	return publicDepths(depths, err)
 }
 
-// setReady corrects counts by what the queue itself has said.
+// setReady corrects the counts with the ready count from a passive declare.
 func (d *Depth) setReady(n int) {
 	d.Exists, d.Known, d.Ready = true, true, int64(n)
 	d.Total = max(d.Total, d.Ready+d.Unacknowledged)
@@ -122,15 +122,15 @@ func publicDepths(depths []depth, err error) ([]Depth, error) {
 	return out, err
 }
 
-// depth is a Depth and what else was seen while it was taken.
+// depth is a Depth with the other facts that were read with it.
 type depth struct {
 	Depth
 	kind  topology.QueueType
 	exact bool
-	// disputed: the list says 0 and the statistics do not. Either they are older, or the queue has a new leader, whose
-	// node says 0 until it has counted. Total is then what the statistics say.
+	// disputed is true if the list of totals says 0 and the statistics do not. Either the statistics are older, or the
+	// queue has a new leader, whose node says 0 until it has counted. Total then comes from the statistics.
 	disputed bool
-	// readyBytes are those of the messages that are ready, if the count is new.
+	// readyBytes is the size of the ready messages. It is set only with a new count.
 	readyBytes int64
 	// live is the queue itself, if it was read.
 	live LiveQueue
@@ -138,9 +138,11 @@ type depth struct {
 
 func (d depth) empty() bool { return d.Known && d.Total == 0 }
 
-// depths takes the counts from a list that is read at due or later and that all callers share. patience is how long
-// absent counts are waited for.
-func (c *Client) depths(ctx context.Context, vhost string, names []string, due time.Time, patience time.Duration) ([]depth, error) {
+// depths takes the counts from a list that all callers share, and that is read no earlier than due. It waits up to
+// maxWait for missing counts.
+func (c *Client) depths(
+	ctx context.Context, vhost string, names []string, due time.Time, maxWait time.Duration,
+) ([]depth, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -149,13 +151,14 @@ func (c *Client) depths(ctx context.Context, vhost string, names []string, due t
 		return nil, err
 	}
 	out := make([]depth, len(names))
-	for asked, deadline := false, time.Now().Add(patience); ; asked = true {
+	for asked, deadline := false, time.Now().Add(maxWait); ; asked = true {
 		unknown := false
 		for i, name := range names {
 			if asked && out[i].Known && !out[i].disputed {
 				continue
 			}
-			if out[i], err = c.depthIn(ctx, vhost, name, list); err != nil {
+			out[i], err = c.depthIn(ctx, vhost, name, list)
+			if err != nil {
 				return nil, err
 			}
 			unknown = unknown || !out[i].Known || out[i].disputed
@@ -166,15 +169,16 @@ func (c *Client) depths(ctx context.Context, vhost string, names []string, due t
 		if err := c.pause(ctx, c.unknownPoll); err != nil {
 			return nil, err
 		}
-		if list, err = c.counts.notBefore(ctx, vhost, time.Now()); err != nil {
+		list, err = c.counts.notBefore(ctx, vhost, time.Now())
+		if err != nil {
 			return nil, err
 		}
 	}
 }
 
-// depthIn finds a queue's depth in a list. Where that says 0 or does not have the queue, the queue itself is asked for:
-// the list says 0 for a quorum queue that never reported, where the statistics have no count yet; it leaves out the queues
-// that were led by a node that is down; and only a 404 of the queue proves that it is gone.
+// depthIn finds a queue's depth in a list of totals. If the list says 0 or lacks the queue, depthIn reads the queue
+// individually, for three reasons. The list says 0 for a quorum queue that has never reported, whereas the statistics
+// have no count. The list omits queues whose leader's node is down. And only a 404 proves that a queue is gone.
 func (c *Client) depthIn(ctx context.Context, vhost, name string, list map[string]counts) (depth, error) {
 	n, listed := list[name]
 	d := depth{
@@ -202,7 +206,7 @@ func (c *Client) depthIn(ctx context.Context, vhost, name string, list map[strin
 		if err != nil {
 			return depth{}, err
 		}
-		// Without statistics on the whole broker totals are all there is.
+		// If statistics are disabled, the totals are the only counts.
 		d.Known = broker.StatisticsDisabled
 	case *live.Messages > 0:
 		d.disputed = true

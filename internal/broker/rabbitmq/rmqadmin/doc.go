@@ -1,62 +1,64 @@
-// Package rabbitmqadmin is the client of RabbitMQ's management API that the provider stands on: reads that never take a
-// proxy's "not found" for the broker's, writes that can be repeated, and deletions that lose no message.
+// Package rmqadmin is the provider's client for RabbitMQ's management API. Its reads never mistake a proxy's "not
+// found" for the broker's, its writes are idempotent, and its deletions lose no message.
 //
-// It knows brokers, not Terraform: it has no schema, no state and no diagnostics, and it computes no name and no argument
-// (that is package topology). Writes go through rabbit-hole, over an http.RoundTripper that adds the context, other
-// endpoints, retries and typed errors. Most reads are plain requests over the same: rabbit-hole's types round large
-// integers in arguments, and lack columns, pages and some fields.
+// It knows brokers, not Terraform: it has no schema, no state and no diagnostics, and it computes no name and no
+// argument (that is package rmqtopology). Writes go through rabbit-hole, over an http.RoundTripper that adds the
+// context, endpoint failover, retries and typed errors. Most reads are plain requests over the same transport:
+// rabbit-hole's types round large integers in arguments, and lack columns, pages and some fields.
 //
 // Start reading at [Client] in client.go, then call.go (one request), retry.go, refusal.go (what an answer means) and
 // safedelete.go.
 //
 // # Requests
 //
-// Every try has a timeout, and everything ends with its context. A request that got no answer, a 429 or a 5xx is tried on
-// the other endpoints and then again, after a growing pause with jitter or what Retry-After says (up to 30 s). No other
-// answer is tried again. All writes of this package are idempotent, so that repeating one whose answer was lost is safe;
-// only "created or existed before" cannot be told then, which [Client.DeclareQueue] says ([Unknown]).
+// Every try has a timeout, and every call ends with its context. After no response, a 429 or a 5xx, a request goes to
+// the other endpoints. It is then retried after a backoff with jitter, or after Retry-After (up to 30 s). No other
+// response is retried. All writes are idempotent, so it is safe to repeat a write whose response was lost. But
+// [Client.DeclareQueue] then cannot tell whether it created the queue, and returns [Unknown].
 //
 // # Views
 //
-// [Client.View] is what a run knows: the first few objects of a kind are read by themselves, then the vhost's list is,
-// once and without statistics, and the client's own writes change what is known. It is for refreshes and plans; whoever
-// creates or deletes asks the broker anew. A list does not prove that a queue is gone (it leaves out what was led by a
-// node that is down), so that a queue which is missing in it is asked for by itself.
+// [Client.View] is the read cache of a run. It reads the first few objects of a kind individually, and then the vhost's
+// list, once and without statistics. The client's own writes update it. It serves refreshes and plans; creates and
+// deletes ask the broker directly. A list omits queues whose leader's node is down, so it does not prove that a queue
+// is gone. An unlisted queue is therefore read individually.
 //
 // # Not found
 //
-// [ErrNotFound] means that the object is gone, and state may be dropped on its word. So it takes RabbitMQ's own words in
-// the body, about an object, and a vhost that this client could read at the same endpoint in this run: RabbitMQ itself
-// answers the same words to a wrong path, and (since 4.x) to a vhost that is hidden from the user.
+// [ErrNotFound] means that the object is gone, so the caller may drop it from the state. It has two conditions. The
+// body must be RabbitMQ's own error about an object. And this client must have read the vhost at the same endpoint in
+// this run, because RabbitMQ sends the same error for a wrong path, and (since 4.x) for a vhost that is hidden from the
+// user.
 //
 // # Empty
 //
-// [Client.SafeDelete] deletes a queue on evidence, none of which depends on how the broker is configured. After the own
-// bindings were removed,
-//   - a classic queue says itself what it holds, when the API lists its totals;
-//   - a quorum queue says over AMQP, by a passive declare, how many messages are ready and how many consumers it has, among
-//     which RabbitMQ counts everybody who holds a message (3.10, 4.0 and 4.3). Without either it is empty, unless it may keep
-//     messages that wait to be delivered again or find no target as dead letters: see [Client.hides].
-//     A queue without a leader also counts 0, so it must answer a basic.get too;
-//   - else a quorum queue has to have counted anew: see [Client.countedSince]. That takes 5 to 10 s at RabbitMQ's defaults, and
-//     twice the broker's quorum_tick_interval where that is more.
+// [Client.SafeDelete] deletes a queue only with evidence that it is empty. No evidence depends on how the broker is
+// configured. It removes the resource's own bindings, and then counts:
+//   - A classic queue reports its current counts when the API lists queue totals.
+//   - A quorum queue reports its ready messages and its consumers to a passive declare. RabbitMQ counts every client
+//     with an unacked message as a consumer (3.10, 4.0 and 4.3). If both counts are 0, the queue is empty, unless it
+//     may hold delayed redeliveries or unroutable dead letters: see [Client.mayHideMessages]. A queue without a leader
+//     also reports 0, so it must answer a basic.get too.
+//   - Otherwise a quorum queue must report a new count: see [Client.countedSince]. That takes 5 to 10 s at RabbitMQ's
+//     defaults, and twice the broker's quorum_tick_interval if that is more.
 //
-// AMQP is asked at the configured endpoints, or else beside the management API, if the broker listens there: see
-// amqpbeside.go. Where there is no evidence within a minute the queue is not deleted.
+// AMQP uses the configured endpoints, or else the management API's host, if the broker listens there: see
+// amqpdiscovery.go. Without evidence within a minute, the queue is not deleted.
 //
 // # The race that remains
 //
-// RabbitMQ cannot delete a quorum queue on the condition that it is empty. A message is lost that arrives between the
-// count and the deletion: through a binding that is not the resource's own, or through the default exchange, which can
-// publish to every queue by its name. Over AMQP that is the time between two requests, some milliseconds; without it,
-// the time since the queue's last count. That is also so for what arrives at a hold queue and expires after this run
-// has deleted the queue that it would go home to. Classic queues are deleted with if-empty, which the broker checks
-// itself; there the gap is open only for messages that are taken and not acknowledged. Stop publishers before a queue
-// is deleted, and there is none. Whether other queues dead-letter to one that is deleted is looked at before that: a
-// queue that somebody else makes since then is not seen, nor, in a vhost so large that its list takes longer than 250
-// ms, one that was made up to 5 s before. After ten such checks in one run, a quicker list is reused for 1 s.
+// RabbitMQ has no if-empty delete for quorum queues, so a message that arrives between the count and the deletion is
+// lost. It can come through a binding that the resource does not own, or through the default exchange. With AMQP the
+// gap is the few milliseconds between two requests; without AMQP it is the time since the queue's last count. A message
+// that arrives at a hold queue is lost too, if it expires after this run has deleted its work queue. Classic queues are
+// deleted with if-empty, which the broker checks itself, so only unacked messages are at risk. Stopping the publishers
+// first closes the gap.
 //
-// From the removal of the own bindings on, what is published to their exchanges is not routed to the queue: until the
-// queue is deleted and made again, or the bindings are restored. Without AMQP that is 5 to 10 s, and a queue that
-// is made again is away for another second ([Client.DeclareQueue]).
+// The check for queues that dead-letter to the deleted queue comes before the count, and misses a queue that another
+// client creates afterwards. If listing the vhost takes longer than 250 ms, it can also miss a queue that was created
+// up to 5 s earlier. After ten such checks in one run, a quicker list is reused for 1 s.
+//
+// Once the resource's own bindings are removed, their exchanges route nothing to the queue until it is recreated or the
+// bindings are restored. Without AMQP that takes 5 to 10 s. Recreating the queue adds another second
+// ([Client.DeclareQueue]).
 package rmqadmin

@@ -7,21 +7,22 @@ import (
 	"strings"
 )
 
-// What an [*Error] is, for errors.Is.
+// The kinds of [*Error], for errors.Is.
 var (
 	// ErrNotFound: RabbitMQ itself said that the object is not there, in a vhost that this client can read. A 404 of a
 	// proxy, of a wrong path or for a vhost that is hidden from the user is never this error.
 	ErrNotFound = errors.New("not found")
-	// ErrVHostGone: the vhost does not exist, by the list of all vhosts, and so nothing is in it. It is also ErrNotFound.
+	// ErrVHostGone: the list of all vhosts shows that the vhost, and so the object, does not exist. The error also
+	// matches ErrNotFound.
 	ErrVHostGone = errors.New("vhost not found")
 	// ErrVHostUnreadable: the vhost does not exist, or the user may not see it. RabbitMQ tells these apart only to users who
 	// may list all vhosts.
 	ErrVHostUnreadable = errors.New("vhost not readable")
-	// ErrUnauthorized: a 401 or 403. It is also ErrCredentials or ErrPermission where the broker's reason tells.
+	// ErrUnauthorized: a 401 or 403. It is also ErrCredentials or ErrPermission if the broker's reason shows which.
 	ErrUnauthorized = errors.New("unauthorized")
 	// ErrCredentials: the user name or the password is wrong.
 	ErrCredentials = errors.New("wrong credentials")
-	// ErrToken: the access token could not be had, or is none.
+	// ErrToken: the access token could not be read, or is malformed.
 	ErrToken = errors.New("no access token")
 	// ErrPermission: the user is known, and lacks a tag or a permission.
 	ErrPermission = errors.New("missing permission")
@@ -37,22 +38,22 @@ const (
 	opUnbind = "remove"
 )
 
-// Error is an answer that is not the one that was asked for, or none because the context ended.
+// Error is an unexpected response, or a request whose context ended before the response.
 type Error struct {
-	Op     string // what was being done: "create", "read", "list", ...
-	Object string // to what: `queue "orders"`
-	VHost  string // "" where there is none
+	Op     string // the operation: "create", "read", "list", ...
+	Object string // its object: `queue "orders"`
+	VHost  string // "" if there is none
 	Method string // HTTP method
 	URL    string // without credentials
 	Status int    // HTTP status; 0 without an answer
-	Reason string // what the broker said, or the start of what somebody else said, quoted
+	Reason string // the broker's reason, or the quoted start of another server's response
 	Advice string // what to do about it; may be empty
 
 	kinds []error
 	cause error
 }
 
-// Error says what was being done to what, what the broker said, and what to do.
+// Error names the operation, the object, the broker's reason and the fix.
 func (e *Error) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cannot %s", describe(e.Op, e.Object, e.VHost))
@@ -91,7 +92,7 @@ func (e *Error) MissingExchange() bool {
 	return e.Is(ErrNotFound) && strings.HasPrefix(e.Reason, "no exchange ")
 }
 
-// IsMissingExchange reports whether that is what an error is about.
+// IsMissingExchange reports whether err is an [*Error] about a binding's missing exchange.
 func IsMissingExchange(err error) bool {
 	var answer *Error
 	return errors.As(err, &answer) && answer.MissingExchange()
@@ -104,7 +105,7 @@ func describe(op, object, vhost string) string {
 	return fmt.Sprintf("%s %s in vhost %q", op, object, vhost)
 }
 
-// InequivalentError says that an object of this name exists and is not the one that was declared.
+// InequivalentError says that an object of this name exists and differs from the declaration.
 type InequivalentError struct {
 	VHost string
 	// Queue or Exchange is its name; the other is empty.
@@ -129,7 +130,7 @@ func (e *InequivalentError) object() string {
 // UnreachableError says that no endpoint gave an answer.
 type UnreachableError struct {
 	Op, Object, VHost string
-	// Endpoints and Causes belong together, in the order of the last round.
+	// Endpoints and Causes are parallel slices, in the order of the last round.
 	Endpoints []string
 	Causes    []error
 	// Tries is how often each endpoint was tried.

@@ -12,14 +12,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// newCounts is how often the work of a queue's process has to change before its counts are known to be new. The first change
-// shows that the broker has collected statistics since, of counts that may be older; only the second shows that the queue has
-// counted since.
+// newCounts is how often a queue's reductions must change before its counts are known to be new. The first change shows
+// only that the broker has collected statistics, whose counts may be older. The second shows that the queue has counted
+// again.
 const newCounts = 2
 
-// countedSince are depths that quorum queues counted after this call began. They count at an interval that operators set and
-// no API tells. With each count comes the work that the queue's process has done so far (its reductions), of which counting
-// is a part: when that has changed, it has counted. What does not show it in time is not known.
+// countedSince returns depths that quorum queues counted after this call began. Operators set the counting interval,
+// and no API reports it. But each count comes with the reductions of the queue's process, which is Erlang's measure of
+// work done. Counting adds reductions, so a change shows a new count. A queue that shows no change in time is unknown.
 func (c *Client) countedSince(ctx context.Context, vhost string, names []string) ([]depth, error) {
 	return c.watchCounts(ctx, vhost, names, nil)
 }
@@ -34,7 +34,7 @@ func (c *Client) watchCounts(ctx context.Context, vhost string, names []string, 
 		return nil, err
 	}
 	out := make([]depth, len(names))
-	work, changes := make([]int64, len(names)), make([]int, len(names))
+	reductions, changes := make([]int64, len(names)), make([]int, len(names))
 	for begun := time.Now(); ; {
 		waiting := false
 		for i, name := range names {
@@ -49,21 +49,23 @@ func (c *Client) watchCounts(ctx context.Context, vhost string, names []string, 
 			if err != nil {
 				return nil, err
 			}
-			if out[i].Exists && value(q.Reductions) != work[i] {
-				if changes[i]++; changes[i] == newCounts { // the counts in this answer may be from just before
-					if q, err = c.queue(ctx, vhost, name); gone(err) != nil {
+			if out[i].Exists && value(q.Reductions) != reductions[i] {
+				changes[i]++
+				if changes[i] == newCounts { // this response's counts may predate the change
+					q, err = c.queue(ctx, vhost, name)
+					if ignoreNotFound(err) != nil {
 						return nil, err
 					}
 				}
 			}
-			work[i] = value(q.Reductions)
+			reductions[i] = value(q.Reductions)
 			out[i] = depth{
 				Depth: Depth{Queue: name, Total: value(q.Messages), Ready: value(q.Ready), Unacknowledged: value(q.Unacknowledged), Exists: true},
 				kind:  q.Type, readyBytes: value(q.ReadyBytes),
 			}
 			out[i].Known = changes[i] >= newCounts && q.Messages != nil && running(q.State)
 			waiting = waiting || !out[i].Known || watch != nil && out[i].Unacknowledged > 0
-			if q.Type == rmqtopology.Classic && !out[i].Known { // it reports when it has something to do, such as to say how much it has
+			if q.Type == rmqtopology.Classic && !out[i].Known { // an idle classic queue does not report; reading totals wakes it
 				if _, err := c.counts.notBefore(ctx, vhost, time.Now()); err != nil {
 					return nil, err
 				}
@@ -83,8 +85,8 @@ func (c *Client) watchCounts(ctx context.Context, vhost string, names []string, 
 	}
 }
 
-// ReadyBytes counts the bytes of the messages that are ready in a queue, after it was called: that takes 5 to 10 s, and a
-// broker that keeps statistics.
+// ReadyBytes returns the size of a queue's ready messages, counted after the call began. It takes 5 to 10 s, and needs
+// a broker that keeps statistics.
 func (c *Client) ReadyBytes(ctx context.Context, vhost, queue string) (int64, error) {
 	counted, err := c.countedSince(ctx, vhost, []string{queue})
 	if err == nil && !counted[0].Known {
@@ -96,7 +98,7 @@ func (c *Client) ReadyBytes(ctx context.Context, vhost, queue string) (int64, er
 	return counted[0].readyBytes, nil
 }
 
-// missingEvidence says why nothing shows that a queue is empty, and what would.
+// missingEvidence explains why a queue cannot be proven empty, and how to fix that.
 func (c *Client) missingEvidence(ctx context.Context) string {
 	var text strings.Builder
 	if broker, err := c.Ping(ctx); err == nil && broker.StatisticsDisabled {
@@ -105,19 +107,19 @@ func (c *Client) missingEvidence(ctx context.Context) string {
 		fmt.Fprintf(&text, "RabbitMQ reported no new count within %s. Check that the queue has a leader, and check the broker's quorum_tick_interval", c.countWait)
 	}
 	if c.amqp == nil {
-		c.beside.turn <- struct{}{}
-		defer release(c.beside.turn, 1)
+		c.discovery.lock <- struct{}{}
+		defer release(c.discovery.lock, 1)
 	}
-	if c.amqp == nil && c.beside.usable() == nil {
+	if c.amqp == nil && c.discovery.usable() == nil {
 		fmt.Fprintf(&text, ". An exact count needs AMQP, which is not available on the management API's host (%s): "+
-			"set the provider's rabbitmq.amqp_endpoints", c.beside.why)
+			"set the provider's rabbitmq.amqp_endpoints", c.discovery.why)
 	} else {
 		text.WriteString(". AMQP counts only ready messages: stop the queue's consumers, which may have unacknowledged ones")
 	}
 	return text.String()
 }
 
-// emptied are the queues that this client has shown to be empty when it deleted others.
+// emptied records the queues that this client proved empty while it deleted other queues.
 type emptied struct {
 	mu     sync.Mutex
 	queues map[queueAt]bool
@@ -151,7 +153,7 @@ func (c *Client) provenWithoutCount(
 	if !own.exists || own.consumers > 0 {
 		return false, nil
 	}
-	hides, err := c.hides(ctx, vhost, d, read)
+	hides, err := c.mayHideMessages(ctx, vhost, d, read)
 	return !hides, err
 }
 
@@ -186,13 +188,13 @@ func (v *View) Unprovable(ctx context.Context, vhost string, queues []string) (n
 	return names, why, nil
 }
 
-// hides reports whether a quorum queue may hold messages although none is ready and no consumer has any: those that wait to
-// be delivered again (4.3), and those that are to be dead-lettered at least once and find no target. The total alone has
-// them. A queue that was empty when this run deleted its target has none from before.
-func (c *Client) hides(ctx context.Context, vhost string, d depth, read map[string]depth) (bool, error) {
+// mayHideMessages reports whether a quorum queue may hold messages that are neither ready nor unacked: delayed
+// redeliveries (4.3), and unroutable at-least-once dead letters. Only the total counts them. A queue that was empty
+// when this run deleted its dead-letter target has no earlier dead letters.
+func (c *Client) mayHideMessages(ctx context.Context, vhost string, d depth, read map[string]depth) (bool, error) {
 	live, err := c.queueUnlessRead(ctx, vhost, d.Queue, d.live)
 	if err != nil {
-		return false, gone(err)
+		return false, ignoreNotFound(err)
 	}
 	policies, err := c.view.Policies(ctx, vhost)
 	if err != nil {
@@ -221,7 +223,7 @@ func (c *Client) queueUnlessRead(ctx context.Context, vhost, name string, read L
 	return c.Queue(ctx, vhost, name)
 }
 
-// deadLettersArrive reports whether what a queue dead-letters surely finds a queue that takes it.
+// deadLettersArrive reports whether a queue's dead letters are certain to reach a queue that accepts them.
 func (c *Client) deadLettersArrive(
 	ctx context.Context, vhost string, q LiveQueue, policies []rmqtopology.Policy, read map[string]depth,
 ) (bool, error) {
@@ -231,19 +233,20 @@ func (c *Client) deadLettersArrive(
 	case err != nil:
 		return false, err
 	case !dead:
-		return true, nil // it drops them
+		return true, nil // the queue drops its dead letters
 	case route.KeepsKey:
 		return false, nil
 	}
 	targets := []string{route.Key}
 	if route.Exchange != "" {
-		if targets, err = c.boundQueues(ctx, vhost, route); err != nil {
+		targets, err = c.boundQueues(ctx, vhost, route)
+		if err != nil {
 			return false, err
 		}
 	}
 	for _, name := range targets {
 		target, err := c.queueUnlessRead(ctx, vhost, name, read[name].live)
-		if gone(err) != nil {
+		if ignoreNotFound(err) != nil {
 			return false, err
 		}
 		capacity := (rmqtopology.Queue{Name: name, Type: target.Type, Arguments: target.Arguments}).Capacity(policies)
@@ -254,11 +257,11 @@ func (c *Client) deadLettersArrive(
 	return false, nil
 }
 
-// boundQueues are the queues to which an exchange sends what comes with the route's key.
+// boundQueues returns the queues to which the route's exchange routes its key.
 func (c *Client) boundQueues(ctx context.Context, vhost string, route routes.Route) ([]string, error) {
 	exchange, err := c.Exchange(ctx, vhost, route.Exchange)
 	if err != nil {
-		return nil, gone(err)
+		return nil, ignoreNotFound(err)
 	}
 	bindings, err := c.BindingsFrom(ctx, vhost, route.Exchange)
 	one := routes.VHost{Exchanges: []routes.Exchange{{Name: exchange.Name, Type: exchange.Type}}, Bindings: bindings}

@@ -43,7 +43,7 @@ func (w wireExchange) live() LiveExchange {
 	}
 }
 
-// Exchange reads one exchange. One that is not there is [ErrNotFound].
+// Exchange reads one exchange. A missing exchange is [ErrNotFound].
 func (c *Client) Exchange(ctx context.Context, vhost, name string) (LiveExchange, error) {
 	x := c.newCall(ctx, opRead, exchangeObject(name), vhost)
 	got, err := get[wireExchange](x, query("columns", columnsExchange), "exchanges", vhost, name)
@@ -51,7 +51,7 @@ func (c *Client) Exchange(ctx context.Context, vhost, name string) (LiveExchange
 		return LiveExchange{}, err
 	}
 	if got.Name != name || got.VHost != vhost {
-		return LiveExchange{}, x.somethingElse(got.Name, got.VHost)
+		return LiveExchange{}, x.wrongObject(got.Name, got.VHost)
 	}
 	c.sawVHost(x.answer.endpoint, vhost)
 	return got.live(), nil
@@ -73,14 +73,14 @@ func (c *Client) listExchanges(ctx context.Context, vhost string) ([]LiveExchang
 	return out, nil
 }
 
-// CreateExchange is [Client.DeclareExchange] for those who need not know whether the exchange was there before.
+// CreateExchange is [Client.DeclareExchange] for callers that need not know whether the exchange was there before.
 func (c *Client) CreateExchange(ctx context.Context, vhost string, e LiveExchange) error {
 	_, err := c.DeclareExchange(ctx, vhost, e)
 	return err
 }
 
-// DeclareExchange creates an exchange; one that exists and is the same is fine. One that differs is an
-// [*InequivalentError]. It waits for other writes of this client to the same exchange.
+// DeclareExchange creates an exchange, unless an equivalent exchange exists. It returns an [*InequivalentError] if the
+// existing exchange differs. It waits for other writes of this client to the same exchange.
 func (c *Client) DeclareExchange(ctx context.Context, vhost string, e LiveExchange) (Outcome, error) {
 	if e.Name == "" {
 		return Unknown, fmt.Errorf("cannot create the default exchange in vhost %q: it always exists", vhost)
@@ -110,14 +110,14 @@ func (c *Client) DeclareExchange(ctx context.Context, vhost string, e LiveExchan
 	return x.outcome(err), err
 }
 
-// DeleteExchange deletes an exchange whatever it is used for; one that is gone is fine.
+// DeleteExchange deletes an exchange even if it is in use. The exchange may be gone already.
 func (c *Client) DeleteExchange(ctx context.Context, vhost, name string) error {
 	unlock, err := c.exchanges.write(ctx, vhost, name)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	return gone(c.deleteExchange(ctx, vhost, name, false))
+	return ignoreNotFound(c.deleteExchange(ctx, vhost, name, false))
 }
 
 func (c *Client) deleteExchange(ctx context.Context, vhost, name string, ifUnused bool) error {

@@ -29,7 +29,7 @@ func (v *View) Held(ctx context.Context, vhost string, queues []string) (held []
 		if n := ready[d.Queue].messages; n > 0 {
 			d.setReady(n)
 		} else if d.Known && d.Total > 0 {
-			list, _, err := at.counts.get(ctx, everything)
+			list, _, err := at.counts.get(ctx, onlyKey)
 			if err != nil {
 				return nil, err
 			}
@@ -51,11 +51,12 @@ func (v *View) Held(ctx context.Context, vhost string, queues []string) (held []
 	return held, errors.Join(err, failed)
 }
 
-// Consumers that keep up leave no ready message at some moment within backlogWait. It covers a quorum queue's tick.
+// If consumers keep up, the ready count reaches 0 at some moment within backlogWait. The wait is longer than a quorum
+// queue's counting interval.
 const backlogWait, backlogPoll = 6 * time.Second, 250 * time.Millisecond
 
-// Backlog returns the queues whose messages wait for a consumer or a dead-letter target. Running messages and waiting
-// retries are no backlog.
+// Backlog returns the queues whose messages wait for a consumer or a dead-letter target. Unacked messages and delayed
+// retries do not count.
 func (v *View) Backlog(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
 	for end := time.Now().Add(backlogWait); ; {
 		exact, failed := v.c.exactDepths(ctx, vhost, queues)
@@ -117,16 +118,18 @@ func (c *Client) ConsumerCount(ctx context.Context, vhost, queue string) (int, e
 		return exact[queue].consumers, err
 	}
 	live, err := c.Queue(ctx, vhost, queue)
-	return max(live.Consumers, len(live.Subscribed)), gone(err)
+	return max(live.Consumers, len(live.Subscribed)), ignoreNotFound(err)
 }
 
-// exactAsker counts queues over AMQP until it reaches its limit or fails.
-type exactAsker struct {
+// exactCounter counts queues over AMQP until it reaches its limit or fails.
+type exactCounter struct {
 	mu   sync.Mutex
 	left int
 }
 
-func (a *exactAsker) ask(ctx context.Context, c *Client, vhost string, queues []string) (map[string]amqpDepth, error) {
+func (a *exactCounter) ask(
+	ctx context.Context, c *Client, vhost string, queues []string,
+) (map[string]amqpDepth, error) {
 	a.mu.Lock() // callers share one connection
 	defer a.mu.Unlock()
 	if a.left < len(queues) {

@@ -64,7 +64,7 @@ func reply(w http.ResponseWriter, status int, body string) {
 
 const objectNotFound = `{"error":"Object Not Found","reason":"Not Found"}`
 
-// readableVHost answers the question whether vhost "v" is readable, and reports whether it was that.
+// readableVHost answers the request that checks whether vhost "v" is readable, and reports whether r was that request.
 func readableVHost(w http.ResponseWriter, r *http.Request) bool {
 	if r.Method != http.MethodGet || r.URL.Path != "/api/exchanges/v/amq.direct" {
 		return false
@@ -75,7 +75,7 @@ func readableVHost(w http.ResponseWriter, r *http.Request) bool {
 
 const queueJSON = `{"name":"q","vhost":"v","type":"quorum","durable":true,"auto_delete":false,"exclusive":false,"arguments":{"x-queue-type":"quorum","x-message-ttl":9007199254740993}}`
 
-// newClient makes a client of servers that never waits between tries, and counts how often it would have.
+// newClient returns a client that records its pauses between tries instead of waiting.
 func newClient(t *testing.T, change func(*Config), endpoints ...string) (*Client, *[]time.Duration) {
 	t.Helper()
 	cfg := Config{Endpoints: endpoints, Username: testUser, Password: testPassword, RequestTimeout: 5 * time.Second}
@@ -98,7 +98,7 @@ func newClient(t *testing.T, change func(*Config), endpoints ...string) (*Client
 	return c, waits
 }
 
-// live is a client of the real broker and a vhost of its own.
+// live returns a client of the real broker, and a new vhost.
 func live(t *testing.T, change func(*Config)) (*Client, *rmqtest.Broker, string) {
 	t.Helper()
 	b := rmqtest.Shared(t)
@@ -127,7 +127,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// makeQueue creates a queue with the arguments and what its type needs.
+// makeQueue creates a queue with args and the arguments that its type needs.
 func makeQueue(t *testing.T, c *Client, vhost, name string, kind topology.QueueType, args topology.Arguments) {
 	t.Helper()
 	all := topology.Arguments{rmqtopology.ArgQueueType: string(kind)}

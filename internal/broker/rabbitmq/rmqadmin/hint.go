@@ -15,7 +15,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// connectionHint says what a failed connection usually means; "" where its own text says it all.
+// connectionHint returns the likely cause of a failed connection, or "" if the error needs no hint.
 func connectionHint(err error) string {
 	var (
 		authority x509.UnknownAuthorityError
@@ -70,7 +70,7 @@ func permanentFailure(err error) bool {
 		proxyWantsCredentials(err)
 }
 
-// proxyWantsCredentials tells what net/http makes of a proxy's 407 to CONNECT.
+// proxyWantsCredentials recognises net/http's error for a proxy's 407 to CONNECT.
 func proxyWantsCredentials(err error) bool {
 	return err.Error() == http.StatusText(http.StatusProxyAuthRequired)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // A quorum queue without a leader looks healthy: RabbitMQ lists it as running, and a passive declare counts 0 messages.
-// It may be recovering, with all its messages. Or its declaration was cut off, and it will never take one.
+// It may be recovering, with all its messages. Or its declaration was cut off, and it will never accept a message.
 
 // leaderWait is how long a quorum queue may take to answer.
 const leaderWait = 10 * time.Second
@@ -31,7 +31,7 @@ func (e *NoLeaderError) Error() string {
 func (c *Client) RequireLeaders(ctx context.Context, vhost string, queues ...string) error {
 	for _, name := range queues {
 		q, err := c.queue(ctx, vhost, name)
-		if gone(err) != nil {
+		if ignoreNotFound(err) != nil {
 			return err
 		}
 		// Only a leader reports reductions. Counts of 0 may be left from a deleted queue of the same name.
@@ -64,9 +64,9 @@ func (c *Client) DeleteHalfDeclared(ctx context.Context, vhost, queue string) (d
 	return true, c.DeleteQueue(ctx, vhost, queue)
 }
 
-// leaderHasNone reports whether a quorum queue's leader confirms that no message is ready. It prefers the open AMQP
-// connection, because the management API opens a connection for each basic.get.
-func (c *Client) leaderHasNone(ctx context.Context, vhost, queue string) (bool, error) {
+// leaderConfirmsEmpty reports whether a quorum queue's leader confirms that no message is ready. It prefers the open
+// AMQP connection, because the management API opens a connection for each basic.get.
+func (c *Client) leaderConfirmsEmpty(ctx context.Context, vhost, queue string) (bool, error) {
 	link := c.amqp
 	if link == nil {
 		link, _ = c.findAMQP(ctx) // the management API can answer too

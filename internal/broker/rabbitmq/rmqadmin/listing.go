@@ -12,24 +12,26 @@ import (
 const (
 	// pageSize is the largest that RabbitMQ allows.
 	pageSize = 500
-	// pageAbove is how many objects of a vhost are still read in one answer. The broker sorts the whole list for every
-	// page, so that paging is slower; it keeps the answers of very large vhosts under time and size limits.
+	// pageAbove is the largest number of objects that are read without paging. The broker sorts the whole list for
+	// every page, so that paging is slower; it keeps the answers of very large vhosts under time and size limits.
 	pageAbove = 50_000
-	// pageTries is how often paging starts again because the number of objects changed under it, before everything is
-	// read in one answer after all.
+	// pageTries is how often paging is tried while the number of objects keeps changing. After that, the list is read
+	// without paging.
 	pageTries = 3
 )
 
-// listing reads all objects of a kind in a vhost: one request where the broker has few, or this is the second list; else
-// two where there are many (the first tells how many), and pages where there are very many. RabbitMQ pages queues and
-// exchanges. Bindings, consumers and policies it does not: page and page_size change nothing of what it answers (3.10, 4.0
-// and 4.3), so that these come in one answer, whatever its size.
+// listing reads all objects of a kind in a vhost. It takes one request if the broker has few objects, or if an earlier
+// read showed the list's size. Otherwise the first page shows the size: a long list then takes one more request, and a
+// very long list is paged.
+//
+// RabbitMQ pages queues and exchanges. It ignores page and page_size for bindings, consumers and policies (3.10, 4.0
+// and 4.3), so those lists come in one response of any size.
 type listing[T any] struct {
 	c *Client
 	// kind is "queues" or "exchanges".
 	kind, vhost string
 	params      url.Values
-	// total is how many of the kind the user can see in all vhosts; 0 where the broker did not say.
+	// total is how many of the kind the user can see in all vhosts; 0 if the broker did not say.
 	total func(Broker) int
 }
 
@@ -69,8 +71,8 @@ func (l listing[T]) atOnce(ctx context.Context) ([]T, error) {
 	return get[[]T](l.call(ctx), l.params, l.kind, l.vhost)
 }
 
-// byPage reads page after page. An object that is deleted meanwhile moves its successors to an earlier page, so that one
-// of them may be missed: when the total changed, or the page is not there any more (400), the pages are not believed.
+// byPage reads page after page. An object that is deleted meanwhile moves its successors to an earlier page, so that
+// one of them may be missed. So byPage starts again if the total changes or a page no longer exists (400).
 func (l listing[T]) byPage(ctx context.Context, first page[T]) ([]T, error) {
 	for range pageTries {
 		all := make([]T, 0, first.TotalCount)
@@ -87,7 +89,8 @@ func (l listing[T]) byPage(ctx context.Context, first page[T]) ([]T, error) {
 			if err != nil && !outOfRange {
 				return nil, err
 			}
-			if steady = !outOfRange && at.TotalCount == first.TotalCount; !steady {
+			steady = !outOfRange && at.TotalCount == first.TotalCount
+			if !steady {
 				break
 			}
 		}
@@ -95,7 +98,8 @@ func (l listing[T]) byPage(ctx context.Context, first page[T]) ([]T, error) {
 			return all, nil
 		}
 		var err error
-		if first, err = l.page(ctx, 1); err != nil {
+		first, err = l.page(ctx, 1)
+		if err != nil {
 			return nil, err
 		}
 	}

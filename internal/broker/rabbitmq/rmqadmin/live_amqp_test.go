@@ -24,7 +24,7 @@ func TestLiveExactDepths(t *testing.T) {
 		makeQueue(t, c, vhost, string(kind), kind, nil)
 		rmqtest.Publish(t, b, vhost, "", string(kind), amqp091.Publishing{}, amqp091.Publishing{})
 	}
-	// A queue that is missing closes the channel; the next question gets another.
+	// A missing queue closes the channel, so the next declare opens a new channel.
 	got, err := c.amqp.depths(t.Context(), vhost, []string{"none", "classic", "none either", "quorum"})
 	must(t, err)
 	for name, want := range map[string]amqpDepth{"none": {}, "none either": {}, "classic": {exists: true, messages: 2}, "quorum": {exists: true, messages: 2}} {
@@ -68,7 +68,7 @@ func TestLiveAMQPConnectionIsReplaced(t *testing.T) {
 	}
 	must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
 	c.Close()
-	must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"}))) // closing is not the end
+	must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"}))) // it reconnects after a close
 }
 
 func TestLiveAMQPFailover(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// allScopes are those of a token that may do what the provider does.
+// allScopes are the token scopes that the provider needs.
 var allScopes = []string{"tag:management", "configure:*/*", "write:*/*", "read:*/*"}
 
 func TestLiveToken(t *testing.T) {
@@ -71,7 +71,7 @@ func TestLiveToken(t *testing.T) {
 	}
 }
 
-// TestLiveTokenIsRenewed has a token expire and another one take its place, in requests and on a connection that is open.
+// TestLiveTokenIsRenewed replaces an expired token, both for HTTP requests and with an open AMQP connection.
 func TestLiveTokenIsRenewed(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
@@ -144,7 +144,7 @@ func TestLiveExternal(t *testing.T) {
 		return second(c.amqp.depths(t.Context(), vhost, []string{"q"}))
 	}
 	mine := &tls.Config{RootCAs: ca.pool(), Certificates: []tls.Certificate{ca.issue("", time.Now().Add(time.Hour))}}
-	// The certificate's CN is "test": its user is not there yet, then without permissions, and then may read.
+	// The certificate's CN is "test". That user is first missing, then has no permissions, and then may read.
 	if err := as(mine, b.SecureAddress()); err == nil || !strings.Contains(err.Error(), "no user with the name in the client certificate") {
 		t.Errorf("a user that is not there: %v", err)
 	}
@@ -165,8 +165,8 @@ func TestLiveExternal(t *testing.T) {
 	}
 }
 
-// TestLiveManagementKnowsNoCertificates is what the documentation says of auth_mechanism: the management API checks a
-// client's certificate and takes nobody's name from it, on every version.
+// TestLiveManagementKnowsNoCertificates confirms the documentation of auth_mechanism: on every version, the management
+// API verifies a client certificate but takes no user name from it.
 func TestLiveManagementKnowsNoCertificates(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()

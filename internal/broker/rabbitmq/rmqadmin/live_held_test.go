@@ -14,7 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// TestLiveHeld: a plan may refuse what holds a message, and not what was drained just before it began.
+// TestLiveHeld: a plan may refuse a queue that holds a message, but not a queue that was just drained.
 func TestLiveHeld(t *testing.T) {
 	eachWay(t, func(t *testing.T, c *Client, b *rmqtest.Broker, vhost string) {
 		queues := []string{"classic", "quorum", "none"}
@@ -44,7 +44,8 @@ func TestLiveHeld(t *testing.T) {
 	})
 }
 
-// TestLiveHeldWithoutItsAMQPEndpoint: a plan goes by counts then, and tries the endpoint for its first question alone.
+// TestLiveHeldWithoutItsAMQPEndpoint: a plan tries the endpoint only once, and falls back on the management API's
+// counts.
 func TestLiveHeldWithoutItsAMQPEndpoint(t *testing.T) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -81,7 +82,7 @@ func TestLiveHeldWithoutItsAMQPEndpoint(t *testing.T) {
 	}
 }
 
-// TestLiveTrials leave nothing behind, whatever RabbitMQ says.
+// TestLiveTrials: trial declarations leave nothing behind, whether or not RabbitMQ accepts them.
 func TestLiveTrials(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)

@@ -14,7 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// awkward are names that any layer in between may get wrong.
+// awkward are names that a layer between the client and the broker may mishandle.
 var awkward = []string{
 	"plain", "a b", " lead", "trail ", "a/b", "/", "a//b", "%2F", "100%", "a@b", "a#b", "a?b=c&d", "a;b", "a+b", "a:b",
 	`a"b`, "a'b", `a\b`, "ünïcödé", "日本", "€/x", "a.b", "...", "*", "#", "(a)", "[a]", "<a>", "a,b", "a|b", "a`b", "a^b", "{a}", "a$b", "a!b", "tab\t", "a\x7fb",
@@ -61,7 +61,8 @@ func TestLiveNamesRoundTrip(t *testing.T) {
 				must(t, c.Unbind(ctx, vhost, b))
 				must(t, c.Unbind(ctx, vhost, e2e))
 			}
-			if from, _, err = c.ExchangeBindings(ctx, vhost, exchange); err != nil || len(from) != 0 {
+			from, _, err = c.ExchangeBindings(ctx, vhost, exchange)
+			if err != nil || len(from) != 0 {
 				t.Fatalf("bindings that are left: %+v, %v", from, err)
 			}
 			for range 2 {

@@ -102,7 +102,7 @@ func TestLivePermissions(t *testing.T) {
 			cfg.Username, cfg.Password = user, password
 		})
 		_, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
-		// 4.3 refuses the question (it wants a permission on the queue), 3.10 the deletion.
+		// 4.3 refuses the passive declare, which needs a permission on the queue. 3.10 refuses the deletion.
 		if err == nil || !exists(t, admin, vhost, "q") {
 			t.Error("deleted")
 		}

@@ -27,7 +27,7 @@ func TestLivePointingAt(t *testing.T) {
 		makeExchange(t, c, vhost, name, kind)
 	}
 	must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{Name: "falls-through", Type: "direct", Durable: true, Arguments: topology.Arguments{"alternate-exchange": "fanout"}}))
-	makeQueue(t, c, vhost, "dlq", rmqtopology.Classic, deadLettersTo("", "dlq")) // pointing at itself is nobody's business
+	makeQueue(t, c, vhost, "dlq", rmqtopology.Classic, deadLettersTo("", "dlq")) // a route to itself does not count
 	bind(t, c, vhost, bindingTo("direct", "dlq", "hit"), bindingTo("topic", "dlq", "a.*.#"), bindingTo("fanout", "dlq", ""), bindingTo("headers", "dlq", "whatever"),
 		rmqtopology.Binding{Source: "front", Destination: "direct", DestinationType: "exchange", RoutingKey: "hit"},
 		rmqtopology.Binding{Source: "front", Destination: "direct", DestinationType: "exchange", RoutingKey: "miss"},

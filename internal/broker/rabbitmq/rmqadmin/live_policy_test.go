@@ -15,7 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// What is said of a pattern that Go cannot read is what the broker does, or that it is not known.
+// If Go cannot parse a pattern, the match result must agree with the broker or be unknown.
 func TestLivePatternsThatGoCannotRead(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
@@ -51,7 +51,7 @@ func TestLivePolicies(t *testing.T) {
 		q := rmqtopology.Queue{Name: name, Type: rmqtopology.Quorum, Arguments: topology.Arguments{rmqtopology.ArgQueueType: "quorum", rmqtopology.ArgMaxLength: int64(5), rmqtopology.ArgDeliveryLimit: int64(7)}}.ViaPolicy()
 		must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
 		must(t, c.CreateQueue(t.Context(), vhost, q))
-		// What the broker says applies is the policy, whatever characters are in the name.
+		// The broker reports that the policy applies, whatever characters are in the name.
 		queues, err := c.Queues(t.Context(), vhost)
 		must(t, err)
 		at := slices.IndexFunc(queues, func(l LiveQueue) bool { return l.Name == name })
@@ -93,7 +93,7 @@ func TestLivePolicies(t *testing.T) {
 	}
 }
 
-// TestLivePoliciesOfAView: a write changes what a view knows, and takes no list.
+// TestLivePoliciesOfAView: a write updates the view without listing the policies again.
 func TestLivePoliciesOfAView(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
@@ -130,7 +130,7 @@ func TestLivePoliciesOfAView(t *testing.T) {
 	if n := c.Requests() - before; n > 6 { // five writes, and whether the vhost is readable
 		t.Errorf("it took %d requests", n)
 	}
-	// After a write that failed it is read again.
+	// After a failed write, the list is read again.
 	if err := c.PutPolicy(t.Context(), vhost, rmqtopology.Policy{Name: "c", Pattern: "c", ApplyTo: "queues", Definition: topology.Arguments{"made-up": int64(1)}}); err == nil {
 		t.Error("a policy that the broker does not know is made")
 	}
@@ -141,7 +141,7 @@ func TestLivePoliciesOfAView(t *testing.T) {
 	}
 }
 
-// TestLiveDeadLetterRoutesOfOwnPolicies: a queue that is pointed at by a policy is pointed at.
+// TestLiveDeadLetterRoutesOfOwnPolicies: a dead-letter route that a policy sets counts too.
 func TestLiveDeadLetterRoutesOfOwnPolicies(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)

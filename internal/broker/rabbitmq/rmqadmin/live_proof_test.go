@@ -17,7 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// TestLiveSafeDeleteWhenCountsAreOld: operators raise the interval at which quorum queues count, and no API tells.
+// TestLiveSafeDeleteWhenCountsAreOld: operators raise the interval at which quorum queues count, and no API reports it.
 func TestLiveSafeDeleteWhenCountsAreOld(t *testing.T) {
 	t.Parallel()
 	b := rmqtest.Dedicated(t, rmqtest.Options{DefaultStatistics: true, Settings: []string{"quorum_tick_interval 20000"}})
@@ -50,7 +50,7 @@ func TestLiveSafeDeleteWhenCountsAreOld(t *testing.T) {
 	}
 }
 
-// deleteWithoutNewCounts: an exact count is there at once, at the configured AMQP endpoint and beside the management API.
+// deleteWithoutNewCounts: an exact count needs no wait, with a configured or a discovered AMQP endpoint.
 func deleteWithoutNewCounts(t *testing.T, b *rmqtest.Broker) {
 	t.Parallel()
 	for name, change := range map[string]func(*Config){"configured": withAMQP(t, b), "found": nil} {
@@ -71,7 +71,7 @@ func deleteWithoutNewCounts(t *testing.T, b *rmqtest.Broker) {
 	}
 }
 
-// TestLiveSafeDeleteWithoutStatistics: then no count is known to be new, and only an exact one is evidence.
+// TestLiveSafeDeleteWithoutStatistics: no count is known to be new, so only an exact count is evidence.
 func TestLiveSafeDeleteWithoutStatistics(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
@@ -130,21 +130,22 @@ func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 
 	wrong := newAMQPDepths(c.cfg, []*url.URL{{Scheme: "amqp", Host: other.Address()}})
-	about, err := liveClient(t, other, as).Ping(t.Context())
+	vhostList, err := liveClient(t, other, as).Ping(t.Context())
 	must(t, err)
-	wrong.found = &foundAMQP{timeout: time.Minute, cluster: about.ClusterName, verify: c.sameBroker}
-	c.beside.sought, c.beside.depths = true, wrong
+	wrong.found = &discoveredAMQP{timeout: time.Minute, cluster: vhostList.ClusterName, verify: c.sameBroker}
+	c.discovery.searched, c.discovery.depths = true, wrong
 	if exact, err := c.exactDepths(t.Context(), vhost, []string{"q"}); exact != nil || err != nil {
 		t.Errorf("the wrong broker was believed: %+v, %v", exact, err)
 	}
-	if !strings.Contains(c.beside.why, "reach different brokers") {
-		t.Error(c.beside.why)
+	if !strings.Contains(c.discovery.why, "reach different brokers") {
+		t.Error(c.discovery.why)
 	}
 	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
 	_ = wantRefused(t, result, err, "q")
 }
 
-// TestSilentPortIsGivenUpOnce: something takes connections and says nothing, and several deletions ask at the same time.
+// TestSilentPortIsGivenUpOnce: a port accepts connections but never answers, and several deletions ask at the same
+// time.
 func TestSilentPortIsGivenUpOnce(t *testing.T) {
 	t.Parallel()
 	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -153,8 +154,8 @@ func TestSilentPortIsGivenUpOnce(t *testing.T) {
 	c, _ := newClient(t, nil, "http://"+silent.Addr().String())
 	const timeout = time.Second
 	depths := newAMQPDepths(c.cfg, []*url.URL{{Scheme: "amqp", Host: silent.Addr().String()}})
-	depths.cfg.MaxRetries, depths.found = 0, &foundAMQP{timeout: timeout}
-	c.beside.sought, c.beside.depths = true, depths
+	depths.cfg.MaxRetries, depths.found = 0, &discoveredAMQP{timeout: timeout}
+	c.discovery.searched, c.discovery.depths = true, depths
 	begun := time.Now()
 	var wg sync.WaitGroup
 	for range 10 {
@@ -170,7 +171,7 @@ func TestSilentPortIsGivenUpOnce(t *testing.T) {
 	}
 }
 
-// TestEndpointsBeside: credentials go to no other host, and not in clear text where they do not for the management API.
+// TestEndpointsBeside: credentials go to no other host, and AMQP uses TLS if the management API does.
 func TestEndpointsBeside(t *testing.T) {
 	t.Parallel()
 	both := []listener{{"amqp", 5672}, {"amqp", 5672}, {"amqp/ssl", 5671}, {"http", 15672}}
@@ -194,7 +195,7 @@ func TestEndpointsBeside(t *testing.T) {
 			t.Parallel()
 			c, _ := newClient(t, test.change, test.endpoint)
 			c.broker = &Broker{listeners: test.listeners}
-			found, why := c.endpointsBeside(t.Context())
+			found, why := c.discoverEndpoints(t.Context())
 			if got := fmt.Sprint(found); got != test.want || len(found) == 0 && why == "" {
 				t.Errorf("%s (%s), want %s", got, why, test.want)
 			}

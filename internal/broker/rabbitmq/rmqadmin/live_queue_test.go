@@ -69,7 +69,7 @@ func TestLiveQueue(t *testing.T) {
 	}
 }
 
-// TestLiveListsThatAreNotPaged: the reason why a [listing] is of queues and exchanges alone.
+// TestLiveListsThatAreNotPaged shows why [listing] is used only for queues and exchanges.
 func TestLiveListsThatAreNotPaged(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
@@ -128,7 +128,7 @@ func TestLiveManyExchanges(t *testing.T) {
 	check("told how many there are", told, 1)
 }
 
-// TestPagesThatChangeAreReadAgain: what was deleted meanwhile takes others from their page, or the last page away.
+// TestPagesThatChangeAreReadAgain: a concurrent deletion moves objects to another page, or removes the last page.
 func TestPagesThatChangeAreReadAgain(t *testing.T) {
 	t.Parallel()
 	for name, second := range map[string]http.HandlerFunc{
@@ -221,7 +221,7 @@ func TestLiveManyQueues(t *testing.T) {
 	}
 }
 
-// TestLiveDelayedRetries: a message that waits to be redelivered is in the total alone.
+// TestLiveDelayedRetries: a message that waits to be redelivered is counted only in the total.
 func TestLiveDelayedRetries(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)

@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// TestLiveRecreateTellsConsumers: a consumer whose queue is deleted and made again at once learns of it, and does not wait for
-// ever at a queue that is not the one it subscribed to.
+// TestLiveRecreateTellsConsumers: a consumer is notified if its queue is deleted and recreated at once. It does not
+// wait for ever on the new queue.
 func TestLiveRecreateTellsConsumers(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)

@@ -29,10 +29,12 @@ func withAMQP(t *testing.T, b *rmqtest.Broker) func(*Config) {
 	return func(cfg *Config) { cfg.AMQPEndpoints = []string{"amqp://" + u.Host} }
 }
 
-// withoutAMQP has a client do with what the management API tells.
-func withoutAMQP(c *Client) { c.beside.sought, c.beside.why = true, "there is none in this test" }
+// withoutAMQP restricts a client to the management API.
+func withoutAMQP(c *Client) {
+	c.discovery.searched, c.discovery.why = true, "there is none in this test"
+}
 
-// keepsDeadLetters are the arguments of a queue that keeps what finds no target.
+// keepsDeadLetters returns the arguments of a queue that keeps unroutable dead letters.
 func keepsDeadLetters(target string) topology.Arguments {
 	return topology.Arguments{
 		rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: target,
@@ -40,7 +42,7 @@ func keepsDeadLetters(target string) topology.Arguments {
 	}
 }
 
-// eachWay runs a test without AMQP, with it beside the management API, and with AMQP endpoints, in vhosts of their own.
+// eachWay runs a test without AMQP, with discovered AMQP, and with configured AMQP endpoints, each in its own vhost.
 func eachWay(t *testing.T, test func(t *testing.T, c *Client, b *rmqtest.Broker, vhost string)) {
 	t.Parallel()
 	b := rmqtest.Shared(t)
@@ -117,14 +119,14 @@ func TestLiveSafeDeleteEmpty(t *testing.T) {
 		if exists(t, c, vhost, "classic") || exists(t, c, vhost, "quorum") || !exists(t, c, vhost, "kept") {
 			t.Error("the wrong queues are left")
 		}
-		wantBindings(t, c, vhost, "kept") // it was asked for, and nothing was refused
+		wantBindings(t, c, vhost, "kept") // unbound as requested, because nothing was refused
 	})
 }
 
 // TestLiveSafeDeleteJustPublished: the statistics do not know the message yet.
 func TestLiveSafeDeleteJustPublished(t *testing.T) { eachWay(t, deleteJustPublished) }
 
-// TestLiveSafeDeleteAtDefaultIntervals: a broker that nobody has configured counts every 5 s.
+// TestLiveSafeDeleteAtDefaultIntervals: a broker with default settings counts every 5 s.
 func TestLiveSafeDeleteAtDefaultIntervals(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
@@ -163,7 +165,7 @@ func deleteJustPublished(t *testing.T, c *Client, b *rmqtest.Broker, vhost strin
 			if got := rmqtest.Drain(t, b, vhost, queue); len(got) != 1 {
 				t.Errorf("%d messages are left", len(got))
 			}
-			// Drained a moment ago: old counts that still say 1 are no refusal.
+			// The queue was just drained. Stale counts of 1 must not cause a refusal.
 			result, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []rmqtopology.Binding{own}})
 			if err != nil || len(result.Deleted) != 1 {
 				t.Errorf("after draining: %+v, %v", result, err)
@@ -285,13 +287,14 @@ func TestLiveSafeDeletePointedAt(t *testing.T) {
 	}
 	wantBindings(t, c, vhost, "dlq", own)
 	request.Queues = []string{"work", "dlq"}
-	if result, err = c.SafeDelete(t.Context(), request); err != nil || len(result.Deleted) != 2 {
+	result, err = c.SafeDelete(t.Context(), request)
+	if err != nil || len(result.Deleted) != 2 {
 		t.Errorf("both at once: %+v, %v", result, err)
 	}
 }
 
-// TestLiveFreshQueue: a quorum queue has no counts until the broker next takes statistics. That may be at once, and then
-// another queue shows it.
+// TestLiveFreshQueue: a quorum queue has no counts until the broker next takes statistics. If that happens at once, the
+// test tries another queue.
 func TestLiveFreshQueue(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)

@@ -75,7 +75,7 @@ func deleteTogether(t *testing.T, c *Client, vhost string, n, exchanges int) {
 		})
 	}
 	wg.Wait()
-	if took := time.Since(start); took > 30*time.Second { // one waits 10 s at most
+	if took := time.Since(start); took > 30*time.Second { // a single deletion waits 10 s at most
 		t.Errorf("they took %s: they did not wait together", took)
 	}
 }
@@ -151,7 +151,7 @@ func TestLiveLeaderKeepsALateMessage(t *testing.T) {
 	_, err := c.exactDepths(t.Context(), vhost, []string{"q"}) // opens the connection
 	must(t, err)
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
-	if empty, err := c.leaderHasNone(t.Context(), vhost, "q"); empty || err != nil {
+	if empty, err := c.leaderConfirmsEmpty(t.Context(), vhost, "q"); empty || err != nil {
 		t.Errorf("empty: %t, %v", empty, err)
 	}
 	rmqtest.WaitFor(t, func() (bool, string) { return rmqtest.Depth(t, b, vhost, "q") == 1, "it is not requeued" })

@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// TestLiveViewTakesTheManagementTagAlone: what plans look at is open to who may use the management API at all.
+// TestLiveViewTakesTheManagementTagAlone: every user of the management API may read all that a plan needs.
 func TestLiveViewTakesTheManagementTagAlone(t *testing.T) {
 	t.Parallel()
 	admin, b, vhost := live(t, nil)
@@ -42,9 +42,9 @@ func TestLiveViewTakesTheManagementTagAlone(t *testing.T) {
 	}
 	// The broker knows of a consumer before it knows its connection.
 	awaitConsumer(admin, func(c Consumer) bool { return c.Tag == "someone" && c.Connection != "" })
-	// A user who sees no connections sees how many there are.
+	// A user who may not see connections still gets the number of consumers.
 	awaitConsumer(as(t, b, user, password), func(c Consumer) bool { return c.Tag == "" })
-	// What is read of a queue by itself tells everybody.
+	// Reading a single queue shows its consumers to every user.
 	for _, c := range []*Client{as(t, b, user, password), liveClient(t, b, nil)} {
 		got, err := c.View().Consumers(t.Context(), vhost, "q")
 		if err != nil || len(got) != 1 || got[0].Queue != "q" || got[0].Tag != "someone" || got[0].Connection == "" {
@@ -54,9 +54,9 @@ func TestLiveViewTakesTheManagementTagAlone(t *testing.T) {
 			t.Errorf("%d requests for the consumers of one queue, want 1", n)
 		}
 	}
-	about, err := v.VHost(t.Context(), vhost)
-	if err != nil || about.Nodes != 1 {
-		t.Errorf("vhost %+v, %v", about, err)
+	vhostList, err := v.VHost(t.Context(), vhost)
+	if err != nil || vhostList.Nodes != 1 {
+		t.Errorf("vhost %+v, %v", vhostList, err)
 	}
 }
 
@@ -66,7 +66,7 @@ func TestLiveViewListsWhatSingleReadsSay(t *testing.T) {
 	c, b, vhost := live(t, nil)
 	makeExchange(t, c, vhost, "e", "topic")
 	makeExchange(t, c, vhost, "f", "headers")
-	for i := range 3 * queuesAlone {
+	for i := range 3 * singleQueueReads {
 		name := fmt.Sprintf("q%d", i)
 		makeQueue(t, c, vhost, name, []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}[i%2], topology.Arguments{"x-message-ttl": int64(1000 + i)})
 		bind(t, c, vhost, bindingTo("e", name, "a.*"))
@@ -79,7 +79,7 @@ func TestLiveViewListsWhatSingleReadsSay(t *testing.T) {
 			t.Errorf("%s in the view is\n%s\nand by itself\n%s", what, a, b)
 		}
 	}
-	for i := range 3 * queuesAlone {
+	for i := range 3 * singleQueueReads {
 		name := fmt.Sprintf("q%d", i)
 		got, err := v.Queue(t.Context(), vhost, name)
 		must(t, err)

@@ -10,9 +10,9 @@ import (
 // bindsAtOnce is how many bindings of one exchange are written at the same time.
 const bindsAtOnce = 8
 
-// exchangeLocks keeps writes to one exchange apart: declarations and deletions from everything else, so that nobody
-// binds to an exchange between the look at it and its deletion. Bindings may run beside each other. Waiting ends with
-// the context.
+// exchangeLocks serialises this client's writes to each exchange. Declarations and deletions are exclusive, so that no
+// binding is added between the check that an exchange is unused and its deletion. Bindings may be written concurrently.
+// Waiting ends with the context.
 type exchangeLocks struct {
 	mu   sync.Mutex
 	byID map[[2]string]*exchangeLock
@@ -39,7 +39,7 @@ func (l *exchangeLocks) get(vhost, name string) *exchangeLock {
 	return lock
 }
 
-// write waits until nobody else writes to the exchange or its bindings.
+// write locks an exchange against all other writes to it or its bindings.
 func (l *exchangeLocks) write(ctx context.Context, vhost, name string) (unlock func(), err error) {
 	lock := l.get(vhost, name)
 	if err := take(ctx, lock.writer); err != nil {
@@ -58,7 +58,7 @@ func (l *exchangeLocks) write(ctx context.Context, vhost, name string) (unlock f
 	}, nil
 }
 
-// bind waits until nobody declares or deletes any of the exchanges. They are locked in one order, whichever way a
+// bind waits until none of the exchanges is being declared or deleted. They are locked in one order, whichever way a
 // binding goes, so that two bindings never wait for each other.
 func (l *exchangeLocks) bind(ctx context.Context, vhost string, names ...string) (unlock func(), err error) {
 	slices.Sort(names)

@@ -61,7 +61,7 @@ func TestExchangeLocksEndWithTheContext(t *testing.T) {
 			t.Error(err)
 		}
 		unlock()
-		// Nothing is left behind by the one who gave up.
+		// The cancelled caller holds no part of the lock.
 		unlock, err = locks.write(t.Context(), "v", "a")
 		must(t, err)
 		ctx, cancel = context.WithTimeout(t.Context(), time.Second)

@@ -13,8 +13,8 @@ type ExchangeReader interface {
 	Exchange(ctx context.Context, vhost, name string) (LiveExchange, error)
 }
 
-// IsMigrating reports whether a migration of a queue was begun and not finished. Where that cannot be told, nothing may be
-// concluded from a queue that is not there: its messages may be in another one.
+// IsMigrating reports whether a queue has an unfinished migration. After an error, the caller must conclude nothing
+// from a missing queue: its messages may be in another queue.
 func IsMigrating(ctx context.Context, at ExchangeReader, vhost, queue string) (bool, error) {
 	hub, err := at.Exchange(ctx, vhost, rmqtopology.Queue{Name: queue}.Migrating().Switch)
 	switch {

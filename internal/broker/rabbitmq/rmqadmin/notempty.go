@@ -12,7 +12,7 @@ type NotEmptyError struct {
 	VHost string
 	// Depths are those of the queues that are not known to be empty.
 	Depths []Depth
-	// Evidence says why a count is missing and what would give one; "" where none is.
+	// Evidence explains why a count is missing and how to get it. It is "" if no count is missing.
 	Evidence string
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// TestNotFoundIsBelievedOnlyFromRabbitMQ: a 404 that is taken for the broker's empties the state.
+// TestNotFoundIsBelievedOnlyFromRabbitMQ: mistaking another server's 404 for the broker's would empty the state.
 func TestNotFoundIsBelievedOnlyFromRabbitMQ(t *testing.T) {
 	t.Parallel()
 	answer := func(status int, body string) http.HandlerFunc {

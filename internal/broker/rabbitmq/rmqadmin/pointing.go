@@ -13,7 +13,7 @@ import (
 
 const (
 	argAlternateExchange = "alternate-exchange"
-	// A policy's names for what the arguments of a queue can say too.
+	// The policy keys that correspond to a queue's dead-letter arguments.
 	policyDeadLetterExchange = "dead-letter-exchange"
 	policyDeadLetterKey      = "dead-letter-routing-key"
 )
@@ -26,17 +26,17 @@ const (
 func (c *Client) PointingAt(ctx context.Context, vhost, queue string) ([]string, error) {
 	at := &recent{Client: c}
 	by, err := pointingAt(ctx, at, vhost, queue)
-	if err != nil || !at.aged {
+	if err != nil || !at.cached {
 		return by, err
 	}
-	if left, err := c.still(ctx, vhost, by); err != nil || len(left) == 0 {
+	if left, err := c.stillExisting(ctx, vhost, by); err != nil || len(left) == 0 {
 		return nil, err
 	}
 	return pointingAt(ctx, fresh{c}, vhost, queue)
 }
 
-// still are those of the queues that are there: what a list says that is some seconds old may have been deleted since.
-func (c *Client) still(ctx context.Context, vhost string, queues []string) ([]string, error) {
+// stillExisting returns the queues that still exist. A cached list may include queues that have since been deleted.
+func (c *Client) stillExisting(ctx context.Context, vhost string, queues []string) ([]string, error) {
 	var left []string
 	for _, name := range queues {
 		if c.absent.has(vhost, queueObject(name)) {
@@ -45,7 +45,7 @@ func (c *Client) still(ctx context.Context, vhost string, queues []string) ([]st
 		switch _, err := c.Queue(ctx, vhost, name); {
 		case err == nil:
 			left = append(left, name)
-		case gone(err) != nil:
+		case ignoreNotFound(err) != nil:
 			return nil, err
 		}
 	}
@@ -74,27 +74,27 @@ func (v *View) cachedPolicies(ctx context.Context, vhost string) ([]rmqtopology.
 	return v.Policies(ctx, vhost)
 }
 
-// recent is a reader whose lists may be some seconds old. aged says that one was.
+// recent is a reader whose lists may be some seconds old. cached is set once it has returned such a list.
 type recent struct {
 	*Client
-	aged bool
+	cached bool
 }
 
 func (r *recent) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
-	all, aged, err := r.queues.recent(ctx, vhost)
-	r.aged = r.aged || aged
+	all, cached, err := r.queues.recent(ctx, vhost)
+	r.cached = r.cached || cached
 	return all, err
 }
 
 func (r *recent) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
-	all, aged, err := r.exchangeList.recent(ctx, vhost)
-	r.aged = r.aged || aged
+	all, cached, err := r.exchangeList.recent(ctx, vhost)
+	r.cached = r.cached || cached
 	return all, err
 }
 
 // bindingsAt uses the vhost's list only if other lists are being reused. That list can fail: see [checkBinding].
 func (r *recent) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
-	if r.aged && !r.bindingListFails.Load() {
+	if r.cached && !r.bindingListFails.Load() {
 		all, _, err := r.bindingList.recent(ctx, vhost)
 		if err == nil {
 			return all[bindingEnd(end, name)], nil
@@ -119,7 +119,7 @@ func (v *View) exchanges(ctx context.Context, vhost string) ([]LiveExchange, err
 	return v.Exchanges(ctx, vhost)
 }
 
-// definitionsOf are those of the policies by name. It leaves operator policies out, which set nothing that routes.
+// definitionsOf returns the policies' definitions by name. It omits operator policies, which cannot affect routing.
 func definitionsOf(policies []rmqtopology.Policy) map[string]topology.Arguments {
 	out := make(map[string]topology.Arguments, len(policies))
 	for _, p := range policies {
@@ -153,8 +153,10 @@ func pointingAt(ctx context.Context, at reader, vhost, queue string) ([]string, 
 		case !route.KeepsKey:
 			points = route.Key == queue
 		default:
-			// The default exchange with the messages' own keys: it gets here what the queue receives by this queue's name.
-			if points, err = boundWithKey(ctx, at, vhost, name, queue); err != nil {
+			// Dead letters keep their keys and go to the default exchange. They reach queue if their source queue is
+			// bound with that name as the key.
+			points, err = boundWithKey(ctx, at, vhost, name, queue)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -171,7 +173,7 @@ func boundWithKey(ctx context.Context, at reader, vhost, queue, key string) (boo
 	return slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return b.RoutingKey == key }), err
 }
 
-// deadLetterRoutes are the queues that dead-letter, by name.
+// deadLetterRoutes returns the dead-letter route of each queue that has such a route, by queue name.
 func deadLetterRoutes(ctx context.Context, at reader, vhost string, queues []LiveQueue) (map[string]routes.Route, error) {
 	var policies map[string]topology.Arguments
 	out := map[string]routes.Route{}

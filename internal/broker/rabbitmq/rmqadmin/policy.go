@@ -24,14 +24,14 @@ type wirePolicy struct {
 	Definition topology.Arguments `json:"definition"`
 }
 
-// policyWritesAtOnce is how many policies are written at the same time. For each of them the broker compares every queue of
-// the vhost with every policy, one write after the other: those that wait there would run out of time.
+// policyWritesAtOnce is how many policies are written at the same time. For each write the broker compares every queue
+// of the vhost with every policy. It handles writes serially, so concurrent requests would time out.
 const policyWritesAtOnce = 1
 
 func policyObject(name string) string { return fmt.Sprintf("policy %q", name) }
 
-// PutPolicy makes a policy or changes the one of its name, which must be no operator policy. The queues that it matches
-// have its settings when it returns. It takes the tag "policymaker".
+// PutPolicy creates or updates a policy, but not an operator policy. When it returns, the matching queues have the new
+// settings. It needs the user tag "policymaker".
 func (c *Client) PutPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) (err error) {
 	x := c.newCall(ctx, opCreate, policyObject(p.Name), vhost)
 	if p.Operator {
@@ -47,7 +47,7 @@ func (c *Client) PutPolicy(ctx context.Context, vhost string, p rmqtopology.Poli
 	}))
 }
 
-// DeletePolicy deletes a policy; one that is gone is fine. It takes the tag "policymaker".
+// DeletePolicy deletes a policy, which may be gone already. It needs the user tag "policymaker".
 func (c *Client) DeletePolicy(ctx context.Context, vhost, name string) (err error) {
 	x := c.newCall(ctx, opDelete, policyObject(name), vhost)
 	if err := take(ctx, c.policyWrites); err != nil {
@@ -55,18 +55,18 @@ func (c *Client) DeletePolicy(ctx context.Context, vhost, name string) (err erro
 	}
 	defer release(c.policyWrites, 1)
 	defer func() { c.view.wrotePolicy(vhost, name, nil, err) }()
-	return gone(x.done(x.api().DeletePolicy(vhost, name)))
+	return ignoreNotFound(x.done(x.api().DeletePolicy(vhost, name)))
 }
 
-// MayWritePolicies reports whether the user has a tag that policies are written with. The broker is asked once.
+// MayWritePolicies reports whether the user has a tag that allows writing policies. The broker is asked once.
 func (c *Client) MayWritePolicies(ctx context.Context) (bool, error) {
-	tags, _, err := c.view.user.get(ctx, everything)
+	tags, _, err := c.view.user.get(ctx, onlyKey)
 	return slices.Contains(tags, "policymaker") || slices.Contains(tags, "administrator"), err
 }
 
 // Policies lists the policies of a vhost, and its operator policies after them. Every user with the tag "management"
-// and a permission in the vhost may see both, so that a refusal is an error like any other: who takes it for "there are
-// none" overlooks where queues dead-letter to.
+// and a permission in the vhost may see both, so that a refusal is an error like any other. Treating it as "no
+// policies" would hide dead-letter routes.
 func (c *Client) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
 	var out []rmqtopology.Policy
 	for _, operator := range []bool{false, true} {

@@ -17,19 +17,20 @@ type LiveQueue struct {
 	// Owner is the connection that an exclusive queue belongs to, as the broker names it: "10.0.0.7:51234 -> 10.0.0.1:5672". ""
 	// for any other queue, and in lists.
 	Owner string
-	// Arguments are those it was declared with. 4.x adds x-queue-type where it was left out.
+	// Arguments are those it was declared with. 4.x adds x-queue-type if it was left out.
 	Arguments topology.Arguments
 	// Policy is the name of the policy that applies; "" without one. [Client.Queue] has it from the statistics, up to 10 s late.
 	Policy string
-	// State is what the broker says of the queue's process: "running" where all is well, "down" or "minority" where its
-	// messages are out of reach; "" where it does not say.
+	// State is the state of the queue's process: "running" if it is healthy, "down" or "minority" if its messages are
+	// unavailable, and "" if the broker does not report it.
 	State string
 	// Consumers is from the statistics: up to 10 s late, and 0 in lists.
 	Consumers int
-	// Subscribed are the consumers, as far as the broker knows and shows them; nil is unknown: in lists.
+	// Subscribed are the consumers, as far as the broker knows and shows them. It is nil if they are unknown, as in
+	// lists.
 	Subscribed []Consumer
 	// Messages (all of them, those that wait to be dead-lettered included), Ready and Unacknowledged are from the
-	// statistics: up to 10 s late. nil is unknown: on a fresh queue, and in lists.
+	// statistics: up to 10 s late. They are nil if unknown, as on a new queue and in lists.
 	Messages, Ready, Unacknowledged *int64
 	// Bytes is the size of their bodies, or 0.
 	Bytes int64
@@ -54,7 +55,8 @@ type wireQueue struct {
 	Unacknowledged *int64             `json:"messages_unacknowledged"`
 	Bytes          *int64             `json:"message_bytes"`
 	ReadyBytes     *int64             `json:"message_bytes_ready"`
-	// Reductions are what the queue's process has done so far. They come with the counts, from the statistics.
+	// Reductions is Erlang's measure of the work that the queue's process has done. The statistics report it with the
+	// counts.
 	Reductions *int64 `json:"reductions"`
 }
 
@@ -66,14 +68,14 @@ func (f *boolean) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// connectionName reads a connection's name from its details, which are "" or "none" where there is no connection.
+// connectionName reads a connection's name from its details, which are "" or "none" if there is no connection.
 type connectionName string
 
 func (n *connectionName) UnmarshalJSON(text []byte) error {
 	var details struct {
 		Name string `json:"name"`
 	}
-	_ = json.Unmarshal(text, &details) // other than an object has no name
+	_ = json.Unmarshal(text, &details) // only a JSON object has a name
 	*n = connectionName(details.Name)
 	return nil
 }
@@ -115,7 +117,7 @@ func (c *Client) queue(ctx context.Context, vhost, name string) (wireQueue, erro
 		return wireQueue{}, err
 	}
 	if got.Name != name || got.VHost != vhost {
-		return wireQueue{}, x.somethingElse(got.Name, got.VHost)
+		return wireQueue{}, x.wrongObject(got.Name, got.VHost)
 	}
 	c.sawVHost(x.answer.endpoint, vhost)
 	if got.Arguments == nil {
@@ -124,8 +126,8 @@ func (c *Client) queue(ctx context.Context, vhost, name string) (wireQueue, erro
 	return got, nil
 }
 
-// somethingElse is the error when an answer is about another object than was asked for.
-func (x *call) somethingElse(name, vhost string) error {
+// wrongObject returns the error for a response about a different object than was requested.
+func (x *call) wrongObject(name, vhost string) error {
 	e := x.failure(nil, 0, fmt.Errorf("the answer is about %q in vhost %q", name, vhost))
 	e.Advice = "check that the endpoint is RabbitMQ's management API, and that no proxy rewrites paths"
 	return e

@@ -9,34 +9,34 @@ import (
 	"sync"
 )
 
-// never is the number of single reads after which a list is read, for what has no list.
+// never is the single-read limit of a cache that has no list to switch to.
 const never = math.MaxInt
 
-// readCache keeps what was read of one kind of object. It reads the first few objects one by one, and then all in one list;
-// if the list fails, it goes on one by one. Concurrent callers share a read and its failure, which took all its retries.
-// A read that ended because its caller's context did is repeated for the next caller.
+// readCache caches one kind of object. It reads the first few objects individually, and then all in one list. If the
+// list fails, it continues with single reads. Concurrent callers share a read and also its error, because the read has
+// already used its retries. A read whose caller's context ended is repeated for the next caller.
 //
-// A write outdates what was read before it, and reads that it overlapped: the object is read again, by itself.
+// A write invalidates earlier and overlapping reads of its object, which is then read again individually.
 type readCache[T any] struct {
 	one func(ctx context.Context, name string) (T, error)
 	all func(ctx context.Context) (map[string]T, error)
-	// speaksOf are the other names whose writes change a value; nil where there are none.
-	speaksOf func(T) []string
+	// dependsOn returns the other names whose writes invalidate a value. It is nil if there are none.
+	dependsOn func(T) []string
 
 	mu sync.Mutex
-	// alone is how many more objects are read by themselves.
-	alone int
-	known map[string]*reading[T]
-	// listing is the list, on its way or done; nil before.
+	// singleReads is how many more objects are read individually before the list is.
+	singleReads int
+	known       map[string]*reading[T]
+	// listing is the read of the list, running or done. It is nil until that read starts.
 	listing *reading[map[string]T]
-	// writes is how many there were, and written which was an object's last.
+	// writes counts all writes. written has the number of each object's last write.
 	writes  int
 	written map[string]int
 }
 
-// reading is a read on its way, or what came of it once done is closed.
+// reading is a running read, or its result once done is closed.
 type reading[T any] struct {
-	// began is how many writes there were before.
+	// began is the cache's write count when the read started.
 	began int
 	done  chan struct{}
 	value T
@@ -52,38 +52,42 @@ func (r *reading[T]) isDone() bool {
 	}
 }
 
-// failed: it is done, and nobody knows whether the object is there.
+// failed reports whether the read ended without showing whether the object exists.
 func (r *reading[T]) failed() bool {
 	return r.isDone() && r.err != nil && !errors.Is(r.err, ErrNotFound)
 }
 
-func newReadCache[T any](alone int, one func(context.Context, string) (T, error), all func(context.Context) (map[string]T, error)) *readCache[T] {
-	return &readCache[T]{one: one, all: all, alone: alone, known: map[string]*reading[T]{}, written: map[string]int{}}
+func newReadCache[T any](
+	singleReads int, one func(context.Context, string) (T, error), all func(context.Context) (map[string]T, error),
+) *readCache[T] {
+	return &readCache[T]{
+		one: one, all: all, singleReads: singleReads, known: map[string]*reading[T]{}, written: map[string]int{},
+	}
 }
 
-// get returns an object. found is false where the list does not have it; an object that was read by itself and is not
-// there is the error of that.
+// get returns an object. If the list lacks it, found is false. If a single read does not find it, get returns that
+// read's error.
 func (s *readCache[T]) get(ctx context.Context, name string) (value T, found bool, err error) {
 	return s.find(ctx, name, true)
 }
 
-// getAlone is get for an object that the list does not have, and that may be there all the same.
-func (s *readCache[T]) getAlone(ctx context.Context, name string) (T, error) {
+// getUnlisted is get for an object that may exist although the list lacks it.
+func (s *readCache[T]) getUnlisted(ctx context.Context, name string) (T, error) {
 	value, _, err := s.find(ctx, name, false)
 	return value, err
 }
 
-func (s *readCache[T]) find(ctx context.Context, name string, believeList bool) (value T, found bool, err error) {
+func (s *readCache[T]) find(ctx context.Context, name string, trustList bool) (value T, found bool, err error) {
 	for {
 		s.mu.Lock()
-		r, mine, list := s.plan(name, believeList)
+		r, mine, list := s.plan(name, trustList)
 		s.mu.Unlock()
 		switch {
 		case list:
 			if err := s.load(ctx); err != nil && (ctx.Err() != nil || isRefusal(err)) {
 				return value, false, err
 			}
-			continue // to the list, or to single reads where there is none
+			continue // use the list, or single reads if it failed
 		case r == nil:
 			return value, false, nil
 		case mine:
@@ -94,38 +98,38 @@ func (s *readCache[T]) find(ctx context.Context, name string, believeList bool) 
 		case <-ctx.Done():
 			return value, false, ctx.Err()
 		}
-		if ctx.Err() != nil || !r.failed() || s.isKept(name, r) {
+		if ctx.Err() != nil || !r.failed() || s.isCached(name, r) {
 			return r.value, r.err == nil, r.err
 		}
-		// It ended with its caller, or the list knows better.
+		// The read was cancelled by its caller, or replaced by the list's entry. Try again.
 	}
 }
 
-// plan says how to get an object: from a reading, which may be the caller's to carry out; from a list; or not at all,
-// because the list does not have it.
-func (s *readCache[T]) plan(name string, believeList bool) (r *reading[T], mine, list bool) {
+// plan decides how to get an object. It returns a read, which the caller must run if mine is set. Or it sets list if
+// the list must be loaded first. It returns neither if the list lacks the object.
+func (s *readCache[T]) plan(name string, trustList bool) (r *reading[T], mine, list bool) {
 	if r := s.known[name]; r != nil && !s.isStale(name, r) {
 		return r, false, false
 	}
 	listed := s.listing != nil && s.listing.isDone()
 	switch {
-	case believeList && listed && s.listing.err == nil && s.written[name] <= s.listing.began && s.known[name] == nil:
+	case trustList && listed && s.listing.err == nil && s.written[name] <= s.listing.began && s.known[name] == nil:
 		return nil, false, false
-	case s.alone <= 0 && (!listed || isRefusal(s.listing.err)):
+	case s.singleReads <= 0 && (!listed || isRefusal(s.listing.err)):
 		return nil, false, true
 	}
-	s.alone--
+	s.singleReads--
 	r = &reading[T]{began: s.writes, done: make(chan struct{})}
 	s.known[name] = r
 	return r, true, false
 }
 
-// isRefusal reports whether a list failed for what a single read would be told too.
+// isRefusal reports whether a list failed for a reason that would fail a single read too.
 func isRefusal(err error) bool {
 	return errors.Is(err, ErrUnauthorized) || errors.Is(err, ErrVHostUnreadable)
 }
 
-// isStale reports whether something was written since a read began that may have changed what it says.
+// isStale reports whether a write since the read began may have changed its result.
 func (s *readCache[T]) isStale(name string, r *reading[T]) bool {
 	since := func(name string) bool { return s.written[name] > r.began }
 	switch {
@@ -134,12 +138,12 @@ func (s *readCache[T]) isStale(name string, r *reading[T]) bool {
 	case since(name):
 		return true
 	default:
-		return s.speaksOf != nil && (!r.isDone() || slices.ContainsFunc(s.speaksOf(r.value), since))
+		return s.dependsOn != nil && (!r.isDone() || slices.ContainsFunc(s.dependsOn(r.value), since))
 	}
 }
 
-// isKept reports whether a reading is what is known of an object.
-func (s *readCache[T]) isKept(name string, r *reading[T]) bool {
+// isCached reports whether r is still the object's cache entry.
+func (s *readCache[T]) isCached(name string, r *reading[T]) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.known[name] == r
@@ -182,14 +186,15 @@ func (s *readCache[T]) load(ctx context.Context) error {
 	}
 }
 
-// readAll reads the list. Of what is being read by itself the list says already what it is: that read may fail, and
-// then the object would seem to be in neither.
+// readAll reads the list. Its entries replace single reads that are still running. Such a read may yet fail, and the
+// object would then seem to be missing.
 func (s *readCache[T]) readAll(ctx context.Context, r *reading[map[string]T]) {
 	defer close(r.done)
 	all, err := s.all(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r.err = err; err != nil {
+	r.err = err
+	if err != nil {
 		if ctx.Err() != nil {
 			s.listing = nil
 		}
@@ -216,7 +221,7 @@ func (s *readCache[T]) list(ctx context.Context) ([]T, error) {
 	out := make([]T, 0, len(names))
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		value, found, err := s.get(ctx, name)
-		if gone(err) != nil {
+		if ignoreNotFound(err) != nil {
 			return nil, err
 		}
 		if found {
@@ -226,8 +231,8 @@ func (s *readCache[T]) list(ctx context.Context) ([]T, error) {
 	return out, nil
 }
 
-// wrote makes unknown what was written, or was tried to be.
-func (s *readCache[T]) wrote(names ...string) {
+// invalidate invalidates objects after a write, whether or not it succeeded.
+func (s *readCache[T]) invalidate(names ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writes++
@@ -236,8 +241,8 @@ func (s *readCache[T]) wrote(names ...string) {
 	}
 }
 
-// patch changes what is known of an object as a write did that succeeded. What is not known yet stays so, and what is being
-// read is read again. No two values come from one that was changed, so that change may append to it.
+// patch applies a successful write to a cached object. An uncached object stays uncached, and a running read is
+// repeated. Each value is patched at most once, so change may append to it.
 func (s *readCache[T]) patch(name string, change func(T) T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -251,7 +256,7 @@ func (s *readCache[T]) patch(name string, change func(T) T) {
 	s.known[name] = &reading[T]{began: s.writes, done: have.done, value: change(have.value)}
 }
 
-// keyed makes a value for every key that is asked for.
+// keyed is a map that builds each value on first use.
 type keyed[T any] struct {
 	build func(key string) T
 	mu    sync.Mutex
@@ -279,13 +284,13 @@ func (k *keyed[T]) forget(key string) {
 	delete(k.byKey, key)
 }
 
-// allowance is a number of something that is used up.
+// allowance is a counter that concurrent callers use up.
 type allowance struct {
 	mu   sync.Mutex
 	left int
 }
 
-// take uses n of it up, if that much is left.
+// take subtracts n and reports whether that much was left.
 func (a *allowance) take(n int) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

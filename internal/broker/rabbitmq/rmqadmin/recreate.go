@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// recreateAfter is how long after its deletion a queue is made again at the earliest. RabbitMQ 3.10 and 4.0 do not tell the
-// consumers of a quorum queue that is there again by the time that their channel learns of the deletion: it attaches
-// them to the new one in a way in which they are never sent a message (measured with up to 20 ms in between; from 50 ms
-// on they are cancelled, and 4.3 closes their connection). The rest is for brokers that are busy.
+// recreateAfter is the minimum time between deleting a queue and recreating it. RabbitMQ 3.10 and 4.0 do not cancel a
+// quorum queue's consumers if the queue exists again by the time their channel learns of the deletion. The channel
+// attaches them to the new queue, but they never get a message. That was measured with gaps of up to 20 ms; from 50 ms
+// on they are cancelled, and 4.3 closes their connection. The rest of the second is a margin for busy brokers.
 const recreateAfter = time.Second
 
-// deletions are when this client has deleted which queues.
+// deletions records when this client deleted each queue.
 type deletions struct {
 	mu sync.Mutex
 	at map[queueAt]time.Time
@@ -29,7 +29,7 @@ func (d *deletions) note(vhost, name string) {
 	d.at[queueAt{vhost, name}] = time.Now()
 }
 
-// due is how long a queue is not to be made yet.
+// due returns how long to wait before the queue may be recreated.
 func (d *deletions) due(vhost, name string) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -40,7 +40,7 @@ func (d *deletions) due(vhost, name string) time.Duration {
 	return max(0, recreateAfter-time.Since(at))
 }
 
-// awaitConsumersGone waits until the consumers of a queue that this client has deleted were told so.
+// awaitConsumersGone gives the broker time to cancel the consumers of a queue that this client has deleted.
 func (c *Client) awaitConsumersGone(ctx context.Context, vhost, name string) error {
 	if due := c.deleted.due(vhost, name); due > 0 {
 		return c.pause(ctx, due)
@@ -58,5 +58,5 @@ func (a *absences) forget(vhost, object string) { a.since.Delete([2]string{vhost
 func (a *absences) has(vhost, object string) bool {
 	stored, _ := a.since.Load([2]string{vhost, object})
 	since, ok := stored.(time.Time)
-	return ok && time.Since(since) < agedMax
+	return ok && time.Since(since) < maxCacheAge
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// quotedBody is how much is quoted of an answer that RabbitMQ did not write.
+// quotedBody is how many characters an error quotes from a response that is not RabbitMQ's.
 const quotedBody = 160
 
 // brokerError is the body of RabbitMQ's own refusals.
@@ -24,7 +24,7 @@ func parseBrokerError(body []byte) (brokerError, bool) {
 	return e, err == nil && e.Error != "" && e.Reason != ""
 }
 
-// answerError describes an answer without judging it.
+// answerError builds an error from a response, without classifying it.
 func (x *call) answerError(a *answer) *Error {
 	e := &Error{Op: x.op, Object: x.object, VHost: x.vhost, Method: a.method, URL: a.url, Status: a.status}
 	if own, ok := parseBrokerError(a.body); ok {
@@ -35,7 +35,7 @@ func (x *call) answerError(a *answer) *Error {
 	return e
 }
 
-// quote cuts somebody else's text and keeps it on one line.
+// quote shortens another server's response and puts it on one line.
 func quote(body []byte) string {
 	text := strings.Join(strings.Fields(strings.ToValidUTF8(string(body), "?")), " ")
 	if text == "" {
@@ -47,8 +47,8 @@ func quote(body []byte) string {
 	return fmt.Sprintf("%q", text)
 }
 
-// strange is a success that is not RabbitMQ's.
-func (x *call) strange(a *answer, cause error) *Error {
+// foreignResponse returns the error for a successful response that did not come from RabbitMQ.
+func (x *call) foreignResponse(a *answer, cause error) *Error {
 	e := x.answerError(a)
 	e.cause = cause
 	e.Reason = "the response is not from RabbitMQ's management API"
@@ -59,7 +59,7 @@ func (x *call) strange(a *answer, cause error) *Error {
 	return e
 }
 
-// refused judges an answer of 300 or more.
+// refused classifies a response with a status of 300 or more.
 func (x *call) refused(a *answer) error {
 	e := x.answerError(a)
 	own, isOwn := parseBrokerError(a.body)
@@ -76,26 +76,26 @@ func (x *call) refused(a *answer) error {
 	case a.status == http.StatusNotFound:
 		return x.notFound(e, own, isOwn)
 	case (a.status == http.StatusMethodNotAllowed || a.status == http.StatusNotAcceptable) && !isOwn:
-		// What RabbitMQ's web interface answers to a path that is none of the API's.
+		// RabbitMQ's web interface answers this way to a path outside the API.
 		e.Advice = "RabbitMQ's management API is not at this path: check the endpoint's path prefix (without \"/api\")"
 	}
 	return e
 }
 
-// unauthorized tells what a 401 or 403 is about. RabbitMQ answers 401 to wrong credentials and to missing permissions
-// alike, and says which only in the text, which changed: "Login failed" on 3.10, "Not_Authorized" on 4.3.
+// unauthorized classifies a 401 or 403. RabbitMQ answers 401 to wrong credentials and to missing permissions alike, and
+// says which only in the text, which changed: "Login failed" on 3.10, "Not_Authorized" on 4.3.
 func (x *call) unauthorized(e *Error, own brokerError, isOwn bool) {
 	user := x.client.cfg.identity()
 	e.kinds = []error{ErrUnauthorized}
 	switch {
 	case x.client.cfg.Username == "" && x.client.cfg.Token == nil:
 		e.kinds = append(e.kinds, ErrCredentials)
-		e.Advice = x.client.cfg.notAccepted()
+		e.Advice = x.client.cfg.loginAdvice()
 	case !isOwn:
 		e.Advice = "this did not come from RabbitMQ: check the endpoint, and set headers if a proxy requires its own credentials"
 	case own.Error == "not_authorized":
 		e.kinds = append(e.kinds, ErrCredentials)
-		e.Advice = x.client.cfg.notAccepted()
+		e.Advice = x.client.cfg.loginAdvice()
 	case own.Reason == "Not management user":
 		e.kinds = append(e.kinds, ErrPermission)
 		e.Advice = fmt.Sprintf("give %s the tag \"management\", which the management API requires%s", user, x.client.cfg.scope("tag:management"))
@@ -111,15 +111,15 @@ func (x *call) unauthorized(e *Error, own brokerError, isOwn bool) {
 	}
 }
 
-// missingScope is how a token spells what a refused operation takes first.
+// missingScope returns the first permission that a refused operation needs, as an OAuth scope.
 func (x *call) missingScope() string {
 	if strings.HasPrefix(x.object, "binding") {
-		return "read:VHOST/EXCHANGE/ROUTING-KEY" // RabbitMQ looks at the third part where the exchange is a topic exchange
+		return "read:VHOST/EXCHANGE/ROUTING-KEY" // RabbitMQ checks the third part on topic exchanges
 	}
 	return "configure:VHOST/NAME"
 }
 
-// needs says which permissions a refused operation takes. The brokers say "Access refused." and no more.
+// needs describes the permissions that a refused operation needs. The broker says only "Access refused."
 func (x *call) needs() string {
 	switch {
 	case strings.HasPrefix(x.object, "queue") && x.op == opCreate:
@@ -138,8 +138,8 @@ func (x *call) needs() string {
 	return "check its configure, write and read expressions"
 }
 
-// notFound decides what a 404 means. Only RabbitMQ's own about an object of a vhost that is known to be readable at this
-// endpoint is ErrNotFound: everything else must not be taken for "it is gone".
+// notFound classifies a 404. It is ErrNotFound only if RabbitMQ itself sent it, about an object in a vhost that is
+// known to be readable at this endpoint. No other 404 proves that the object is gone.
 func (x *call) notFound(e *Error, own brokerError, isOwn bool) error {
 	switch {
 	case !isOwn, x.vhost == "", own.Error != "Object Not Found" && own.Error != "not_found":
@@ -149,7 +149,7 @@ func (x *call) notFound(e *Error, own brokerError, isOwn bool) error {
 		x.vhostUnreadable(e)
 		return e
 	case own.Error == "not_found" && !strings.HasPrefix(own.Reason, "no queue ") && !strings.HasPrefix(own.Reason, "no exchange "):
-		// What 4.3 answers where the vhost is hidden from the user.
+		// 4.3 answers this way if the vhost is hidden from the user.
 		x.vhostUnreadable(e)
 		return e
 	}

@@ -13,17 +13,17 @@ import (
 const (
 	firstBackoff = 250 * time.Millisecond
 	maxBackoff   = 5 * time.Second
-	// maxRetryAfter is the longest Retry-After that is obeyed. A longer one ends the call: a run that seems to hang
-	// helps nobody.
+	// maxRetryAfter is the longest Retry-After that is obeyed. A longer delay fails the call, so that the run does not
+	// seem to hang.
 	maxRetryAfter = 30 * time.Second
 )
 
-// retry sends the request until an endpoint gives an answer that counts: in rounds over all endpoints, starting
+// retry sends the request until an endpoint gives a final response. It works in rounds over all endpoints, starting
 // with the one that answered last, with a pause between rounds.
 func (x *call) retry(req *http.Request) (*answer, error) {
 	c := x.client
 	for round := 0; ; round++ {
-		// Each time: a token may expire while a broker is waited for.
+		// Authorize in every round, because a token may expire between retries.
 		if err := c.cfg.authorize(req.Header); err != nil {
 			return nil, x.failure(req, 0, err)
 		}
@@ -34,11 +34,11 @@ func (x *call) retry(req *http.Request) (*answer, error) {
 		case x.ctx.Err() != nil:
 			return nil, x.failure(req, 0, x.ctx.Err())
 		case round >= c.cfg.MaxRetries, outcome.permanent, wait > maxRetryAfter:
-			return nil, x.givenUp(outcome, round+1, wait)
+			return nil, x.finalError(outcome, round+1, wait)
 		}
 		wait = max(wait, backoff(round))
 		if deadline, ok := x.ctx.Deadline(); ok && time.Until(deadline) < wait {
-			return nil, x.givenUp(outcome, round+1, 0)
+			return nil, x.finalError(outcome, round+1, 0)
 		}
 		c.cfg.Logf(x.ctx, "waiting to retry the request to RabbitMQ", map[string]any{
 			"object": x.object, "retry": round + 1, "wait_ms": wait.Milliseconds(),
@@ -54,11 +54,12 @@ type roundOutcome struct {
 	answer    *answer
 	endpoints []string
 	causes    []error
-	// permanent: every connection failed in a way that trying again does not change.
+	// permanent is true if every connection failed in a way that a retry cannot fix.
 	permanent bool
 }
 
-// round tries the endpoints in turn until one gives an answer that is not to be retried. wait is what the server asked for.
+// round tries the endpoints in turn until one gives an answer that is not to be retried. wait is the server's
+// Retry-After.
 func (x *call) round(req *http.Request) (out roundOutcome, wait time.Duration) {
 	c := x.client
 	first, n := int(c.current.Load()), len(c.endpoints)
@@ -85,15 +86,15 @@ func (x *call) round(req *http.Request) (out roundOutcome, wait time.Duration) {
 		}
 		wait = max(wait, retryAfter(got.header, time.Now()))
 		if got.status == http.StatusTooManyRequests {
-			// Asking its neighbours at once is not what it meant.
+			// Trying the other endpoints at once would evade the rate limit.
 			return out, wait
 		}
 	}
 	return out, wait
 }
 
-// givenUp is the error after the last round.
-func (x *call) givenUp(out roundOutcome, tries int, wait time.Duration) error {
+// finalError is the error after the last round.
+func (x *call) finalError(out roundOutcome, tries int, wait time.Duration) error {
 	if out.answer == nil {
 		return &UnreachableError{Op: x.op, Object: x.object, VHost: x.vhost, Endpoints: out.endpoints, Causes: out.causes, Tries: tries}
 	}
@@ -108,8 +109,8 @@ func (x *call) givenUp(out roundOutcome, tries int, wait time.Duration) error {
 	return e
 }
 
-// backoff is how long to wait before retry number n, from 0: doubling, and between half and all of it, so that
-// clients which failed together do not come back together.
+// backoff returns the wait before retry n, counted from 0. The wait doubles each time. Jitter takes off up to half, so
+// that clients which failed together do not retry together.
 func backoff(n int) time.Duration {
 	d := maxBackoff
 	if n < 10 {
@@ -118,7 +119,7 @@ func backoff(n int) time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
-// retryStatus reports whether an answer may be another one next time. No 4xx but 429 may: it is about the request.
+// retryStatus reports whether a status is worth a retry. A 4xx other than 429 is not, because the request is at fault.
 func retryStatus(status int) bool {
 	return status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
 }

@@ -308,7 +308,7 @@ func TestConnectionsAreKept(t *testing.T) {
 
 func second[T any](_ T, err error) error { return err }
 
-// TestLostAnswers: what a declaration says when the answer to its first try was lost.
+// TestLostAnswers checks a declaration's outcome if the response to its first try was lost.
 func TestLostAnswers(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

@@ -8,7 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// Routes is all of a vhost by which messages are routed.
+// Routes returns a vhost's exchanges, bindings, queues and policies.
 func (v *View) Routes(ctx context.Context, vhost string) (routes.VHost, error) {
 	var out routes.VHost
 	exchanges, err := v.Exchanges(ctx, vhost)

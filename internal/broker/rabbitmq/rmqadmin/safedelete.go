@@ -19,8 +19,8 @@ type SafeDelete struct {
 	VHost string
 	// Queues are deleted, in this order, and only if all of them and all of AlsoEmpty pass.
 	Queues []string
-	// AlsoEmpty must be empty too, and are not deleted: the hold queues of a work queue, whose messages would come home to
-	// nothing.
+	// AlsoEmpty must be empty too, and are not deleted: the hold queues of a work queue, whose messages would have no
+	// queue to return to.
 	AlsoEmpty []string
 	// NotPointedAt refuses while a queue that is not among Queues dead-letters to one of them.
 	NotPointedAt bool
@@ -34,18 +34,18 @@ type SafeDelete struct {
 	Watch func() error
 }
 
-// SafeDeleteResult is what was done. It is filled in as far as that went when there is an error, too.
+// SafeDeleteResult says what was deleted. After an error it has the partial result.
 type SafeDeleteResult struct {
 	// Deleted are the queues that are gone now, those that were gone before included, in the order of the request.
 	Deleted []string
-	// Bindings are all bindings that the deleted queues had just before, own and foreign: with a queue RabbitMQ removes
-	// its bindings, so that who creates it again has to restore them.
+	// Bindings are all bindings that the deleted queues had, including those outside OwnBindings. RabbitMQ deletes them
+	// with the queue, so a caller that recreates the queue must restore them.
 	Bindings []rmqtopology.Binding
 }
 
 // SafeDelete deletes queues that hold no messages: see the package documentation for what that means and for the race
-// that remains. It refuses with [*NotEmptyError] and [*PointedAtError]; then, and on every other error, nothing was
-// deleted that is not in the result, and the own bindings are back ([*RestoreError] names those that are not).
+// that remains. It refuses with [*NotEmptyError] and [*PointedAtError]. After any error, only the queues in the result
+// were deleted, and OwnBindings are restored. A [*RestoreError] names the bindings that could not be restored.
 func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResult, error) {
 	d := &deletion{c: c, req: req}
 	if req.DeleteNonEmpty {
@@ -70,11 +70,11 @@ func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResu
 	return d.result, err
 }
 
-// deletion is one SafeDelete on its way.
+// deletion is the state of one SafeDelete call.
 type deletion struct {
 	c   *Client
 	req SafeDelete
-	// removed are the own bindings that existed and that this deletion took away.
+	// removed are the OwnBindings that existed and that this deletion removed.
 	removed []rmqtopology.Binding
 	result  SafeDeleteResult
 }
@@ -90,7 +90,7 @@ func (d *deletion) involved() []string {
 	return names
 }
 
-// check refuses what can be refused before anything is changed. It returns depths if they prove that all queues are empty.
+// check runs the checks that need no change to the broker. It returns depths if they prove that all queues are empty.
 func (d *deletion) check(ctx context.Context) (map[string]depth, error) {
 	if d.req.NotPointedAt {
 		for _, queue := range d.req.Queues {
@@ -111,7 +111,7 @@ func (d *deletion) check(ctx context.Context) (map[string]depth, error) {
 	if err != nil {
 		return nil, err
 	}
-	// These counts only spare a queue that will be refused the loss of its bindings. The proof reads its own.
+	// These counts only avoid unbinding a queue whose deletion will be refused anyway. prove reads its own counts.
 	var list map[string]counts
 	if exact == nil || slices.ContainsFunc(d.involved(), func(name string) bool { return exact[name].consumers > 0 }) {
 		list, err = d.c.counts.notBefore(ctx, d.req.VHost, time.Now())
@@ -121,19 +121,19 @@ func (d *deletion) check(ctx context.Context) (map[string]depth, error) {
 	if err != nil {
 		return nil, err
 	}
-	// What the counts say may be history. Only what stays is a refusal, and what is unknown is looked at later.
+	// The counts may be stale, so refuse only if prove confirms them. Unknown counts are checked after unbinding.
 	if slices.ContainsFunc(d.involved(), func(name string) bool { return list[name].total > 0 }) {
 		return d.prove(ctx)
 	}
 	return nil, nil
 }
 
-// detach removes the own bindings, and then proves that all queues are empty.
+// detach removes OwnBindings, and then proves that all queues are empty.
 func (d *deletion) detach(ctx context.Context) (map[string]depth, error) {
 	for _, b := range d.req.OwnBindings {
 		was, err := d.c.unbind(ctx, d.req.VHost, b, true)
 		if was {
-			// With an error it may be gone all the same.
+			// The binding may be gone even after an error.
 			d.removed = append(d.removed, b)
 		}
 		if err != nil {
@@ -143,16 +143,16 @@ func (d *deletion) detach(ctx context.Context) (map[string]depth, error) {
 	return d.prove(ctx)
 }
 
-// prove shows that all queues are empty, and refuses where it cannot: by what a queue itself says at this moment, and for
-// those of which that is not all, by counts that are taken from now on.
+// prove returns a refusal unless it can show that all queues are empty. It uses each queue's exact count. If that count
+// may omit messages, it waits for the queue to report a new total.
 func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
 	exact, err := d.exactDepths(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if names := d.involved(); len(names) == 1 && d.req.NotPointedAt { // usually a dead-letter or parked queue
-		if proven, err := d.proveWithoutList(ctx, names[0], exact[names[0]]); proven != nil || err != nil {
-			return proven, err
+		if proof, err := d.proveWithoutList(ctx, names[0], exact[names[0]]); proof != nil || err != nil {
+			return proof, err
 		}
 	}
 	depths, err := d.c.depths(ctx, d.req.VHost, d.involved(), time.Now(), 0)
@@ -164,30 +164,30 @@ func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
 		return nil, err
 	}
 	read := byName(depths)
-	var open []string
+	var needCount []string
 	for _, depth := range depths {
-		shown, err := d.c.provenWithoutCount(ctx, d.req.VHost, depth, exact[depth.Queue], read)
-		if err == nil && shown && depth.Exists && depth.kind == rmqtopology.Quorum {
-			shown, err = d.c.leaderHasNone(ctx, d.req.VHost, depth.Queue) // without a leader, AMQP counts 0
+		proven, err := d.c.provenWithoutCount(ctx, d.req.VHost, depth, exact[depth.Queue], read)
+		if err == nil && proven && depth.Exists && depth.kind == rmqtopology.Quorum {
+			proven, err = d.c.leaderConfirmsEmpty(ctx, d.req.VHost, depth.Queue) // without a leader, AMQP counts 0
 		}
 		if err != nil {
 			return nil, err
 		}
-		if !shown {
-			open = append(open, depth.Queue)
+		if !proven {
+			needCount = append(needCount, depth.Queue)
 		}
 	}
-	if len(open) == 0 {
+	if len(needCount) == 0 {
 		return read, nil
 	}
-	counted, err := d.c.watchCounts(ctx, d.req.VHost, open, d.req.Watch)
+	counted, err := d.c.watchCounts(ctx, d.req.VHost, needCount, d.req.Watch)
 	if err != nil {
 		return nil, err
 	}
 	if err := d.notEmpty(ctx, counted, func(depth depth) bool { return !depth.empty() }); err != nil {
 		return nil, err
 	}
-	// Waiting took a while.
+	// Messages may have arrived during the wait.
 	if _, err := d.exactDepths(ctx); err != nil {
 		return nil, err
 	}
@@ -198,14 +198,14 @@ func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
 func (d *deletion) proveWithoutList(ctx context.Context, name string, own amqpDepth) (map[string]depth, error) {
 	live, err := d.c.Queue(ctx, d.req.VHost, name)
 	if err != nil || live.Type != rmqtopology.Quorum {
-		return nil, gone(err)
+		return nil, ignoreNotFound(err)
 	}
 	worst := depth{Depth: Depth{Queue: name, Exists: true, Total: 1}, live: live}
-	shown, err := d.c.provenWithoutCount(ctx, d.req.VHost, worst, own, nil)
-	if err == nil && shown {
-		shown, err = d.c.leaderHasNone(ctx, d.req.VHost, name)
+	proven, err := d.c.provenWithoutCount(ctx, d.req.VHost, worst, own, nil)
+	if err == nil && proven {
+		proven, err = d.c.leaderConfirmsEmpty(ctx, d.req.VHost, name)
 	}
-	if err != nil || !shown {
+	if err != nil || !proven {
 		return nil, err
 	}
 	return map[string]depth{name: {kind: live.Type}}, nil
@@ -219,7 +219,7 @@ func byName(depths []depth) map[string]depth {
 	return out
 }
 
-// exactDepths asks over AMQP, if that can be had, and refuses what is not empty.
+// exactDepths counts over AMQP, if it is available, and refuses if a queue has ready messages.
 func (d *deletion) exactDepths(ctx context.Context) (map[string]amqpDepth, error) {
 	exact, err := d.c.exactDepths(ctx, d.req.VHost, d.involved())
 	if err != nil {
@@ -234,7 +234,7 @@ func (d *deletion) exactDepths(ctx context.Context) (map[string]amqpDepth, error
 	if len(full) == 0 {
 		return exact, nil
 	}
-	// It is refused. What is not ready makes the message complete.
+	// The deletion is refused. Read the other counts to complete the error message.
 	depths, err := d.c.depths(ctx, d.req.VHost, full, time.Now(), 0)
 	if err != nil {
 		return nil, err
@@ -245,7 +245,7 @@ func (d *deletion) exactDepths(ctx context.Context) (map[string]amqpDepth, error
 	return nil, d.notEmpty(ctx, depths, func(depth) bool { return true })
 }
 
-// notEmpty is the refusal for those depths that are refused; nil without any.
+// notEmpty returns a [*NotEmptyError] for the depths that refused selects, or nil if it selects none.
 func (d *deletion) notEmpty(ctx context.Context, depths []depth, refused func(depth) bool) error {
 	e := &NotEmptyError{VHost: d.req.VHost}
 	for _, depth := range depths {
@@ -274,10 +274,11 @@ func (d *deletion) delete(ctx context.Context, depths map[string]depth) error {
 				bindings = append(bindings, b)
 			}
 		}
-		// A classic queue can be told to go only if nothing is ready, which leaves no gap. A quorum queue refuses to be asked.
+		// With if-empty, the broker atomically checks that a classic queue has no ready message. Quorum queues reject
+		// the option.
 		ifEmpty := depths[name].kind == rmqtopology.Classic
-		if err := gone(d.c.deleteQueue(ctx, d.req.VHost, name, ifEmpty)); err != nil {
-			return d.refusedNow(ctx, name, ifEmpty, err)
+		if err := ignoreNotFound(d.c.deleteQueue(ctx, d.req.VHost, name, ifEmpty)); err != nil {
+			return d.deleteError(ctx, name, ifEmpty, err)
 		}
 		d.c.absent.note(d.req.VHost, queueObject(name))
 		d.result.Deleted = append(d.result.Deleted, name)
@@ -286,8 +287,8 @@ func (d *deletion) delete(ctx context.Context, depths map[string]depth) error {
 	return nil
 }
 
-// refusedNow tells a queue that got a message at the last moment from other failures.
-func (d *deletion) refusedNow(ctx context.Context, name string, ifEmpty bool, err error) error {
+// deleteError returns a [*NotEmptyError] if a last-moment message failed an if-empty delete, and otherwise err.
+func (d *deletion) deleteError(ctx context.Context, name string, ifEmpty bool, err error) error {
 	var e *Error
 	if !ifEmpty || !errors.As(err, &e) || e.Status != http.StatusBadRequest || !strings.HasSuffix(e.Reason, "not empty") {
 		return err
@@ -299,7 +300,8 @@ func (d *deletion) refusedNow(ctx context.Context, name string, ifEmpty bool, er
 	return d.notEmpty(ctx, depths, func(depth) bool { return true })
 }
 
-// restore puts the removed bindings back whose queues were not deleted, and returns refusal, or that and what is missing.
+// restore recreates the removed bindings of queues that were not deleted. It returns refusal, wrapped in a
+// [*RestoreError] if a binding could not be restored.
 func (d *deletion) restore(ctx context.Context, refusal error) error {
 	if len(d.removed) == 0 {
 		return refusal

@@ -8,43 +8,43 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// joinWithin is how much later than it asked for a caller may be served, so that others can share its read.
+// joinWithin is how long a read may be delayed so that other callers can share it.
 const joinWithin = 500 * time.Millisecond
 
 const (
-	// A read that took agedAfter is given by [sharedRead.recent] to who asks for it within agedTimes as long, agedMax at most: a
-	// run that deletes thousands of queues would do nothing else than read lists of them. What may have been made since the read is part of
-	// the race that the package documentation describes.
-	agedAfter = 250 * time.Millisecond
-	agedTimes = 5
-	agedMax   = 5 * time.Second
+	// If a read took at least slowRead, [sharedRead.recent] reuses its result for cacheFactor times its duration, up to
+	// maxCacheAge. Otherwise a run that deletes thousands of queues would spend all its time listing them. Objects that
+	// were created since the read are missed: see the race in the package documentation.
+	slowRead    = 250 * time.Millisecond
+	cacheFactor = 5
+	maxCacheAge = 5 * time.Second
 	// After bulkAfter calls of [sharedRead.recent] the run deletes in bulk, and even a quick read is kept for bulkAge.
 	bulkAfter = 10
 	bulkAge   = time.Second
 )
 
-// sharedRead lets callers of one run share reads that are costly: one read serves everybody who wants one that starts at
-// their time or later. There is at most one at a time per vhost. What was read before somebody asked is only given to
-// them by [sharedRead.recent].
+// sharedRead lets the callers of one run share costly reads. Each caller names the earliest start time that it accepts,
+// and one read serves all callers that accept it. At most one read runs per vhost. Only [sharedRead.recent] returns the
+// result of a read that ended before the call.
 type sharedRead[T any] struct {
 	read func(ctx context.Context, vhost string) (T, error)
 
 	mu      sync.Mutex
 	planned map[string][]*plannedRead[T]
 	busy    map[string]chan struct{}
-	last    map[string]agedRead[T]
+	last    map[string]cachedRead[T]
 	// asked counts the calls of recent.
 	asked int
 }
 
-// agedRead is a result that is kept for [sharedRead.recent].
-type agedRead[T any] struct {
+// cachedRead is a result that is kept for [sharedRead.recent].
+type cachedRead[T any] struct {
 	value T
 	until time.Time // when it is too old
 }
 
 // plannedRead is a read that has not started yet, or is running. done is closed when value and err are set, or when the
-// caller that was to read gave up, which leaves it to the others.
+// caller that runs the read is cancelled. Another caller then reads.
 type plannedRead[T any] struct {
 	at        time.Time // when it is to start
 	started   time.Time // when it did; zero before
@@ -52,17 +52,19 @@ type plannedRead[T any] struct {
 	value     T
 	err       error
 	abandoned bool
-	// outdated: something was written after it started.
+	// outdated is set if this client wrote something after the read started.
 	outdated bool
 }
 
 func newSharedRead[T any](read func(ctx context.Context, vhost string) (T, error)) *sharedRead[T] {
-	return &sharedRead[T]{read: read, planned: map[string][]*plannedRead[T]{}, busy: map[string]chan struct{}{}, last: map[string]agedRead[T]{}}
+	return &sharedRead[T]{
+		read: read, planned: map[string][]*plannedRead[T]{}, busy: map[string]chan struct{}{},
+		last: map[string]cachedRead[T]{},
+	}
 }
 
-// recent returns what a read gave a moment ago, if reads take long or are frequent. Otherwise it starts a read.
-// aged says which.
-func (s *sharedRead[T]) recent(ctx context.Context, vhost string) (value T, aged bool, err error) {
+// recent returns a cached result if reads are slow or frequent, and then sets cached. Otherwise it starts a read.
+func (s *sharedRead[T]) recent(ctx context.Context, vhost string) (value T, cached bool, err error) {
 	s.mu.Lock()
 	s.asked++
 	last, ok := s.last[vhost]
@@ -75,7 +77,7 @@ func (s *sharedRead[T]) recent(ctx context.Context, vhost string) (value T, aged
 	return value, false, err
 }
 
-// outdated forgets what reads gave so far: this client has written something that is not in it.
+// outdated discards the cached result after a write of this client, and keeps running reads out of the cache.
 func (s *sharedRead[T]) outdated(vhost string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -85,19 +87,19 @@ func (s *sharedRead[T]) outdated(vhost string) {
 	}
 }
 
-// keep remembers what a read gave, for recent. s.mu is held.
+// keep caches a read's result for recent. The caller holds s.mu.
 func (s *sharedRead[T]) keep(vhost string, r *plannedRead[T], now time.Time) {
-	if took := now.Sub(r.started); r.err == nil && !r.outdated && (took >= agedAfter || s.asked > bulkAfter) {
-		s.last[vhost] = agedRead[T]{value: r.value, until: r.started.Add(min(max(agedTimes*took, bulkAge), agedMax))}
+	if took := now.Sub(r.started); r.err == nil && !r.outdated && (took >= slowRead || s.asked > bulkAfter) {
+		s.last[vhost] = cachedRead[T]{value: r.value, until: r.started.Add(min(max(cacheFactor*took, bulkAge), maxCacheAge))}
 	}
 }
 
-// notBefore returns what a read gives that starts at due or later.
+// notBefore returns the result of a read that starts no earlier than due.
 func (s *sharedRead[T]) notBefore(ctx context.Context, vhost string, due time.Time) (T, error) {
 	for {
 		r, mine := s.join(vhost, due)
 		if mine {
-			return s.carryOut(ctx, vhost, r)
+			return s.run(ctx, vhost, r)
 		}
 		select {
 		case <-ctx.Done():
@@ -111,7 +113,7 @@ func (s *sharedRead[T]) notBefore(ctx context.Context, vhost string, due time.Ti
 	}
 }
 
-// join finds a read that starts late enough and soon enough, or plans one that is the caller's to carry out.
+// join finds a read that starts late enough and soon enough, or plans a new read that the caller must run.
 func (s *sharedRead[T]) join(vhost string, due time.Time) (r *plannedRead[T], mine bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,14 +131,14 @@ func (s *sharedRead[T]) join(vhost string, due time.Time) (r *plannedRead[T], mi
 	}
 	r = &plannedRead[T]{at: later(due, now), done: make(chan struct{})}
 	if due.After(now) {
-		// Whoever comes a little later can still share it.
+		// Delay the read so that slightly later callers can share it.
 		r.at = due.Add(joinWithin)
 	}
 	s.planned[vhost] = append(s.planned[vhost], r)
 	return r, true
 }
 
-func (s *sharedRead[T]) carryOut(ctx context.Context, vhost string, r *plannedRead[T]) (T, error) {
+func (s *sharedRead[T]) run(ctx context.Context, vhost string, r *plannedRead[T]) (T, error) {
 	defer close(r.done)
 	defer s.forget(vhost, r)
 	busy, err := s.begin(ctx, vhost, r)
@@ -146,7 +148,7 @@ func (s *sharedRead[T]) carryOut(ctx context.Context, vhost string, r *plannedRe
 	}
 	defer release(busy, 1)
 	r.value, r.err = s.read(ctx, vhost)
-	// The end of this caller's context is nobody else's failure.
+	// This caller's cancellation must not fail the other callers.
 	r.abandoned = r.err != nil && ctx.Err() != nil
 	s.mu.Lock()
 	s.keep(vhost, r, time.Now())
@@ -154,7 +156,7 @@ func (s *sharedRead[T]) carryOut(ctx context.Context, vhost string, r *plannedRe
 	return r.value, r.err
 }
 
-// begin waits for the read's time, and for the vhost's running read to end. Until then anybody may join.
+// begin waits for the read's time, and for the vhost's running read to end. Until then other callers may join.
 func (s *sharedRead[T]) begin(ctx context.Context, vhost string, r *plannedRead[T]) (chan struct{}, error) {
 	if err := sleep.For(ctx, time.Until(r.at)); err != nil {
 		return nil, err
@@ -177,7 +179,7 @@ func (s *sharedRead[T]) begin(ctx context.Context, vhost string, r *plannedRead[
 	return busy, nil
 }
 
-// forget takes a read off the plan: from here on nobody can join it.
+// forget removes a planned read, so that no more callers join it.
 func (s *sharedRead[T]) forget(vhost string, r *plannedRead[T]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

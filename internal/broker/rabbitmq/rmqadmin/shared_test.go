@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// sharedFixture is a shared read of the time at which it starts, which takes a second.
+// sharedFixture returns a shared read that takes a second and returns its start time.
 func sharedFixture(reads *atomic.Int64, fail error) *sharedRead[time.Time] {
 	return newSharedRead(func(ctx context.Context, _ string) (time.Time, error) {
 		reads.Add(1)
@@ -74,7 +74,7 @@ func TestSharedReadAlone(t *testing.T) {
 	})
 }
 
-// TestSharedReadSurvivesItsReader: the one who reads for all gives up.
+// TestSharedReadSurvivesItsReader: the caller that runs the shared read is cancelled.
 func TestSharedReadSurvivesItsReader(t *testing.T) {
 	t.Parallel()
 	for name, when := range map[string]time.Duration{"before reading": time.Second, "while reading": 7 * time.Second} {
@@ -156,8 +156,8 @@ func TestSharedReadOfAMomentAgo(t *testing.T) {
 		s := sharedFixture(&reads, nil) // a read takes a second, so that its value is good for five
 		want := func(wantAged bool, wantReads int64) {
 			t.Helper()
-			if _, aged, err := s.recent(t.Context(), "v"); err != nil || aged != wantAged || reads.Load() != wantReads {
-				t.Errorf("aged %t after %d reads (%v), want %t after %d", aged, reads.Load(), err, wantAged, wantReads)
+			if _, cached, err := s.recent(t.Context(), "v"); err != nil || cached != wantAged || reads.Load() != wantReads {
+				t.Errorf("aged %t after %d reads (%v), want %t after %d", cached, reads.Load(), err, wantAged, wantReads)
 			}
 		}
 		want(false, 1)
@@ -172,7 +172,7 @@ func TestSharedReadOfAMomentAgo(t *testing.T) {
 		go func() {
 			defer close(done)
 			time.Sleep(500 * time.Millisecond)
-			s.outdated("v") // while the read goes on: who asked for it gets it, and nobody after that
+			s.outdated("v") // during the read: its callers get the result, but it is not cached
 		}()
 		if _, err := s.notBefore(t.Context(), "v", time.Now()); err != nil {
 			t.Error(err)
@@ -187,8 +187,8 @@ func TestSharedReadThatIsQuickIsNotKept(t *testing.T) {
 	reads := 0
 	s := newSharedRead(func(context.Context, string) (int, error) { reads++; return reads, nil })
 	for i := range 3 {
-		if value, aged, err := s.recent(t.Context(), "v"); value != i+1 || aged || err != nil {
-			t.Errorf("%d, %t, %v", value, aged, err)
+		if value, cached, err := s.recent(t.Context(), "v"); value != i+1 || cached || err != nil {
+			t.Errorf("%d, %t, %v", value, cached, err)
 		}
 	}
 }

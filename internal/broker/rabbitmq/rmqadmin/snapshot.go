@@ -18,7 +18,8 @@ func (c *Client) Snapshot(ctx context.Context, vhost string) (definitions.Snapsh
 		return s, err
 	}
 	s.Version = broker.Version
-	if s.Queues, err = c.snapshotQueues(ctx, vhost, !broker.StatisticsDisabled); err != nil {
+	s.Queues, err = c.snapshotQueues(ctx, vhost, !broker.StatisticsDisabled)
+	if err != nil {
 		return s, err
 	}
 	exchanges, err := c.listExchanges(ctx, vhost)
@@ -33,7 +34,8 @@ func (c *Client) Snapshot(ctx context.Context, vhost string) (definitions.Snapsh
 		}
 	}
 	slices.SortFunc(s.Exchanges, func(a, b definitions.Exchange) int { return cmp.Compare(a.Name, b.Name) })
-	if s.Bindings, err = c.listBindings(ctx, vhost); err != nil {
+	s.Bindings, err = c.listBindings(ctx, vhost)
+	if err != nil {
 		return s, err
 	}
 	s.Policies, err = c.Policies(ctx, vhost)
@@ -51,7 +53,8 @@ func (c *Client) snapshotQueues(ctx context.Context, vhost string, statistics bo
 	}
 	var consumers map[string][]Consumer
 	if statistics { // without them the broker does not list consumers
-		if consumers, err = c.listConsumers(ctx, vhost); err != nil {
+		consumers, err = c.listConsumers(ctx, vhost)
+		if err != nil {
 			return nil, err
 		}
 	}

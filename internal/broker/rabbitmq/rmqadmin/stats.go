@@ -91,7 +91,7 @@ func (c *Client) Stats(ctx context.Context, vhost, name string) (Stats, error) {
 		return Stats{}, err
 	}
 	if got.Name != name || got.VHost != vhost {
-		return Stats{}, x.somethingElse(got.Name, got.VHost)
+		return Stats{}, x.wrongObject(got.Name, got.VHost)
 	}
 	c.sawVHost(x.answer.endpoint, vhost)
 	return got.stats(), nil

@@ -56,7 +56,7 @@ func (a *authority) sign(template *x509.Certificate, parent *authority) (*x509.C
 	return cert, key
 }
 
-// issue makes a certificate for a host, or for a client where that is "".
+// issue makes a certificate for a host, or for a client if host is "".
 func (a *authority) issue(host string, until time.Time) tls.Certificate {
 	a.t.Helper()
 	template := &x509.Certificate{
@@ -95,7 +95,7 @@ func TestTLS(t *testing.T) {
 		},
 		"insecure": {
 			&tls.Config{Certificates: []tls.Certificate{ca.issue("127.0.0.1", tomorrow)}},
-			&tls.Config{InsecureSkipVerify: true}, "https", "", //nolint:gosec // what is tested
+			&tls.Config{InsecureSkipVerify: true}, "https", "", //nolint:gosec // the setting under test
 		},
 		"client certificate": {
 			&tls.Config{Certificates: []tls.Certificate{ca.issue("127.0.0.1", tomorrow)}, ClientCAs: ca.pool(), ClientAuth: tls.RequireAndVerifyClientCert},

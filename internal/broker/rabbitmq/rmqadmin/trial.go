@@ -17,20 +17,20 @@ import (
 )
 
 const (
-	// trialTimeout bounds the removal of what a trial declared, which does not end with the caller's context. A queue whose removal
-	// failed expires after trialExpiry.
+	// trialTimeout bounds the removal of a trial's temporary object. The removal does not end with the caller's
+	// context. A queue whose removal failed expires after trialExpiry.
 	trialTimeout = 30 * time.Second
 	trialExpiry  = int64(time.Minute / time.Millisecond)
 	maxName      = 255
 )
 
-// TryQueue declares a queue like q under a temporary name, and deletes it at once. refusal is why RabbitMQ does not take its
-// arguments, in RabbitMQ's words; "" if it does. The error is [ErrUnauthorized] if this user may not try.
+// TryQueue declares a queue like q under a temporary name, and deletes it at once. refusal is why RabbitMQ rejects its
+// arguments, in RabbitMQ's words, or "" if it accepts them. The error is [ErrUnauthorized] if this user may not try.
 func (c *Client) TryQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (refusal string, err error) {
 	trial := rmqtopology.Queue{Name: trialName(q.Name), Type: q.Type, Arguments: topology.Arguments{rmqtopology.ArgExpires: trialExpiry}}
 	maps.Copy(trial.Arguments, q.Arguments)
 	for _, key := range []string{rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey} {
-		if _, ok := trial.Arguments[key].(string); ok { // it is to point nowhere, which would also take permissions on the exchange
+		if _, ok := trial.Arguments[key].(string); ok { // no dead-letter route, which also needs exchange permissions
 			delete(trial.Arguments, key)
 		}
 	}
@@ -56,7 +56,7 @@ func (c *Client) CheckPermissions(ctx context.Context, vhost, name string) error
 
 // CheckBind returns [ErrUnauthorized] unless the user may read a binding's source and write to its destination. It
 // creates nothing: it binds each end to a missing exchange, and RabbitMQ checks the permissions first. That exchange is
-// named like the migrating objects of own. Without permissions on such names, nothing is checked.
+// named like the temporary objects of a migration of own. Without permissions on such names, nothing is checked.
 func (c *Client) CheckBind(ctx context.Context, vhost, own string, b rmqtopology.Binding) error {
 	if b.Source == "" || c.allowsAnyName(ctx, vhost) {
 		return nil
@@ -75,7 +75,8 @@ func (c *Client) CheckBind(ctx context.Context, vhost, own string, b rmqtopology
 	return ctx.Err()
 }
 
-// allowsAnyName reports whether the user has all permissions on a random name, as most users do. It asks once a vhost.
+// allowsAnyName reports whether the user has all permissions on a random name, as most users do. It asks once per
+// vhost.
 func (c *Client) allowsAnyName(ctx context.Context, vhost string) bool {
 	once, _ := c.anyName.LoadOrStore(vhost, sync.OnceValue(func() bool {
 		return c.tryPermissions(ctx, vhost, strings.ToLower(rand.Text())) == nil
@@ -96,8 +97,8 @@ func (c *Client) tryPermissions(ctx context.Context, vhost, name string) error {
 	return ctx.Err()
 }
 
-// trialName begins like the name that it stands for, so that the same permissions apply as far as possible. It is ASCII:
-// RabbitMQ 4.0 answers 500 instead of 400 if its refusal names a queue that is not.
+// trialName begins like the name that it stands for, so that the same permissions apply as far as possible. It is
+// ASCII: RabbitMQ 4.0 answers 500 instead of 400 if its refusal names a non-ASCII queue.
 func trialName(name string) string {
 	if i := strings.IndexFunc(name, func(r rune) bool { return r > unicode.MaxASCII }); i >= 0 {
 		name = name[:i]
@@ -106,10 +107,10 @@ func trialName(name string) string {
 	return name[:min(len(name), maxName-len(suffix))] + suffix
 }
 
-// outcomeOfTrial says what a trial declaration proved, and removes what it made.
+// outcomeOfTrial interprets the result of a trial declaration, and removes the temporary object.
 func outcomeOfTrial(ctx context.Context, declared error, trial, name string, remove func(context.Context) error) (refusal string, err error) {
 	var e *Error
-	// How many objects a vhost may have says nothing of one that replaces another.
+	// A vhost's object limit is not a refusal, because the real object may replace an existing object.
 	if errors.As(declared, &e) && e.Status == http.StatusBadRequest && !strings.Contains(e.Reason, "limit in vhost") {
 		return strings.ReplaceAll(e.Reason, trial, name), nil
 	}

@@ -11,11 +11,11 @@ import (
 )
 
 // DeleteExchangeIfUnused deletes an exchange that nothing uses any more: no binding from it or to it, no queue that
-// dead-letters to it (by argument or by policy) and no exchange that has it as its
-// alternate. RabbitMQ's own "if-unused" looks at the bindings from it only. Otherwise it is kept and usedBy says by what,
-// in words. An exchange that is gone counts as deleted.
+// dead-letters to it (by argument or by policy) and no exchange that has it as its alternate. RabbitMQ's own
+// "if-unused" looks at the bindings from it only. An exchange in use is kept, and usedBy describes its users. An
+// exchange that is gone counts as deleted.
 //
-// No other write of this client to the exchange comes in between. Other clients' may.
+// This client cannot write to the exchange between the check and the deletion, but other clients can.
 func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string) (deleted bool, usedBy []string, err error) {
 	unlock, err := c.exchanges.write(ctx, vhost, name)
 	if err != nil {
@@ -25,16 +25,17 @@ func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string)
 	if c.absent.has(vhost, exchangeObject(name)) { // every resource of a topic tries to delete its exchange
 		return true, nil, nil
 	}
-	if usedBy, err = c.exchangeUsers(ctx, vhost, name); err != nil || len(usedBy) > 0 {
+	usedBy, err = c.exchangeUsers(ctx, vhost, name)
+	if err != nil || len(usedBy) > 0 {
 		return false, usedBy, err
 	}
-	err = gone(c.deleteExchange(ctx, vhost, name, true))
+	err = ignoreNotFound(c.deleteExchange(ctx, vhost, name, true))
 	if err == nil {
 		c.absent.note(vhost, exchangeObject(name))
 	}
 	var refused *Error
 	if errors.As(err, &refused) && refused.Status == http.StatusBadRequest {
-		// Somebody bound to it just now.
+		// Another client has just bound to the exchange.
 		if usedBy, usersErr := c.exchangeUsers(ctx, vhost, name); usersErr == nil && len(usedBy) > 0 {
 			return false, usedBy, nil
 		}
@@ -42,22 +43,22 @@ func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string)
 	return err == nil, nil, err
 }
 
-// exchangeUsers says in words what uses an exchange.
+// exchangeUsers describes the objects that use an exchange.
 func (c *Client) exchangeUsers(ctx context.Context, vhost, name string) ([]string, error) {
 	at := &recent{Client: c}
 	users, queues, err := c.usersIn(ctx, at, vhost, name)
-	if err != nil || !at.aged {
+	if err != nil || !at.cached {
 		return users, err
 	}
-	if left, err := c.still(ctx, vhost, queues); err != nil || len(left) == 0 && len(users) == len(queues) {
+	if left, err := c.stillExisting(ctx, vhost, queues); err != nil || len(left) == 0 && len(users) == len(queues) {
 		return nil, err
 	}
 	users, _, err = c.usersIn(ctx, fresh{c}, vhost, name)
 	return users, err
 }
 
-// usersIn says in words what uses an exchange, and which queues are among that. The cheap questions come first, and the
-// first answer ends it.
+// usersIn describes the objects that use an exchange, and names the queues among them. It checks bindings first, which
+// is cheap, and stops if it finds any.
 func (c *Client) usersIn(ctx context.Context, at reader, vhost, name string) (users, queues []string, err error) {
 	for _, end := range []string{fromExchange, toExchange} {
 		bindings, err := c.exchangeBindings(ctx, vhost, name, end)

@@ -34,7 +34,7 @@ func (u ExchangeUser) String() string {
 	}
 }
 
-// ExchangeUsers are everything for which [Client.DeleteExchangeIfUnused] keeps an exchange, as the view knows it.
+// ExchangeUsers returns the objects in the view that would make [Client.DeleteExchangeIfUnused] keep an exchange.
 func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]ExchangeUser, error) {
 	var users []ExchangeUser
 	from, to, err := v.ExchangeBindings(ctx, vhost, name)

@@ -15,12 +15,12 @@ type vhostAt struct {
 	vhost    string
 }
 
-// vhostObject is the object of a question about the vhost itself.
+// vhostObject is the [Error.Object] of a request that checks the vhost itself.
 const vhostObject = "its contents"
 
-// everyVHostHas is an exchange that RabbitMQ makes in every vhost and lets nobody delete. GET /api/vhosts/NAME would be
-// the obvious question, but only administrators may ask it.
-const everyVHostHas = "amq.direct"
+// probeExchange exists in every vhost and cannot be deleted, so reading it tests access to the vhost. GET
+// /api/vhosts/NAME would be simpler, but only administrators may use it.
+const probeExchange = "amq.direct"
 
 // vhostReadable succeeds when the endpoint lets the user read the vhost. A success is remembered, and concurrent callers
 // share one request.
@@ -38,13 +38,13 @@ func (c *Client) checkVHost(ctx context.Context, endpoint int, vhost string) err
 	}
 	x := c.newCall(ctx, opRead, vhostObject, vhost)
 	x.endpoint = endpoint
-	got, err := get[wireExchange](x, nil, "exchanges", vhost, everyVHostHas)
+	got, err := get[wireExchange](x, nil, "exchanges", vhost, probeExchange)
 	if err != nil {
 		return err
 	}
-	if got.Name != everyVHostHas || got.VHost != vhost {
+	if got.Name != probeExchange || got.VHost != vhost {
 		return fmt.Errorf("asked for exchange %q in vhost %q, %s answered about %q in %q: is that RabbitMQ's management API?",
-			everyVHostHas, vhost, c.endpoints[endpoint], got.Name, got.VHost)
+			probeExchange, vhost, c.endpoints[endpoint], got.Name, got.VHost)
 	}
 	c.sawVHost(endpoint, vhost)
 	return nil
@@ -58,14 +58,13 @@ func (c *Client) sawVHost(endpoint int, vhost string) {
 	delete(c.gone, vhost)
 }
 
-// The tags of users to whom RabbitMQ shows what is not their own: all connections, and vhosts in which they have no permission
-// (3.10 and 4.3).
+// Users with these tags see all connections, and also vhosts in which they have no permission (3.10 and 4.3).
 const (
 	tagMonitoring    = "monitoring"
 	tagAdministrator = "administrator"
 )
 
-// VHostGone reports whether the vhost is known not to exist. It is false where that cannot be told.
+// VHostGone reports whether the vhost is known not to exist. It is false if that is unknown.
 func (c *Client) VHostGone(ctx context.Context, vhost string) bool {
 	c.mu.Lock()
 	known := c.gone[vhost]
@@ -79,12 +78,12 @@ func (c *Client) VHostGone(ctx context.Context, vhost string) bool {
 	if known {
 		return true
 	}
-	_, err, _ := c.vhostChecks.Do("gone "+vhost, func() (any, error) { return c.Exchange(ctx, vhost, everyVHostHas) })
+	_, err, _ := c.vhostChecks.Do("gone "+vhost, func() (any, error) { return c.Exchange(ctx, vhost, probeExchange) })
 	return errors.Is(err, ErrVHostGone)
 }
 
-// isGone asks for the list of all vhosts, of a vhost that cannot be read. A list without any is believed no more than a
-// refusal: a proxy may have made it.
+// isGone reports whether an unreadable vhost is missing from the list of all vhosts. Like a refusal, an empty list
+// proves nothing: it may come from a proxy.
 func (c *Client) isGone(ctx context.Context, vhost string) bool {
 	c.mu.Lock()
 	known := c.gone[vhost]
@@ -108,13 +107,13 @@ func (c *Client) isGone(ctx context.Context, vhost string) bool {
 
 // VHost is what the broker says about a vhost.
 type VHost struct {
-	// DefaultQueueType is what a queue becomes that is declared without a type; "" is a classic queue.
+	// DefaultQueueType is the type of a queue that is declared without a type. "" means classic.
 	DefaultQueueType topology.QueueType
 	// Nodes are the nodes of the cluster that run the vhost or should.
 	Nodes int
 }
 
-// listVHosts lists the vhosts that the user may see, by name. Of a single one only administrators may read this.
+// listVHosts lists the vhosts that the user may see, by name. Only administrators may read a single vhost.
 func (c *Client) listVHosts(ctx context.Context) (map[string]VHost, error) {
 	type wireVHost struct {
 		Name             string            `json:"name"`
@@ -125,7 +124,7 @@ func (c *Client) listVHosts(ctx context.Context) (map[string]VHost, error) {
 	out := make(map[string]VHost, len(got))
 	for _, w := range got {
 		v := VHost{Nodes: len(w.ClusterState)}
-		if w.DefaultQueueType != "undefined" { // what brokers before 4.0 say
+		if w.DefaultQueueType != "undefined" { // brokers before 4.0 send this for "not set"
 			v.DefaultQueueType = topology.QueueType(w.DefaultQueueType)
 		}
 		out[w.Name] = v

@@ -10,29 +10,32 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 )
 
-// How many objects of a vhost are read by themselves before its whole list is, by kind: enough for any one resource with
-// three tiers, and much less than the list of a vhost with 100,000 queues. A refresh of any size takes 20 requests with
-// them: these, three lists, the overview, both kinds of policies, the vhosts, the consumers and who the user is.
+// These limit how many objects of each kind are read individually before the vhost's whole list is read. They cover any
+// one resource with three tiers, and cost far less than listing 100,000 queues. A refresh of any size then takes 20
+// requests: the single reads, three lists, the overview, both kinds of policies, the vhosts, the consumers and the
+// current user.
 const (
-	queuesAlone    = 6
-	exchangesAlone = 2
-	bindingsAlone  = 3
-	depthsAlone    = 6
+	singleQueueReads    = 6
+	singleExchangeReads = 2
+	singleBindingReads  = 3
+	singleDepthReads    = 6
 )
 
-// View is what a run knows of the broker's objects. Whoever refreshes or plans reads through it, so that every object
-// is read once and the number of requests does not grow with the number of resources: the first few of a kind by
-// themselves, then all of the vhost in one list without statistics. It is as old as its reads: what must not be missed
-// is read with the [Client]. What the client writes the view reads again when it is asked for it, by itself. (What goes along
-// unasked, like an auto-delete exchange with its last binding, it does not see.)
+// View is a run's cache of the broker's objects. Refreshes and plans read through it, so that each object is read once
+// and the number of requests does not grow with the number of resources. It reads the first few objects of a kind
+// individually, and then the vhost's whole list without statistics.
 //
-// What a view returns is shared: callers change none of it.
+// Entries do not expire, so use the [Client] for anything that must be current. After the client writes an object, the
+// view reads it again individually on its next use. The view misses side effects, such as an auto-delete exchange that
+// disappears with its last binding.
+//
+// Returned values are shared. Callers must not modify them.
 type View struct {
 	c      *Client
 	vhosts *keyed[*vhostView]
-	// all vhosts that the user may see.
-	about *readCache[map[string]VHost]
-	// the tags of the user.
+	// vhostList has all vhosts that the user may see.
+	vhostList *readCache[map[string]VHost]
+	// user has the user's tags.
 	user   *readCache[[]string]
 	access accessView
 }
@@ -46,24 +49,26 @@ type vhostView struct {
 	consumers *readCache[map[string][]Consumer]
 	counts    *readCache[map[string]counts]
 	depths    *allowance
-	exact     *exactAsker
+	exact     *exactCounter
 }
 
-// fromExchange is the end of a binding that is its source; the other ends are called after their types.
+// fromExchange names the source end of a binding. The destination end is toQueue or toExchange.
 const fromExchange = "source"
 
-// everything is the name of what a vhost has only one of.
-const everything = ""
+// onlyKey is the key in a cache that has only one entry.
+const onlyKey = ""
 
 func newView(c *Client) *View {
 	v := &View{c: c, access: newAccessView(c)}
-	v.about = newReadCache(never, func(ctx context.Context, _ string) (map[string]VHost, error) { return c.listVHosts(ctx) }, nil)
+	v.vhostList = newReadCache(never, func(ctx context.Context, _ string) (map[string]VHost, error) {
+		return c.listVHosts(ctx)
+	}, nil)
 	v.vhosts = newKeyed(v.ofVHost)
 	v.user = newReadCache(never, func(ctx context.Context, _ string) ([]string, error) { return c.userTags(ctx) }, nil)
 	return v
 }
 
-// View is the client's: one for the run.
+// View returns the client's view, which the whole run shares.
 func (c *Client) View() *View { return c.view }
 
 // FreshView returns a view that has read nothing yet. The client's later writes do not update it.
@@ -72,41 +77,43 @@ func (c *Client) FreshView() *View { return newView(c) }
 func (v *View) ofVHost(vhost string) *vhostView {
 	c := v.c
 	at := &vhostView{
-		queues: newReadCache(queuesAlone,
+		queues: newReadCache(singleQueueReads,
 			func(ctx context.Context, name string) (LiveQueue, error) { return c.Queue(ctx, vhost, name) },
 			func(ctx context.Context) (map[string]LiveQueue, error) {
 				all, err := c.Queues(ctx, vhost)
-				return indexed(all, func(q LiveQueue) string { return q.Name }), v.oneByOne(ctx, err)
+				return indexed(all, func(q LiveQueue) string { return q.Name }), v.logListFailure(ctx, err)
 			}),
-		exchanges: newReadCache(exchangesAlone,
+		exchanges: newReadCache(singleExchangeReads,
 			func(ctx context.Context, name string) (LiveExchange, error) { return c.Exchange(ctx, vhost, name) },
 			func(ctx context.Context) (map[string]LiveExchange, error) {
 				all, err := c.listExchanges(ctx, vhost)
-				return indexed(all, func(e LiveExchange) string { return e.Name }), v.oneByOne(ctx, err)
+				return indexed(all, func(e LiveExchange) string { return e.Name }), v.logListFailure(ctx, err)
 			}),
-		bindings: newReadCache(bindingsAlone,
+		bindings: newReadCache(singleBindingReads,
 			func(ctx context.Context, key string) ([]rmqtopology.Binding, error) {
 				end, name, _ := strings.Cut(key, "\x00")
 				return c.bindingsAt(ctx, vhost, end, name)
 			},
 			func(ctx context.Context) (map[string][]rmqtopology.Binding, error) {
 				all, err := c.bindingsByEnd(ctx, vhost)
-				return all, v.oneByOne(ctx, err)
+				return all, v.logListFailure(ctx, err)
 			}),
 		policies:  newReadCache(never, func(ctx context.Context, _ string) ([]rmqtopology.Policy, error) { return c.Policies(ctx, vhost) }, nil),
 		consumers: newReadCache(never, func(ctx context.Context, _ string) (map[string][]Consumer, error) { return c.listConsumers(ctx, vhost) }, nil),
 		counts:    newReadCache(never, func(ctx context.Context, _ string) (map[string]counts, error) { return c.readCounts(ctx, vhost) }, nil),
-		depths:    &allowance{left: depthsAlone},
-		exact:     &exactAsker{left: exactInPlans},
+		depths:    &allowance{left: singleDepthReads},
+		exact:     &exactCounter{left: exactInPlans},
 	}
-	// Whoever deletes a queue or an exchange deletes its bindings, which the other end has too.
-	at.bindings.speaksOf = func(bindings []rmqtopology.Binding) []string { return slices.Collect(maps.Keys(byEnd(bindings))) }
+	// Deleting a queue or an exchange deletes its bindings, which are also cached under their other end.
+	at.bindings.dependsOn = func(bindings []rmqtopology.Binding) []string {
+		return slices.Collect(maps.Keys(byEnd(bindings)))
+	}
 	return at
 }
 
-// oneByOne logs why a list failed. RabbitMQ answers 500 to the list of the bindings where any of the vhost is one of those
+// logListFailure logs why a list failed. RabbitMQ answers 500 to the list of the bindings if the vhost has a binding
 // that [checkBinding] refuses; other lists may take too long, or be too large for a proxy.
-func (v *View) oneByOne(ctx context.Context, err error) error {
+func (v *View) logListFailure(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() == nil && !isRefusal(err) {
 		v.c.cfg.Logf(ctx, "a list failed: its objects are read one by one", map[string]any{"error": err.Error()})
 	}
@@ -121,21 +128,21 @@ func indexed[T any](all []T, name func(T) string) map[string]T {
 	return out
 }
 
-// Queue is [Client.Queue]. Counts and consumers of a queue that a list had are not known. A queue that no list had is
-// asked for by itself: lists leave out what was led by a node that is down.
+// Queue is [Client.Queue]. If the queue comes from a list, its counts and consumers are unknown. An unlisted queue is
+// read individually, because lists omit queues whose leader's node is down.
 func (v *View) Queue(ctx context.Context, vhost, name string) (LiveQueue, error) {
 	at := v.vhosts.get(vhost)
 	q, found, err := at.queues.get(ctx, name)
 	if err != nil || found {
 		return q, err
 	}
-	return at.queues.getAlone(ctx, name)
+	return at.queues.getUnlisted(ctx, name)
 }
 
-// FindQueue is Queue for those who can do without a proof that there is none.
+// FindQueue is Queue for callers that need no proof that an unlisted queue is gone.
 func (v *View) FindQueue(ctx context.Context, vhost, name string) (q LiveQueue, found bool, err error) {
 	q, found, err = v.vhosts.get(vhost).queues.get(ctx, name)
-	return q, found && err == nil, gone(err)
+	return q, found && err == nil, ignoreNotFound(err)
 }
 
 // Queues is [Client.Queues].
@@ -164,7 +171,8 @@ func (v *View) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtop
 
 // ExchangeBindings is [Client.ExchangeBindings].
 func (v *View) ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error) {
-	if source, err = v.bindingsAt(ctx, vhost, fromExchange, exchange); err == nil {
+	source, err = v.bindingsAt(ctx, vhost, fromExchange, exchange)
+	if err == nil {
 		destination, err = v.bindingsAt(ctx, vhost, toExchange, exchange)
 	}
 	return source, destination, err
@@ -175,38 +183,38 @@ func (v *View) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqto
 	return slices.Clone(got), err
 }
 
-// Policies are the policies and operator policies of a vhost. Who may use the management API in the vhost may see
-// them: the tag "policymaker" is for writing them (3.10, 4.0 and 4.3).
+// Policies are the policies and operator policies of a vhost. Any user who may use the management API in the vhost may
+// see them: the tag "policymaker" is for writing them (3.10, 4.0 and 4.3).
 func (v *View) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
-	got, _, err := v.vhosts.get(vhost).policies.get(ctx, everything)
+	got, _, err := v.vhosts.get(vhost).policies.get(ctx, onlyKey)
 	return got, err
 }
 
-// Consumers are the consumers of a queue. What was read of a queue by itself has them; for others all of the vhost are
-// listed.
+// Consumers returns the consumers of a queue. A queue that was read individually includes them. For other queues it
+// lists all consumers of the vhost.
 func (v *View) Consumers(ctx context.Context, vhost, queue string) ([]Consumer, error) {
 	q, found, err := v.FindQueue(ctx, vhost, queue)
 	if err != nil || !found || q.Subscribed != nil {
 		return q.Subscribed, err
 	}
-	got, _, err := v.vhosts.get(vhost).consumers.get(ctx, everything)
+	got, _, err := v.vhosts.get(vhost).consumers.get(ctx, onlyKey)
 	return got[queue], err
 }
 
-// VHost is what the broker says about a vhost; the zero value where the user may not see it.
+// VHost is what the broker says about a vhost; the zero value if the user may not see it.
 func (v *View) VHost(ctx context.Context, vhost string) (VHost, error) {
-	got, _, err := v.about.get(ctx, everything)
+	got, _, err := v.vhostList.get(ctx, onlyKey)
 	return got[vhost], err
 }
 
-// Depths is [Client.DepthsNow] for a few queues, and beyond that what one list says: a quorum queue that reported
-// nothing yet then counts as empty.
+// Depths is [Client.DepthsNow] for the first few queues. After that it uses one cached list, in which a quorum queue
+// that has not reported yet counts as empty.
 func (v *View) Depths(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
 	at := v.vhosts.get(vhost)
 	if at.depths.take(len(queues)) {
 		return v.c.DepthsNow(ctx, vhost, queues)
 	}
-	list, _, err := at.counts.get(ctx, everything)
+	list, _, err := at.counts.get(ctx, onlyKey)
 	if err != nil {
 		return nil, err
 	}
@@ -218,7 +226,7 @@ func (v *View) Depths(ctx context.Context, vhost string, queues []string) ([]Dep
 	return out, nil
 }
 
-// bindingEnd names what bindings have in common: where they lead to, or start.
+// bindingEnd returns the cache key of the bindings that share a source or a destination.
 func bindingEnd(end, name string) string { return end + "\x00" + name }
 
 func (c *Client) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
@@ -233,7 +241,7 @@ func (c *Client) bindingsByEnd(ctx context.Context, vhost string) (map[string][]
 	return byEnd(all), err
 }
 
-// byEnd are bindings by both of their ends.
+// byEnd indexes bindings by source and by destination.
 func byEnd(bindings []rmqtopology.Binding) map[string][]rmqtopology.Binding {
 	out := map[string][]rmqtopology.Binding{}
 	for _, b := range bindings {
@@ -248,44 +256,44 @@ func endsOf(b rmqtopology.Binding) []string {
 	return []string{bindingEnd(destinationType(b), b.Destination), bindingEnd(fromExchange, b.Source)}
 }
 
-// The writes of the client, as the view sees them: after each, whatever came of it, nobody knows what is there. What was
-// asked for is no proof even where it succeeded: the broker adds arguments to a queue, and does not compare all of them
-// with those of one that is there.
+// The following methods invalidate the view after each write of the client, whatever its result. Even a successful
+// declaration does not show the object's state: the broker adds arguments to a queue, and does not compare all
+// arguments with those of an existing queue.
 
 func (v *View) declaredQueue(vhost, name string) {
-	v.vhosts.get(vhost).queues.wrote(name)
+	v.vhosts.get(vhost).queues.invalidate(name)
 	v.c.queues.outdated(vhost)
 	v.c.absent.forget(vhost, queueObject(name))
 }
 
 func (v *View) deletedQueue(vhost, name string) {
 	at := v.vhosts.get(vhost)
-	at.queues.wrote(name)
-	at.bindings.wrote(bindingEnd(toQueue, name))
+	at.queues.invalidate(name)
+	at.bindings.invalidate(bindingEnd(toQueue, name))
 }
 
 func (v *View) declaredExchange(vhost, name string) {
-	v.vhosts.get(vhost).exchanges.wrote(name)
+	v.vhosts.get(vhost).exchanges.invalidate(name)
 	v.c.exchangeList.outdated(vhost)
 	v.c.absent.forget(vhost, exchangeObject(name))
 }
 
 func (v *View) deletedExchange(vhost, name string) {
 	at := v.vhosts.get(vhost)
-	at.exchanges.wrote(name)
-	at.bindings.wrote(bindingEnd(toExchange, name), bindingEnd(fromExchange, name))
+	at.exchanges.invalidate(name)
+	at.bindings.invalidate(bindingEnd(toExchange, name), bindingEnd(fromExchange, name))
 }
 
-// wrotePolicy is told of a policy that was written, or deleted where p is nil. A policy is what it was written as, so that
-// the list is read again only where the write failed.
+// wrotePolicy records a written policy, or a deleted policy if p is nil. The broker stores a policy unchanged, so the
+// list is read again only if the write failed.
 func (v *View) wrotePolicy(vhost, name string, p *rmqtopology.Policy, err error) {
 	policies := v.vhosts.get(vhost).policies
-	v.c.queues.outdated(vhost) // it says which policy applies
+	v.c.queues.outdated(vhost) // the list names each queue's policy
 	if err != nil {
-		policies.wrote(everything)
+		policies.invalidate(onlyKey)
 		return
 	}
-	policies.patch(everything, func(have []rmqtopology.Policy) []rmqtopology.Policy {
+	policies.patch(onlyKey, func(have []rmqtopology.Policy) []rmqtopology.Policy {
 		at := slices.IndexFunc(have, func(h rmqtopology.Policy) bool { return h.Name == name && !h.Operator })
 		switch {
 		case p == nil && at >= 0:
@@ -294,13 +302,13 @@ func (v *View) wrotePolicy(vhost, name string, p *rmqtopology.Policy, err error)
 			have = slices.Clone(have)
 			have[at] = p.Compiled(definitions.ReadPattern)
 		case p != nil:
-			have = append(have, p.Compiled(definitions.ReadPattern)) // behind what others were given
+			have = append(have, p.Compiled(definitions.ReadPattern)) // past the end of slices that callers hold
 		}
 		return have
 	})
 }
 
-// bound is told of a binding that was made or removed.
+// bound invalidates both ends of a binding that was created or removed.
 func (v *View) bound(vhost string, b rmqtopology.Binding) {
-	v.vhosts.get(vhost).bindings.wrote(endsOf(b)...)
+	v.vhosts.get(vhost).bindings.invalidate(endsOf(b)...)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// viewed is a broker with so many queues in vhost "v", each bound to exchange "e" by its name.
+// viewed returns a broker with the given number of queues in vhost "v", each bound to exchange "e" by its name.
 func viewed(t *testing.T, queues int) (*fakeBroker, *Client) {
 	t.Helper()
 	var list, bindings []string
@@ -55,7 +55,7 @@ func TestViewReadsAFewByThemselvesAndThenTheList(t *testing.T) {
 	t.Parallel()
 	f, c := viewed(t, 300)
 	var wg sync.WaitGroup
-	for range 2 { // everybody asks twice
+	for range 2 { // every read is made twice
 		for i := range 300 {
 			wg.Add(1)
 			go func() {
@@ -73,7 +73,7 @@ func TestViewReadsAFewByThemselvesAndThenTheList(t *testing.T) {
 		}
 	}
 	wg.Wait()
-	if got, want := f.count(), 1+queuesAlone+1+bindingsAlone+1; got > want {
+	if got, want := f.count(), 1+singleQueueReads+1+singleBindingReads+1; got > want {
 		t.Errorf("%d requests for 300 queues and their bindings, want at most %d:\n%s", got, want, strings.Join(f.requests(), "\n"))
 	}
 	source, _, err := c.View().ExchangeBindings(t.Context(), "v", "e")
@@ -88,13 +88,13 @@ func TestViewReadsAFewByThemselvesAndThenTheList(t *testing.T) {
 func TestViewOfAFewDoesNotList(t *testing.T) {
 	t.Parallel()
 	f, c := viewed(t, 300)
-	for i := range queuesAlone {
+	for i := range singleQueueReads {
 		if _, err := c.View().Queue(t.Context(), "v", fmt.Sprintf("q%03d", i)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if slices.ContainsFunc(f.requests(), func(r string) bool { return strings.HasPrefix(r, "GET /api/queues/v?") }) {
-		t.Errorf("the list was read for %d queues:\n%s", queuesAlone, strings.Join(f.requests(), "\n"))
+		t.Errorf("the list was read for %d queues:\n%s", singleQueueReads, strings.Join(f.requests(), "\n"))
 	}
 }
 
@@ -104,7 +104,7 @@ func TestViewProvesThatAQueueIsGone(t *testing.T) {
 	if _, err := c.View().Queues(t.Context(), "v"); err != nil {
 		t.Fatal(err)
 	}
-	// The list does not prove it: it leaves out what was led by a node that is down.
+	// The list does not prove that a queue is gone: it omits queues whose leader's node is down.
 	if _, found, err := c.View().FindQueue(t.Context(), "v", "other"); found || err != nil {
 		t.Errorf("found %v, %v", found, err)
 	}
@@ -129,7 +129,7 @@ func TestViewReadsAgainWhatWasWritten(t *testing.T) {
 	queue := func(name string) error { _, err := c.View().Queue(ctx, "v", name); return err }
 	list := func(string) error { _, err := c.View().Queues(ctx, "v"); return err }
 	must(t, list(""))
-	for i := range bindingsAlone + 1 {
+	for i := range singleBindingReads + 1 {
 		must(t, bound(fmt.Sprintf("q%03d", i)))
 	}
 	must(t, from("e"))
@@ -166,7 +166,8 @@ func TestViewReadsAgainWhatWasWritten(t *testing.T) {
 	}
 }
 
-// TestViewWhereBindingsCannotBeListed is about a vhost in which somebody made a binding that the broker cannot list.
+// TestViewWhereBindingsCannotBeListed is about a vhost in which another client made a binding that the broker cannot
+// list.
 func TestViewWhereBindingsCannotBeListed(t *testing.T) {
 	t.Parallel()
 	f := fake(t, func(w http.ResponseWriter, r *http.Request) {
@@ -177,15 +178,15 @@ func TestViewWhereBindingsCannotBeListed(t *testing.T) {
 		reply(w, http.StatusOK, "[]")
 	})
 	c, _ := newClient(t, nil, f.URL)
-	for i := range 3 * bindingsAlone {
+	for i := range 3 * singleBindingReads {
 		if _, err := c.View().QueueBindings(t.Context(), "v", fmt.Sprint(i)); err != nil {
 			t.Errorf("queue %d: %v", i, err)
 		}
 	}
 }
 
-// TestViewKeepsFailures: what failed took its retries, and fails at once for everybody else; a list that failed has its
-// objects read by themselves, side by side.
+// TestViewKeepsFailures: a failed read has used its retries, so other callers get its error at once. If a list fails,
+// its objects are read individually and concurrently.
 func TestViewKeepsFailures(t *testing.T) {
 	t.Parallel()
 	f := fake(t, func(w http.ResponseWriter, r *http.Request) {
@@ -242,10 +243,10 @@ func TestViewKeepsFailures(t *testing.T) {
 	}
 }
 
-// errOf is the error of two results.
+// errOf returns the error of a call that has two results.
 func errOf[T any](_ T, err error) error { return err }
 
-// TestViewReadsAgainWhatEndedWithItsCaller: who was cancelled says nothing about the broker.
+// TestViewReadsAgainWhatEndedWithItsCaller: a cancelled read says nothing about the broker.
 func TestViewReadsAgainWhatEndedWithItsCaller(t *testing.T) {
 	t.Parallel()
 	f, c := viewed(t, 20)
@@ -265,7 +266,7 @@ func TestViewReadsAgainWhatEndedWithItsCaller(t *testing.T) {
 	}
 }
 
-// TestViewAsksARefusedListOnce: where the vhost cannot be read, single reads are told the same.
+// TestViewAsksARefusedListOnce: if the vhost is unreadable, single reads would be refused too.
 func TestViewAsksARefusedListOnce(t *testing.T) {
 	t.Parallel()
 	f := fake(t, func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusNotFound, objectNotFound) })
@@ -275,13 +276,13 @@ func TestViewAsksARefusedListOnce(t *testing.T) {
 			t.Errorf("queue %d: %v", i, err)
 		}
 	}
-	if got, want := f.count(), 2*queuesAlone+2; got > want { // each asks whether the vhost is readable, and one who the user is
+	if got, want := f.count(), 2*singleQueueReads+2; got > want { // each also checks the vhost; one reads the user
 		t.Errorf("%d requests, want at most %d: %v", got, want, f.requests())
 	}
 }
 
-// TestViewBelievesTheListWhileASingleReadFails: an exchange whose read is on its way when the list comes, and then fails,
-// is not gone.
+// TestViewBelievesTheListWhileASingleReadFails: the list arrives during a single read of an exchange, which then fails.
+// The exchange must not count as gone.
 func TestViewBelievesTheListWhileASingleReadFails(t *testing.T) {
 	t.Parallel()
 	asked, answer := make(chan struct{}), make(chan struct{})

@@ -20,50 +20,52 @@ import (
 )
 
 const (
-	// besideDialTimeout is short: a port that a firewall closes does not answer at all. besideTimeout is for all that comes
-	// before the first question.
-	besideDialTimeout = 2 * time.Second
-	besideTimeout     = 10 * time.Second
-	// sameBrokerWithin is how long a node of a cluster may take to learn of a queue that another has.
+	// discoveryDialTimeout is short, because a firewalled port does not answer at all. discoveryTimeout bounds the
+	// whole connection setup, up to the first depth request.
+	discoveryDialTimeout = 2 * time.Second
+	discoveryTimeout     = 10 * time.Second
+	// sameBrokerWithin is how long a cluster node may take to see a queue that was declared on another node.
 	sameBrokerWithin = 2 * time.Second
 	sameBrokerPoll   = 50 * time.Millisecond
 )
 
-// amqpBeside is the broker's AMQP listener on the host of the management API, where no AMQP endpoint is configured. It is
-// looked for once, and not used any more after a failure.
-type amqpBeside struct {
-	turn   chan struct{}
-	sought bool
-	depths *amqpDepths // nil where there is none
-	// why says why there is none.
+// amqpDiscovery finds the broker's AMQP listener on the management API's host, if no AMQP endpoint is configured.
+// Discovery runs once. After a failure the listener is not used again.
+type amqpDiscovery struct {
+	lock     chan struct{}
+	searched bool
+	depths   *amqpDepths // nil if no listener was found
+	// why is the reason that AMQP is unavailable.
 	why string
 }
 
-// usable is the source of exact depths, or nil. The caller holds the turn.
-func (b *amqpBeside) usable() *amqpDepths {
+// usable returns the source of exact depths, or nil. The caller holds b.lock.
+func (b *amqpDiscovery) usable() *amqpDepths {
 	if b.depths == nil || b.depths.found.failed.Load() {
 		return nil
 	}
 	return b.depths
 }
 
-// foundAMQP is what is special about AMQP endpoints that nobody has configured.
-type foundAMQP struct {
+// discoveredAMQP is the extra state of AMQP endpoints that were discovered instead of configured.
+type discoveredAMQP struct {
 	timeout time.Duration
 	// cluster is the cluster name that the management API reports.
 	cluster string
-	// verify judges a new connection, which is for a question about this queue.
+	// verify checks a new connection. queue is the queue whose depth is needed.
 	verify func(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error
-	// failed: they are not used any more.
+	// failed is set after a failure. The endpoints are then no longer used.
 	failed atomic.Bool
 	// verified is the last endpoint that passed verify.
 	verified atomic.Pointer[url.URL]
 }
 
-var errFoundFailed = errors.New("the last attempt failed")
+var errDiscoveryFailed = errors.New("the last attempt failed")
 
 // dial connects within the timeout, and returns a connection that was verified.
-func (f *foundAMQP) dial(ctx context.Context, a *amqpDepths, endpoint *url.URL, vhost, queue string) (*amqp091.Connection, net.Conn, error) {
+func (f *discoveredAMQP) dial(
+	ctx context.Context, a *amqpDepths, endpoint *url.URL, vhost, queue string,
+) (*amqp091.Connection, net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 	if err := f.identify(ctx, a, endpoint); err != nil {
@@ -92,7 +94,7 @@ func (c *Client) AMQPEndpoints(ctx context.Context, vhost, queue string) ([]*url
 	if exact, err := c.exactDepths(ctx, vhost, []string{queue}); exact == nil {
 		return nil, err
 	}
-	return []*url.URL{c.beside.depths.found.verified.Load()}, nil
+	return []*url.URL{c.discovery.depths.found.verified.Load()}, nil
 }
 
 // noLogin is a SASL mechanism that no broker offers, so the handshake ends after connection.start.
@@ -103,7 +105,7 @@ func (noLogin) Response() string  { return "" }
 
 // identify checks the cluster name of a listener without sending credentials. The port may belong to another broker, for
 // example if the management API is reached through a tunnel.
-func (f *foundAMQP) identify(ctx context.Context, a *amqpDepths, endpoint *url.URL) error {
+func (f *discoveredAMQP) identify(ctx context.Context, a *amqpDepths, endpoint *url.URL) error {
 	conn, raw, err := a.dialAs(ctx, endpoint, "", noLogin{})
 	if raw != nil {
 		_ = raw.Close()
@@ -117,17 +119,17 @@ func (f *foundAMQP) identify(ctx context.Context, a *amqpDepths, endpoint *url.U
 	return nil
 }
 
-// exactDepths asks for exact depths over AMQP: at the configured endpoints, or else beside the management API. It returns nil
-// if AMQP cannot be had there.
+// exactDepths reads exact depths over AMQP, from the configured endpoints or else from the management API's host. It
+// returns nil if that host offers no usable AMQP.
 func (c *Client) exactDepths(ctx context.Context, vhost string, queues []string) (map[string]amqpDepth, error) {
 	if c.amqp != nil {
 		return c.amqp.depths(ctx, vhost, queues)
 	}
-	beside, err := c.findAMQP(ctx)
-	if beside == nil || err != nil {
+	discovery, err := c.findAMQP(ctx)
+	if discovery == nil || err != nil {
 		return nil, err
 	}
-	exact, err := beside.depths(ctx, vhost, queues)
+	exact, err := discovery.depths(ctx, vhost, queues)
 	var refusal *amqp091.Error
 	switch {
 	case err == nil:
@@ -135,25 +137,25 @@ func (c *Client) exactDepths(ctx context.Context, vhost string, queues []string)
 	case ctx.Err() != nil, errors.As(err, &refusal) && refusal.Code == amqp091.ResourceLocked:
 		return nil, err
 	}
-	c.loseAMQP(ctx, beside, err)
+	c.disableAMQP(ctx, discovery, err)
 	return nil, nil
 }
 
-// findAMQP returns the source of exact depths beside the management API; nil where there is none.
+// findAMQP returns the source of exact depths on the management API's host, or nil if there is none.
 func (c *Client) findAMQP(ctx context.Context) (*amqpDepths, error) {
-	b := &c.beside
-	if err := take(ctx, b.turn); err != nil {
+	b := &c.discovery
+	if err := take(ctx, b.lock); err != nil {
 		return nil, err
 	}
-	defer release(b.turn, 1)
-	if b.sought {
+	defer release(b.lock, 1)
+	if b.searched {
 		return b.usable(), nil
 	}
-	endpoints, why := c.endpointsBeside(ctx)
+	endpoints, why := c.discoverEndpoints(ctx)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	b.sought, b.why = true, why
+	b.searched, b.why = true, why
 	if len(endpoints) > 0 {
 		broker, err := c.Ping(ctx)
 		if err != nil {
@@ -162,26 +164,28 @@ func (c *Client) findAMQP(ctx context.Context) (*amqpDepths, error) {
 		cfg := c.cfg
 		cfg.MaxRetries = 0
 		b.depths = newAMQPDepths(cfg, endpoints)
-		b.depths.dialTimeout, b.depths.found = besideDialTimeout, &foundAMQP{timeout: besideTimeout, cluster: broker.ClusterName, verify: c.sameBroker}
+		b.depths.dialTimeout, b.depths.found = discoveryDialTimeout, &discoveredAMQP{
+			timeout: discoveryTimeout, cluster: broker.ClusterName, verify: c.sameBroker,
+		}
 	}
 	return b.depths, nil
 }
 
-// loseAMQP notes that what was found does not work.
-func (c *Client) loseAMQP(ctx context.Context, failed *amqpDepths, cause error) {
+// disableAMQP records that the discovered listener does not work.
+func (c *Client) disableAMQP(ctx context.Context, failed *amqpDepths, cause error) {
 	c.cfg.Logf(ctx, "AMQP is not available on the management API's host: using statistics for queue depths", map[string]any{"error": cause.Error()})
-	b := &c.beside
-	b.turn <- struct{}{}
-	defer release(b.turn, 1)
-	if !errors.Is(cause, errFoundFailed) {
+	b := &c.discovery
+	b.lock <- struct{}{}
+	defer release(b.lock, 1)
+	if !errors.Is(cause, errDiscoveryFailed) {
 		b.why = cause.Error()
 	}
 	failed.found.failed.Store(true)
 }
 
-// endpointsBeside are the AMQP listeners on the hosts of the management endpoints, or why there are none. The credentials go
-// to no other host, and not in clear text if they do not for the management API.
-func (c *Client) endpointsBeside(ctx context.Context) (found []*url.URL, why string) {
+// discoverEndpoints returns the AMQP listeners on the hosts of the management endpoints, or why there are none.
+// Credentials go to no other host. If the management API uses TLS, AMQP must use it too.
+func (c *Client) discoverEndpoints(ctx context.Context) (found []*url.URL, why string) {
 	if c.cfg.Username == "" && c.cfg.Token == nil {
 		return nil, "there are no credentials for AMQP"
 	}
@@ -215,8 +219,9 @@ func (c *Client) endpointsBeside(ctx context.Context) (found []*url.URL, why str
 	return found, why
 }
 
-// amqpPorts are the ports at which the broker listens for this scheme. It lists its listeners for users with the tag
-// "monitoring" and where statistics are kept; others can ask about a port, which is the usual one here.
+// amqpPorts returns the ports on which the broker listens for this scheme. The broker lists its listeners only if it
+// keeps statistics and the user has the tag "monitoring". Otherwise it can only be asked about a given port, so
+// amqpPorts asks about the default port.
 func (c *Client) amqpPorts(ctx context.Context, scheme string) []int {
 	protocol, usual := "amqp", 5672
 	if scheme == "amqps" {
@@ -243,7 +248,7 @@ func (c *Client) amqpPorts(ctx context.Context, scheme string) []int {
 	return ports
 }
 
-// listensAt asks once: the answer for "no" is a 503, after which other requests are repeated.
+// listensAt reports whether the broker listens on a port. It bypasses the usual retries, because "no" is a 503.
 func (c *Client) listensAt(ctx context.Context, port int) bool {
 	x := c.newCall(ctx, opRead, "the broker's listeners", "")
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/api/health/checks/port-listener/"+strconv.Itoa(port), nil)
