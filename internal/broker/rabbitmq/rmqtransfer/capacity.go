@@ -11,13 +11,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 )
 
-// ErrFull ends a run whose target has no room for another message. The others stay.
+// ErrFull ends a run whose target is full. The remaining messages stay in the source.
 var ErrFull = errors.New("the target queue is full")
 
-// countEvery is how long a count of the target is believed: others publish to it too.
+// countEvery is how long a count of the target stays valid. Other clients publish to the target too.
 const countEvery = 200 * time.Millisecond
 
-// capacity is what a run may still publish to a queue that drops messages when it is full, and confirms what pushes them out.
+// capacity tracks how much a run may still publish to a queue with a length limit. When full, such a queue drops old
+// messages and still confirms new messages.
 type capacity struct {
 	messages int64
 	counted  time.Time
@@ -25,16 +26,16 @@ type capacity struct {
 	full     bool
 }
 
-// hasRoom reports whether another copy may be published. Half of the room that is there is used at most before the target
-// is counted again: the rest is for what others publish meanwhile.
-func (m *mover) hasRoom() (bool, error) {
+// hasCapacity reports whether another copy may be published. A run uses at most half of the free capacity before it
+// counts the target again. The other half is left for other publishers.
+func (m *mover) hasCapacity() (bool, error) {
 	r := &m.capacity
 	switch {
-	case r.full, m.growth != nil && m.flying > 0:
+	case r.full, m.growth != nil && m.inFlight > 0:
 		return false, nil
 	case m.o.Target == "", r.messages > 0 && time.Since(r.counted) < countEvery:
 		return true, nil
-	case r.messages <= 0 && m.flying > 0: // the target is counted when they are there
+	case r.messages <= 0 && m.inFlight > 0: // count again once the copies have arrived
 		return false, nil
 	}
 	target, err := m.source.find(m.o.Target)
@@ -45,15 +46,15 @@ func (m *mover) hasRoom() (bool, error) {
 	if m.o.DryRun {
 		free -= int64(m.report.Moved)
 	}
-	r.full, r.messages, r.counted = free <= 0, max(0, free-int64(m.flying)+1)/2, time.Now()
+	r.full, r.messages, r.counted = free <= 0, max(0, free-int64(m.inFlight)+1)/2, time.Now()
 	return r.messages > 0, nil
 }
 
-// take takes the room for a copy, if there is enough: the first one of a run may take twice as much, so that a message which is
-// larger than the others gets there too.
-func (r *capacity) take(msg amqp091.Publishing, most int64) bool {
+// take reserves capacity for a copy, and reports whether it fits. The first copy of a run may have twice the byte
+// limit, so that an unusually large message can be moved too.
+func (r *capacity) take(msg amqp091.Publishing, maxBytes int64) bool {
 	size := amqp.Size(msg)
-	if most > 0 && (r.bytes > 0 && r.bytes+size > most || size > 2*most) {
+	if maxBytes > 0 && (r.bytes > 0 && r.bytes+size > maxBytes || size > 2*maxBytes) {
 		r.full = true
 		return false
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// TestNothingOverflowsUnderLivePublishers: there is room for all when a run begins, and others publish to the target too.
+// TestNothingOverflowsUnderLivePublishers: all messages fit when the run begins, but other clients publish to the
+// target too.
 func TestNothingOverflowsUnderLivePublishers(t *testing.T) {
 	t.Parallel()
 	for kind, args := range queueKinds {
@@ -29,7 +30,7 @@ func TestNothingOverflowsUnderLivePublishers(t *testing.T) {
 			y.declare("to", limited)
 			y.fill("from", waiting)
 			others := 0
-			s := Selection{Filter: func(*amqp091.Delivery) bool { // one for each that is moved
+			s := Selection{Filter: func(*amqp091.Delivery) bool { // publishes a message for each moved message
 				rmqtest.Publish(t, y.b, y.vhost, "", "to", amqp091.Publishing{MessageId: fmt.Sprint("other", others)})
 				others++
 				return true

@@ -5,8 +5,8 @@
 //	replay.go        the target of such a run, and the headers of its copies
 //	facts.go         what the management API, AMQP and the manifest say about a queue
 //	guard.go         the risks for which a run is refused
-//	guard_target.go  those of its target
-//	guard_spring.go  that of a message that Spring AMQP would republish without a route
+//	guard_target.go  the risks of its target
+//	guard_spring.go  the risk that Spring AMQP republishes a message without a route
 //	effects.go       losses and side effects, for the report
 //	options.go       what is moved where
 //	move.go          one run, and its checks before the first message
@@ -21,32 +21,25 @@
 //
 // # What it promises
 //
-// A message is acknowledged when the broker has confirmed its copy and a queue
-// has taken it, and not before. So nothing is lost, whatever is killed when; a
-// message may be there twice whose copy was made and whose original was not
-// acknowledged: at most those that were on their way when a run was killed, or
-// when a connection was lost. A run that was interrupted is simply run again.
+// A message is acked only after its copy was routed to a queue and confirmed. So no crash loses a message. A message is
+// duplicated if its copy arrived but its ack did not. That affects at most the messages in flight when a run is killed
+// or a connection is lost. To resume an interrupted run, run it again.
 //
-// A run looks at no more messages than the queue had when it began, so that one
-// that comes back is not moved twice, and a queue can be moved to itself.
-// Messages are published in the order in which the queue delivers them.
+// A run scans no more messages than the queue had when it began, so that a message that comes back is not moved twice,
+// and a queue can be moved to itself. Messages are published in the order in which the queue delivers them.
 //
 // # What stays in the queue
 //
-// What the filter does not want, what could not be copied, and in a dry run
-// everything, is held unacknowledged until the end and then given back, in order
-// and ahead of what was not looked at. A quorum queue puts it behind what had been
-// given back before, though, and one of 3.10 that has no delivery limit behind
-// everything (measured on 3.10, 4.0 and 4.3). AMQP has no way to look at a message
-// without taking it, and this is the price:
+// Messages that the filter skips or that cannot be copied stay unacked until the run ends, as do all messages of a dry
+// run. They are then requeued in order, ahead of the unscanned messages. But a quorum queue puts them behind messages
+// that were requeued earlier, and on 3.10 without a delivery limit, behind all messages (measured on 3.10, 4.0 and
+// 4.3). AMQP cannot peek at a message without a delivery, which has these costs:
 //
-//   - Before 4.3 every message that is given back has spent one delivery on a quorum
-//     queue. On a queue with a low delivery limit, a [Queue] therefore copies a message
-//     to the back before it reaches that limit.
-//   - While the run lasts, nobody else sees these messages.
-//   - A run that holds messages must be over before the broker's consumer timeout (30
-//     minutes unless configured). After that the broker takes them back by itself and
-//     the run ends with an error, at no other loss.
+//   - Before 4.3 every requeue counts as one delivery on a quorum queue. On a queue with a low delivery limit, a
+//     [Queue] therefore copies a message to the back before it reaches that limit.
+//   - While the run lasts, no other consumer sees these messages.
+//   - A run that holds messages must be over before the broker's consumer timeout (30 minutes unless configured). After
+//     that the broker requeues them and the run ends with an error. Nothing is lost.
 //
-// A held message takes eight bytes here.
+// A held message costs this process eight bytes of memory.
 package rmqtransfer

@@ -33,7 +33,8 @@ func (q Queue) facts(ctx context.Context, s *source, required bool) facts {
 		ctx, cancel = context.WithTimeout(ctx, optionalTimeout)
 		defer cancel()
 	}
-	if f.api, f.err = q.cfg.Management(ctx); f.err != nil {
+	f.api, f.err = q.cfg.Management(ctx)
+	if f.err != nil {
 		f.api = nil
 	}
 	return f
@@ -41,8 +42,10 @@ func (q Queue) facts(ctx context.Context, s *source, required bool) facts {
 
 // deliveries returns a queue's settings. Unless live is set they are the manifest's, and err may say why.
 func (f facts) deliveries(ctx context.Context, q topology.ManifestQueue) (d rmqtopology.Deliveries, live bool, err error) {
-	if err = f.err; f.api != nil {
-		if d, err = f.api.Deliveries(ctx, f.vhost, q); err == nil {
+	err = f.err
+	if f.api != nil {
+		d, err = f.api.Deliveries(ctx, f.vhost, q)
+		if err == nil {
 			return d, true, nil
 		}
 	}
@@ -60,8 +63,8 @@ func (f facts) routes(ctx context.Context) (*routes.Map, error) {
 	return vhost, err
 }
 
-// unacked counts the messages that other clients have. A quorum queue's count is up to 10 seconds old, so without a
-// consumer it may be that of a finished scan.
+// unacked counts other clients' unacked messages. A quorum queue's count is up to 10 seconds old, so without a consumer
+// it may be left over from a finished scan.
 func (f facts) unacked(ctx context.Context, q topology.ManifestQueue, consumers int) *int64 {
 	if f.api == nil {
 		return nil

@@ -50,7 +50,7 @@ func (m *mover) finish(ctx context.Context) error {
 
 // settleAll waits for the copies in flight, and fails them when ctx ends.
 func (m *mover) settleAll(ctx context.Context) {
-	for expired := ctx.Done(); m.flying > 0; {
+	for expired := ctx.Done(); m.inFlight > 0; {
 		select {
 		case r := <-m.results:
 			_ = m.settle(r) // the run is ending anyway
@@ -66,13 +66,13 @@ func (m *mover) settleAll(ctx context.Context) {
 func (m *mover) catchUp() {
 	s := m.source
 	s.ending = true
-	patience := quiet
+	maxWait := idleWait
 	if m.low != nil {
-		patience = backPatience
+		maxWait = requeueTimeout
 	}
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(maxWait)
 	defer timer.Stop()
-	for !s.quiet() {
+	for !s.receivedAll() {
 		select {
 		case d, ok := <-s.deliveries:
 			if !ok {
@@ -85,7 +85,7 @@ func (m *mover) catchUp() {
 	}
 }
 
-// keepUnread leaves a message in the source that arrived while the run was ending.
+// keepUnread handles a delivery that arrived while the run was ending. The message stays in the source.
 func (m *mover) keepUnread(d *amqp091.Delivery) {
 	if m.take(d) {
 		m.keep(d)

@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// These end a run whose target is watched.
+// These errors end a run that watches its target for drops.
 var (
 	errDrops = errors.New("did not keep every message: a policy may give it a length limit or TTL, or a client polls it")
 	errStuck = errors.New("may drop messages at a TTL or length limit, and its consumers are gone or too slow")
@@ -22,8 +22,8 @@ const (
 	countLag = 6 * time.Second
 	// streamProof is how many late counts in a row show that the target is a stream.
 	streamProof = 3
-	// consumerPatience is how long a target's consumers may take no message.
-	consumerPatience = 3 * time.Minute
+	// consumerWait is how long a run waits for the target's consumers to take a message.
+	consumerWait = 3 * time.Minute
 )
 
 // growthPrefetch keeps messages from reaching the source's consumer timeout while they wait for a slow target.
@@ -36,15 +36,17 @@ const growthPrefetch = 32
 // for them.
 type growth struct {
 	queue string
-	// messages is the most that the queue has been seen to hold, so its length limit is no lower.
+	// messages is the queue's highest observed count, so its length limit is no lower.
 	messages int
 	consumed bool
-	// late counts the last copies that the queue's count showed late. Another client's messages may have hidden drops.
+	// late is how many of the latest copies appeared in the queue's count only after a delay. Another client's messages
+	// may have raised the count instead, and hidden drops.
 	late int
 	// oldest are the unacked originals of the copies that the queue would drop first, unless priorities are mixed.
 	oldest []*amqp091.Delivery
 	mixed  bool
-	// ttl is set if it is known. The queue has then shrunk by at least taken messages since begun.
+	// ttl is the queue's message TTL, or 0 if it is unknown. With a TTL, consumers have removed at least taken messages
+	// since the time begun.
 	ttl   time.Duration
 	taken int
 	begun time.Time
@@ -62,25 +64,25 @@ func (g *growth) accepts(before, now int) bool {
 		return now == 0
 	}
 	g.taken += before - now
-	return time.Since(g.begun).Seconds()*float64(now)/float64(g.taken) < g.ttl.Seconds()/2 // the copy's wait
+	return time.Since(g.begun).Seconds()*float64(now)/float64(g.taken) < g.ttl.Seconds()/2 // estimated wait
 }
 
-// awaitRoom waits until the consumers of a watched target have made room for a copy.
-func (m *mover) awaitRoom(ctx context.Context) error {
+// awaitCapacity waits until the consumers of a watched target have freed capacity for a copy.
+func (m *mover) awaitCapacity(ctx context.Context) error {
 	g := m.growth
 	if g == nil || !g.consumed {
 		return nil
 	}
-	patience := consumerPatience
+	maxWait := consumerWait
 	if g.ttl > 0 {
-		patience = min(patience, g.ttl/2)
+		maxWait = min(maxWait, g.ttl/2)
 	}
 	for begun, before := time.Now(), 0; ; {
 		now, err := m.source.find(g.queue)
 		switch waited := time.Since(begun); {
 		case err != nil:
 			return fmt.Errorf("checking queue %q: %w", g.queue, err)
-		case waited > patience, now.Consumers == 0:
+		case waited > maxWait, now.Consumers == 0:
 			return errStuck
 		case g.accepts(before, now.Messages):
 			m.ackOldest()
@@ -100,7 +102,7 @@ func (m *mover) awaitLastCopy(ctx context.Context) error {
 	if err := m.settleDownTo(ctx, 0); err != nil || len(m.growth.oldest) == 0 {
 		return err
 	}
-	return m.awaitRoom(ctx)
+	return m.awaitCapacity(ctx)
 }
 
 // settleGrowing settles a message whose copy was confirmed, and ends the run if the target dropped a message for it.
@@ -121,7 +123,8 @@ func (m *mover) settleGrowing(d *amqp091.Delivery) error {
 	if dropped == 0 {
 		return nil
 	}
-	if g.late = 0; g.mixed { // any of them may be gone
+	g.late = 0
+	if g.mixed { // any of them may be gone
 		m.keepOldest(len(g.oldest), errDrops, true)
 		if !allHeld {
 			m.warn("up to %s lost: %v.", messages(dropped, "was", "were"), g.stopped(errDrops))
@@ -154,12 +157,14 @@ func (m *mover) countDropped() int {
 	dropped := g.late + g.messages + 1 - now.Messages
 	for deadline := time.Now().Add(countLag); now.Messages <= g.messages; {
 		time.Sleep(countEvery)
-		if now, err = m.source.find(g.queue); err != nil || now.Consumers > 0 || time.Now().After(deadline) {
+		now, err = m.source.find(g.queue)
+		if err != nil || now.Consumers > 0 || time.Now().After(deadline) {
 			return dropped
 		}
 	}
 	g.messages = now.Messages
-	if g.late++; g.late == streamProof {
+	g.late++
+	if g.late == streamProof {
 		m.ackOldest()
 		m.growth = nil
 	}
@@ -178,14 +183,15 @@ func (m *mover) endWatch() {
 	m.ackOldest()
 }
 
-// keepOldest leaves n originals in the source, because their copies were dropped or, if doubtful is set, may be.
-func (m *mover) keepOldest(n int, reason error, doubtful bool) {
+// keepOldest leaves n originals in the source, because their copies were dropped. unconfirmed means that the drop is
+// only possible.
+func (m *mover) keepOldest(n int, reason error, unconfirmed bool) {
 	g := m.growth
 	kept := g.oldest[:n]
 	g.oldest = g.oldest[n:]
 	m.source.release(kept)
 	for _, d := range kept {
-		m.report.Fail(d.MessageId, g.stopped(reason), doubtful, sameReason)
+		m.report.Fail(d.MessageId, g.stopped(reason), unconfirmed, sameReason)
 		m.keep(d)
 	}
 }

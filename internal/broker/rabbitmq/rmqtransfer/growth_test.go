@@ -55,7 +55,8 @@ func TestUnknownLimitStopsTheRun(t *testing.T) {
 					got = append(got, y.ids(queue, rmqtest.Depth(t, y.b, y.vhost, queue))...)
 				}
 				want = append(want, slices.Repeat([]string{"other"}, tc.before-tc.lost)...)
-				if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+				slices.Sort(got)
+				if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 					t.Errorf("the queues have %q, want %q", got, want)
 				}
 			})
@@ -117,7 +118,8 @@ func TestUnknownLimitWithASlowConsumer(t *testing.T) {
 				var ids []string
 				for d := range deliveries {
 					time.Sleep(50 * time.Millisecond)
-					if ids = append(ids, d.MessageId); d.Ack(false) != nil || d.MessageId == want[len(want)-1] {
+					ids = append(ids, d.MessageId)
+					if d.Ack(false) != nil || d.MessageId == want[len(want)-1] {
 						break
 					}
 				}
@@ -175,7 +177,7 @@ func (y *yard) keeps(want []string) {
 	}
 }
 
-// These happen while the run waits for the count to show the copy that has pushed out the first.
+// The first copy has been pushed out by a later copy. These events happen while the run waits for the count to grow.
 func TestNothingHidesADrop(t *testing.T) {
 	t.Parallel()
 	for name, event := range map[string]func(*yard){

@@ -28,7 +28,7 @@ type guard struct {
 	live       bool
 	// counted are the queues that may drop messages before a run can stop.
 	counted []countedQueue
-	// unseen names what AMQP does not show of a target that may drop messages.
+	// unseen describes the target's settings that could drop messages, but cannot be checked over AMQP.
 	unseen string
 }
 
@@ -54,7 +54,8 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 	if scans && unchecked != nil {
 		risks = append(risks, fmt.Errorf("scanning queue %q %w: a scan can count as a delivery, and a quorum queue drops "+
 			"messages at its delivery limit. Checking that limit %w: %s",
-			g.source.Name, rmqtopology.ErrMayLose, ErrUnchecked, unchecked.Error())) // its cause must not select advice
+			g.source.Name, rmqtopology.ErrMayLose, ErrUnchecked,
+			unchecked.Error())) // not wrapped: advice for the cause would mislead
 	}
 	if !m.o.Discard || m.o.Own != nil || m.o.Filter != nil { // otherwise every message is to be deleted
 		risks = append(risks, g.checkSource(ctx, m, migration != ""))
@@ -96,7 +97,8 @@ func (g *guard) checkSource(ctx context.Context, m *mover, migrating bool) error
 		limited, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
 		err := m.publisher.Probe(limited, "")
-		if m.low.copies = err == nil; m.low.copies {
+		m.low.copies = err == nil
+		if m.low.copies {
 			return nil
 		}
 		obstacle = "a test message failed: " + err.Error()
@@ -116,7 +118,7 @@ func JoinRisks(risks []error) error {
 	return riskList(risks)
 }
 
-type riskList []error //nolint:errname // it is a list first
+type riskList []error //nolint:errname // named as a list, which is its main role
 
 func (l riskList) Unwrap() []error { return l }
 

@@ -45,7 +45,7 @@ func (g *guard) checkExchange(ctx context.Context, f facts, m *mover) (risks []e
 			m.warn("the queues behind exchange %q were not checked, and may have dropped messages.", m.o.Exchange)
 		}
 		return []error{fmt.Errorf("moving to exchange %q %w: checking the limits of its queues %w: %s",
-			m.o.Exchange, rmqtopology.ErrMayLose, ErrUnchecked, err.Error())} // its cause must not select advice
+			m.o.Exchange, rmqtopology.ErrMayLose, ErrUnchecked, err.Error())} // not wrapped: advice for the cause would mislead
 	}
 	route, check := m.o.Route, m.o.Check
 	reached := vhost.Publish(m.o.Exchange, routes.Message{Key: m.o.RoutingKey, AnyKey: route != nil, AnyHeaders: true})
@@ -114,15 +114,15 @@ func (q Queue) routeRisks(ctx context.Context, f facts, name string) (risks []er
 	return risks
 }
 
-// shortLife is the TTL up to which a queue without consumers is no place to keep messages.
-const shortLife = time.Hour
+// shortTTL is the longest TTL that makes a queue without consumers an unsafe target.
+const shortTTL = time.Hour
 
 // expiryRisk is the risk of a queue that would soon drop the messages, because no consumer takes them.
 func (q Queue) expiryRisk(ctx context.Context, f facts, queue topology.ManifestQueue) error {
 	known, _, _ := f.deliveries(ctx, queue)
 	for _, key := range []string{rmqtopology.ArgMessageTTL, rmqtopology.ArgExpires} {
 		ms, set := known.Setting(key).(int64)
-		if !set || ms > shortLife.Milliseconds() || key == rmqtopology.ArgMessageTTL && known.DeadLetters() {
+		if !set || ms > shortTTL.Milliseconds() || key == rmqtopology.ArgMessageTTL && known.DeadLetters() {
 			continue
 		}
 		state := "it has no consumer"
@@ -143,7 +143,7 @@ func (q Queue) expiryRisk(ctx context.Context, f facts, queue topology.ManifestQ
 func (g *guard) checkBacklogTTL(ctx context.Context, f facts, m *mover, queue topology.ManifestQueue, all bool) error {
 	known, _, _ := f.deliveries(ctx, queue)
 	ms, set := known.Setting(rmqtopology.ArgMessageTTL).(int64)
-	if !set || ms > shortLife.Milliseconds() || known.DeadLetters() {
+	if !set || ms > shortTTL.Milliseconds() || known.DeadLetters() {
 		return nil
 	}
 	if now, _ := m.source.find(queue.Name); now.Consumers == 0 { // expiryRisk reports that
@@ -159,8 +159,8 @@ func (g *guard) checkBacklogTTL(ctx context.Context, f facts, m *mover, queue to
 	return nil
 }
 
-// RouteRisks is for callers that publish themselves, to a queue by name or to a shard through its exchange. They check
-// its length limit too.
+// RouteRisks lists the target's risks for callers that publish by themselves, to a queue by name or to a shard through
+// its exchange. The caller must also check the queue's length limit.
 func (q Queue) RouteRisks(ctx context.Context, conn *amqp.Conn, name string, byName bool) []error {
 	f := q.facts(ctx, &source{conn: conn}, true)
 	queue, _ := q.targetQueue(name)
@@ -178,7 +178,7 @@ func (g *guard) checkCapacity(ctx context.Context, f facts, m *mover, queue topo
 	known, live, unchecked := f.deliveries(ctx, queue)
 	if unchecked != nil && g.cfg.NeedsManagement && !m.source.lacks(name) {
 		return fmt.Errorf("moving to queue %q %w: checking its length limit %w: %s",
-			name, rmqtopology.ErrMayLose, ErrUnchecked, unchecked.Error()) // its cause must not select advice
+			name, rmqtopology.ErrMayLose, ErrUnchecked, unchecked.Error()) // not wrapped: advice for the cause would mislead
 	}
 	c := known.Queue.Capacity(known.Policies)
 	limited := !c.Refuses && c.Below(rmqtopology.Boundless())

@@ -50,7 +50,7 @@ func (l *lowLimit) drops(d *amqp091.Delivery) bool {
 }
 
 // prefetch is the most messages that may be in flight. A kill requeues them, which drops those at the limit. So the
-// prefetch falls to 1 at such a message, and grows with each other one.
+// prefetch falls to 1 at such a message, and grows with each message below the limit.
 func (m *mover) prefetch() int {
 	most := m.o.Prefetch
 	if m.growth != nil {
@@ -70,13 +70,14 @@ func (m *mover) take(d *amqp091.Delivery) bool {
 	if m.low == nil {
 		return true
 	}
-	if m.low.streak++; deliveryCount(d) >= m.low.limit {
+	m.low.streak++
+	if deliveryCount(d) >= m.low.limit {
 		m.low.streak = 0
 	}
 	if run != m.source.name {
 		return true
 	}
-	m.most++
+	m.scanLimit++
 	m.requeue(d)
 	return false
 }
@@ -100,7 +101,7 @@ func (m *mover) keep(d *amqp091.Delivery) {
 		}
 		m.trim(&msg)
 	}
-	m.flying++
+	m.inFlight++
 	m.publishToSource(d, msg)
 }
 
@@ -125,8 +126,8 @@ func (m *mover) settleKept(r result) error {
 		m.ack(settled{tag: r.of.DeliveryTag})
 		return nil
 	case m.low.drops(r.of) && !errors.Is(r.err, amqp.ErrClosed):
-		m.flying++
-		time.AfterFunc(quiet, func() { m.publishToSource(r.of, *r.kept) })
+		m.inFlight++
+		time.AfterFunc(idleWait, func() { m.publishToSource(r.of, *r.kept) })
 	default:
 		m.requeue(r.of)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // arrivals is what a run knows about messages that arrived after its start. They carry no mark. A run reads as many
-// messages as the queue had, so it gets a late one only if that has a priority, or if another client takes some.
+// messages as the queue had, so it gets a late message only if it has a priority, or if another client takes some.
 type arrivals struct {
 	// prioritized counts the deliveries that may have overtaken others.
 	prioritized int
@@ -53,7 +53,7 @@ func (m *mover) checkArrivals(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case suspects > 0 && (arrived > 0 || m.source.total() < m.most):
+	case suspects > 0 && (arrived > 0 || m.source.total() < m.scanLimit):
 		return fmt.Errorf("%s kept, because others have arrived or left during the purge, and a priority or another "+
 			"consumer hides which ones are new: run the command again, confirm the purge at its prompt (without --yes), "+
 			"or pass --accept-loss", messages(suspects, "was", "were"))
@@ -83,7 +83,7 @@ func (m *mover) keepSuspects(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
 	for _, d := range m.takeSuspects() {
-		for m.flying >= m.o.Prefetch && ctx.Err() == nil {
+		for m.inFlight >= m.o.Prefetch && ctx.Err() == nil {
 			_ = m.settleDownTo(ctx, m.o.Prefetch-1) // the run is ending anyway
 		}
 		if ctx.Err() == nil {
@@ -104,7 +104,7 @@ func (m *mover) takeSuspects() []*amqp091.Delivery {
 
 // settleDownTo waits until at most n copies are in flight.
 func (m *mover) settleDownTo(ctx context.Context, n int) error {
-	for m.flying > n {
+	for m.inFlight > n {
 		select {
 		case <-ctx.Done():
 			return interrupted(ctx)

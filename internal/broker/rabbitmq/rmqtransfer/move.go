@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	// hopeless is how many messages in a row may fail before a run ends.
-	hopeless = 100
-	// quiet is how long a queue that is to have messages may deliver none before it is asked how many it has, and starved
-	// how long it may say that it has some.
-	quiet   = 500 * time.Millisecond
-	starved = 30 * time.Second
-	// finishTimeout bounds the end of a run: what is on its way is waited for, then everything is given back.
+	// maxFailuresInARow is how many messages in a row may fail before a run ends.
+	maxFailuresInARow = 100
+	// If a queue that should have messages delivers none for idleWait, the run counts it. If it keeps reporting ready
+	// messages without delivering any for starvationTimeout, the run fails.
+	idleWait          = 500 * time.Millisecond
+	starvationTimeout = 30 * time.Second
+	// finishTimeout bounds the end of a run, which waits for the copies in flight and then requeues all other messages.
 	finishTimeout = 30 * time.Second
-	// tellEvery is the least time between two calls of Progress.
-	tellEvery = 200 * time.Millisecond
+	// progressInterval is the least time between two calls of Progress.
+	progressInterval = 200 * time.Millisecond
 )
 
 // mover is one run.
@@ -34,36 +34,33 @@ type mover struct {
 	guard     *guard    // nil outside a [Queue]
 	low       *lowLimit // nil unless the source has a low delivery limit
 	report    transfer.Report
-	most      int // how many messages may be looked at
+	scanLimit int // how many messages may be scanned
 	source    *source
 	publisher *amqp.Publisher
-	results   chan result // with room for all that are flying
+	results   chan result // buffered for all copies in flight
 
-	flying   int       // copies whose fate is not known
-	chosen   int       // messages that the filter wanted
-	replaced int       // messages that do not count towards the limit
-	inARow   int       // failures since the last success
-	deferred []settled // copied, to be acknowledged when the broker sends nothing for it
-	closing  bool      // the run is ending, and every ack is deferred
-	capacity capacity
-	growth   *growth // nil unless the target is watched for drops
-	late     arrivals
-	pace     *rate.Limiter
-	next     time.Time // when the next message may be published
-	told     time.Time
-	refused  error // in a dry run: why the target would take nothing
+	inFlight       int       // copies that await their confirm
+	chosen         int       // messages that the filter wanted
+	replaced       int       // messages that do not count towards the limit
+	failuresInARow int       // failures since the last success
+	deferred       []settled // copied, to be acked once an ack triggers no further delivery
+	closing        bool      // the run is ending, and every ack is deferred
+	capacity       capacity
+	growth         *growth // nil unless the target is watched for drops
+	late           arrivals
+	pace           *rate.Limiter
+	next           time.Time // when the next message may be published
+	lastProgress   time.Time
+	refused        error // in a dry run: why the target would reject every message
 
-	// unsettled is the delivery that the caller's functions are looking at. One of them may panic.
+	// unsettled is the delivery that the caller's callbacks are handling. It is kept here in case a callback panics.
 	unsettled *amqp091.Delivery
 }
 
-// Move moves messages and says what became of them. It returns an error when it
-// ended before it had looked at all: because ctx was done, the source was lost,
-// or the target takes nothing. Messages that fail by themselves are none; the
-// report has them.
+// Move moves messages and reports the results. It returns an error if it ends early, because ctx is done, the source is
+// lost, or the target accepts nothing. Failures of single messages are not errors; the report lists them.
 //
-// When ctx is done it waits for the copies that are on their way, acknowledges
-// their originals, and gives everything else back.
+// When ctx is done, Move waits for the copies in flight, acks their originals, and requeues all other messages.
 func Move(ctx context.Context, o Options) (transfer.Report, error) { return move(ctx, o, nil) }
 
 func move(ctx context.Context, o Options, g *guard) (transfer.Report, error) {
@@ -73,7 +70,8 @@ func move(ctx context.Context, o Options, g *guard) (transfer.Report, error) {
 		return report, err
 	}
 	m := &mover{o: o, guard: g, report: report, results: make(chan result, o.Prefetch), pace: o.pace()}
-	if m.source, err = openSource(ctx, o); err != nil {
+	m.source, err = openSource(ctx, o)
+	if err != nil {
 		if ctx.Err() != nil {
 			err = interrupted(ctx)
 		}
@@ -81,7 +79,7 @@ func move(ctx context.Context, o Options, g *guard) (transfer.Report, error) {
 	}
 	m.publisher = amqp.NewPublisher(amqp.Options{
 		Dial:   func(ctx context.Context) (*amqp.Conn, error) { return o.Dial(ctx, " (transfer, publisher)") },
-		Window: DefaultPrefetch, // a queue that is stuck with so many has stopped the transfer anyway
+		Window: DefaultPrefetch, // with this many unconfirmed copies, the transfer has stalled anyway
 	})
 	err = m.attempt(ctx)
 	finishErr := m.finish(context.WithoutCancel(ctx))
@@ -96,8 +94,7 @@ func move(ctx context.Context, o Options, g *guard) (transfer.Report, error) {
 
 func interrupted(ctx context.Context) error { return fmt.Errorf("interrupted: %w", context.Cause(ctx)) }
 
-// attempt looks at the messages. A function of the caller's that panics ends the
-// run, and what it has taken is given back all the same.
+// attempt prepares and runs the scan. A panic in a callback ends the run, but its deliveries are still requeued.
 func (m *mover) attempt(ctx context.Context) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -112,7 +109,7 @@ func (m *mover) attempt(ctx context.Context) (err error) {
 	return m.run(ctx)
 }
 
-// prepare finds out what can be found out before a message is touched.
+// prepare runs the checks that are possible before the first delivery.
 func (m *mover) prepare(ctx context.Context) error {
 	counts, err := m.source.inspect()
 	if err != nil {
@@ -124,14 +121,14 @@ func (m *mover) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	m.most = m.report.Found
+	m.scanLimit = m.report.Found
 	if m.o.Follow {
-		m.most = math.MaxInt32
+		m.scanLimit = math.MaxInt32
 	}
 	if m.o.Limit > 0 && m.o.Filter == nil { // readAnother raises it
-		m.most = min(m.most, m.o.Limit)
+		m.scanLimit = min(m.scanLimit, m.o.Limit)
 	}
-	if m.most == 0 || !m.o.hasTarget() {
+	if m.scanLimit == 0 || !m.o.hasTarget() {
 		return nil
 	}
 	err = m.probe(ctx)
@@ -141,12 +138,11 @@ func (m *mover) prepare(ctx context.Context) error {
 	return err
 }
 
-// probe fails when the target takes nothing, as far as that can be told before
-// something is published. Whether a queue is bound cannot, but for the default
-// exchange.
+// probe fails if the target is known to accept nothing before any copy is published. It can detect a missing route only
+// for the default exchange.
 //
-// A broker that blocks publishers does not answer. That says nothing about the
-// target, and what is published after it is told of the alarm.
+// A broker that blocks publishers does not answer the probe. That says nothing about the target, and later publishes
+// report the alarm.
 func (m *mover) probe(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -176,7 +172,7 @@ func (m *mover) targetError(err error) error {
 
 // run takes messages until there are no more to take.
 func (m *mover) run(ctx context.Context) error {
-	if err := m.look(ctx); err != nil {
+	if err := m.scan(ctx); err != nil {
 		return err
 	}
 	if err := m.awaitLastCopy(ctx); err != nil {
@@ -188,11 +184,11 @@ func (m *mover) run(ctx context.Context) error {
 	return m.refused
 }
 
-// tell calls Progress now and then.
-func (m *mover) tell() {
-	if m.o.Progress == nil || time.Since(m.told) < tellEvery {
+// reportProgress calls Progress, at most once per progressInterval.
+func (m *mover) reportProgress() {
+	if m.o.Progress == nil || time.Since(m.lastProgress) < progressInterval {
 		return
 	}
-	m.told = time.Now()
+	m.lastProgress = time.Now()
 	m.o.Progress(m.report.Clone())
 }

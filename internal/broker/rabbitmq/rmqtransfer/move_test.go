@@ -29,7 +29,7 @@ type yard struct {
 	url   string
 }
 
-// kinds of source: what a broker does with unacknowledged messages depends on them.
+// queueKinds are the kinds of source queue. They treat unacked messages differently.
 var queueKinds = map[string]amqp091.Table{
 	"classic": {"x-queue-type": "classic"},
 	"quorum":  {"x-queue-type": "quorum", "x-delivery-limit": 1000000},
@@ -71,7 +71,7 @@ func (y *yard) options(source, target string) Options {
 	return Options{Dial: nodes.Dial, Source: source, RoutingKey: target}
 }
 
-// ids takes the messages out of a queue that is to have n, and returns their ids in order.
+// ids takes the messages out of a queue that should have n, and returns their ids in order.
 func (y *yard) ids(queue string, n int) []string {
 	y.t.Helper()
 	rmqtest.WaitDepth(y.t, y.b, y.vhost, queue, n)
@@ -111,14 +111,14 @@ func TestMove(t *testing.T) {
 			y.declare("from", args)
 			y.declare("to", args)
 			ids := y.fill("from", 1500)
-			var told []transfer.Report
+			var lastProgress []transfer.Report
 			o := y.options("from", "to")
-			o.Progress = func(r transfer.Report) { told = append(told, r) }
+			o.Progress = func(r transfer.Report) { lastProgress = append(lastProgress, r) }
 			r, err := Move(t.Context(), o)
 			if err != nil || r.Found != 1500 || r.Moved != 1500 || r.Left != 0 || r.Skipped+r.Failed+r.Doubtful != 0 {
 				t.Errorf("%+v %v", r, err)
 			}
-			if last := told[len(told)-1]; last.Moved != 1500 {
+			if last := lastProgress[len(lastProgress)-1]; last.Moved != 1500 {
 				t.Errorf("the last progress: %+v", last)
 			}
 			same(t, "moved", y.ids("to", 1500), ids)
@@ -127,7 +127,7 @@ func TestMove(t *testing.T) {
 	}
 }
 
-// TestStay: what is not moved stays in its order, and is not taken twice.
+// TestStay: messages that are not moved keep their order, and are not scanned twice.
 func TestStay(t *testing.T) {
 	t.Parallel()
 	for kind, args := range queueKinds {
@@ -170,7 +170,7 @@ func TestStay(t *testing.T) {
 			var left []string
 			for _, d := range rmqtest.Drain(t, y.b, y.vhost, "from") {
 				left = append(left, d.MessageId)
-				if d.Redelivered { // neither looked at since it was copied, nor an old one
+				if d.Redelivered { // it must be a copy that was not delivered before
 					t.Errorf("message %s was touched", d.MessageId)
 				}
 			}
@@ -179,7 +179,7 @@ func TestStay(t *testing.T) {
 	}
 }
 
-// TestCopy: a copy keeps everything but what belongs to the delivery; Edit and Route have the last word.
+// TestCopy: a copy keeps everything except the delivery's own fields. Edit and Route can override that.
 func TestCopy(t *testing.T) {
 	t.Parallel()
 	y := newYard(t, rmqtest.Shared(t))
@@ -218,7 +218,7 @@ func TestCopy(t *testing.T) {
 	}
 }
 
-// TestRateRefused: a rate whose pauses no clock can tell would be none at all.
+// TestRateRefused: a rate whose pauses cannot be timed would set no limit at all.
 func TestRateRefused(t *testing.T) {
 	t.Parallel()
 	for _, rate := range []float64{1e-10, math.NaN(), -1} {
@@ -245,7 +245,7 @@ func TestRate(t *testing.T) {
 	}
 }
 
-// TestPaceOfHighRates: a timer that is up to a millisecond late must not make 4,000 messages a second 1,000.
+// TestPaceOfHighRates: a timer that is up to a millisecond late must not slow 4,000 messages a second to 1,000.
 func TestPaceOfHighRates(t *testing.T) {
 	t.Parallel()
 	begun := time.Now()
@@ -325,12 +325,12 @@ func TestTargetTakesNothing(t *testing.T) {
 		}
 	}
 	same(t, "left", got, ids)
-	if touched > 3 { // the one that was tried, and what was on its way to the next consumer
+	if touched > 3 { // the message that was tried, and those in flight to the next consumer
 		t.Errorf("%d messages were touched", touched)
 	}
 }
 
-// TestDryRunOfATargetThatTakesNothing says so, and looks at the messages all the same.
+// TestDryRunOfATargetThatTakesNothing: the run reports the target's error, and still scans the messages.
 func TestDryRunOfATargetThatTakesNothing(t *testing.T) {
 	t.Parallel()
 	y := newYard(t, rmqtest.Shared(t))
@@ -356,7 +356,7 @@ func TestDryRunOfATargetThatTakesNothing(t *testing.T) {
 	rmqtest.WaitDepth(t, y.b, y.vhost, "to", 0)
 }
 
-// TestSomeFail: messages that fail by themselves stay, and the others are moved.
+// TestSomeFail: messages that fail individually stay, and the others are moved.
 func TestSomeFail(t *testing.T) {
 	t.Parallel()
 	y := newYard(t, rmqtest.Shared(t))
@@ -407,12 +407,13 @@ func TestSomeFail(t *testing.T) {
 	}
 	y.fill("from", 300)
 	hopeless := y.options("from", "full")
-	if r, err = Move(t.Context(), hopeless); !errors.Is(err, amqp.ErrNacked) || r.Moved > 1 || r.Left < 299 {
+	r, err = Move(t.Context(), hopeless)
+	if !errors.Is(err, amqp.ErrNacked) || r.Moved > 1 || r.Left < 299 {
 		t.Errorf("%+v %v", r, err)
 	}
 }
 
-// TestUnconfirmed: nobody knows what became of a copy that was not confirmed, which is no failure.
+// TestUnconfirmed: an unconfirmed copy has an unknown result, and does not count as failed.
 func TestUnconfirmed(t *testing.T) {
 	t.Parallel()
 	m := &mover{source: &source{}, o: Options{Route: func(*amqp091.Delivery) string { return "" }}}
@@ -451,7 +452,7 @@ func TestSourceErrors(t *testing.T) {
 	}
 }
 
-// TestOthersTake: a source that is emptied by others meanwhile ends a run.
+// TestOthersTake: a run ends if other consumers empty its source.
 func TestOthersTake(t *testing.T) {
 	t.Parallel()
 	y := newYard(t, rmqtest.Shared(t))
@@ -471,7 +472,7 @@ func TestOthersTake(t *testing.T) {
 	}
 }
 
-// TestConnectionsClosed: whichever connection is lost, nothing is; what may be there twice is said.
+// TestConnectionsClosed: losing either connection loses no message, and possible duplicates are reported.
 func TestConnectionsClosed(t *testing.T) {
 	t.Parallel()
 	for kind, args := range queueKinds {
@@ -483,12 +484,13 @@ func TestConnectionsClosed(t *testing.T) {
 			ids := y.fill("from", 1500)
 			user, pass := rmqtest.User(t, y.b, y.vhost, "", ".*", ".*")
 			y.url = y.b.AMQPURLAs(y.vhost, user, pass)
-			doubtful := 0
+			unconfirmed := 0
 			for range 2 {
 				o := y.options("from", "to")
 				looked := 0
 				o.Edit = func(*amqp091.Delivery, *amqp091.Publishing) {
-					if looked++; looked == 500 {
+					looked++
+					if looked == 500 {
 						rmqtest.Request(t, y.b, http.MethodDelete, "/api/connections/username/"+url.PathEscape(user), nil)
 					}
 				}
@@ -499,7 +501,7 @@ func TestConnectionsClosed(t *testing.T) {
 						t.Error(f.Err)
 					}
 				}
-				doubtful += r.Failed + r.Doubtful
+				unconfirmed += r.Failed + r.Doubtful
 			}
 			r, err := Move(t.Context(), y.options("from", "to"))
 			if err != nil {
@@ -516,9 +518,9 @@ func TestConnectionsClosed(t *testing.T) {
 					t.Errorf("message %s is lost", id)
 				}
 			}
-			t.Logf("%d there twice; %d doubtful", twice, doubtful)
-			if twice > doubtful+2*DefaultPrefetch { // and acknowledgements that were on their way
-				t.Errorf("%d messages are there twice and %d were doubtful", twice, doubtful)
+			t.Logf("%d there twice; %d doubtful", twice, unconfirmed)
+			if twice > unconfirmed+2*DefaultPrefetch { // plus the acks that were in flight
+				t.Errorf("%d messages are there twice and %d were doubtful", twice, unconfirmed)
 			}
 		})
 	}
@@ -552,7 +554,7 @@ func TestBrokerKilled(t *testing.T) {
 	if err := b.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for left := -1; left != 0; { // what was on its way may come back only after the queue was asked how much it has
+	for left := -1; left != 0; { // messages in flight may be requeued only after the queue was counted
 		r, err := Move(t.Context(), y.options("from", "to"))
 		if err != nil {
 			t.Fatalf("%s; %v", r, err)

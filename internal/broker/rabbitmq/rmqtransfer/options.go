@@ -66,8 +66,8 @@ type Options struct {
 
 func (o Options) hasTarget() bool { return o.Exchange != "" || o.RoutingKey != "" || o.Route != nil }
 
-// pace allows Rate. It makes up for a tenth of a second in which nothing was published, because timers are late by more
-// than the pauses of a high rate.
+// pace returns the limiter for Rate. Its burst lets a run catch up by a tenth of a second, because at a high rate
+// timers are late by more than the pause between messages.
 func (o Options) pace() *rate.Limiter {
 	burst := max(1, int(o.Rate/10))
 	pace := rate.NewLimiter(rate.Limit(o.Rate), burst)
@@ -75,11 +75,10 @@ func (o Options) pace() *rate.Limiter {
 	return pace
 }
 
-// rateHorizon is how many seconds of work are taken from a queue in advance
-// where there is a rate.
+// rateHorizon is how many seconds' worth of messages are prefetched if Rate is set.
 const rateHorizon = 5
 
-// withDefaults fills in what is not set, and refuses what contradicts itself.
+// withDefaults fills in defaults, and rejects invalid options.
 func (o Options) withDefaults() (Options, error) {
 	switch {
 	case o.Source == "":
@@ -103,7 +102,7 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// reasons are those that are told apart, whatever their texts.
+// reasons are the errors by which the report groups failures, whatever their texts.
 var reasons = []error{
 	amqp.ErrUnroutable, amqp.ErrNoExchange, amqp.ErrForbidden, amqp.ErrNacked, amqp.ErrUnconfirmed, amqp.ErrNotConnected, amqp.ErrClosed,
 }

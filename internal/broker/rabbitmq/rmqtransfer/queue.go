@@ -90,7 +90,7 @@ func (q Queue) Purge(ctx context.Context) (transfer.Report, error) {
 	if ctx.Err() != nil {
 		return r, interrupted(ctx)
 	}
-	err = s.ask(func() (err error) {
+	err = s.withTimeout(func() (err error) {
 		r.Moved, err = s.ch.QueuePurge(s.queue, false)
 		return err
 	})

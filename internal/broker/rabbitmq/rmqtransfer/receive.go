@@ -9,28 +9,28 @@ import (
 )
 
 func (m *mover) wantsMore() bool {
-	return m.source.total() < m.most && (m.o.Limit == 0 || m.chosen < m.o.Limit)
+	return m.source.total() < m.scanLimit && (m.o.Limit == 0 || m.chosen < m.o.Limit)
 }
 
-func (m *mover) look(ctx context.Context) error {
-	timer := time.NewTimer(quiet)
+func (m *mover) scan(ctx context.Context) error {
+	timer := time.NewTimer(idleWait)
 	defer timer.Stop()
-	var silent time.Time // since when nothing was delivered that should be
+	var silent time.Time // when the expected deliveries stopped
 	for m.wantsMore() {
-		hasRoom, err := m.hasRoom()
+		hasCapacity, err := m.hasCapacity()
 		if err != nil {
 			return err
 		}
-		if !hasRoom && m.flying == 0 {
+		if !hasCapacity && m.inFlight == 0 {
 			return ErrFull
 		}
 		if m.source.deliveries == nil {
-			if err := m.source.consume(m.allotment()); err != nil {
+			if err := m.source.consume(m.nextPrefetch()); err != nil {
 				return err
 			}
 		}
-		deliveries, wait := m.source.deliveries, quiet
-		if pause := time.Until(m.next); m.flying >= m.o.Prefetch || !hasRoom {
+		deliveries, wait := m.source.deliveries, idleWait
+		if pause := time.Until(m.next); m.inFlight >= m.o.Prefetch || !hasCapacity {
 			deliveries = nil
 		} else if pause > 0 {
 			deliveries, wait = nil, pause
@@ -49,7 +49,7 @@ func (m *mover) look(ctx context.Context) error {
 				return err
 			}
 		case now := <-timer.C:
-			if deliveries == nil || m.flying > 0 || m.o.Follow {
+			if deliveries == nil || m.inFlight > 0 || m.o.Follow {
 				continue
 			}
 			if silent.IsZero() {
@@ -60,26 +60,26 @@ func (m *mover) look(ctx context.Context) error {
 			case err != nil:
 				return err
 			case left == 0:
-				return nil // somebody else takes them too
-			case now.Sub(silent) > starved:
+				return nil // another consumer took the rest
+			case now.Sub(silent) > starvationTimeout:
 				return fmt.Errorf("queue %q: %w", m.o.Source, errStarved)
 			}
 		}
 		if err := m.renew(); err != nil {
 			return err
 		}
-		m.tell()
+		m.reportProgress()
 	}
 	return nil
 }
 
-// allotment is the prefetch of the next consumer. The first one gets one message:
-// where the target takes nothing, no other is touched.
-func (m *mover) allotment() int {
+// nextPrefetch returns the prefetch of the next consumer. The first consumer gets one message, so that no other message
+// is touched if the target accepts nothing.
+func (m *mover) nextPrefetch() int {
 	if m.o.Follow { // another consumer would get what arrives while this one is full or renewed
 		return m.o.Prefetch
 	}
-	return min(1<<min(m.source.consumers, 16), m.prefetch(), m.most-m.source.total())
+	return min(1<<min(m.source.consumers, 16), m.prefetch(), m.scanLimit-m.source.total())
 }
 
 // renew ends a consumer so that another can follow: because held messages fill half of its prefetch, because it will
@@ -89,10 +89,10 @@ func (m *mover) renew() error {
 	if s.deliveries == nil || s.cancelled || !m.wantsMore() {
 		return nil
 	}
-	grow := s.acked >= s.allotted && s.allotted < min(m.prefetch(), m.most-s.before)
-	stalled := m.flying == 0 && s.quiet()
+	grow := s.acked >= s.allotted && s.allotted < min(m.prefetch(), m.scanLimit-s.before)
+	stalled := m.inFlight == 0 && s.receivedAll()
 	s.ending = s.ending || grow || stalled || s.allotted > m.prefetch() || 2*s.holding >= s.allotted
-	if !s.ending || !s.quiet() {
+	if !s.ending || !s.receivedAll() {
 		return nil
 	}
 	if err := s.cancel(); err != nil {
@@ -138,7 +138,8 @@ func (m *mover) delivered(ctx context.Context, d *amqp091.Delivery, ok bool) (er
 
 // readAnother replaces a message that does not count towards the limit.
 func (m *mover) readAnother() {
-	if m.replaced++; m.o.Limit > 0 && m.o.Filter == nil && m.o.Limit+m.replaced <= m.report.Found {
-		m.most++
+	m.replaced++
+	if m.o.Limit > 0 && m.o.Filter == nil && m.o.Limit+m.replaced <= m.report.Found {
+		m.scanLimit++
 	}
 }

@@ -56,7 +56,7 @@ func replayEdit(m topology.Manifest, keepCount bool) func(*amqp091.Delivery, *am
 		delete(made.Headers, topology.HeaderSymfonyFailed)
 		made.Headers[topology.HeaderReplays] = topology.Replays(of.Headers[topology.HeaderReplays]) + 1
 		if !keepCount {
-			startAgain(m, made, time.Now())
+			resetRetries(m, made, time.Now())
 		}
 	}
 }
@@ -86,8 +86,8 @@ func keepHistory(of *amqp091.Delivery, made *amqp091.Publishing) {
 	}
 }
 
-// startAgain takes what counts a message's retries and its age from a copy.
-func startAgain(m topology.Manifest, made *amqp091.Publishing, now time.Time) {
+// resetRetries takes what counts a message's retries and its age from a copy.
+func resetRetries(m topology.Manifest, made *amqp091.Publishing, now time.Time) {
 	h := m.Headers
 	for _, name := range h.Counts() {
 		delete(made.Headers, name)

@@ -62,7 +62,7 @@ func (m *mover) selected(ctx context.Context, d *amqp091.Delivery) error {
 		m.unsettled = nil
 		m.discard(d)
 	default:
-		if err := m.awaitRoom(ctx); err != nil {
+		if err := m.awaitCapacity(ctx); err != nil {
 			return err
 		}
 		m.publish(d, edited)
@@ -84,19 +84,19 @@ func (m *mover) publish(d, edited *amqp091.Delivery) {
 	if m.o.Rate > 0 {
 		m.next = time.Now().Add(m.pace.Reserve().Delay())
 	}
-	m.flying++
+	m.inFlight++
 	m.unsettled = nil
 	m.publisher.Publish(m.o.Exchange, key, msg, func(err error) { m.results <- result{of: d, err: err} })
 }
 
 // settle acts on the result of a copy. It returns an error if the next copies would fail too.
 func (m *mover) settle(r result) error {
-	m.flying--
+	m.inFlight--
 	if r.kept != nil {
 		return m.settleKept(r)
 	}
 	if r.err == nil {
-		m.inARow = 0
+		m.failuresInARow = 0
 		if m.growth != nil {
 			return m.settleGrowing(r.of)
 		}
@@ -104,15 +104,15 @@ func (m *mover) settle(r result) error {
 		return nil
 	}
 	m.failed(idOf(r.of), r.err)
-	m.inARow++
+	m.failuresInARow++
 	m.keep(r.of)
 	switch {
 	case errors.Is(r.err, amqp.ErrNoExchange), errors.Is(r.err, amqp.ErrForbidden), errors.Is(r.err, amqp.ErrNotConnected):
 		return m.targetError(r.err)
 	case errors.Is(r.err, amqp.ErrUnroutable) && m.o.Route == nil:
 		return m.targetError(r.err)
-	case m.inARow >= hopeless:
-		return fmt.Errorf("%d messages failed in a row: %w", m.inARow, m.targetError(r.err))
+	case m.failuresInARow >= maxFailuresInARow:
+		return fmt.Errorf("%d messages failed in a row: %w", m.failuresInARow, m.targetError(r.err))
 	default:
 		return nil
 	}
@@ -120,7 +120,7 @@ func (m *mover) settle(r result) error {
 
 // ack acks a message whose copy was confirmed. It defers the ack if the broker would answer with an unwanted delivery.
 func (m *mover) ack(d settled) {
-	if m.closing || !m.source.mayAck(d.tag, m.most) {
+	if m.closing || !m.source.mayAck(d.tag, m.scanLimit) {
 		m.deferred = append(m.deferred, d)
 		return
 	}

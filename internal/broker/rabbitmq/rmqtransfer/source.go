@@ -19,46 +19,46 @@ import (
 const (
 	// answerTimeout bounds the wait for the broker's answer. A queue without a leader gives none.
 	answerTimeout = 15 * time.Second
-	// A quorum queue keeps the order of up to 32 messages that are given back together, and of no more (measured on 3.10). A
-	// channel makes one of all that it is asked while the queue has 32 commands to answer. So after the first message, which
-	// comes behind the last acknowledgements, and then after every 16 commands, the queue is looked at until it has them,
-	// for backPatience at most.
-	together     = 32
-	commands     = 16
-	backPatience = 5 * time.Second
-	backPause    = 5 * time.Millisecond
-	// lingerLooks bounds how often a queue is looked at whose number of messages changes all the time.
-	lingerLooks = 10
+	// A quorum queue keeps the order of at most 32 messages that are requeued together (measured on 3.10). While the
+	// queue has 32 commands pending, the channel merges further nacks into one command. So requeueHeld polls the queue
+	// until the messages are back, for up to requeueTimeout. It does so after the first message, which follows the last
+	// acks, and then after every 16 nacks.
+	nackBatch      = 32
+	nacksPerPoll   = 16
+	requeueTimeout = 5 * time.Second
+	requeuePoll    = 5 * time.Millisecond
+	// lingerPolls limits how often linger polls a queue whose count keeps changing.
+	lingerPolls = 10
 )
 
-// source is the queue that messages are taken from. All of them come over one
-// channel, so that they can be given back in one go; but one consumer follows on
-// another, because messages that are held take the places of its prefetch.
+// source is the queue that a run reads. All deliveries use one channel, so that they can be requeued together. Held
+// messages use up a consumer's prefetch, so the run uses a series of consumers.
 type source struct {
 	queue string
 	conn  *amqp.Conn
 	ch    *amqp091.Channel
 	// args are the consumer's arguments.
 	args amqp091.Table
-	// asks is another channel, for questions: their answers may close it.
-	asks    *amqp091.Channel
+	// queryCh is a separate channel for passive declares, because a refusal closes the channel.
+	queryCh *amqp091.Channel
 	closes  <-chan *amqp091.Error
 	cancels <-chan string
 
-	// deliveries are the consumer's; nil where there is none.
+	// deliveries belongs to the current consumer. It is nil if there is no consumer.
 	deliveries <-chan *amqp091.Delivery
 	name       string
-	consumers  int // so far
-	// ending: the consumer gets no more than it was promised, and is cancelled when it has that; cancelled: it was.
+	consumers  int // how many were started
+	// ending means that the consumer gets no more credit, and is cancelled once its outstanding deliveries arrive.
+	// cancelled means that this has happened.
 	ending, cancelled bool
-	// allotted is the consumer's prefetch. It has been sent received messages, of which it acknowledged acked and holds
-	// holding until the end.
+	// allotted is the current consumer's prefetch. The other fields count its deliveries: all, acked, and held until
+	// the end.
 	allotted, received, acked, holding int
 	// before is how many messages earlier consumers were sent, and old the latest delivery tag among them.
 	before int
 	old    uint64
 	last   uint64
-	// held are the deliveries that are given back at the end.
+	// held are the tags of the deliveries to requeue at the end.
 	held []uint64
 	// expected is how many messages should be ready after they were requeued.
 	expected int
@@ -73,11 +73,12 @@ func openSource(ctx context.Context, o Options) (*source, error) {
 	if o.Follow {
 		s.args = amqp091.Table{rmqtopology.ArgConsumerPriority: int32(math.MaxInt32), rmqtopology.ArgReleases: true}
 	}
-	err = s.ask(func() error {
-		if s.ch, err = conn.Channel(); err != nil {
+	err = s.withTimeout(func() error {
+		s.ch, err = conn.Channel()
+		if err != nil {
 			return err
 		}
-		s.asks, err = conn.Channel()
+		s.queryCh, err = conn.Channel()
 		return err
 	})
 	if err != nil {
@@ -89,11 +90,11 @@ func openSource(ctx context.Context, o Options) (*source, error) {
 	return s, nil
 }
 
-// ask asks the broker something. A connection that does not answer is of no use.
-func (s *source) ask(question func() error) error {
+// withTimeout runs a request, and abandons the connection if the broker does not answer in time.
+func (s *source) withTimeout(request func() error) error {
 	timer := time.AfterFunc(answerTimeout, s.conn.Abandon)
 	defer timer.Stop()
-	return amqp.Said(question())
+	return amqp.Said(request())
 }
 
 // ready is how many messages are ready in the queue.
@@ -102,10 +103,10 @@ func (s *source) ready() (int, error) {
 	return q.Messages, err
 }
 
-// inspect asks for the queue.
+// inspect declares the source queue passively.
 func (s *source) inspect() (q amqp091.Queue, err error) {
-	err = s.ask(func() error {
-		q, err = s.asks.QueueDeclarePassive(s.queue, true, false, false, false, nil)
+	err = s.withTimeout(func() error {
+		q, err = s.queryCh.QueueDeclarePassive(s.queue, true, false, false, false, nil)
 		return err
 	})
 	if err != nil {
@@ -114,15 +115,15 @@ func (s *source) inspect() (q amqp091.Queue, err error) {
 	return q, nil
 }
 
-// lacks says whether there is no such queue. A refusal to say so means nothing.
+// lacks reports whether a queue is known not to exist. It returns false if the broker refuses the check.
 func (s *source) lacks(queue string) bool {
 	_, err := s.find(queue)
 	return amqp.ReplyCode(err) == amqp091.NotFound
 }
 
-// find asks for another queue.
+// find declares another queue passively.
 func (s *source) find(queue string) (found amqp091.Queue, err error) {
-	err = s.ask(func() (err error) {
+	err = s.withTimeout(func() (err error) {
 		found, err = s.conn.FindQueue(queue)
 		return err
 	})
@@ -131,7 +132,7 @@ func (s *source) find(queue string) (found amqp091.Queue, err error) {
 
 // hasExchange reports whether an exchange is known to exist. A refusal closes the channel, so it uses a new one.
 func (s *source) hasExchange(name string) bool {
-	return s.ask(func() error {
+	return s.withTimeout(func() error {
 		ch, err := s.conn.Channel()
 		if err != nil {
 			return err
@@ -141,15 +142,14 @@ func (s *source) hasExchange(name string) bool {
 	}) == nil
 }
 
-// consume starts the next consumer, which is sent allot messages and one for
-// each that is acknowledged. The names of consumers sort in their order: that is
-// the order in which a channel gives back what they hold.
+// consume starts the next consumer, with a prefetch of allot. Consumer tags sort in the order of creation, because a
+// channel requeues its consumers' messages in the order of their tags.
 func (s *source) consume(allot int) error {
 	s.consumers++
 	s.before, s.old = s.before+s.received, s.last
 	s.allotted, s.received, s.acked, s.holding = allot, 0, 0, 0
 	s.ending, s.cancelled = false, false
-	err := s.ask(func() error {
+	err := s.withTimeout(func() error {
 		if err := s.ch.Qos(allot, 0, false); err != nil {
 			return err
 		}
@@ -196,25 +196,23 @@ func (s *source) release(deliveries []*amqp091.Delivery) {
 // total is how many messages were taken.
 func (s *source) total() int { return s.before + s.received }
 
-// quiet says whether the consumer was sent all that it was promised: the
-// broker gives back by itself, and in no order, what is on its way to a consumer
-// that is cancelled.
-func (s *source) quiet() bool { return s.received >= s.allotted+s.acked }
+// receivedAll reports whether the consumer has received every delivery that its prefetch and acks allow. If it is
+// cancelled earlier, the broker requeues the deliveries in flight, in any order.
+func (s *source) receivedAll() bool { return s.received >= s.allotted+s.acked }
 
-// cancel ends the consumer: deliveries is closed when what it was sent has been
-// received.
+// cancel cancels the consumer. deliveries is closed after its remaining messages have been received.
 func (s *source) cancel() error {
 	s.ending, s.cancelled = true, true
-	if err := s.ask(func() error { return s.ch.Cancel(s.tag(), false) }); err != nil {
+	if err := s.withTimeout(func() error { return s.ch.Cancel(s.tag(), false) }); err != nil {
 		return fmt.Errorf("cancelling the consumer of queue %q: %w", s.queue, err)
 	}
 	return nil
 }
 
-// mayAck says whether a delivery can be acknowledged now, where no more than
-// most messages are to be taken: for each, the broker sends another one.
-func (s *source) mayAck(tag uint64, most int) bool {
-	return s.cancelled || tag <= s.old || !s.ending && s.before+s.allotted+s.acked < most
+// mayAck reports whether a delivery can be acked now without the run receiving more than limit messages. Each ack makes
+// the broker send another message.
+func (s *source) mayAck(tag uint64, limit int) bool {
+	return s.cancelled || tag <= s.old || !s.ending && s.before+s.allotted+s.acked < limit
 }
 
 func (s *source) ack(tag uint64) error {
@@ -244,7 +242,7 @@ func (s *source) ackLast(tags []uint64) int {
 	return len(tags)
 }
 
-// lost is why deliveries ended that were not to end.
+// lost returns why the deliveries ended unexpectedly.
 func (s *source) lost() error {
 	select {
 	case _, ok := <-s.cancels:
@@ -273,7 +271,7 @@ func (s *source) requeueHeld() error {
 	slices.Sort(s.held)
 	want, err := s.ready()
 	for n, left := 0, s.held; len(left) > 0; n++ {
-		some := left[:min(together, len(left))]
+		some := left[:min(nackBatch, len(left))]
 		if n == 0 {
 			some = left[:1]
 		}
@@ -281,20 +279,21 @@ func (s *source) requeueHeld() error {
 			return fmt.Errorf("requeueing messages to queue %q: %w", s.queue, nackErr)
 		}
 		want, left = want+len(some), left[len(some):]
-		if err == nil && n%commands == 0 {
+		if err == nil && n%nacksPerPoll == 0 {
 			err = s.await(want)
 		}
 	}
-	if s.expected = want; err == nil && len(s.held) > 1 {
+	s.expected = want
+	if err == nil && len(s.held) > 1 {
 		_ = s.await(want) // the report has the count either way
 	}
 	return nil
 }
 
-// await waits until so many messages are ready. An error means that it is of no
-// use to wait again: others take messages too.
+// await waits until want messages are ready. After an error, waiting again is pointless: other consumers are taking
+// messages too.
 func (s *source) await(want int) error {
-	for begun := time.Now(); time.Since(begun) < backPatience; time.Sleep(backPause) {
+	for begun := time.Now(); time.Since(begun) < requeueTimeout; time.Sleep(requeuePoll) {
 		n, err := s.ready()
 		if err != nil || n >= want {
 			return err
@@ -303,27 +302,25 @@ func (s *source) await(want int) error {
 	return errors.New("the requeued messages have not reappeared in the queue")
 }
 
-// close ends the connection, before ctx does. It returns how many messages are
-// ready in the queue after that, -1 where that cannot be told.
+// close closes the connection within ctx. It returns the queue's final ready count, or -1 if that is unknown.
 func (s *source) close(ctx context.Context) int {
 	left := -1
-	if s.ch != nil && s.asks != nil {
+	if s.ch != nil && s.queryCh != nil {
 		left = s.linger(ctx)
 	}
 	_ = s.conn.Close(ctx) // closed either way
 	return left
 }
 
-// linger waits until the queue has taken the last settlements, as far as that
-// can be seen: until no more messages come back, or for some time where others
-// publish to it.
+// linger gives the queue time to process the last acks and nacks. It waits until the ready count stops changing, or for
+// a limited time if other clients keep publishing.
 func (s *source) linger(ctx context.Context) int {
-	for looks, before := 0, -1; ; looks++ {
+	for polls, before := 0, -1; ; polls++ {
 		left, err := s.ready()
 		if err != nil {
 			return -1
 		}
-		if left == before || looks == lingerLooks {
+		if left == before || polls == lingerPolls {
 			return left
 		}
 		before = left
@@ -333,6 +330,6 @@ func (s *source) linger(ctx context.Context) int {
 	}
 }
 
-// errStarved is why a run ended whose queue has messages and delivers none.
+// errStarved ends a run whose queue has messages but delivers none.
 var errStarved = errors.New("the queue has messages but delivers none to this consumer: check that it has a " +
 	"leader, and that no other client is its single active consumer")
