@@ -10,7 +10,7 @@ import (
 // TestAccountOfEmulator: the account of the credentials says nothing about an emulator's.
 func TestAccountOfEmulator(t *testing.T) {
 	s := newService(t, map[string][]answer{"GetQueueAttributes": {missing()}})
-	alone(t, s.URL)
+	isolateSDK(t, s.URL)
 	t.Setenv("AWS_ACCESS_KEY_ID", "a")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "s")
 	t.Setenv("AWS_ACCOUNT_ID", "111122223333")
@@ -34,7 +34,7 @@ func TestAccountOfEmulator(t *testing.T) {
 func TestUnconfirmedAccount(t *testing.T) {
 	refuses := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
 	t.Cleanup(refuses.Close)
-	alone(t, refuses.URL)
+	isolateSDK(t, refuses.URL)
 	listed := func(urls ...string) answer { return answer{body: map[string][]string{"QueueUrls": urls}} }
 	const unconfirmed, other = "terraform state rm", "the credentials belong to account 210987654321"
 	for name, test := range map[string]struct {

@@ -21,7 +21,7 @@ import (
 // requestsAtOnce bounds the requests that one client has open.
 const requestsAtOnce = 10
 
-// Client is SQS as one identity reaches it in one region.
+// Client is an SQS client for one identity and one region.
 type Client struct {
 	cfg      Config
 	aws      aws.Config
@@ -29,7 +29,7 @@ type Client struct {
 	endpoint string
 	slots    chan struct{}
 	pace     pace
-	// answered: something has answered a request.
+	// answered is set once the endpoint has responded to any request.
 	answered atomic.Bool
 	// unconfirmed: nothing has shown yet that the credentials belong to the configured account.
 	unconfirmed atomic.Bool
@@ -47,15 +47,15 @@ type Client struct {
 	regionless atomic.Bool
 }
 
-// pace is how long is waited between reads.
+// pace holds the polling intervals and time limits.
 type pace struct {
-	// between two reads that wait for a write to be seen, at first and at most.
+	// first and longest are the initial and maximum pauses between reads that wait for a write to become visible.
 	first, longest time.Duration
-	// recreate is what is waited before a name that was deleted is tried again.
+	// recreate is the pause between tries to reuse the name of a deleted queue.
 	recreate time.Duration
-	// known is how long something may not be known that was just made.
-	known time.Duration
-	// count is what is waited between two counts of messages.
+	// propagation is how long AWS may take to recognise a new role, queue or tag.
+	propagation time.Duration
+	// count is the pause between two message counts.
 	count time.Duration
 }
 
@@ -77,13 +77,16 @@ func New(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	c := &Client{
 		cfg: cfg, aws: loaded, slots: make(chan struct{}, requestsAtOnce),
-		pace: pace{first: 500 * time.Millisecond, longest: 5 * time.Second, recreate: 5 * time.Second, known: time.Minute, count: 5 * time.Second},
+		pace: pace{
+			first: 500 * time.Millisecond, longest: 5 * time.Second, recreate: 5 * time.Second,
+			propagation: time.Minute, count: 5 * time.Second,
+		},
 	}
 	c.sqs = sqs.NewFromConfig(loaded, func(o *sqs.Options) {
 		if cfg.Endpoint != "" {
 			o.BaseEndpoint = aws.String(cfg.Endpoint)
 		}
-		o.Retryer = &patient{Retryer: o.Retryer, answered: &c.answered}
+		o.Retryer = &failFastRetryer{Retryer: o.Retryer, answered: &c.answered}
 		o.APIOptions = append(o.APIOptions, awsmiddleware.AddUserAgentKeyValue(defaultSession, cfg.UserAgentVersion), c.observe)
 	})
 	if endpoint := c.sqs.Options().BaseEndpoint; endpoint != nil {
@@ -95,7 +98,7 @@ func New(ctx context.Context, cfg Config) (*Client, error) {
 // Region is the region that queues are in.
 func (c *Client) Region() string { return c.aws.Region }
 
-// Endpoint is the address of SQS where it is not the region's own; "" where it is.
+// Endpoint returns the custom address of SQS, or "" if the region's default is used.
 func (c *Client) Endpoint() string { return c.endpoint }
 
 // observe bounds the requests that are open, and logs each.
@@ -123,19 +126,19 @@ func (c *Client) observe(stack *middleware.Stack) error {
 		}), middleware.Before)
 }
 
-// ErrNoAccount is that nobody can be asked for the id of the account.
+// ErrNoAccount means that neither the credentials nor STS gave the account id.
 var ErrNoAccount = errors.New("the account id is not known")
 
-// Account is the id of the account that queues belong to: as the credentials say, or as STS says, which is asked once. A
-// configured one has to be the same: SQS lets nobody manage the queues of another account, says of most that they do not
-// exist, and makes new ones in that of the credentials.
+// Account returns the id of the account that owns the queues. It comes from the credentials or from STS, which is asked
+// once. A configured id must match it. SQS does not allow managing another account's queues, reports most of them as
+// missing, and creates new queues in the account of the credentials.
 func (c *Client) Account(ctx context.Context) (string, error) {
 	c.account.Lock()
 	defer c.account.Unlock()
 	if c.account.id == "" && c.account.err == nil {
 		id, err := c.findAccount(ctx)
 		if err != nil && ctx.Err() != nil {
-			return "", err // which says nothing about the next one who asks
+			return "", err // not cached: the next caller has its own context
 		}
 		c.account.id, c.account.err = id, err
 	}
@@ -190,7 +193,7 @@ func (c *Client) checkAccount(ctx context.Context, needsProof bool) error {
 	list, err := c.sqs.ListQueues(ctx, &sqs.ListQueuesInput{MaxResults: aws.Int32(1)})
 	switch {
 	case err == nil && len(list.QueueUrls) > 0:
-		if id, _, _ := strings.Cut(tail(list.QueueUrls[0]), "/"); id != c.cfg.Account {
+		if id, _, _ := strings.Cut(accountAndName(list.QueueUrls[0]), "/"); id != c.cfg.Account {
 			return c.wrongAccount(id)
 		}
 		c.unconfirmed.Store(false)
@@ -228,7 +231,7 @@ func (c *Client) askAccount(ctx context.Context) (string, error) {
 	return aws.ToString(answer.Account), nil
 }
 
-// isAWS reports whether an endpoint is one of AWS, in whose stead its STS can be asked.
+// isAWS reports whether an endpoint belongs to AWS, so that AWS's STS can identify the account.
 func isAWS(endpoint string) bool {
 	u, err := url.Parse(endpoint)
 	if err != nil {

@@ -17,53 +17,54 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 )
 
-// DefaultMaxRetries is how often a request is sent again where nothing says it: neither the configuration nor AWS_MAX_ATTEMPTS.
+// DefaultMaxRetries is how often a request is retried if neither the configuration nor AWS_MAX_ATTEMPTS sets a limit.
 const DefaultMaxRetries = 10
 
-// requestTimeout is how long one try of a request may take. No request of the control plane waits for anything.
+// requestTimeout is how long one try of a request may take. No control-plane request uses long polling.
 const requestTimeout = 15 * time.Second
 
-// defaultSession is the name under which a role is assumed that is given none.
+// defaultSession is the default session name for an assumed role.
 const defaultSession = "terraform-provider-redeliver"
 
-// Config says how to reach SQS. What it leaves out comes from where the AWS SDK looks for it: environment variables
-// (AWS_REGION, AWS_PROFILE, AWS_ACCESS_KEY_ID, AWS_ENDPOINT_URL_SQS, ...), the shared configuration files, and for credentials what the
-// machine has.
+// Config says how to reach SQS. Unset fields come from the AWS SDK's usual sources: environment variables (AWS_REGION,
+// AWS_PROFILE, AWS_ACCESS_KEY_ID, AWS_ENDPOINT_URL_SQS, ...), the shared configuration files, and the machine's own
+// credentials.
 type Config struct {
 	// Region is the region that queues are in.
 	Region string
 	// Profile names a profile of the shared configuration files.
 	Profile string
-	// Endpoint is the address of SQS where it is not the region's: a VPC endpoint, or an emulator.
+	// Endpoint replaces the region's default address of SQS, for a VPC endpoint or an emulator.
 	Endpoint string
-	// AccessKey, SecretKey and SessionToken are credentials. The first two go together; the last one goes with temporary ones.
+	// AccessKey, SecretKey and SessionToken are credentials. The first two go together; temporary credentials also need
+	// SessionToken.
 	AccessKey, SecretKey, SessionToken string
-	// AssumeRole is a role to assume with the credentials; without an ARN none is.
+	// AssumeRole is a role to assume with the credentials. It is unused if its ARN is empty.
 	AssumeRole AssumeRole
-	// Account is the id of the account that queues belong to; "" asks.
+	// Account is the id of the account that queues belong to. If it is "", the client looks it up.
 	Account string
 	// MaxRetries is how often a request is sent again; nil is the default.
 	MaxRetries *int
-	// IgnoreTags are the tags of queues that others look after.
+	// IgnoreTags are queue tags that other tools manage.
 	IgnoreTags IgnoreTags
 	// UserAgentVersion is the product's version, for the User-Agent header.
 	UserAgentVersion string
-	// Logf takes a line for every request, and Progressf one for every read of a wait; nil is silence. No secret is in them.
+	// Logf logs every request, and Progressf every poll during a wait. Both may be nil. They never get secrets.
 	Logf, Progressf func(ctx context.Context, msg string, fields map[string]any)
 }
 
 // AssumeRole is a role to assume.
 type AssumeRole struct{ ARN, SessionName, ExternalID string }
 
-// IgnoreTags names tags that are neither set, seen nor removed: by their keys, and by what their keys start with.
+// IgnoreTags names tags that the client does not set, return or remove, by key or by key prefix.
 type IgnoreTags struct{ Keys, Prefixes []string }
 
-// Match reports whether a tag is one of them.
+// Match reports whether a tag is ignored.
 func (i IgnoreTags) Match(key string) bool {
 	return slices.Contains(i.Keys, key) || slices.ContainsFunc(i.Prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// Validate refuses what no client can be made of.
+// Validate rejects an unusable configuration.
 func (cfg Config) Validate() error {
 	switch {
 	case cfg.AccessKey == "" && cfg.SecretKey != "":
@@ -94,7 +95,7 @@ func (cfg Config) Validate() error {
 // accountDigits is the length of an account id.
 const accountDigits = 12
 
-// load reads what the configuration leaves out. It makes no request.
+// load completes the configuration from the AWS SDK's sources. It makes no request.
 func (cfg Config) load(ctx context.Context) (aws.Config, error) {
 	options := []func(*awsconfig.LoadOptions) error{
 		awsconfig.WithHTTPClient(awshttp.NewBuildableClient().WithTimeout(requestTimeout)),

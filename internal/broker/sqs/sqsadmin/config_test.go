@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// TestInvalidConfig refuses what no client can be made of.
+// TestInvalidConfig: an unusable configuration is rejected.
 func TestInvalidConfig(t *testing.T) {
 	t.Parallel()
 	for want, cfg := range map[string]Config{
@@ -32,8 +32,8 @@ func TestInvalidConfig(t *testing.T) {
 	}
 }
 
-// alone has the SDK see none of the machine's configuration, and asks the address for whatever it would ask AWS.
-func alone(t *testing.T, url string) {
+// isolateSDK hides the machine's configuration from the SDK, and sends all AWS requests to url.
+func isolateSDK(t *testing.T, url string) {
 	t.Helper()
 	for name, value := range map[string]string{
 		"AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null", "AWS_PROFILE": "", "AWS_REGION": "", "AWS_DEFAULT_REGION": "", "AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "",
@@ -47,7 +47,7 @@ func alone(t *testing.T, url string) {
 func TestNothingIsAskedEarly(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s %s", r.Method, r.URL) }))
 	t.Cleanup(server.Close)
-	alone(t, server.URL)
+	isolateSDK(t, server.URL)
 	_, err := New(t.Context(), Config{})
 	mentions(t, err, "no region is configured", "AWS_REGION")
 	if _, err := New(t.Context(), Config{Region: "eu-west-1", AssumeRole: AssumeRole{ARN: "arn:aws:iam::123456789012:role/x"}}); err != nil {
@@ -57,7 +57,7 @@ func TestNothingIsAskedEarly(t *testing.T) {
 	mentions(t, err, "nowhere")
 }
 
-// TestAssumeRole: a role is assumed with the credentials, and its own are what requests are signed with.
+// TestAssumeRole: a role is assumed with the credentials, and requests are signed with the role's credentials.
 func TestAssumeRole(t *testing.T) {
 	var asked url.Values
 	identities := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -72,7 +72,7 @@ func TestAssumeRole(t *testing.T) {
 			</AssumeRoleResult></AssumeRoleResponse>`)
 	}))
 	t.Cleanup(identities.Close)
-	alone(t, identities.URL)
+	isolateSDK(t, identities.URL)
 	signed := ""
 	queues := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		signed = r.Header.Get("Authorization")
@@ -100,7 +100,7 @@ func TestAssumeRole(t *testing.T) {
 	}
 }
 
-// TestAccount: whose the queues are is configured, or said by the credentials, or asked of STS once.
+// TestAccount: the account id comes from the configuration, the credentials, or a single STS request.
 func TestAccount(t *testing.T) {
 	asked := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -110,7 +110,7 @@ func TestAccount(t *testing.T) {
 			<Arn>arn:aws:iam::210987654321:user/x</Arn><UserId>AIDA</UserId><Account>210987654321</Account></GetCallerIdentityResult></GetCallerIdentityResponse>`)
 	}))
 	t.Cleanup(server.Close)
-	alone(t, server.URL)
+	isolateSDK(t, server.URL)
 	account := func(cfg Config) (string, error) {
 		cfg.Region, cfg.AccessKey, cfg.SecretKey = "eu-west-1", "a", "s"
 		c, err := New(t.Context(), cfg)
@@ -157,11 +157,11 @@ func TestAccount(t *testing.T) {
 	}
 }
 
-// TestAccountWithoutSTS: where STS cannot be reached, the configured account is taken.
+// TestAccountWithoutSTS: if STS cannot be reached, the configured account is taken.
 func TestAccountWithoutSTS(t *testing.T) {
 	refuses := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
 	t.Cleanup(refuses.Close)
-	alone(t, refuses.URL)
+	isolateSDK(t, refuses.URL)
 	c, err := New(t.Context(), Config{Region: "eu-west-1", AccessKey: "a", SecretKey: "s", Account: "123456789012"})
 	if err != nil {
 		t.Fatal(err)
@@ -179,7 +179,7 @@ func TestProfile(t *testing.T) {
 		_, _ = fmt.Fprint(w, "{}")
 	}))
 	t.Cleanup(queues.Close)
-	alone(t, queues.URL)
+	isolateSDK(t, queues.URL)
 	file := filepath.Join(t.TempDir(), "config")
 	if err := os.WriteFile(file, []byte("[profile shop]\nregion = eu-north-1\naws_access_key_id = SHOP\naws_secret_access_key = s\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -13,17 +13,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// counts is how often a queue is counted before it is taken for empty.
-const counts = 3
+// emptyChecks is how often a queue is counted before it is considered empty.
+const emptyChecks = 3
 
-// Deletion asks for the end of a queue.
+// Deletion is a request to delete a queue.
 type Deletion struct {
 	Address
-	// DeleteNonEmpty deletes the queue whatever it holds and whoever redrives to it.
+	// DeleteNonEmpty deletes the queue even if it holds messages or other queues redrive to it.
 	DeleteNonEmpty bool
 }
 
-// NotEmptyError is that a queue holds messages.
+// NotEmptyError says that a queue was not deleted because it holds messages.
 type NotEmptyError struct {
 	ARN   string
 	Depth Depth
@@ -33,7 +33,7 @@ func (e *NotEmptyError) Error() string {
 	return fmt.Sprintf("%s holds %s, and was not deleted", object(e.ARN), e.Depth)
 }
 
-// String is what a queue holds, for people.
+// String describes the counts in words.
 func (d Depth) String() string {
 	var parts []string
 	for _, part := range []struct {
@@ -51,7 +51,7 @@ func (d Depth) String() string {
 	return fmt.Sprintf("about %d %s (%s)", d.Total(), messages, strings.Join(parts, ", "))
 }
 
-// PointedAtError is that queues redrive to the one that was to be deleted.
+// PointedAtError says that a queue was not deleted because other queues redrive to it.
 type PointedAtError struct {
 	ARN string
 	By  []string
@@ -73,7 +73,7 @@ func (c *Client) Delete(ctx context.Context, d Deletion) error {
 			return err
 		}
 	}
-	err := c.insist(ctx, func(ctx context.Context) error {
+	err := c.retryNotFound(ctx, func(ctx context.Context) error {
 		_, err := c.sqs.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: aws.String(d.URL)})
 		return err
 	})
@@ -95,13 +95,13 @@ func (c *Client) Delete(ctx context.Context, d Deletion) error {
 	})
 }
 
-// checkUnused refuses a queue that holds messages or that another one redrives to. It gives the other one time to go that
-// is deleted beside it.
+// checkUnused refuses a queue that holds messages or that another queue redrives to. It waits for a source queue that
+// is being deleted concurrently.
 func (c *Client) checkUnused(ctx context.Context, q Address) error {
 	if err := c.checkEmpty(ctx, q); err != nil {
 		return err
 	}
-	for n := range counts {
+	for n := range emptyChecks {
 		by, err := c.PointingAt(ctx, q)
 		switch {
 		case err != nil:
@@ -109,8 +109,8 @@ func (c *Client) checkUnused(ctx context.Context, q Address) error {
 		case len(by) == 0 && n == 0:
 			return nil
 		case len(by) == 0:
-			return c.checkEmpty(ctx, q) // of what was redriven meanwhile
-		case n == counts-1:
+			return c.checkEmpty(ctx, q) // messages may have been redriven meanwhile
+		case n == emptyChecks-1:
 			return &PointedAtError{ARN: q.ARN, By: by}
 		}
 		if sleep.For(ctx, c.pace.count) != nil {
@@ -122,7 +122,7 @@ func (c *Client) checkUnused(ctx context.Context, q Address) error {
 
 // checkEmpty refuses a queue that holds messages.
 func (c *Client) checkEmpty(ctx context.Context, q Address) error {
-	for n := range counts {
+	for n := range emptyChecks {
 		if n > 0 {
 			if err := sleep.For(ctx, c.pace.count); err != nil {
 				return fmt.Errorf("counting the messages of %s: %w; raise timeouts.delete", object(q.ARN), err)

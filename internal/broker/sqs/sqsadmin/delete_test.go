@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// count is an answer in which so many messages are counted.
+// count returns a response with the given message counts.
 func count(visible, inFlight, delayed string) answer {
 	return attributes("ApproximateNumberOfMessages", visible, "ApproximateNumberOfMessagesNotVisible", inFlight, "ApproximateNumberOfMessagesDelayed", delayed)
 }
@@ -17,7 +17,7 @@ func redriving(name, to string) answer {
 	return attributes("QueueArn", "arn:aws:sqs:eu-west-1:123456789012:"+name, "RedrivePolicy", string(policy))
 }
 
-// TestDelete deletes what is empty in several reads and what nobody redrives to, and nothing else.
+// TestDelete: a queue is deleted only if several reads show it empty and no queue redrives to it.
 func TestDelete(t *testing.T) {
 	t.Parallel()
 	none, sources := count("0", "0", "0"), answer{body: map[string]any{"queueUrls": []string{"http://x/123456789012/mails"}}}
@@ -38,7 +38,7 @@ func TestDelete(t *testing.T) {
 		// The list of sources lags.
 		"no longer redriven to": {reads: []answer{none, none, none, redriving("mails", "arn:aws:sqs:eu-west-1:123456789012:other"), missing()}, sources: sources, deleted: true},
 		"the source is gone":    {reads: []answer{none, none, none, missing()}, sources: sources, deleted: true},
-		// It is deleted beside this one.
+		// The source queue is being deleted concurrently.
 		"the source goes":    {reads: []answer{none, none, none, redriving("mails", orders), missing(), missing(), missing(), none, none, none, missing()}, sources: sources, deleted: true},
 		"redriven meanwhile": {reads: []answer{none, none, none, redriving("mails", orders), missing(), missing(), missing(), count("1", "0", "0")}, sources: sources, wantError: []string{"1 waiting"}},
 		"gone already":       {reads: []answer{missing()}},

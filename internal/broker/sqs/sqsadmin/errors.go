@@ -13,16 +13,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// ErrNotFound is that SQS says the queue does not exist.
+// ErrNotFound means that SQS says the queue does not exist.
 var ErrNotFound = errors.New("not found")
 
-// Error is an answer that is not the one that was asked for, or none.
+// Error is an unexpected response, or a request that got no response.
 type Error struct {
 	// Op is what was being done: "read", "create", ...
 	Op string
 	// Queue names the queue: by its ARN.
 	Queue string
-	// Reason is what SQS said, or why it did not say anything.
+	// Reason is the error from SQS, or why there was no response.
 	Reason string
 	// Advice is what to do about it; it may be empty.
 	Advice string
@@ -30,7 +30,7 @@ type Error struct {
 	cause error
 }
 
-// Error says what was being done to what, what SQS said, and what to do.
+// Error names the operation, the queue, the reason and the fix.
 func (e *Error) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cannot %s %s: %s", e.Op, e.Queue, e.Reason)
@@ -46,30 +46,30 @@ func (e *Error) Is(target error) bool { return target == ErrNotFound && isMissin
 // Unwrap returns what the AWS SDK returned.
 func (e *Error) Unwrap() error { return e.cause }
 
-// refused wraps an error of an operation on a queue. action is the IAM action that the operation takes.
+// refused wraps an error of an operation on a queue. action is the IAM action that the operation needs.
 func refused(op, arn, action string, err error) error {
 	return &Error{Op: op, Queue: object(arn), Reason: reason(err), Advice: advice(action, arn, err), cause: err}
 }
 
-// failure wraps an error of an operation on no queue.
+// failure wraps an error of an operation that concerns no particular queue.
 func failure(action string, err error) error {
 	text := reason(err)
 	if more := advice(action, "", err); more != "" {
 		text += "; " + more
 	}
-	return &spoken{text: text, cause: err}
+	return &textError{text: text, cause: err}
 }
 
-// spoken is an error with a text of its own.
-type spoken struct {
+// textError wraps an error and replaces its text.
+type textError struct {
 	text  string
 	cause error
 }
 
-func (e *spoken) Error() string { return e.text }
-func (e *spoken) Unwrap() error { return e.cause }
+func (e *textError) Error() string { return e.text }
+func (e *textError) Unwrap() error { return e.cause }
 
-// object names a queue with where it is.
+// object describes a queue by name, region and account.
 func object(arn string) string {
 	id, queue, err := sqstopology.ParseARN(arn)
 	if err != nil {
@@ -84,10 +84,11 @@ func isMissing(err error) bool {
 	return errors.As(err, &missing)
 }
 
-// nobody is the code that the SDK gives to an error of which the answer says none: something in between has answered.
-const nobody = "UnknownError"
+// codeUnknown is the SDK's code for an error response that has no code. Such a response comes from an intermediary,
+// such as a proxy.
+const codeUnknown = "UnknownError"
 
-// reason is what the service said, without the SDK's wrapping; or else why it said nothing.
+// reason returns the service's error without the SDK's wrapping, or why there was no response.
 func reason(err error) string {
 	var (
 		answer   smithy.APIError
@@ -100,7 +101,7 @@ func reason(err error) string {
 		service = operation.ServiceID
 	}
 	switch {
-	case errors.As(err, &answer) && answer.ErrorCode() != nobody:
+	case errors.As(err, &answer) && answer.ErrorCode() != codeUnknown:
 		return strings.TrimSuffix(fmt.Sprintf("%s said %s: %s", service, code(answer), oneLine(answer.ErrorMessage())), ": ")
 	case errors.Is(err, context.DeadlineExceeded):
 		return "the request timed out"
@@ -126,7 +127,7 @@ func code(answer smithy.APIError) string {
 	return text
 }
 
-// oneLine leaves the first line: a bad signature is answered with the whole request.
+// oneLine returns the first line, because the error for a bad signature quotes the whole request.
 func oneLine(text string) string {
 	first, _, _ := strings.Cut(text, "\n")
 	return strings.TrimSpace(strings.TrimSuffix(first, "."))
@@ -140,7 +141,7 @@ func isDenial(code string) bool {
 // advice is what to do about an error.
 func advice(action, arn string, err error) string {
 	var answer smithy.APIError
-	if !errors.As(err, &answer) || answer.ErrorCode() == nobody {
+	if !errors.As(err, &answer) || answer.ErrorCode() == codeUnknown {
 		var (
 			response *smithyhttp.ResponseError
 			request  *smithyhttp.RequestSendError
@@ -188,7 +189,7 @@ func advice(action, arn string, err error) string {
 	return ""
 }
 
-// adviceKMS is what to do about an error of the key service.
+// adviceKMS returns the fix for a KMS error.
 func adviceKMS(code string) string {
 	switch code {
 	case "KmsAccessDenied":

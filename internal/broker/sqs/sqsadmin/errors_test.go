@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestErrors: every error says what was being done to which queue, what SQS said, and what to do.
+// TestErrors: every error names the operation, the queue, the reason and the fix.
 func TestErrors(t *testing.T) {
 	t.Parallel()
 	for code, want := range map[string]string{
@@ -39,7 +39,7 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// TestNoAnswer: what does not answer like SQS is not taken for it.
+// TestNoAnswer: another server's response is not mistaken for a response from SQS.
 func TestNoAnswer(t *testing.T) {
 	t.Parallel()
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

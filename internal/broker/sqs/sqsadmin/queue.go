@@ -15,14 +15,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// Address says which queue is meant.
+// Address identifies a queue.
 type Address struct{ Name, URL, ARN string }
 
 // LiveQueue is a queue as SQS shows it.
 type LiveQueue struct {
 	// Attributes are all that SQS returns.
 	Attributes sqstopology.Attributes
-	// Tags are the queue's, without those of AWS itself, which nobody can change, and those that are ignored.
+	// Tags are the queue's tags, without ignored tags and AWS's own read-only tags.
 	Tags map[string]string
 }
 
@@ -32,13 +32,13 @@ type Depth struct{ Visible, InFlight, Delayed int }
 // Total is the sum.
 func (d Depth) Total() int { return d.Visible + d.InFlight + d.Delayed }
 
-// Depth is how many messages the queue is said to hold.
+// Depth returns the queue's approximate message counts.
 func (q LiveQueue) Depth() Depth {
 	visible, inFlight, delayed := q.Attributes.Messages()
 	return Depth{Visible: visible, InFlight: inFlight, Delayed: delayed}
 }
 
-// Queue reads a queue; the error is [ErrNotFound] where there is none.
+// Queue reads a queue; the error is [ErrNotFound] if there is none.
 func (c *Client) Queue(ctx context.Context, q Address) (LiveQueue, error) {
 	var live LiveQueue
 	group, ctx := errgroup.WithContext(ctx)
@@ -56,9 +56,9 @@ func (c *Client) Queue(ctx context.Context, q Address) (LiveQueue, error) {
 	return live, nil
 }
 
-// KnownQueue reads a queue that was there before.
+// KnownQueue reads a queue that is expected to exist, and retries if SQS reports it missing.
 func (c *Client) KnownQueue(ctx context.Context, q Address) (live LiveQueue, err error) {
-	err = c.insist(ctx, func(ctx context.Context) (err error) {
+	err = c.retryNotFound(ctx, func(ctx context.Context) (err error) {
 		live, err = c.Queue(ctx, q)
 		return err
 	})
@@ -67,7 +67,7 @@ func (c *Client) KnownQueue(ctx context.Context, q Address) (live LiveQueue, err
 
 // KnownAttributes is [Client.KnownQueue] without the tags.
 func (c *Client) KnownAttributes(ctx context.Context, q Address) (live LiveQueue, err error) {
-	err = c.insist(ctx, func(ctx context.Context) (err error) {
+	err = c.retryNotFound(ctx, func(ctx context.Context) (err error) {
 		live, err = c.Attributes(ctx, q)
 		return err
 	})
@@ -95,14 +95,15 @@ func (c *Client) attributes(ctx context.Context, q Address) (sqstopology.Attribu
 	return attributes, c.readDropped(ctx, q, attributes)
 }
 
-// Missing says that there is no such queue, and that the caller may read all of one that is: what is made and cannot be
-// read would be in the state as broken.
+// Missing reports whether a queue does not exist. It then also checks that the caller may read attributes and tags,
+// because a queue that is created but unreadable would be in the state as broken.
 func (c *Client) Missing(ctx context.Context, q Address) (bool, LiveQueue, error) {
 	live, err := c.Attributes(ctx, q)
 	if !errors.Is(err, ErrNotFound) {
 		return false, live, err
 	}
-	if _, err = c.tags(ctx, q); err != nil && !errors.Is(err, ErrNotFound) {
+	_, err = c.tags(ctx, q)
+	if err != nil && !errors.Is(err, ErrNotFound) {
 		return false, live, err
 	}
 	return true, live, nil
@@ -131,7 +132,7 @@ func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 	pages := sqs.NewListDeadLetterSourceQueuesPaginator(c.sqs, &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: aws.String(q.URL)})
 	for pages.HasMorePages() {
 		var page *sqs.ListDeadLetterSourceQueuesOutput
-		err := c.insist(ctx, func(ctx context.Context) (err error) {
+		err := c.retryNotFound(ctx, func(ctx context.Context) (err error) {
 			page, err = pages.NextPage(ctx)
 			return err
 		})
@@ -139,9 +140,9 @@ func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 			return nil, refused("list the queues that redrive to", q.ARN, sqstopology.ActionListSources, err)
 		}
 		for _, url := range page.QueueUrls {
-			// The list lags: what was deleted or led elsewhere may still be in it.
+			// The list lags: it may include queues that were deleted or now redrive elsewhere.
 			var live *sqs.GetQueueAttributesOutput
-			err := c.repeat(ctx, func(ctx context.Context) (err error) {
+			err := c.repeatWhileMissing(ctx, func(ctx context.Context) (err error) {
 				live, err = c.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: aws.String(url), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
 				return err
 			})

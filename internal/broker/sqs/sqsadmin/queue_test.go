@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestKnownQueue: one answer that a queue does not exist does not make a live queue be gone.
+// TestKnownQueue: a live queue does not count as gone after a single "does not exist".
 func TestKnownQueue(t *testing.T) {
 	t.Parallel()
 	s := newService(t, map[string][]answer{
@@ -17,7 +17,8 @@ func TestKnownQueue(t *testing.T) {
 		t.Errorf("%v, %v", live, err)
 	}
 	gone := newService(t, map[string][]answer{"GetQueueAttributes": {missing()}, "ListQueueTags": {missing()}})
-	if _, err := gone.client(&log).KnownQueue(t.Context(), gone.orders()); !errors.Is(err, ErrNotFound) || gone.count("GetQueueAttributes")+gone.count("ListQueueTags") < agreeing {
+	if _, err := gone.client(&log).KnownQueue(t.Context(), gone.orders()); !errors.Is(err, ErrNotFound) ||
+		gone.count("GetQueueAttributes")+gone.count("ListQueueTags") < consistentReads {
 		t.Errorf("%d reads: %v", gone.count("GetQueueAttributes"), err)
 	}
 }

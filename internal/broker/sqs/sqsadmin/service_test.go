@@ -19,14 +19,14 @@ import (
 
 // answer is what the scripted service says to a request.
 type answer struct {
-	// code is that of an error; "" is success.
+	// code is the error code, or "" for success.
 	code, message string
 	body          any
 	// server is the header Server.
 	server string
 }
 
-// service is SQS as a script: for what no emulator does. The last answer of an operation repeats.
+// service is a scripted SQS, for behaviour that no emulator has. The last answer of an operation repeats.
 type service struct {
 	*httptest.Server
 	t       *testing.T
@@ -48,7 +48,7 @@ func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, operation, _ := strings.Cut(r.Header.Get("X-Amz-Target"), ".")
 	var input map[string]any
 	switch err := json.NewDecoder(r.Body).Decode(&input); {
-	case errors.Is(err, io.ErrUnexpectedEOF): // the client has given the request up
+	case errors.Is(err, io.ErrUnexpectedEOF): // the client cancelled the request
 		return
 	case err != nil:
 		s.t.Errorf("%s: %v", operation, err)
@@ -58,7 +58,8 @@ func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.inputs[operation] = append(s.inputs[operation], input)
 	next := answer{body: map[string]any{}}
 	if script := s.scripts[operation]; len(script) > 0 {
-		if next = script[0]; len(script) > 1 {
+		next = script[0]
+		if len(script) > 1 {
 			s.scripts[operation] = script[1:]
 		}
 	}
@@ -90,7 +91,7 @@ func (s *service) count(operation string) int {
 	return n
 }
 
-// client reaches the scripted service, and waits for next to nothing.
+// client returns a client of the scripted service, with very short pauses.
 func (s *service) client(log *lines) *Client {
 	s.t.Helper()
 	once := 0
@@ -98,7 +99,10 @@ func (s *service) client(log *lines) *Client {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	c.pace = pace{first: time.Millisecond, longest: time.Millisecond, recreate: time.Millisecond, count: time.Millisecond, known: time.Minute}
+	c.pace = pace{
+		first: time.Millisecond, longest: time.Millisecond, recreate: time.Millisecond, count: time.Millisecond,
+		propagation: time.Minute,
+	}
 	return c
 }
 
@@ -145,7 +149,7 @@ func mapped(pairs []string) map[string]string {
 	return values
 }
 
-// missing is the answer to whatever asks for a queue that is not there.
+// missing is the response to any request for a missing queue.
 func missing() answer {
 	return answer{code: "QueueDoesNotExist", message: "The specified queue does not exist."}
 }

@@ -13,20 +13,21 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// insist does something with a queue that was there before. The error is [ErrNotFound] only if several answers in a row say
-// so, and if the credentials are not the reason.
-func (c *Client) insist(ctx context.Context, do func(context.Context) error) error {
-	err := c.repeat(ctx, do)
+// retryNotFound runs a request on a queue that is expected to exist. It returns [ErrNotFound] only if several responses
+// in a row say so, and credentials of another account are not the cause.
+func (c *Client) retryNotFound(ctx context.Context, do func(context.Context) error) error {
+	err := c.repeatWhileMissing(ctx, do)
 	if isMissing(err) {
 		return cmp.Or(c.checkAccount(ctx, !c.isEmulator()), err)
 	}
 	return err
 }
 
-// repeat does something again while SQS says that the queue does not exist. SQS sometimes says so of a live queue.
-func (c *Client) repeat(ctx context.Context, do func(context.Context) error) error {
+// repeatWhileMissing retries a request while SQS says that the queue does not exist. SQS sometimes says so of a live
+// queue.
+func (c *Client) repeatWhileMissing(ctx context.Context, do func(context.Context) error) error {
 	for n, pause := 1, c.pace.first; ; n, pause = n+1, pause*2 {
-		if err := do(ctx); !isMissing(err) || n == agreeing {
+		if err := do(ctx); !isMissing(err) || n == consistentReads {
 			return err
 		}
 		if err := sleep.For(ctx, pause); err != nil {
@@ -42,7 +43,8 @@ func (c *Client) awaitAccess(ctx context.Context, arn string, read func() error)
 		err := read()
 		var answer smithy.APIError
 		at, tagged := c.tagged.Load(arn)
-		if !tagged || !errors.As(err, &answer) || !isDenial(code(answer)) || time.Since(at.(time.Time)) >= c.pace.known {
+		if !tagged || !errors.As(err, &answer) || !isDenial(code(answer)) ||
+			time.Since(at.(time.Time)) >= c.pace.propagation {
 			return err
 		}
 		c.cfg.Progressf(ctx, "waiting until IAM sees the queue's tags", map[string]any{"queue": arn, "said": reason(err)})
@@ -52,13 +54,15 @@ func (c *Client) awaitAccess(ctx context.Context, arn string, read func() error)
 	}
 }
 
-// settle writes attributes, and writes them again while SQS refuses them because it does not know yet what they name: a role
-// that IAM has just made, or a dead-letter queue.
-func (c *Client) settle(ctx context.Context, arn string, attributes sqstopology.Attributes, write func(context.Context) error) error {
+// retryUnrecognised writes attributes, and retries while SQS refuses them because it does not yet recognise a new IAM
+// role or dead-letter queue that they name.
+func (c *Client) retryUnrecognised(
+	ctx context.Context, arn string, attributes sqstopology.Attributes, write func(context.Context) error,
+) error {
 	for start, pause := time.Now(), c.pace.first; ; pause = min(pause*3/2, c.pace.longest) {
 		err := write(ctx)
 		unknown := notKnownYet(err, attributes)
-		if unknown == "" || time.Since(start) >= c.pace.known {
+		if unknown == "" || time.Since(start) >= c.pace.propagation {
 			return err
 		}
 		c.cfg.Progressf(ctx, "waiting until SQS recognises "+unknown, map[string]any{"queue": arn, "waited": time.Since(start).Round(time.Second).String(), "said": reason(err)})
@@ -68,8 +72,8 @@ func (c *Client) settle(ctx context.Context, arn string, attributes sqstopology.
 	}
 }
 
-// notKnownYet says what attributes name that SQS may not know yet; "" if the error has another cause. SQS has one code for all
-// values that it refuses, and only its text says which it is.
+// notKnownYet describes the object in attributes that SQS may not recognise yet, or returns "" if the error has another
+// cause. SQS uses the same code for every invalid value, so only the text identifies the cause.
 func notKnownYet(err error, attributes sqstopology.Attributes) string {
 	var answer smithy.APIError
 	if !errors.As(err, &answer) {

@@ -7,8 +7,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// TestNotKnownYet: what SQS refuses because it does not know a new role or queue yet is written again; what is wrong in itself is
-// not.
+// TestNotKnownYet: a write is retried if SQS does not yet recognise a new role or queue. An invalid write is not
+// retried.
 func TestNotKnownYet(t *testing.T) {
 	t.Parallel()
 	policy := answer{code: "InvalidAttributeValue", message: "Invalid value for the parameter Policy."}
@@ -54,7 +54,7 @@ func TestNeverKnown(t *testing.T) {
 	q := sixty(s)
 	q.Attributes[sqstopology.AttrPolicy] = `{"Statement":[{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::123456789012:role/none"},"Action":"sqs:SendMessage","Resource":"*"}]}`
 	c := s.client(&lines{})
-	c.pace.known = 20 * time.Millisecond
+	c.pace.propagation = 20 * time.Millisecond
 	_, err := c.Create(t.Context(), q)
 	mentions(t, err, `cannot create queue "orders"`, "InvalidAttributeValue", "check that the users and roles in policy exist")
 }

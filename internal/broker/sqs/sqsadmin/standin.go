@@ -25,7 +25,8 @@ func (c *Client) CreateMissing(
 	if err != nil {
 		return false, "", refused("create", q.ARN, sqstopology.ActionCreate, err)
 	}
-	if live, err = c.attributes(ctx, q); errors.Is(err, ErrNotFound) {
+	live, err = c.attributes(ctx, q)
+	if errors.Is(err, ErrNotFound) {
 		return true, "", fmt.Errorf("the emulator created %s, but does not find it by the manifest's URL %s: "+
 			"give the emulator the account and region of that URL, or use moto or ElasticMQ",
 			aws.ToString(answer.QueueUrl), q.URL)

@@ -14,11 +14,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// Read reads a queue of Amazon SQS. The error matches [ErrNotFound] where there is none.
+// Read reads a queue of Amazon SQS. The error matches [ErrNotFound] if there is none.
 type Read func(ctx context.Context, q topology.ManifestQueue) (LiveQueue, error)
 
-// Verify holds a manifest of a topic on Amazon SQS against the account. What the caller may not see is unknown, and no error;
-// an error is that nobody answered, or that the caller is not known.
+// Verify compares a topic's manifest with the live queues. A queue that the caller may not read is reported as unknown.
+// Verify fails if SQS does not answer or does not accept the credentials.
 func Verify(ctx context.Context, read Read, m topology.Manifest) (verify.Report, error) {
 	report := verify.Report{Topic: m.Topic, Notes: []string{"SQS does not report a queue's consumers, and its message counts are approximate."}}
 	queues := []sqsQueue{{m.WorkQueue, topology.RoleWork}}
@@ -31,7 +31,7 @@ func Verify(ctx context.Context, read Read, m topology.Manifest) (verify.Report,
 		}
 	}
 	for _, q := range queues {
-		o, err := q.look(ctx, read, m)
+		o, err := q.compare(ctx, read, m)
 		// A message's age starts again in a parked or FIFO queue, so a plan accepts a shorter retention there.
 		restartsAge := q.role == topology.RoleParked || q.role == topology.RoleDeadLetter && q.Type == sqstopology.FIFO
 		if m.Convention == topology.Custom || restartsAge {
@@ -57,8 +57,8 @@ type sqsQueue struct {
 	role topology.Role
 }
 
-// look is how the queue is.
-func (q sqsQueue) look(ctx context.Context, read Read, m topology.Manifest) (verify.Object, error) {
+// compare reads the queue and compares it with the manifest.
+func (q sqsQueue) compare(ctx context.Context, read Read, m topology.Manifest) (verify.Object, error) {
 	o := verify.Object{Kind: verify.Queue, Name: q.Name, Role: q.role, Status: verify.Present}
 	live, err := read(ctx, q.ManifestQueue)
 	switch {
@@ -97,7 +97,7 @@ func tolerate(o *verify.Object) (warnings []string) {
 	return warnings
 }
 
-// workDifferences are those of the work queue's attributes, of which a manifest has all but the access policy.
+// workDifferences compares the work queue's attributes. A manifest has all of them except the access policy.
 func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
 	var out []topology.Difference
 	want = maps.Clone(want)
@@ -108,8 +108,8 @@ func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
 	return out
 }
 
-// failureQueueDifferences are those of a dead-letter or parked queue, of which a manifest has no attributes: its type, and what
-// would keep messages out of it or have them end early.
+// failureQueueDifferences checks a dead-letter or parked queue, whose attributes are not in the manifest. It checks the
+// type, and the settings that would keep messages out or expire them early.
 func (q sqsQueue) failureQueueDifferences(have sqstopology.Attributes, m topology.Manifest) []topology.Difference {
 	var out []topology.Difference
 	differ := func(key, want, live, meaning string) {
@@ -134,7 +134,7 @@ func (q sqsQueue) failureQueueDifferences(have sqstopology.Attributes, m topolog
 	return out
 }
 
-// checkRedriveTarget finds that the work queue leads to a dead-letter queue that is not there.
+// checkRedriveTarget marks the work queue as drifted if its dead-letter queue is missing.
 func checkRedriveTarget(r *verify.Report, m topology.Manifest) {
 	work := &r.Objects[0]
 	if m.DeadLetter == nil || r.Objects[1].Status != verify.Missing || work.Status == verify.Missing || work.Status == verify.Unknown {

@@ -8,7 +8,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// TestFailureQueuesOfSQS: what a manifest does not say of a dead end is judged by what becomes of messages.
+// TestFailureQueuesOfSQS: the manifest has no attributes of dead-letter and parked queues, so they are judged by their
+// effect on messages.
 func TestFailureQueuesOfSQS(t *testing.T) {
 	t.Parallel()
 	spec := sqstopology.Spec{
@@ -31,7 +32,7 @@ func TestFailureQueuesOfSQS(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		dead, parked sqstopology.Attributes
-		want         string // of the first difference of a dead end
+		want         string // of the first difference of a dead-letter or parked queue
 	}{
 		"in order":         {kept(nil), kept(nil), ""},
 		"all may":          {allow(`{"redrivePermission":"allowAll"}`), kept(nil), ""},

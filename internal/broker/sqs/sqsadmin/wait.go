@@ -8,20 +8,23 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// agreeing is how many reads in a row have to show a write until it counts as seen.
-const agreeing = 3
+// consistentReads is how many reads in a row must show a write before it counts as visible.
+const consistentReads = 3
 
-// await reads until what was written is seen by several reads in a row, or ctx ends. look returns "" where it is, or else
-// what it sees instead. Every read that waits leaves a line in the log.
-func (c *Client) await(ctx context.Context, what, arn string, look func(context.Context) (instead string, err error)) error {
+// await polls until several reads in a row show a write, or ctx ends. check returns "" if the write is visible, and
+// otherwise describes what it read. Each stale read is logged.
+func (c *Client) await(
+	ctx context.Context, what, arn string, check func(context.Context) (instead string, err error),
+) error {
 	start, pause, seen := time.Now(), c.pace.first, 0
 	for {
-		instead, err := look(ctx)
+		instead, err := check(ctx)
 		switch {
 		case err != nil:
 			return err
 		case instead == "":
-			if seen++; seen == agreeing {
+			seen++
+			if seen == consistentReads {
 				return nil
 			}
 			pause = c.pace.first

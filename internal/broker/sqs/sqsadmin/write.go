@@ -19,16 +19,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// Queue is a queue as it is to be.
+// Queue is the desired state of a queue.
 type Queue struct {
 	Address
-	// Attributes are all that are managed; an empty one is unset.
+	// Attributes are all managed attributes. An empty value means unset.
 	Attributes sqstopology.Attributes
-	// Tags are all that the queue is to have.
+	// Tags is the complete set of desired tags.
 	Tags map[string]string
-	// DeleteNonEmpty lowers the retention of a queue that holds messages.
+	// DeleteNonEmpty allows lowering the retention of a queue that holds messages.
 	DeleteNonEmpty bool
-	// Former is the topic that the queue's consumers run with; nil if the queue is new or has another role.
+	// Former is the topic's previous spec, which its consumers still use. It is nil if the queue is new or is not a
+	// work queue.
 	Former *sqstopology.Spec
 }
 
@@ -43,19 +44,20 @@ func (q Queue) CheckRetention(live LiveQueue) error {
 		object(q.ARN), live.Depth(), topology.FormatDuration(had), topology.FormatDuration(wanted))
 }
 
-// mayHoldOlder estimates the age of the oldest message, which SQS does not tell. If a topic's consumers have at least
-// half of its messages, they keep up, and the messages are as old as their retries take.
+// mayHoldOlder estimates the age of the oldest message, which SQS does not tell. If at least as many messages are in
+// flight as are visible, the consumers keep up, and no message is older than its retries take.
 func (q Queue) mayHoldOlder(depth Depth, retention time.Duration) bool {
 	keepsUp := q.Former != nil && depth.Visible <= depth.InFlight
 	return depth.Total() > 0 && (!keepsUp || !q.Former.RetriesEndWithin(retention))
 }
 
-// errTaken: a queue of the name is there.
-var errTaken = errors.New("another client created it at the same time; apply again to compare it with the configuration")
+// errNameExists is the advice if a queue of the same name exists.
+var errNameExists = errors.New(
+	"another client created it at the same time; apply again to compare it with the configuration")
 
-// Create makes a queue and waits until it can be seen. made says that it is there, whatever became of the waiting. A name
-// that was deleted within the last minute is tried until ctx ends. SQS does not tell whether it made the queue or found
-// one with the same attributes: who must know looks first.
+// Create creates a queue and waits until it is visible. made is true if the queue exists, even if the wait failed. If
+// the name was deleted within the last minute, Create retries until ctx ends. SQS does not say whether it created the
+// queue or found a queue with the same attributes. If that matters, check beforehand whether the queue exists.
 func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 	if err := c.checkAccount(ctx, false); err != nil {
 		return false, err
@@ -64,7 +66,7 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 	var recently *types.QueueDeletedRecently
 	for start := time.Now(); ; {
 		var answer *sqs.CreateQueueOutput
-		err := c.settle(ctx, q.ARN, q.Attributes, func(ctx context.Context) (err error) {
+		err := c.retryUnrecognised(ctx, q.ARN, q.Attributes, func(ctx context.Context) (err error) {
 			c.tagged.Store(q.ARN, time.Now())
 			answer, err = c.sqs.CreateQueue(ctx, in)
 			return err
@@ -74,8 +76,9 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 		case ctx.Err() != nil && recently != nil:
 			return false, refused("create", q.ARN, "", recently)
 		case err == nil:
-			// Where the configured account is not that of the credentials, everything else would look in the wrong place.
-			if url := aws.ToString(answer.QueueUrl); tail(url) != tail(q.URL) {
+			// If the credentials belong to another account than the configured account, later requests would use the
+			// wrong URL.
+			if url := aws.ToString(answer.QueueUrl); accountAndName(url) != accountAndName(q.URL) {
 				return false, fmt.Errorf("the provider requested %s, but SQS created %s in the account of the "+
 					"credentials. Delete that queue. Then set sqs.account_id to that account, "+
 					"or use credentials of the configured account",
@@ -87,8 +90,10 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 			}
 			return true, c.awaitWritten(ctx, q)
 		case errors.As(err, &taken):
-			return false, &Error{Op: "create", Queue: object(q.ARN), Reason: reason(err), Advice: errTaken.Error(), cause: err}
-		case !errors.As(err, &recently) && unanswered(err) && c.wasMade(ctx, q):
+			return false, &Error{
+				Op: "create", Queue: object(q.ARN), Reason: reason(err), Advice: errNameExists.Error(), cause: err,
+			}
+		case !errors.As(err, &recently) && unanswered(err) && c.wasCreated(ctx, q):
 			if ctx.Err() != nil {
 				return true, fmt.Errorf("%s was created, and then the apply was interrupted: %w", object(q.ARN), ctx.Err())
 			}
@@ -105,26 +110,26 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 	}
 }
 
-// unanswered says that nobody knows what became of a request.
+// unanswered reports whether SQS did not answer a request, so that its result is unknown.
 func unanswered(err error) bool {
 	var answer smithy.APIError
-	return !errors.As(err, &answer) || answer.ErrorCode() == nobody
+	return !errors.As(err, &answer) || answer.ErrorCode() == codeUnknown
 }
 
-// lookTimeout bounds the look for a queue whose creation was not answered.
-const lookTimeout = 10 * time.Second
+// createCheckTimeout bounds the check for a queue after an unanswered CreateQueue.
+const createCheckTimeout = 10 * time.Second
 
-// wasMade says whether a queue is there after a request to make it that was not answered. An apply that is interrupted in
-// it would leave the queue behind, unknown to the state, and the next one would refuse to make it.
-func (c *Client) wasMade(ctx context.Context, q Queue) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout)
+// wasCreated reports whether a queue exists after an unanswered CreateQueue. Without this check, an interrupted apply
+// would leave a queue that is not in the state, and the next apply would refuse to create it.
+func (c *Client) wasCreated(ctx context.Context, q Queue) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), createCheckTimeout)
 	defer cancel()
 	live, err := c.Attributes(ctx, q.Address)
 	return err == nil && len(sqstopology.DiffAttributes(q.Attributes, live.Attributes)) == 0
 }
 
-// tail is the account and the name that a queue's URL ends in.
-func tail(url string) string {
+// accountAndName is the account and the name that a queue's URL ends in.
+func accountAndName(url string) string {
 	parts := strings.Split(url, "/")
 	return strings.Join(parts[max(0, len(parts)-2):], "/")
 }
@@ -135,20 +140,22 @@ const retentionTries = 40
 // Recount reads a queue again while [Queue.CheckRetention] refuses it, because consumers may catch up in a moment.
 func (c *Client) Recount(ctx context.Context, q Queue, live LiveQueue) (_ LiveQueue, err error) {
 	for try := 0; try < retentionTries && q.CheckRetention(live) != nil && sleep.For(ctx, c.pace.first) == nil; try++ {
-		if live, err = c.KnownQueue(ctx, q.Address); err != nil {
+		live, err = c.KnownQueue(ctx, q.Address)
+		if err != nil {
 			break
 		}
 	}
 	return live, err
 }
 
-// Update sets what differs from what the queue is to be, and waits until it can be seen.
+// Update writes the attributes and tags that differ from q, and waits until they are visible.
 func (c *Client) Update(ctx context.Context, q Queue) error {
 	live, err := c.KnownQueue(ctx, q.Address)
 	if err != nil {
 		return err
 	}
-	if live, err = c.Recount(ctx, q, live); err != nil {
+	live, err = c.Recount(ctx, q, live)
+	if err != nil {
 		return err
 	}
 	if err := q.CheckRetention(live); err != nil {
@@ -158,12 +165,13 @@ func (c *Client) Update(ctx context.Context, q Queue) error {
 	if len(set) == 0 && maps.Equal(q.Tags, live.Tags) {
 		return nil
 	}
-	if set, err = c.writeDropped(ctx, q.Address, set); err != nil {
+	set, err = c.writeDropped(ctx, q.Address, set)
+	if err != nil {
 		return err
 	}
 	if len(set) > 0 {
-		err := c.settle(ctx, q.ARN, set, func(ctx context.Context) error {
-			return c.insist(ctx, func(ctx context.Context) error {
+		err := c.retryUnrecognised(ctx, q.ARN, set, func(ctx context.Context) error {
+			return c.retryNotFound(ctx, func(ctx context.Context) error {
 				_, err := c.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: aws.String(q.URL), Attributes: set})
 				return err
 			})
@@ -192,7 +200,7 @@ func (c *Client) updateTags(ctx context.Context, q Queue, live map[string]string
 	})
 	if len(remove) > 0 {
 		slices.Sort(remove)
-		err := c.insist(ctx, func(ctx context.Context) error {
+		err := c.retryNotFound(ctx, func(ctx context.Context) error {
 			_, err := c.sqs.UntagQueue(ctx, &sqs.UntagQueueInput{QueueUrl: aws.String(q.URL), TagKeys: remove})
 			return err
 		})
@@ -209,7 +217,7 @@ func (c *Client) updateTags(ctx context.Context, q Queue, live map[string]string
 
 // Tag adds tags to a queue. It does not wait until they can be read.
 func (c *Client) Tag(ctx context.Context, q Address, tags map[string]string) error {
-	err := c.insist(ctx, func(ctx context.Context) error {
+	err := c.retryNotFound(ctx, func(ctx context.Context) error {
 		_, err := c.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: aws.String(q.URL), Tags: tags})
 		return err
 	})
@@ -219,7 +227,7 @@ func (c *Client) Tag(ctx context.Context, q Address, tags map[string]string) err
 	return nil
 }
 
-// awaitWritten waits until a queue shows as it is to be.
+// awaitWritten waits until reads show the queue's desired state.
 func (c *Client) awaitWritten(ctx context.Context, q Queue) error {
 	return c.await(ctx, "the changes", q.ARN, func(ctx context.Context) (string, error) {
 		live, err := c.Queue(ctx, q.Address)

@@ -52,7 +52,7 @@ func TestDeadline(t *testing.T) {
 	defer cancel()
 	var log lines
 	c := s.client(&log)
-	c.cfg.Progressf = func(context.Context, string, map[string]any) { cancel() } // the time is over while it waits
+	c.cfg.Progressf = func(context.Context, string, map[string]any) { cancel() } // cancels during the wait
 	made, err := c.Create(ctx, sixty(s))
 	if !made {
 		t.Error("the queue is there, and not said to be")
@@ -83,7 +83,7 @@ func TestDeletedRecently(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	c := s.client(&log)
-	c.cfg.Progressf = func(context.Context, string, map[string]any) { cancel() } // the time is over while it waits
+	c.cfg.Progressf = func(context.Context, string, map[string]any) { cancel() } // cancels during the wait
 	made, err := c.Create(ctx, sixty(s))
 	if made {
 		t.Error("nothing was made")
@@ -91,7 +91,7 @@ func TestDeletedRecently(t *testing.T) {
 	mentions(t, err, `cannot create queue "orders"`, "QueueDeletedRecently", "cannot be reused for a minute", "timeouts.create")
 }
 
-// TestOtherAccount: a queue that was made in another account than the configured one is said, not waited for.
+// TestOtherAccount: if a queue is created in the wrong account, Create reports that instead of waiting.
 func TestOtherAccount(t *testing.T) {
 	t.Parallel()
 	s := newService(t, map[string][]answer{"CreateQueue": {{body: map[string]any{"QueueUrl": "http://x/999999999999/orders"}}}})
@@ -133,7 +133,7 @@ func TestUpdate(t *testing.T) {
 			t.Errorf("%s takes %v, want %v", operation, got, want)
 		}
 	}
-	// A queue that is as it is to be is read, and that is all.
+	// A queue that is already in the desired state is only read.
 	before := len(s.calls)
 	if err := c.Update(t.Context(), q); err != nil {
 		t.Fatal(err)
@@ -143,7 +143,7 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
-// TestTagsOfOthers: a tag that somebody else puts on a queue at once keeps no write waiting.
+// TestTagsOfOthers: a tag that another client adds concurrently does not keep a write waiting.
 func TestTagsOfOthers(t *testing.T) {
 	t.Parallel()
 	s := newService(t, map[string][]answer{
@@ -163,7 +163,7 @@ func TestTagsOfOthers(t *testing.T) {
 	}
 }
 
-// TestIgnoredTags are neither seen nor removed.
+// TestIgnoredTags: ignored tags are neither returned nor removed.
 func TestIgnoredTags(t *testing.T) {
 	t.Parallel()
 	s := newService(t, map[string][]answer{

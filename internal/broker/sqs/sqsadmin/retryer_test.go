@@ -15,7 +15,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// TestPatience: an endpoint that has never answered is tried for a while, and one that has as often as it is configured.
+// TestPatience: an endpoint that has never answered is retried for a limited time. Once it has answered, it gets all
+// configured retries.
 func TestPatience(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -36,7 +37,7 @@ func TestPatience(t *testing.T) {
 			}
 		}
 		try(0, true)
-		try(patience-time.Second, true)
+		try(firstResponseTimeout-time.Second, true)
 		try(time.Second, false)
 		if p.IsErrorRetryable(errors.New("whatever the SDK does not retry")) {
 			t.Error("retried")
@@ -46,7 +47,7 @@ func TestPatience(t *testing.T) {
 	})
 }
 
-// TestAnswered: what answers, even with an error, is given the time that it needs.
+// TestAnswered: an endpoint that has answered, even with an error, gets all retries.
 func TestAnswered(t *testing.T) {
 	t.Parallel()
 	s := newService(t, map[string][]answer{"GetQueueAttributes": {{code: "AccessDenied"}}})
@@ -77,7 +78,7 @@ func TestNobodySaid(t *testing.T) {
 	}
 }
 
-// TestWhoSaidIt: an error of the credentials' own service is not called one of SQS.
+// TestWhoSaidIt: an error from the credentials service is not attributed to SQS.
 func TestWhoSaidIt(t *testing.T) {
 	t.Parallel()
 	forbidden := &smithyhttp.ResponseError{Response: &smithyhttp.Response{Response: &http.Response{StatusCode: http.StatusForbidden}}, Err: errors.New("forbidden")}
@@ -87,8 +88,8 @@ func TestWhoSaidIt(t *testing.T) {
 	}
 }
 
-// TestCreateNotAnswered: a queue that was made although nobody said so belongs to who made it, also when the apply is
-// interrupted in that moment.
+// TestCreateNotAnswered: a queue counts as created although the response was lost, even if the apply is interrupted at
+// that moment.
 func TestCreateNotAnswered(t *testing.T) {
 	t.Parallel()
 	for name, there := range map[string]bool{"made": true, "not made": false} {
@@ -117,7 +118,7 @@ func TestCreateNotAnswered(t *testing.T) {
 	}
 }
 
-// TestMissing: a queue that could be made and then not be read is refused before.
+// TestMissing: a queue that would be unreadable is refused before it is created.
 func TestMissing(t *testing.T) {
 	t.Parallel()
 	s := newService(t, map[string][]answer{"GetQueueAttributes": {missing()}, "ListQueueTags": {{code: "AccessDenied"}, missing()}})
