@@ -1,6 +1,6 @@
-// Package verify is the result of comparing a topic's manifest with a live broker: which of its objects are there, which
-// differ from what the manifest says, what that means for messages, and what could not be read. The answer is data, for a
-// plan, a check in CI or a command to show. Each broker's comparison is in its own tree: rabbitmq/verify, sqs/verify.
+// Package verify holds the result of comparing a topic's manifest with a live broker: which objects exist, which differ
+// from the manifest, how that affects messages, and what could not be read. A plan, a CI check or a command shows the
+// result. The comparisons themselves are in rmqverify, sqsadmin, natsadmin, redisadmin and kafkaadmin.
 //
-// What the broker refuses to show is [Unknown] and never taken for missing; [Report.Unseen] says what that is, and why.
+// An object that the broker refuses to show is [Unknown], never missing. [Report.Unseen] names it and gives the reason.
 package verify
