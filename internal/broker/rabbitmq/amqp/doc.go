@@ -1,21 +1,23 @@
-// Package amqp is what everything that speaks AMQP 0-9-1 in this module shares
-// over amqp091-go: the consumer's transport and internal/broker/transfer.
+// Package amqp is this module's shared AMQP 0-9-1 layer over amqp091-go. Its users include rmqtransport, rmqtransfer,
+// migration and rmqops.
 //
 //	dial.go          connections: nodes, credentials that stay out of errors
+//	credentials.go   passwords, and tokens that expire
+//	handshake.go     telling a refused login from a dropped connection
 //	share.go         a connection with several users
 //	tls.go           TLS as the configuration or the URL says
 //	wire.go          the socket: messages are read here and not by the library, and why
 //	decode.go        a message's properties and headers
 //	subscription.go  the deliveries to one consumer, and their end
-//	batch.go         what is written while a write goes on waits for the next one: that the library has written something
-//	                 does not mean that it has left, and only a confirm says that it has arrived
-//	errors.go        what can become of a publish, and how a broker's reply reads
+//	batch.go         frames are buffered during a socket write, so a frame that amqp091-go has written may not have been
+//	                 sent yet; only a confirm proves that it arrived
+//	errors.go        the results of a publish, and the text of the broker's replies
 //	publisher.go     the pipelined, confirming publisher: its connection, its timeouts
-//	lane.go          the copies on their way to one exchange or queue, their writer, and the channels that they take
+//	lane.go          the copies in flight to one exchange or queue, their writer, and the channels that they use
 //	link.go          a channel in confirm mode: confirms, returns, its end
 //	size.go          how large a message's header frame is
 //	headers.go       a copy of a message, and which headers it keeps
-//	queue.go         is a queue there, why was its consumer cancelled, are its settlements through
+//	queue.go         whether a queue exists, why its consumer was cancelled, and whether its acks were processed
 //
 // It decides nothing about messages, declares nothing on a broker, and knows
 // neither consumers nor Terraform.
