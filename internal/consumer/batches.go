@@ -63,7 +63,7 @@ const (
 	// The last quarter before a deadline, and at most longestReserve, is reserved for settling.
 	reservePart    = 4
 	longestReserve = 3 * time.Second
-	// pausePart is the part of the time for handlers by which lanes are put off at most.
+	// pausePart limits how long lanes are postponed: at most 1/pausePart of the time for handlers.
 	pausePart = 4
 	// longestBatch replaces the deadline of a context that has none.
 	longestBatch = 15 * time.Minute
@@ -136,8 +136,8 @@ func (b *Batches) Handle(ctx context.Context, from BatchSession) (finished []str
 	return r.finished
 }
 
-// split puts off a random half of the lanes whose messages may have crashed a process. The others can then finish
-// first. Otherwise a batch would return and crash together until the broker dead-letters all of it.
+// split postpones a random half of the lanes whose messages may have crashed a process. The other lanes can then finish
+// first. Otherwise the whole batch would be redelivered and crash again until the broker dead-letters it.
 func (r *batch) split(lanes [][]*task) (first, second [][]*task) {
 	for _, lane := range lanes {
 		if r.policy().losses(&lane[0].Delivery) > 0 && r.random() < 0.5 {

@@ -16,8 +16,8 @@ var (
 	errPredecessor = errors.New("an earlier message of its group is not finished")
 )
 
-// run handles a lane in order, and requeues what follows a message that has to come back. It returns the ids of the
-// messages that may be deleted.
+// run handles a lane in order. If a message must be redelivered, run also requeues its successors. It returns the ids
+// of the messages that may be deleted.
 func (r *batch) run(lane []*task, hasWorker bool) (finished []string) {
 	l := &batchLane{batch: r, hasWorker: hasWorker}
 	defer l.release()
@@ -86,7 +86,8 @@ func (l *batchLane) handBack(t *task, why error, after time.Duration) {
 // resolve returns the action that settles a task; its copy is confirmed. If ok is false, the broker has the task again.
 func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
 	counted := l.policy().RetryCount(&t.Delivery)
-	// A requeue would cost the successors a delivery, or the task the retries that its predecessors have used.
+	// Wait in this process if a requeue would cost the successors a delivery, or would charge this task for the retries
+	// that its predecessors have used.
 	waitsHere := hasSuccessors || counted > t.retries()
 	for {
 		o, ok := l.outcome(t)
@@ -175,7 +176,7 @@ func (l *batchLane) attempt(t *task) (o redeliver.Outcome, panicked bool) {
 	own.setRetries(t.retries())
 	result := make(chan redeliver.Outcome, 1)
 	l.handlers.Go(func() {
-		o := redeliver.Retry(&redeliver.PanicError{}) // it stands if the handler calls runtime.Goexit
+		o := redeliver.Retry(&redeliver.PanicError{}) // the result if the handler calls runtime.Goexit
 		defer func() { result <- o }()
 		o = l.handle(l.batches.With(l.handling), own)
 	})
@@ -208,11 +209,13 @@ func (l *batchLane) copy(t *task, a Action, hasSuccessors bool) (_ Action, ok bo
 		f := l.facts(t)
 		next := l.policy().DecideUnpublished(f, a, err)
 		later := l.policy().requeueWithDelay(f, Action{Fate: FateRetried}, next.Hold)
-		if l.policy().NativeDeadLetter && !l.policy().retained(f, later).Fate.waits() { // it would expire while it waits
+		if l.policy().NativeDeadLetter && !l.policy().withinRetention(f, later).Fate.waits() {
+			// The message would expire while it waits.
 			next = l.policy().reject(a.Cause, a.Reason)
 		}
 		l.noteUnpublished(t, a, next, err)
-		switch a = next; {
+		a = next
+		switch {
 		case a.Verb == VerbDeadLetter:
 			return a, true
 		case a.Verb != VerbPublish || !hasSuccessors || !l.canWait(a.Hold) || t.lost():

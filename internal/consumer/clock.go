@@ -2,8 +2,8 @@ package consumer
 
 import "time"
 
-// Clock tells the time and runs timers. Only the public test kit has another one than the system's, because its tests
-// need not run in testing/synctest.
+// Clock tells the time and runs timers. Only the public test kit replaces the system clock, so that its tests need not
+// run in testing/synctest.
 type Clock interface {
 	Now() time.Time
 	// AfterFunc is time.AfterFunc. stop reports whether it prevented the call.
@@ -16,8 +16,8 @@ func (systemClock) Now() time.Time { return time.Now() }
 
 func (systemClock) AfterFunc(d time.Duration, f func()) func() bool { return time.AfterFunc(d, f).Stop }
 
-// activity is [Options].Moving. It counts the goroutines that can go on without the clock: each worker that is not
-// idle, and the one that subscribes. A goroutine is counted before it is woken, so the sum is zero only at rest.
+// activity is [Options].Moving. It counts the goroutines that can progress without the clock: each busy worker, and the
+// goroutine that subscribes. A goroutine is counted before it is woken, so the sum is zero only if all are idle.
 type activity func(change int)
 
 func (a activity) add(change int) {

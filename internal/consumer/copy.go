@@ -13,12 +13,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// maxReason is the longest error text in characters that a copy carries, where
-// the convention states no bound: headers must fit into one AMQP frame with
-// everything else in them.
+// maxReason limits a copy's error text, in characters, if the convention sets no limit. All headers together must fit
+// into one AMQP frame.
 const maxReason = 1024
 
-// copyOf is the copy of a task's message that carries out an action.
+// copyOf builds the copy of a task's message that an action publishes.
 func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	made := Copy{Message: &t.Message, Receipt: t.Receipt, Entry: t.Entry, Set: make(map[string]any), Target: a.Target}
 	if c.policy().copiesReject(a) {
@@ -63,7 +62,7 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	return made
 }
 
-// raisePriority gives a copy the queue's top priority, where it has one, and keeps the message's own.
+// raisePriority gives a copy the top priority of a priority queue, and saves the original priority in a header.
 func (c *Copy) raisePriority(top *uint8) {
 	if *top > 0 && *top != c.Message.Priority {
 		c.Priority, c.Set[topology.HeaderOriginalPriority] = top, int32(c.Message.Priority)
@@ -77,8 +76,7 @@ func (c *Copy) restorePriority() {
 	}
 }
 
-// setHistory sets what a convention's consumers know about a message from its
-// headers.
+// setHistory sets the convention's headers for the retry count and the first-seen time.
 func (c *Consumer) setHistory(made *Copy, t *task, a Action, now time.Time) {
 	h := c.policy().Headers
 	if h.RetryCount != "" {
@@ -86,7 +84,7 @@ func (c *Consumer) setHistory(made *Copy, t *task, a Action, now time.Time) {
 		if a.Fate == FateRetried {
 			count = a.RetryCount
 		}
-		// 32 bits are what acemq and rabbitkit write; shove reads any integer and no text.
+		// acemq and rabbitkit write 32-bit integers. shove reads any integer, but no string.
 		made.Set[h.RetryCount] = int32(count + h.RetryCountFrom) //nolint:gosec // at most max_retries + 1
 		made.Unset = append(made.Unset, h.RetryCountAlso...)
 	}
@@ -99,9 +97,8 @@ func (c *Consumer) setHistory(made *Copy, t *task, a Action, now time.Time) {
 	}
 }
 
-// setReason sets the headers that say why a message failed, as far as the
-// convention has such headers. Where the message came from and when it first
-// failed is kept from an earlier time.
+// setReason sets the failure headers that the convention has. It does not overwrite the message's origin or the time of
+// its first failure.
 func setReason(set map[string]any, h topology.Headers, t *task, a Action, queue string, now time.Time) {
 	put := func(name string, value any) {
 		if name != "" {
@@ -118,7 +115,7 @@ func setReason(set map[string]any, h topology.Headers, t *task, a Action, queue 
 		limit = maxReason
 	}
 	put(h.Error, cutText(failure(a).Error(), limit))
-	if h.ErrorType != "" { // most conventions have neither, and every retry comes here
+	if h.ErrorType != "" { // most conventions lack this header and the next two; skip the work on each retry
 		put(h.ErrorType, errorType(a))
 	}
 	if h.FirstFailedAt != "" || h.LastFailedAt != "" {
@@ -135,8 +132,7 @@ func setReason(set map[string]any, h topology.Headers, t *task, a Action, queue 
 // errNoReason stands for the error of a retry that has none.
 var errNoReason = errors.New("the handler gave no reason")
 
-// failure is why a message failed: what the handler said and, where it is
-// retried no more, the rule.
+// failure returns the handler's error, prefixed with the cause if the failure is final.
 func failure(a Action) error {
 	switch {
 	case a.Cause == "" && a.Reason == nil:
@@ -150,8 +146,7 @@ func failure(a Action) error {
 	}
 }
 
-// errorType names the kind of an error, or the rule that led here where there is
-// no error.
+// errorType returns the type of the action's error, or its cause if there is no error.
 func errorType(a Action) string {
 	if a.Reason == nil {
 		return string(a.Cause)

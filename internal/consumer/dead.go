@@ -14,13 +14,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// HeaderDeadLetterSource is where a transport whose broker says from which queue
-// a message was moved here notes it (Amazon SQS: the queue's ARN). No publisher's
-// attribute begins like it.
+// HeaderDeadLetterSource names the queue from which the broker moved a dead letter. The transport sets it if the broker
+// reports that queue (Amazon SQS: its ARN). Publishers cannot use this prefix for their attributes.
 const HeaderDeadLetterSource = "AWS.DeadLetterQueueSourceArn"
 
-// deathMoved is why a message was moved here that the broker has moved by its
-// receives.
+// deathMoved is the reason of a message that the broker dead-lettered because of its receive count.
 const deathMoved = "max_receives"
 
 // ParseDead reads why a message is in a dead-letter or parked queue. Its latest failure decides. Publishers can put
@@ -52,39 +50,39 @@ func ParseDeadOf(doc topology.Manifest, m redeliver.Message) redeliver.DeadMessa
 	d.Reason, d.LastError, d.Cause, d.FailedAt = f.Reason, f.Error, f.Cause, f.At
 	d.OriginalQueue, d.OriginalExchange, d.OriginalRoutingKey = brokers.All.QueueOf(doc, f.Origin), f.Exchange, f.RoutingKey
 	d.Message.OriginalExchange, d.Message.OriginalRoutingKey = d.OriginalExchange, d.OriginalRoutingKey
-	if d.Attempts = attemptsOf(m.Headers, h); d.Attempts > 0 {
+	d.Attempts = attemptsOf(m.Headers, h)
+	if d.Attempts > 0 {
 		d.RetryCount = d.Attempts - 1
 	}
 	return d
 }
 
-// attemptsOf is how often a message was handed to a handler; 0 where no header
-// says so.
+// attemptsOf returns how often a handler was called for a message, or 0 if no header says so.
 func attemptsOf(headers map[string]any, h topology.Headers) int {
-	if n, ok := topology.HeaderInteger(named(headers, h.Attempts)); ok {
+	if n, ok := topology.HeaderInteger(optionalHeader(headers, h.Attempts)); ok {
 		return int(clamp(n, math.MaxInt32))
 	}
 	for _, name := range append([]string{h.RetryCount}, h.RetryCountAlso...) {
-		if n, ok := topology.HeaderInteger(named(headers, name)); ok {
+		if n, ok := topology.HeaderInteger(optionalHeader(headers, name)); ok {
 			return int(clamp(clamp(n, math.MaxInt32-1)-int64(h.RetryCountFrom), math.MaxInt32-1)) + 1
 		}
 	}
 	return 0
 }
 
-// named is a header that a convention may not have.
-func named(headers map[string]any, name string) any {
+// optionalHeader returns a header's value. It returns nil if name is empty, because the convention lacks the header.
+func optionalHeader(headers map[string]any, name string) any {
 	if name == "" {
 		return nil
 	}
 	return headers[name]
 }
 
-// errOtherTopic is why a dead letter is not handled that is another topic's.
+// errOtherTopic is the reason for skipping a dead letter that belongs to another topic.
 var errOtherTopic = errors.New("the message failed in another topic that shares this dead-letter queue; " +
 	"handle that topic's dead letters too, set OtherTopics, or give each topic its own queue")
 
-// DeadOptions are those of a consumer of the manifest's dead-letter queue, except for Connect.
+// DeadOptions returns the options for a consumer of the manifest's dead-letter queue. The caller sets Connect.
 func DeadOptions(m topology.Manifest, cfg redeliver.Config, handle redeliver.DeadHandler) (Options, error) {
 	switch {
 	case m.Topic == "":
@@ -107,7 +105,7 @@ func deadHandler(m topology.Manifest, handle redeliver.DeadHandler, others bool)
 		if !others && !m.Owns(dead.OriginalQueue) {
 			return redeliver.Retry(fmt.Errorf("queue %q: %w", dead.OriginalQueue, errOtherTopic))
 		}
-		if dead.OriginalQueue == "" && m.Sequence == nil { // a copy's queue is the one that this queue belongs to
+		if dead.OriginalQueue == "" && m.Sequence == nil { // assume that the copy came from this topic's work queue
 			dead.OriginalQueue = m.WorkQueue.Name
 		}
 		if err := handle(ctx, &dead); err != nil {

@@ -10,17 +10,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Facts are what is known about a delivery when its handler has returned.
+// Facts describe a delivery after its handler has returned.
 type Facts struct {
 	// RetryCount is how often the message was retried, clamped.
 	RetryCount int
-	// Count is that of the [Delivery].
+	// Count is [Delivery].Count.
 	Count int64
-	// MessageID is the message's id, which says the shard of a hold queue.
+	// MessageID selects the shard of a hold queue.
 	MessageID string
 	// Held is how long ago the message was delivered, time in the client's buffer included.
 	Held time.Duration
-	// Age is how old the message is, where AgeKnown.
+	// Age is the message's age. It is valid only if AgeKnown is true.
 	Age      time.Duration
 	AgeKnown bool
 	// Retention is the queue's live retention, which replaces the manifest's; 0 if the session knows of none.
@@ -29,7 +29,7 @@ type Facts struct {
 	Random float64
 }
 
-// Action is what is to be done with a delivery: wait for Hold, then Verb.
+// Action says how to settle a delivery: wait for Hold, then perform Verb.
 type Action struct {
 	// Fate is what becomes of the message, for counters, logs and events.
 	Fate Fate
@@ -37,34 +37,34 @@ type Action struct {
 	Verb Verb
 	// Hold is how long it is held in this process before that. It fits under the broker's consumer timeout.
 	Hold time.Duration
-	// Delay is how long it takes from now until the message comes back, wherever it waits; 0 where it does not.
+	// Delay is the total time until the message returns, wherever it waits. It is 0 if the message does not return.
 	Delay time.Duration
-	// After is how long the broker waits with the message that Verb gives back.
+	// After is how long the broker delays a message that Verb requeues.
 	After time.Duration
-	// Early says that Hold is shorter than the wait ought to be, because the consumer timeout is near: the message is
-	// handed back.
+	// Early is true if Hold was shortened because the consumer timeout is near. The message is then requeued.
 	Early bool
-	// Rest is the part of the wait that is left then. It continues if the message returns to this process.
+	// Rest is the wait that remains after an early requeue. It continues if the message returns to this process.
 	Rest time.Duration
 	// RetryCount is the count with which the message comes back.
 	RetryCount int
 	// Target is where VerbPublish publishes to: a hold queue, the dead-letter queue or the parked queue.
 	Target *topology.ManifestTarget
-	// Asked is the delay that was asked for and not yet waited when the copy was decided on; 0 where the policy decided.
+	// Asked is the part of the handler's requested delay that remained when this action was chosen. It is 0 if the
+	// policy chose the delay.
 	Asked time.Duration
-	// Until is when a delay that was asked for is over; the engine sets it when it publishes the copy first.
+	// Until is when the requested delay ends. The engine sets it at the first attempt to publish the copy.
 	Until time.Time
-	// Hops says that the wait is longer than Target's, so that the copy carries the time before which no handler gets it.
+	// Hops is true if the wait exceeds Target's delay. The copy then carries its due time in a header.
 	Hops bool
-	// Tries is how often its copy was not taken.
+	// Tries counts the failed attempts to publish the copy.
 	Tries int
-	// Reason is why; nil where the handler gave none.
+	// Reason is the handler's error, or nil.
 	Reason error
 	// Cause says which rule led to a final fate.
 	Cause Cause
 }
 
-// waitLeft returns how long the broker should keep a message whose hold is cut short with this much of it left.
+// waitLeft returns how long the broker should delay a message that is requeued early. hold is the unused part of Hold.
 func (a Action) waitLeft(hold time.Duration) time.Duration {
 	if a.Verb == VerbPublish {
 		return 0
@@ -83,7 +83,7 @@ const (
 	FateDeadLettered
 	FateParked
 	FateDiscarded
-	// FateHopped: it goes on waiting in another hold queue; no handler saw it.
+	// FateHopped: the message continues its wait in another hold queue, without a handler call.
 	FateHopped
 )
 
@@ -92,10 +92,10 @@ func (f Fate) String() string {
 	return [...]string{"none", "acked", "retried", "deferred", "dead-lettered", "parked", "discarded", "hopped"}[f]
 }
 
-// waits says that the message comes back.
+// waits reports whether the message returns after a delay.
 func (f Fate) waits() bool { return f == FateRetried || f == FateDeferred || f == FateHopped }
 
-// Cause says why a message is retried no more.
+// Cause says why a message failed permanently.
 type Cause string
 
 // The causes.
@@ -107,32 +107,38 @@ const (
 	CauseUnreadable Cause = "unreadable"
 	// CauseRetention: the broker would delete the message while it waits.
 	CauseRetention Cause = "would outlive the queue's retention"
-	// CauseDeliveryLimit: the message was delivered time and again without an outcome.
+	// CauseDeliveryLimit: the message was delivered too often without an outcome.
 	CauseDeliveryLimit Cause = "delivery limit reached"
 )
 
-// Decide says what becomes of a message whose handler returned o. It is the
-// design's settle table:
+// Decide returns the action for a message whose handler returned o.
 //
-//	Ack                 acknowledged
-//	Retry, budget left  in_place: held for the tier's delay (or the one asked for), then given back so that the broker
-//	                    counts it; where it counts nothing, and in a sequenced topic, handed to a handler here with the
-//	                    count + 1. If the wait does not fit under the consumer timeout, the message is requeued
-//	                    early, and a sequenced topic's session is renewed, so that all its messages are delivered anew.
-//	                    broker_delayed: given back at once, and the broker delays it.
-//	                    republish: copied to the tier's hold queue with the count + 1.
-//	                    hybrid: as in_place below hold_from, as republish from there on
-//	                    dead_letter_loop: copied by the work queue's dead-letter route, and the hold queue sends it back.
-//	                    If the broker can delay a requeued message, it is requeued at once with the delay; a deferred one
-//	                    as Capabilities.Defers says. If the wait would outlast the queue's retention, it is given up
-//	Retry, budget       given up: the queue's dead-letter exchange carries it; published where the manifest says so;
-//	spent, too old or   discarded where there is no dead-letter queue
-//	a permanent error
-//	Reject              given up
-//	Defer               in_place, dead_letter_loop: held for the first tier's delay (or the one asked for), then handed to a handler here.
-//	                    broker_delayed: given back, uncounted. republish, hybrid: as a retry of the first tier, the count
-//	                    unchanged. In a sequenced topic: as Retry
-//	Park                published to the parked queue where the manifest says so, else given up
+// Ack acknowledges the message.
+//
+// Retry depends on the strategy, while retries are left:
+//   - in_place holds the message for the tier's delay or the requested delay, and then requeues it so that the broker
+//     counts the retry. If the broker does not count, or the topic is sequenced, this process calls the handler again
+//     with the count + 1. If the wait would exceed the consumer timeout, the message is requeued early. A sequenced
+//     topic then renews its session, so that all its messages are redelivered.
+//   - broker_delayed requeues the message at once, and the broker delays it.
+//   - republish copies the message to the tier's hold queue with the count + 1.
+//   - hybrid is in_place for delays below hold_from, and republish otherwise.
+//   - dead_letter_loop publishes a copy by the work queue's dead-letter route, and the hold queue sends it back.
+//
+// Defer is a Retry in a sequenced topic. Otherwise it leaves the count unchanged:
+//   - in_place and dead_letter_loop hold the message for the first tier's delay or the requested delay, and then call
+//     the handler again.
+//   - broker_delayed requeues the message, uncounted.
+//   - republish and hybrid treat it as a retry of the first tier.
+//
+// If the broker accepts a delay with a requeue, a retry is requeued at once with its delay. Capabilities.Defers decides
+// for a deferred message.
+//
+// A message fails permanently after Reject or a permanent error, if it is too old or has no retries left, or if its
+// wait would outlast the queue's retention. It is then rejected to the queue's dead-letter exchange, or published if
+// the manifest says so. Without a dead-letter queue it is discarded.
+//
+// Park publishes the message to the parked queue if the manifest says so. Otherwise the message fails permanently.
 func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	if p.NeverGivesUp && o.Kind() != redeliver.OutcomeAck {
 		a := Action{Fate: FateRetried, Verb: VerbAgain, RetryCount: f.RetryCount + 1, Reason: o.Err()}
@@ -155,7 +161,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	case redeliver.OutcomeReject:
 		return p.final(CauseRejected, o.Err())
 	case redeliver.OutcomePark:
-		if p.Parked != nil { // in a sequenced topic too: the key's lane is kept until the copy is confirmed, or waits to be published again
+		if p.Parked != nil { // if sequenced, the key stays blocked until the copy is confirmed, even between attempts
 			return Action{Fate: FateParked, Verb: VerbPublish, Target: p.Parked, Reason: o.Err(), Cause: CauseUnreadable}
 		}
 		return p.final(CauseUnreadable, o.Err())
@@ -166,7 +172,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		case p.DeferCounts() && f.RetryCount >= p.MaxRetries: // its next delivery would be one too many
 			return p.final(CauseExhausted, redeliver.ErrDeferCounts)
 		default:
-			return p.retained(f, p.wait(f, o, Action{Fate: FateDeferred, RetryCount: f.RetryCount}, 0))
+			return p.withinRetention(f, p.wait(f, o, Action{Fate: FateDeferred, RetryCount: f.RetryCount}, 0))
 		}
 	case redeliver.OutcomeNone:
 		o = redeliver.Retry(redeliver.ErrNoOutcome)
@@ -179,13 +185,14 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	case topology.GivesUp(f.Age, f.AgeKnown, p.GiveUpAfter):
 		return p.final(CauseTooOld, err)
 	default:
-		return p.retained(f, p.wait(f, o, Action{Fate: FateRetried, RetryCount: f.RetryCount + 1, Reason: err}, f.RetryCount))
+		retry := Action{Fate: FateRetried, RetryCount: f.RetryCount + 1, Reason: err}
+		return p.withinRetention(f, p.wait(f, o, retry, f.RetryCount))
 	}
 }
 
-// retained gives a message up that the broker would delete while it waits. A plan sees to it that the schedule fits into
-// the retention, and knows neither backlogs nor the delays that handlers ask for.
-func (p *Policy) retained(f Facts, a Action) Action {
+// withinRetention returns a, or a final action if the broker would delete the message during the wait. The Terraform
+// plan checks that the schedule fits into the retention, but it cannot know backlogs or requested delays.
+func (p *Policy) withinRetention(f Facts, a Action) Action {
 	retention := cmp.Or(f.Retention, p.Retention)
 	if retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > topology.WaitsUntil(retention)-a.Delay {
 		return p.final(CauseRetention, a.Reason)
@@ -202,46 +209,45 @@ func (p *Policy) CrashLoop(deliveries int64) (a Action, ok bool) {
 		"check whether it crashes the consumer", deliveries)), true
 }
 
-// Hop says what becomes of a message that comes out of a hold queue and has
-// still to wait: it waits on, and no handler sees it.
+// Hop returns the action for a message that left a hold queue before its due time. The message continues to wait,
+// without a handler call.
 func (p *Policy) Hop(f Facts, remaining time.Duration) Action {
 	a := Action{Fate: FateHopped, RetryCount: f.RetryCount}
 	if remaining < p.HoldFrom && remaining <= p.remainingHold(f) {
 		a.Verb, a.Hold, a.Delay = VerbAgain, remaining, remaining
 		return a
 	}
-	return p.asked(f, remaining, a)
+	return p.viaHoldQueue(f, remaining, a)
 }
 
 // ErrNoRejectCopy says that a copy cannot be published by the route that a reject takes.
 var ErrNoRejectCopy = errors.New("the copy cannot be published by the dead-letter route")
 
-// mostTries is how many copies are sent in vain before a redrive policy carries a message.
-const mostTries = 50
+// maxCopyTries is how many attempts to publish a copy may fail before the message is left to the redrive policy.
+const maxCopyTries = 50
 
-// DecideUnpublished says what becomes of a message whose copy was not taken.
+// DecideUnpublished returns the next action for a message whose copy could not be published.
 //
-//   - A copy for a hold queue: the message waits its delay in place, and then goes to a handler.
+//   - If the copy was for a hold queue, the message waits its delay in place, and then goes to a handler.
 //   - A retry of dead_letter_loop that cannot or may not be published is rejected into the loop if the queue
 //     dead-letters at least once. Otherwise it waits in place, because a reject without a route is dropped.
-//   - A dead letter that is copied in place of a reject waits if its route is missing or refuses it, until a copy is
-//     confirmed. Otherwise it is rejected.
+//   - If the copy replaces a reject, and its route is missing or refuses it, the message waits until a copy is
+//     confirmed. After any other error it is rejected.
 //   - A dead letter that can never be published is rejected, if the queue has a dead-letter exchange.
-//   - A copy for the dead-letter or the parked queue: where the strategy republishes and the queue has a dead-letter
-//     exchange, the message is rejected, once, and the broker carries it, unless the broker would drop it for the same
-//     reason. Else it waits the delay of its tier and is published again: giving it up would lose it. In a queue with a
-//     retention that ends after mostTries copies, or when no time is left, and the broker dead-letters the message: it
-//     would be deleted in the end.
+//   - Any other dead or parked message is rejected once if the strategy republishes and the queue has a dead-letter
+//     exchange, unless the broker would drop it for the same reason. Otherwise it waits its tier's delay and is
+//     published again, because a reject would lose it. A queue with a retention would eventually delete it, so there
+//     the broker dead-letters it after maxCopyTries attempts, or when no time is left.
 //
-// A message that waits to be published again goes back to the broker when the
-// consumer timeout is near.
+// A message that waits to be published again is requeued when the consumer timeout is near.
 func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 	never := errors.Is(why, ErrUnpublishable)
-	// After one such answer, only a confirmed copy shows that the route works again.
+	// Once the route was missing or has refused a copy, only a confirmed copy shows that it works again.
 	wouldDrop := p.DropsDeadLetters && (a.Tries > 0 || errors.Is(why, ErrNoQueue) || errors.Is(why, redeliver.ErrRefused))
 	switch {
 	case p.Rejects != nil && a.Target == p.Rejects && a.Fate == FateRetried && (never || errors.Is(why, ErrNoRejectCopy)):
-		if a.Verb, a.Target, a.Hold = VerbDeadLetter, nil, 0; p.DropsDeadLetters {
+		a.Verb, a.Target, a.Hold = VerbDeadLetter, nil, 0
+		if p.DropsDeadLetters {
 			return p.inPlace(f, a, p.Delays[0])
 		}
 		return a
@@ -255,7 +261,7 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 		if p.DeliveryLimit > 0 { // only this copy can save the message, so it does not wait out a long tier
 			delay = min(delay, time.Second<<min(a.Tries-1, 5))
 		}
-		if p.Retention > 0 && p.NativeDeadLetter && (a.Tries >= mostTries || delay > p.remainingHold(f)) {
+		if p.Retention > 0 && p.NativeDeadLetter && (a.Tries >= maxCopyTries || delay > p.remainingHold(f)) {
 			return p.reject(a.Cause, a.Reason)
 		}
 		return p.hold(f, a, delay)
@@ -270,8 +276,8 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 // remainingHold is how much longer a delivery can be held.
 func (p *Policy) remainingHold(f Facts) time.Duration { return max(0, p.MaxUnacked-f.Held) }
 
-// wait says where and how long a message waits: for the delay that o asks for,
-// or for that of the tier for count. A delay beyond the broker's longest one is shortened.
+// wait decides where and how long a message waits. It uses the delay that o requests, or else the tier for count. A
+// delay above the broker's maximum is shortened.
 func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action {
 	remaining := p.remainingHold(f)
 	asked := min(o.Delay(), maxNotBefore)
@@ -284,7 +290,7 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 	inBroker := p.delaysRequeue() && (a.Fate != FateDeferred || p.Defers != topology.DefersInConsumer)
 	switch {
 	case asked > 0 && len(p.Holds) > 0 && (asked >= p.HoldFrom || asked > remaining):
-		return p.asked(f, asked, a)
+		return p.viaHoldQueue(f, asked, a)
 	case p.Strategy == topology.DeadLetterLoop && a.Fate == FateRetried && asked-p.Delays[0] <= remaining:
 		// The hold queue's delay follows the wait here.
 		a.Verb, a.Target, a.Hold, a.Delay = VerbPublish, p.Rejects, max(0, asked-p.Delays[0]), max(asked, p.Delays[0])
@@ -292,7 +298,7 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 	case asked > 0 && inBroker:
 		return p.requeueWithDelay(f, a, asked)
 	case asked > 0 && asked <= remaining && p.Strategy == topology.BrokerDelayed && a.Fate == FateRetried:
-		// The broker's own delay follows on the wait here: together they are no shorter than what was asked for.
+		// The broker adds its own delay after the hold. The sum is at least the requested delay.
 		own := p.brokerDelay(f.RetryCount + 1)
 		a.Verb, a.Hold, a.Delay = VerbRequeue, max(0, asked-own), max(asked, own)
 		return a
@@ -317,12 +323,12 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 	return p.inPlace(f, a, delay)
 }
 
-// delaysRequeue says that a message waits in the broker. One of a sequenced topic waits here: meanwhile the broker would
-// deliver and count its successors, only for them to be requeued each time.
+// delaysRequeue reports whether a retry waits in the broker. In a sequenced topic it waits in the consumer. The broker
+// would otherwise deliver and count its successors, which the consumer would have to requeue each time.
 func (p *Policy) delaysRequeue() bool { return p.DelayStep > 0 && !p.Sequenced }
 
-// requeueWithDelay requeues a message that the broker delivers again after a delay: in whole steps, and never less than
-// was asked for unless there is no time left for more.
+// requeueWithDelay requeues a message for the broker to redeliver after a delay. The delay is rounded up to whole
+// steps, and shortened only if it exceeds the remaining hold time.
 func (p *Policy) requeueWithDelay(f Facts, a Action, delay time.Duration) Action {
 	a.Verb = VerbRequeue
 	if a.Fate == FateDeferred && p.Defers == topology.DefersByHandBack {
@@ -334,9 +340,8 @@ func (p *Policy) requeueWithDelay(f Facts, a Action, delay time.Duration) Action
 	return a
 }
 
-// asked sends a message to the hold queue in which it waits next for a delay
-// that was asked for.
-func (p *Policy) asked(f Facts, delay time.Duration, a Action) Action {
+// viaHoldQueue sends a message to the next hold queue for a delay that the handler requested.
+func (p *Policy) viaHoldQueue(f Facts, delay time.Duration, a Action) Action {
 	shard, last, ok := p.hop(delay)
 	if !ok {
 		return p.inPlace(f, a, delay)
@@ -345,14 +350,13 @@ func (p *Policy) asked(f Facts, delay time.Duration, a Action) Action {
 	return a
 }
 
-// inPlace holds a message in this process, and gives it back, or hands it out
-// again, after that.
+// inPlace holds a message in this process, and then requeues it or calls the handler again.
 func (p *Policy) inPlace(f Facts, a Action, delay time.Duration) Action {
 	a.Verb = p.inPlaceVerb(a.Fate)
 	return p.hold(f, a, delay)
 }
 
-// inPlaceVerb is what follows on a wait in this process.
+// inPlaceVerb returns the verb that follows a wait in this process.
 func (p *Policy) inPlaceVerb(f Fate) Verb {
 	if f == FateRetried && p.Counts != topology.CountsNothing && !p.Sequenced && p.Strategy != topology.Republish {
 		return VerbRequeue
@@ -360,7 +364,7 @@ func (p *Policy) inPlaceVerb(f Fate) Verb {
 	return VerbAgain
 }
 
-// hold puts a wait before a, as long as the consumer timeout allows.
+// hold adds a wait to the action, and shortens the wait if it would reach the consumer timeout.
 func (p *Policy) hold(f Facts, a Action, delay time.Duration) Action {
 	a.Hold, a.Delay = delay, delay
 	if remaining := p.remainingHold(f); delay > remaining {
@@ -375,7 +379,7 @@ func (p *Policy) hold(f Facts, a Action, delay time.Duration) Action {
 	return a
 }
 
-// final gives the message up.
+// final returns the action for a message that has failed permanently.
 func (p *Policy) final(cause Cause, err error) Action {
 	a := p.reject(cause, err)
 	switch {
@@ -388,7 +392,7 @@ func (p *Policy) final(cause Cause, err error) Action {
 	return a
 }
 
-// reject gives the message up without publishing anything.
+// reject dead-letters or discards a message without publishing a copy.
 func (p *Policy) reject(cause Cause, err error) Action {
 	switch {
 	case p.DeadLetter == nil && p.DiscardByAck:

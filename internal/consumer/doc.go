@@ -27,13 +27,14 @@
 //	health.go      what is wrong, in words for an operator
 //	drain.go       shutdown under one deadline
 //	dead.go        messages of a dead-letter queue, and how they got there
-//	search/        generated scenarios that test the promises
+//
+// internal/testkit/consumersearch tests the guarantees with generated scenarios.
 //
 // # Ownership
 //
 // A delivery is a [task], and a task is in one place at a time: in the lane of its key, in the intake, with a worker, or
 // with the publisher while its copy is unconfirmed. Only the goroutine that takes it from there settles it. An acked
-// task is used again for another delivery, so nothing but its owner keeps one.
+// task is used again for another delivery, so only its owner may keep a reference to it.
 //
 // When a session ends, the broker redelivers its messages. Its tasks are removed from the intake, and its handlers are
 // cancelled. A settlement can reach only the session that its delivery came from.

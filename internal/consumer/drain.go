@@ -54,8 +54,9 @@ func (c *Consumer) drain() error {
 
 	finished := make(chan struct{})
 	go func() {
-		// The messages of a sequenced topic stay with this consumer until its session is closed: cancelled earlier, another
-		// consumer would go on with their successors, unless the broker keeps those back while one is in flight.
+		// A sequenced topic stays subscribed until its session is closed. After an earlier cancel, another consumer
+		// would handle the successors of this consumer's messages, unless the broker withholds them while a message is
+		// in flight.
 		s := c.current
 		if s != nil && (!c.policy().Sequenced || c.policy().StopKeepsOrder) && s.Stop(ctx) == nil {
 			await(ctx, s.received)
@@ -74,13 +75,13 @@ func (c *Consumer) drain() error {
 		}
 		close(finished)
 	}()
-	await(ctx, finished) // at the deadline this leaves behind whatever hangs; closing the session ends it
+	await(ctx, finished) // work that still hangs at the deadline ends when the session is closed
 
 	stranded := c.unconfirmed.list()
 	q.read(func() {
 		for worker, t := range q.running {
 			if t != nil {
-				stranded = append(stranded, strand(t, "handler", t.started))
+				stranded = append(stranded, strandedOf(t, "handler", t.started))
 			} else if q.settling[worker].State != "" {
 				stranded = append(stranded, q.settling[worker])
 			}
@@ -92,12 +93,12 @@ func (c *Consumer) drain() error {
 			queued = append(queued, x.task)
 		}
 		for _, t := range queued {
-			stranded = append(stranded, strand(t, "connection", begun))
+			stranded = append(stranded, strandedOf(t, "connection", begun))
 		}
 	}
 	slices.SortFunc(stranded, func(a, b redeliver.Stranded) int { return cmp.Compare(a.DeliveryTag, b.DeliveryTag) })
 	if s := c.current; s != nil {
-		s.end() // what handlers still return is dropped
+		s.end() // later outcomes are dropped
 		if err := s.Close(closeCtx); err != nil {
 			c.log.Debug("closing the session", "error", err)
 		}
@@ -142,11 +143,11 @@ func await(ctx context.Context, done <-chan struct{}) {
 	}
 }
 
-func strand(t *task, state string, since time.Time) redeliver.Stranded {
+func strandedOf(t *task, state string, since time.Time) redeliver.Stranded {
 	return redeliver.Stranded{MessageID: t.Message.ID, DeliveryTag: t.Tag, RetryCount: t.retries(), State: state, Since: since}
 }
 
-// strandedSet names tasks that nobody but their owner may look into.
+// strandedSet keeps snapshots of tasks for the drain error, because only its owner may read a task.
 type strandedSet struct {
 	mu  sync.Mutex
 	set map[*task]redeliver.Stranded
@@ -158,7 +159,7 @@ func (s *strandedSet) add(t *task, now time.Time) {
 	if s.set == nil {
 		s.set = make(map[*task]redeliver.Stranded)
 	}
-	s.set[t] = strand(t, "confirm", now)
+	s.set[t] = strandedOf(t, "confirm", now)
 }
 
 func (s *strandedSet) remove(t *task) {

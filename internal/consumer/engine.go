@@ -19,7 +19,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Options are what a consumer is made of.
+// Options configure a consumer.
 type Options struct {
 	// Manifest is the topic's manifest, decoded. It is not modified.
 	Manifest topology.Manifest
@@ -29,15 +29,16 @@ type Options struct {
 	Dead bool
 	// Handler handles the messages.
 	Handler redeliver.Handler
-	// Config says how; it is validated and filled in.
+	// Config is the application's configuration. New validates it and fills in the defaults.
 	Config redeliver.Config
-	// Connect makes the transport, and a publisher where targets is not empty.
+	// Connect creates the transport, and a publisher if targets is not empty.
 	Connect func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (Transport, Publisher, error)
-	// Clock is nil for the machine's.
+	// Clock defaults to the system clock.
 	Clock Clock
 	// Random returns numbers in [0, 1) for jitter. Nil is math/rand.
 	Random func() float64
-	// Moving, if set, is told when a goroutine of the engine wakes or rests. Clock moves only while all rest.
+	// Moving, if set, is called when a goroutine of the engine wakes or becomes idle. A test advances Clock only while
+	// all are idle.
 	Moving func(change int)
 
 	// A [Follower] sets these.
@@ -79,7 +80,7 @@ type Consumer struct {
 	log         *slog.Logger
 
 	counters  counters
-	health    *vitals
+	health    *healthState
 	scheduler *scheduler
 	lanes     *lanes // nil where the topic is not sequenced
 
@@ -94,7 +95,7 @@ type Consumer struct {
 	publishing  sync.WaitGroup
 	unconfirmed strandedSet
 
-	// handlerCtx is what handlers get; its values are those of Run's context.
+	// handlerCtx is the handlers' context. It has the values of Run's context.
 	handlerCtx     context.Context
 	cancelHandlers context.CancelCauseFunc
 
@@ -113,7 +114,7 @@ type Consumer struct {
 	result error
 }
 
-// state is how far a consumer's life has got.
+// state is a stage in a consumer's lifecycle.
 type state uint8
 
 const (
@@ -150,7 +151,7 @@ func New(o Options) (*Consumer, error) {
 		manifest: manifest, queue: o.Queue, cfg: effectiveConfig(o.Config, policy), handler: o.Handler,
 		poller: o.poller, paused: o.paused,
 		clock: o.Clock, random: o.Random, activity: o.Moving,
-		health:  newVitals(),
+		health:  newHealthState(),
 		closing: make(chan struct{}), done: make(chan struct{}),
 	}
 	c.inForce.Store(&policy)
@@ -201,13 +202,12 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 // predecessor's messages would therefore reorder them when it ends.
 const sequencedPrefetch = 512
 
-// effectiveConfig fills in the defaults. Where the broker delays retries,
-// nothing needs to be prefetched for a message that waits, and a lost
-// connection delays every prefetched message.
+// effectiveConfig fills in the defaults. If the broker delays retries, the prefetch is small: waiting messages need no
+// extra capacity, and a lost connection delays every prefetched message.
 func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 	cfg.Workers = cfg.WithDefaults().Workers
 	if p.delaysRequeue() && p.ReceiveBatch > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
-		// Nothing is held for long, and what waits for a worker costs requests: two full receives are enough.
+		// No message is held for long, and buffered messages cost requests, so two full receives are enough.
 		cfg.Prefetch = cfg.Workers + 2*p.ReceiveBatch
 		if p.MaxRetries == 0 {
 			cfg.Prefetch = cfg.Workers // no message can be received again
@@ -249,8 +249,8 @@ func checkSequence(topic string, p Policy, s *redeliver.Sequence) error {
 	}
 }
 
-// sequenceOf is what the configuration says about order, with the key of a topic
-// whose broker knows it: the message group.
+// sequenceOf returns the ordering configuration. If the broker has its own ordering key, the message group, it uses
+// that key.
 func sequenceOf(p Policy, s *redeliver.Sequence) *redeliver.Sequence {
 	if !p.NativeOrderKey {
 		return s
@@ -262,10 +262,9 @@ func sequenceOf(p Policy, s *redeliver.Sequence) *redeliver.Sequence {
 	return &grouped
 }
 
-// Bind checks that messages can be published where the manifest needs it, and
-// subscribes to the work queue. From then on the broker may send up to Prefetch
-// messages; none is handed to the handler before Run. After an error the
-// consumer is of no more use and holds nothing.
+// Bind checks the manifest's publish targets, and subscribes to the work queue. The broker may then deliver up to
+// Prefetch messages, but the handler is not called before Run. After an error the consumer is unusable and holds no
+// resources.
 func (c *Consumer) Bind(ctx context.Context) error {
 	s, err := c.subscribeWhenUp(ctx)
 	if err != nil {
@@ -336,9 +335,8 @@ var (
 	errClosed   = errors.New("the consumer is closed: open another one")
 )
 
-// Run handles messages until ctx is done, Close is called, or connecting has
-// failed too often. Then it shuts down within Config.DrainTimeout. It returns a
-// *redeliver.DrainError where messages were left behind, and nil after a clean
+// Run handles messages until ctx is done, Close is called, or connecting has failed too often. Then it shuts down
+// within Config.DrainTimeout. It returns a *redeliver.DrainError if messages were unfinished, and nil after a clean
 // shutdown.
 func (c *Consumer) Run(ctx context.Context) error {
 	if err := c.enter(stateRunning); err != nil {
@@ -372,9 +370,8 @@ func (c *Consumer) Run(ctx context.Context) error {
 	return err
 }
 
-// Close shuts the consumer down as the end of Run's context does, waits for
-// it, and returns what Run returns. It may be called at any time and more than
-// once.
+// Close starts the same shutdown as cancelling Run's context, waits for it, and returns Run's result. It may be called
+// at any time and more than once.
 func (c *Consumer) Close() error {
 	c.mu.Lock()
 	select {
@@ -395,7 +392,7 @@ func (c *Consumer) Close() error {
 	return c.result
 }
 
-// enter moves to a state that follows on stateBound.
+// enter moves from stateBound to next. It fails in any other state.
 func (c *Consumer) enter(next state) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -412,7 +409,7 @@ func (c *Consumer) enter(next state) error {
 	}
 }
 
-// leave ends the consumer's life.
+// leave marks the consumer as closed and stores its result.
 func (c *Consumer) leave(result error) {
 	c.mu.Lock()
 	c.state, c.result = stateClosed, result
@@ -430,8 +427,8 @@ func (c *Consumer) Pause() { c.scheduler.change(func(time.Time) { c.scheduler.pa
 // Resume ends a pause.
 func (c *Consumer) Resume() { c.scheduler.change(func(time.Time) { c.scheduler.paused = false }) }
 
-// ResetSequence lets the messages of a key be handled again after one of them
-// failed for good under redeliver.FailAll. It returns false when none had.
+// ResetSequence unblocks a key whose message failed permanently under redeliver.FailAll. It returns false if the key
+// had not failed.
 func (c *Consumer) ResetSequence(key string) bool { return c.lanes != nil && c.lanes.reset(key) }
 
 // whenClosing calls do when Close is called. The returned function stops

@@ -13,7 +13,7 @@ func (q *fifo) len() int { return len(q.tasks) - q.head }
 func (q *fifo) first() *task { return q.tasks[q.head] }
 
 func (q *fifo) push(t *task) {
-	if q.head > len(q.tasks)/2 && q.head > 64 { // a task moves once at most for each one that was taken
+	if q.head > len(q.tasks)/2 && q.head > 64 { // compacting costs at most one move for each pop
 		q.tasks, q.head = slices.Delete(q.tasks, 0, q.head), 0
 	}
 	q.tasks = append(q.tasks, t)
@@ -22,7 +22,8 @@ func (q *fifo) push(t *task) {
 func (q *fifo) pop() *task {
 	t := q.tasks[q.head]
 	q.tasks[q.head] = nil
-	if q.head++; q.head == len(q.tasks) {
+	q.head++
+	if q.head == len(q.tasks) {
 		q.tasks, q.head = q.tasks[:0], 0
 	}
 	return t

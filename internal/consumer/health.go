@@ -11,35 +11,35 @@ import (
 )
 
 const (
-	// lookAgainAfter is how long a hold queue that is missing is not looked for.
-	lookAgainAfter = time.Minute
-	// troubleLasts is how long a failure to set a message aside is a reason to look.
-	troubleLasts = 5 * time.Minute
+	// recheckMissingAfter is the time between two attempts to publish to a missing hold queue.
+	recheckMissingAfter = time.Minute
+	// degradedFor is how long a failure, such as a copy that was not published, degrades health.
+	degradedFor = 5 * time.Minute
 )
 
 const missingHoldFix = "deploy the current manifest, or apply the topic's ladder if that manifest has the queue"
 
-// vitals are what the health of a consumer is read from.
-type vitals struct {
+// healthState is the state that [Consumer.Health] reports.
+type healthState struct {
 	mu sync.Mutex
-	// connected says whether there is a session, since when, and why not.
+	// connected is true while there is a session. since is its last change, and lost is the latest error.
 	connected bool
 	since     time.Time
 	lost      error
 	attempts  int
-	// phase is why no messages are taken in spite of a session: not running yet, shutting down, closed.
+	// phase says why the consumer is not running: not started yet, shutting down or closed. It is "" while it runs.
 	phase string
-	// missing are hold queues that are not there, and when each is looked for again.
+	// missing maps each missing hold queue to the time of its next check.
 	missing map[string]time.Time
-	// setAside are targets that did not take a message, with the failures and the last of them.
-	setAside map[string]*copyTrouble
-	// stale says what the work queue does unlike the manifest; "" if this session has seen nothing.
+	// failedCopies has the publish failures of each target queue.
+	failedCopies map[string]*copyFailures
+	// stale describes how the work queue contradicts the manifest. It is "" if this session has seen no difference.
 	stale string
-	// toldFull is when the log said last that max_held is reached.
-	toldFull time.Time
+	// loggedFull is when the max_held warning was last logged.
+	loggedFull time.Time
 }
 
-type copyTrouble struct {
+type copyFailures struct {
 	count uint64
 	last  time.Time
 	err   error
@@ -52,11 +52,11 @@ const (
 	phaseNew      = "the consumer is not subscribed yet"
 )
 
-func newVitals() *vitals {
-	return &vitals{phase: phaseNew, missing: make(map[string]time.Time), setAside: make(map[string]*copyTrouble)}
+func newHealthState() *healthState {
+	return &healthState{phase: phaseNew, missing: make(map[string]time.Time), failedCopies: make(map[string]*copyFailures)}
 }
 
-func (v *vitals) connect(now time.Time) {
+func (v *healthState) connect(now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.connected, v.since, v.lost, v.attempts, v.stale = true, now, nil, 0, ""
@@ -65,54 +65,53 @@ func (v *vitals) connect(now time.Time) {
 	}
 }
 
-func (v *vitals) lose(now time.Time, why error) {
+func (v *healthState) lose(now time.Time, why error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.connected, v.since, v.lost = false, now, why
 }
 
-func (v *vitals) fail(attempt int, why error) {
+func (v *healthState) fail(attempt int, why error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.attempts, v.lost = attempt, why
 }
 
-func (v *vitals) markStale(finding string) {
+func (v *healthState) markStale(finding string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.stale = finding
 }
 
-// enter begins a phase; "" is the one in which messages are taken.
-func (v *vitals) enter(phase string) {
+// enter sets the phase. "" means running.
+func (v *healthState) enter(phase string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.phase = phase
 }
 
-// miss remembers that a hold queue is not there. Messages that wait here because of that do not put off the next look.
-func (v *vitals) miss(queue string, now time.Time) {
+// markMissing records that a hold queue is missing. Further calls do not postpone the next check.
+func (v *healthState) markMissing(queue string, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if _, known := v.missing[queue]; !known {
-		v.missing[queue] = now.Add(lookAgainAfter)
+		v.missing[queue] = now.Add(recheckMissingAfter)
 	}
 }
 
-// took forgets what was wrong with a queue that took a copy. The failures stay
-// counted.
-func (v *vitals) took(queue string) {
+// markHealthy clears the problems of a queue that accepted a copy. It keeps the failure count.
+func (v *healthState) markHealthy(queue string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.missing, queue)
-	if t := v.setAside[queue]; t != nil {
+	if t := v.failedCopies[queue]; t != nil {
 		t.last = time.Time{}
 	}
 }
 
-// isMissing says whether a hold queue is known to be missing. When it is time to
-// look for it again, one message is let through.
-func (v *vitals) isMissing(queue string, now time.Time) bool {
+// isMissing reports whether a hold queue is known to be missing. If a check is due, it returns false once, so that one
+// message tests the queue.
+func (v *healthState) isMissing(queue string, now time.Time) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	again, missing := v.missing[queue]
@@ -122,38 +121,38 @@ func (v *vitals) isMissing(queue string, now time.Time) bool {
 	if now.Before(again) {
 		return true
 	}
-	v.missing[queue] = now.Add(lookAgainAfter)
+	v.missing[queue] = now.Add(recheckMissingAfter)
 	return false
 }
 
-// failSetAside counts a failure to set a message aside.
-func (v *vitals) failSetAside(target string, now time.Time, err error) {
+// countCopyFailure records that a copy could not be published to target.
+func (v *healthState) countCopyFailure(target string, now time.Time, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	t := v.setAside[target]
+	t := v.failedCopies[target]
 	if t == nil {
-		t = &copyTrouble{}
-		v.setAside[target] = t
+		t = &copyFailures{}
+		v.failedCopies[target] = t
 	}
 	t.count++
 	t.last, t.err = now, err
 }
 
-// setAsideFailures are the failures by target; nil without any.
-func (v *vitals) setAsideFailures() map[string]uint64 {
+// copyFailureCounts returns the number of failures for each target, or nil if there are none.
+func (v *healthState) copyFailureCounts() map[string]uint64 {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if len(v.setAside) == 0 {
+	if len(v.failedCopies) == 0 {
 		return nil
 	}
-	counts := make(map[string]uint64, len(v.setAside))
-	for target, t := range v.setAside {
+	counts := make(map[string]uint64, len(v.failedCopies))
+	for target, t := range v.failedCopies {
 		counts[target] = t.count
 	}
 	return counts
 }
 
-// Health says how the consumer is.
+// Health returns the consumer's status and the reasons for it.
 func (c *Consumer) Health() redeliver.Health {
 	now := c.clock.Now()
 	h := redeliver.Health{
@@ -180,14 +179,14 @@ func (c *Consumer) Health() redeliver.Health {
 		down("the consumer is not subscribed to queue %q and is reconnecting (failed attempts: %d): %v", c.queue.Name, v.attempts, v.lost)
 	}
 	for queue, again := range v.missing {
-		if now.Sub(again) > troubleLasts { // nobody has needed it for long
+		if now.Sub(again) > degradedFor { // no message has needed the queue recently
 			delete(v.missing, queue)
 			continue
 		}
 		degraded("hold queue %q is missing or not bound, so its retries wait in the consumer; "+missingHoldFix, queue)
 	}
-	for target, t := range v.setAside {
-		if now.Sub(t.last) < troubleLasts {
+	for target, t := range v.failedCopies {
+		if now.Sub(t.last) < degradedFor {
 			degraded("messages could not be published to queue %q (%d so far): %v", target, t.count, t.err)
 		}
 	}
@@ -235,18 +234,18 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 		degraded("the consumer is paused: no message is handled until Resume is called")
 	}
 	switch u := &in.outage; {
-	case u.active && (u.isFailing(now) || in.overtaken.len()+in.held.len() > 0 || now.Sub(u.lastFailed) < troubleLasts):
+	case u.active && (u.isFailing(now) || in.overtaken.len()+in.held.len() > 0 || now.Sub(u.lastFailed) < degradedFor):
 		degraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies (%v)",
 			u.since.Format(time.RFC3339), u.lastError)
 	case u.isFailing(now):
 		degraded("every message has failed since %s (%d calls); check the handler and its dependencies (%v)",
 			u.since.Format(time.RFC3339), u.calls, u.lastError)
 	}
-	patience := firstStuckAfter
+	stuckLimit := firstStuckAfter
 	if in.measured {
-		patience = max(stuckAfter, 3*in.handlerTime)
+		stuckLimit = max(stuckAfter, 3*in.handlerTime)
 	}
-	if in.busy == in.workers && now.Sub(in.moved) > patience {
+	if in.busy == in.workers && now.Sub(in.moved) > stuckLimit {
 		degraded("no handler has returned since %s, and all %d workers are busy; check whether they hang, and set HandlerTimeout",
 			in.moved.Format(time.RFC3339), in.workers)
 	}
@@ -292,12 +291,12 @@ func (c *Consumer) noteFull() {
 	c.counters.heldFull.Add(1)
 	now := c.clock.Now()
 	c.health.mu.Lock()
-	tell := now.Sub(c.health.toldFull) >= time.Minute
-	if tell {
-		c.health.toldFull = now
+	shouldLog := now.Sub(c.health.loggedFull) >= time.Minute
+	if shouldLog {
+		c.health.loggedFull = now
 	}
 	c.health.mu.Unlock()
-	if !tell {
+	if !shouldLog {
 		return
 	}
 	limit, deferred := c.cfg.MaxHeld, 0

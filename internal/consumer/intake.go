@@ -25,14 +25,15 @@ type intake struct {
 	resizable, adapts bool
 	// countsHandBack is true if a message spends a retry when it is requeued unhandled.
 	countsHandBack bool
-	// requeuesFreely is true if that costs nothing at all, and lets another instance take the message.
+	// requeuesFreely is true if an unhandled requeue costs nothing, and lets another instance take the message.
 	requeuesFreely bool
 	// noPrefetch is the configuration's.
 	noPrefetch bool
 	// lanes has the messages that wait behind others of their key. It is nil unless the topic is sequenced.
 	lanes *lanes
 
-	// A task is in one of these, or in suspects.waiting. overtaken are the retries that an outage keeps back.
+	// A waiting task is in one of these fields, or in suspects.waiting. overtaken has the retries that are postponed
+	// during an outage, so that new messages overtake them.
 	ready     fifo
 	overtaken holds
 	held      holds
@@ -55,14 +56,15 @@ type intake struct {
 	paused bool
 	// stopping is true during a shutdown. Workers then get only the tasks that a requeue would cost a retry.
 	stopping bool
-	// finishBy is when a shutdown stops starting those. lastDelivery is the retry count at which it never does.
+	// finishBy is when a shutdown stops starting tasks. A task whose retry count has reached lastDelivery starts even
+	// after that.
 	finishBy     time.Time
 	lastDelivery int
 	// stoppedAt is when the shutdown began, and cancelAt when it cancels the handlers.
 	stoppedAt, cancelAt time.Time
 }
 
-// setPolicy takes a policy, and the retries that the queue allows.
+// setPolicy sets the policy. allowed is the number of retries that the queue allows.
 func (in *intake) setPolicy(p *Policy, allowed int) {
 	in.policy, in.suspects.policy, in.lastDelivery = p, p, math.MaxInt
 	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !p.NeverGivesUp {
@@ -75,21 +77,23 @@ func (in *intake) setPolicy(p *Policy, allowed int) {
 
 // add takes a task that is due for its handler.
 func (in *intake) add(t *task, now time.Time) {
-	switch t.queued = now; {
+	t.queued = now
+	switch {
 	case in.stopping:
 		in.ready.push(t)
 	case t.suspect:
-		if in.suspects.add(t, now); in.suspects.len() > in.prefetch { // no crash has that many neighbours
-			in.acquit(now)
+		in.suspects.add(t, now)
+		if in.suspects.len() > in.prefetch { // one crash cannot affect that many messages
+			in.clearExplained(now)
 		}
-	case in.outage.active && !in.isCheap(t):
+	case in.outage.active && !in.runsInOutage(t):
 		in.overtake(t)
 	default:
 		in.ready.push(t)
 	}
 }
 
-// overtake keeps a retry back. The fewer attempts it has left, the longer it waits for the outage to end.
+// overtake postpones a retry. The fewer attempts it has left, the longer it waits for the outage to end.
 func (in *intake) overtake(t *task) {
 	left := max(1, in.policy.MaxRetries+1-t.retries())
 	in.overtaken.add(&held{task: t, due: t.queued.Add(in.outage.MaxDelay / time.Duration(left))})
@@ -125,7 +129,8 @@ func (in *intake) plan() (from source, at time.Time) {
 			at = u.retryAt
 		}
 	}
-	// With a narrow window the other tasks run out, so they go first. A crash would cost each of them a delivery.
+	// With a window of one, the other tasks soon run out, so they go before the suspects. A crash would cost each of
+	// them a delivery.
 	if s := &in.suspects; len(s.waiting) > 0 && s.running == nil {
 		isDue := !s.startAt.After(in.moved) && (!in.resizable || !s.isNarrow())
 		if from == fromNone || isDue || s.startAt.Before(at) {
@@ -153,7 +158,8 @@ func (in *intake) start(worker int, now time.Time) *task {
 	if t == nil {
 		return nil
 	}
-	if t.probe = in.outage.active && from == fromOvertaken; t.probe {
+	t.probe = in.outage.active && from == fromOvertaken
+	if t.probe {
 		in.outage.startProbe(now, in.handlerTime)
 	}
 	in.limit.take(now)
@@ -184,7 +190,7 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 		firstFailed = r.firstFailed
 	}
 	if o.Kind() == redeliver.OutcomeRetry {
-		in.acquit(now)
+		in.clearExplained(now)
 	}
 	switch was := in.outage.active; {
 	case in.policy.NeverGivesUp, in.stopping:
@@ -194,15 +200,15 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 			in.add(in.overtaken.pop().task, now)
 		}
 	default:
-		for _, t := range in.ready.take(func(t *task) bool { return !in.isCheap(t) }) {
+		for _, t := range in.ready.take(func(t *task) bool { return !in.runsInOutage(t) }) {
 			in.overtake(t)
 		}
 	}
 }
 
-// isCheap reports whether an outage lets a task run: it is a first attempt, and not the last. A single lost delivery
-// may not have been an attempt.
-func (in *intake) isCheap(t *task) bool {
+// runsInOutage reports whether a task may run during an outage: it is a first attempt, and not the last. A single lost
+// delivery may not have been an attempt.
+func (in *intake) runsInOutage(t *task) bool {
 	retries, most := t.retries(), in.policy.MaxRetries
 	return retries == 0 && most > 0 || retries == 1 && most > 2 && t.Message.Redelivered && !t.tried
 }
@@ -241,8 +247,9 @@ func (in *intake) startLast(now time.Time) *task {
 	return in.ready.pop()
 }
 
-// hurry lets overtaken retries run that were received before a time. The consumer timeout would soon force them back to
-// a broker that counts that, so they would spend the retry without an attempt. So would those near the delivery limit.
+// hurry makes postponed retries ready if they were received before the given time. The consumer timeout would soon
+// force a requeue that the broker counts, which spends a retry without an attempt. Retries near the delivery limit
+// become ready for the same reason.
 func (in *intake) hurry(before time.Time) {
 	limit := in.policy.NativeLimit
 	late := func(t *task) bool {
@@ -308,7 +315,7 @@ type pacer struct {
 	next time.Time
 }
 
-// pacerSlack is how much of a late start the next ones make up for. Timers are coarser than a high rate.
+// pacerSlack is the largest lag that the pacer catches up on. Timers are too coarse for a high rate.
 const pacerSlack = 5 * time.Millisecond
 
 func (p *pacer) take(now time.Time) {

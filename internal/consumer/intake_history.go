@@ -11,7 +11,7 @@ const historySize = 1 << 14
 // history has a record of each message that this process has tried without success, by [task.key].
 type history struct{ recent, older map[uint64]*record }
 
-// record is what the broker cannot tell about a redelivered message.
+// record has the facts about a redelivered message that the broker does not keep.
 type record struct {
 	// retries is the count that its next delivery continues with, and due is when its wait ends.
 	retries int
@@ -43,7 +43,8 @@ func (h *history) of(key uint64) *record {
 	return r
 }
 
-// recognize applies what is known to a new delivery. It returns the record's values, which serve only once.
+// recognize applies the history to a new delivery. It returns the message's record, and clears the stored retry count
+// and due time.
 func (in *intake) recognize(t *task) (known record) {
 	if t.Message.Redelivered || t.retries() > 0 {
 		if r := in.history.find(t.key()); r != nil {
@@ -63,8 +64,8 @@ type hang struct {
 	unacked time.Duration
 }
 
-// hangs returns the calls that have had the session's oldest deliveries for most of their time. If the session has ended
-// by a consumer timeout, they caused it.
+// hangs returns the running calls whose deliveries are the session's oldest, and have spent most of that time in the
+// handler. If a consumer timeout ended the session, these calls caused it.
 func (in *intake) hangs(s *session, now time.Time) (hangs []hang) {
 	var oldest time.Duration
 	for _, t := range slices.Concat(in.queued(), in.held.tasks(), in.running) {

@@ -17,13 +17,14 @@ const (
 	// wastedPerWorker is how long all workers may fail before it is an outage, however few messages that takes.
 	wastedPerWorker = 5 * time.Second
 
-	// Health is degraded after failingCalls failures in a row and failingFor without a success, until troubleLasts after the last.
+	// Health is degraded after failingCalls failures in a row and failingFor without a success. It recovers degradedFor
+	// after the last failure.
 	failingCalls = 5
 	failingFor   = 10 * time.Second
 )
 
-// outage notices that nothing succeeds. A first attempt is cheap, so new messages are still tried. Retries are kept
-// back for a bounded time, while single ones probe for its end.
+// outage detects that no handler call succeeds. A first attempt is cheap, so new messages are still tried. Retries are
+// postponed for a bounded time, and single retries probe whether the outage has ended.
 type outage struct {
 	redeliver.Outage
 	workers int
@@ -50,7 +51,8 @@ type outage struct {
 func (u *outage) observe(t *task, o redeliver.Outcome, firstFailed, now time.Time) bool {
 	switch kind := o.Kind(); {
 	case kind == redeliver.OutcomeAck:
-		if u.succeeded = later(u.succeeded, t.started); u.calls > 0 {
+		u.succeeded = later(u.succeeded, t.started)
+		if u.calls > 0 {
 			clear(u.failed)
 			u.wasted, u.calls, u.lastError, u.active, u.retryAt = 0, 0, nil, false, time.Time{}
 		}
@@ -77,10 +79,12 @@ func (u *outage) observe(t *task, o redeliver.Outcome, firstFailed, now time.Tim
 }
 
 func (u *outage) count(err error, now time.Time) {
-	if u.calls++; u.calls == 1 {
+	u.calls++
+	if u.calls == 1 {
 		u.since = now
 	}
-	if u.lastFailed = now; err != nil {
+	u.lastFailed = now
+	if err != nil {
 		u.lastError = err
 	}
 }
@@ -116,5 +120,5 @@ func (u *outage) finishProbe() { u.probes, u.retryAt = u.probes-1, time.Time{} }
 // isFailing reports whether messages fail and none succeeds.
 func (u *outage) isFailing(now time.Time) bool {
 	lasting := u.calls >= redeliver.DefaultOutageAfter || u.calls >= failingCalls && now.Sub(u.since) >= failingFor
-	return lasting && now.Sub(u.lastFailed) < troubleLasts
+	return lasting && now.Sub(u.lastFailed) < degradedFor
 }

@@ -6,16 +6,17 @@ import (
 	"time"
 )
 
-// A crash costs a delivery of every message that the process has. Messages that keep meeting the one that causes it
-// would reach the delivery limit together with it. So suspects run one at a time.
+// A suspect is a message that may have crashed a process. A crash costs every unacked message a delivery. Messages that
+// are always delivered with the crashing message would reach the delivery limit with it. Suspects therefore run one at
+// a time.
 
 const (
 	// suspectLosses is how many deliveries a message must have lost, beyond its retries, to be isolated.
 	suspectLosses = 3
-	// A suspect waits for the deliveries in transit, so that they get their turn before it. An isolated one also waits
-	// out the open requests of a transport that pulls.
-	gather, pullGather = 250 * time.Millisecond, 5 * time.Second
-	// ackTime is how long the next suspect then waits, so that a crash does not take the last ack with it.
+	// A suspect waits for transitWait, so that the deliveries in transit run before it. If the transport pulls, an
+	// isolated suspect waits for pullTransitWait, so that the open requests end.
+	transitWait, pullTransitWait = 250 * time.Millisecond, 5 * time.Second
+	// ackTime is the pause between two suspects, so that a crash does not lose the previous ack.
 	ackTime = 50 * time.Millisecond
 	// longestTurn keeps a suspect that hangs from stopping the consumer permanently.
 	longestTurn = time.Hour
@@ -23,17 +24,19 @@ const (
 
 type suspects struct {
 	policy *Policy
-	// lastFrom is the count of a message's last two deliveries, or 0 if the broker has spare ones. Retries may explain
-	// such a count, so these suspects only take turns, and other messages run beside them.
+	// lastFrom is the delivery count at which a message's last two deliveries begin, or 0 if the broker has spare
+	// deliveries. Ordinary retries may explain such a count. These suspects therefore run one at a time, but
+	// concurrently with other messages.
 	lastFrom int64
 	// explained is the time of the latest evidence that retries do explain such counts.
 	explained time.Time
 
 	waiting []*task
 	running *task
-	// startAt is the earliest start of the next one.
+	// startAt is the earliest start of the next suspect.
 	startAt time.Time
-	// narrow is true from the start, or from an isolated message, until another message is delivered.
+	// narrow limits the window to one delivery. It is set at startup and by an isolated message, and cleared when an
+	// ordinary message is delivered.
 	narrow bool
 }
 
@@ -41,7 +44,7 @@ type suspects struct {
 func (s *suspects) judge(t *task, u *outage) {
 	// In an outage that outlasts the consumer timeout, the other instances requeue their retries.
 	requeued := u.active && t.Received.Sub(u.since) > s.policy.MaxUnacked
-	isLast := s.lastFrom > 0 && t.Count >= s.lastFrom && t.Received.Sub(s.explained) > troubleLasts
+	isLast := s.lastFrom > 0 && t.Count >= s.lastFrom && t.Received.Sub(s.explained) > degradedFor
 	t.suspect = t.Message.Redelivered && !t.tried && !requeued && !s.policy.NeverGivesUp &&
 		(isLast || s.policy.losses(&t.Delivery) >= suspectLosses)
 	s.narrow = s.narrow && s.isolates(t)
@@ -68,15 +71,16 @@ func (s *suspects) add(t *task, now time.Time) {
 	switch {
 	case s.isNarrow():
 	case s.isolates(t) && s.policy.DelayStep > 0:
-		s.startAt = now.Add(pullGather)
+		s.startAt = now.Add(pullTransitWait)
 	case s.len() == 0:
-		s.startAt = now.Add(gather)
+		s.startAt = now.Add(transitWait)
 	}
 	s.waiting, s.narrow = append(s.waiting, t), s.isolates(t)
 }
 
-// start takes the next suspect. Each delivery reverses the order of any two messages, so an innocent one runs before
-// the guilty one after at most two crashes. If no delivery is spare, the one that has fewer left goes first.
+// start takes the next suspect. Each delivery reverses the order of any two messages, so a harmless message runs before
+// the crashing message after at most two crashes. If no delivery is spare, the message with fewer deliveries left goes
+// first.
 func (s *suspects) start() *task {
 	rank := func(t *task) uint64 { return t.key() ^ -uint64(t.Count&1) } //nolint:gosec // 0 or 1
 	s.running = slices.MinFunc(s.waiting, func(a, b *task) int {
@@ -91,7 +95,8 @@ func (s *suspects) start() *task {
 
 // endTurn lets the next suspect run.
 func (s *suspects) endTurn(now time.Time) {
-	if s.running.suspect, s.running = false, nil; len(s.waiting) > 0 {
+	s.running.suspect, s.running = false, nil
+	if len(s.waiting) > 0 {
 		s.startAt = later(s.startAt, now.Add(ackTime))
 	}
 }
@@ -112,12 +117,13 @@ func (s *suspects) release(now time.Time) {
 	}
 }
 
-// acquit frees the suspects whose counts ordinary retries can explain.
-func (in *intake) acquit(now time.Time) {
+// clearExplained turns suspects into ordinary tasks if retries can explain their delivery counts.
+func (in *intake) clearExplained(now time.Time) {
 	s := &in.suspects
 	s.explained = now
 	s.waiting = slices.DeleteFunc(s.waiting, func(t *task) bool {
-		if t.suspect = s.isolates(t); !t.suspect {
+		t.suspect = s.isolates(t)
+		if !t.suspect {
 			in.add(t, now)
 		}
 		return !t.suspect

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// MaxWaitingBytes bounds the bodies of the waiting messages that the window makes up for.
+	// MaxWaitingBytes limits the total body size of the waiting messages for which the window grows.
 	MaxWaitingBytes = 64 << 20
 	// bufferTime and bufferBytes bound the messages that are prefetched for busy workers. A kill costs each of them a
 	// delivery, and another instance could handle them sooner. A call that is shorter than bufferTime is quick.
@@ -27,7 +27,7 @@ type buffer struct {
 	size int
 }
 
-// measure learns from a call.
+// measure updates the moving averages and the buffer after a handler call.
 func (in *intake) measure(took time.Duration, size int) {
 	if !in.measured {
 		in.handlerTime, in.bodySize, in.measured = took, size, true
@@ -71,7 +71,8 @@ func (in *intake) surplus() int {
 	return min(in.ready.len(), in.busy+in.ready.len()-w.Places-w.Slack)
 }
 
-// takeSurplus removes the surplus tasks that have waited too long. One whose count only this process knows stays.
+// takeSurplus removes the surplus tasks that have waited too long. It keeps a task if only this process knows its retry
+// count.
 func (in *intake) takeSurplus(now time.Time) []*task {
 	n, p := in.surplus(), in.policy
 	return in.ready.take(func(t *task) bool {
@@ -101,7 +102,8 @@ func (in *intake) window() Window {
 		}
 	}
 	if in.suspects.isNarrow() {
-		if w.Places, w.Slack = 1, 0; !in.adapts {
+		w.Places, w.Slack = 1, 0
+		if !in.adapts {
 			w.Held = min(in.held.len(), in.prefetch-w.Places)
 		}
 	}
@@ -136,7 +138,7 @@ func (in *intake) waiting() (n, bytes int) {
 	return n, bytes
 }
 
-// credit returns how many of the waiting messages the window makes up for, within the bounds of their number and size.
+// credit returns how much the window grows for waiting messages, within the limits on their number and size.
 func (in *intake) credit() int {
 	n, bytes := in.waiting()
 	return min(n, mostWaiting(n, bytes))

@@ -11,13 +11,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// lanes keep the messages of a sequenced topic in order: one message per key is
-// on its way through the engine at a time, and its successors wait in the key's
-// lane. A key whose message waits for a retry, or whose handler does not return,
-// keeps its lane; others go on.
+// lanes keep the messages of a sequenced topic in order. Each key has one active message at a time, and its successors
+// wait in the key's lane. A waiting retry or a hung handler blocks only its own key.
 type lanes struct {
 	key func(*redeliver.Message) string
-	// failAll dead-letters what follows on a message that failed for good.
+	// failAll dead-letters the successors of a message that failed permanently.
 	failAll bool
 
 	// count and bytes describe the tasks that wait behind others. The intake reads them without the lock.
@@ -29,20 +27,20 @@ type lanes struct {
 	retried map[string]retried
 }
 
-// retried is how often a message was retried, and what it is known by when it is delivered again.
+// retried has a message's retry count, and the id and size that identify its redelivery.
 type retried struct {
 	id          string
 	size, count int
 }
 
-// lane is the line of one key. Its fields belong to lanes.mu.
+// lane is the queue of one key. lanes.mu guards its fields.
 type lane struct {
 	key string
-	// head is the task of this key that is on its way through the engine; nil where none is.
+	// head is the key's active task, or nil.
 	head *task
-	// waiting are the next ones, in the order in which they came.
+	// waiting has its successors, in order of arrival.
 	waiting []*task
-	// failed: a message failed for good, and the ones that follow do too.
+	// failed is true if a message failed permanently, so that its successors fail too.
 	failed bool
 }
 
@@ -50,8 +48,7 @@ func newLanes(s *redeliver.Sequence) *lanes {
 	return &lanes{key: s.Key, failAll: s.OnFailure == redeliver.FailAll, lanes: make(map[string]*lane)}
 }
 
-// keyOf asks the application for a message's key. A key function that panics
-// has no key to give, and one message must not end the process.
+// keyOf calls the application's key function. A panic becomes an error, because one message must not end the process.
 func (l *lanes) keyOf(m *redeliver.Message) (key string, err error) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -87,8 +84,7 @@ func (l *lanes) enter(t *task, key string) bool {
 	return true
 }
 
-// leave takes a task that is settled, or whose session has ended, out of its
-// lane, and returns the one that may go on now, if there is any.
+// leave removes a task from its lane after it was settled or its session ended. It returns the key's next task, or nil.
 func (l *lanes) leave(t *task) (next *task) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -108,15 +104,14 @@ func (l *lanes) leave(t *task) (next *task) {
 	return nil
 }
 
-// fail marks a task's key after a message that failed for good, where its
-// successors are to fail too.
+// fail marks a task's key as failed, if failAll is set.
 func (l *lanes) fail(t *task) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t.lane.failed = l.failAll
 }
 
-// failed says whether a task follows on one that failed for good.
+// failed reports whether an earlier message with the task's key failed permanently.
 func (l *lanes) failed(t *task) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -138,8 +133,8 @@ func (l *lanes) reset(key string) bool {
 	return true
 }
 
-// remember keeps retry counts, which live with their deliveries, over the renewal of a session. A message whose attempts
-// take longer than a delivery may be held would else begin at 0 each time, and hold up its key for ever.
+// remember saves the retry counts before a session is renewed, since they would be lost with its deliveries. A message
+// whose attempts outlast the consumer timeout would otherwise restart at 0 each time, and block its key forever.
 func (l *lanes) remember() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -151,9 +146,8 @@ func (l *lanes) remember() {
 	}
 }
 
-// forget takes a session's tasks out of the lanes in which they wait, and
-// forgets which keys failed: after a failover somebody else may have gone on
-// with them.
+// forget removes a session's waiting tasks from their lanes. It also resets the failed keys, because another consumer
+// may have continued with them after a failover.
 func (l *lanes) forget(s *session) (waited int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -193,8 +187,7 @@ func (l *lanes) take(match func(*task) bool) (taken []*task) {
 	return taken
 }
 
-// hasOlder says whether a task waits behind another that was received before a
-// time.
+// hasOlder reports whether any waiting task was received before the given time.
 func (l *lanes) hasOlder(before time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -234,5 +227,5 @@ func (l *lanes) failedKeys() int {
 	return n
 }
 
-// errNoKey is the reason of a message that has no place in any order.
+// errNoKey is the failure reason of a message whose ordering key cannot be determined.
 var errNoKey = errors.New("the message's key is not known")

@@ -36,7 +36,8 @@ func idOf(m *redeliver.Message) string {
 
 // firstSeen returns the time in a header that counts milliseconds since 1970, or else the time of publishing.
 func firstSeen(m *redeliver.Message, header string) time.Time {
-	if ms, ok := topology.HeaderInteger(named(m.Headers, header)); ok && ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
+	ms, ok := topology.HeaderInteger(optionalHeader(m.Headers, header))
+	if ok && ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
 		return time.UnixMilli(ms)
 	}
 	return publishedAt(m)

@@ -13,12 +13,12 @@ import (
 // has no delays, which is only possible with max_retries = 0.
 const deferWithoutDelays = time.Second
 
-// maxNotBefore bounds a delay that is asked for, and how far ahead the time may be
-// that a message waits for: a header that says more was not written by a consumer.
+// maxNotBefore limits a requested delay, and how far in the future a due time may be. A header with a later time was
+// not written by a consumer.
 const maxNotBefore = 366 * 24 * time.Hour
 
-// Policy is what a topic's manifest and the consumer's configuration say about
-// settling messages. It does not change.
+// Policy has the rules for settling messages, from a topic's manifest and the consumer's configuration. It is
+// immutable.
 type Policy struct {
 	// Capabilities are the broker's.
 	topology.Capabilities
@@ -32,32 +32,33 @@ type Policy struct {
 	// retry, up to DelayMax.
 	Delays             []time.Duration
 	DelayMin, DelayMax time.Duration
-	// Holds are the hold queues of each tier; empty where nothing is republished.
+	// Holds are the hold queues of each tier. It is empty unless the strategy republishes.
 	Holds []holdTier
 	// Rejects is where a confirmed copy goes in place of a reject: a retry under dead_letter_loop, and otherwise a dead
 	// letter that the broker could drop. It is nil if rejects need no copy.
 	Rejects *topology.ManifestTarget
-	// HoldFrom is the shortest delay that waits in a hold queue, where there are any: 0 is all of them.
+	// HoldFrom is the shortest delay that uses a hold queue, if there are hold queues. With 0, every delay does.
 	HoldFrom time.Duration
-	// Jitter is the factor by which the tiers' delays vary both ways, where they are waited in the consumer.
+	// Jitter is the factor by which a tier's delay varies up and down, if the message waits in the consumer.
 	Jitter float64
 	// GiveUpAfter is the age at which a message is retried no more; 0 is never.
 	GiveUpAfter time.Duration
 	// Sequenced says that the messages of a key stay in order: a retry is handed to a handler of this process, since a
 	// requeue would put it behind successors that were already delivered.
 	Sequenced bool
-	// NeverGivesUp says that whatever is not acknowledged comes back: a message of a dead-letter queue has nowhere else to
-	// go. See [DeadPolicy].
+	// NeverGivesUp is true if every outcome but Ack is retried, because a dead letter has nowhere else to go. See
+	// [DeadPolicy].
 	NeverGivesUp bool
-	// Requeues says that the dead-letter queue drops no message that is requeued time and again.
+	// Requeues is true if the dead-letter queue keeps a message however often it is requeued.
 	Requeues bool
-	// DeadLetter is where messages go that failed for good; nil discards them.
+	// DeadLetter receives the messages that failed permanently. If it is nil, they are discarded.
 	DeadLetter *topology.ManifestTarget
-	// PublishFinal says that such a message is published there.
+	// PublishFinal is true if the consumer publishes to DeadLetter instead of rejecting.
 	PublishFinal bool
-	// Parked is where messages are published that nobody could read; nil treats them as failed for good.
+	// Parked receives unreadable messages. If it is nil, they count as permanent failures.
 	Parked *topology.ManifestTarget
-	// Headers are where the convention keeps a message's history. They are read and written where messages are republished.
+	// Headers names the convention's headers for a message's history. They are read and written if messages are
+	// republished.
 	Headers topology.Headers
 	// digest identifies the manifest.
 	digest string
@@ -103,20 +104,17 @@ func NewPolicy(m topology.Manifest, can topology.Capabilities, cfg redeliver.Con
 	return p
 }
 
-// deadPauses bound the pauses before a message of a dead-letter queue is handed
-// out again.
+// These bound the pause before a dead letter is handled again.
 const (
 	deadPauseFirst = time.Second
 	deadPauseLast  = 5 * time.Minute
-	// othersTier is the first pause of a message that is another topic's: half a minute.
+	// othersTier is the tier of the first pause for another topic's message: half a minute.
 	othersTier = 5
 )
 
-// DeadPolicy is the policy of a consumer of a dead-letter or parked queue. A
-// message that was not dealt with is handed out again here, after pauses that
-// double, and goes back to the broker when the consumer timeout is near: given
-// back at once, it would spend the queue's delivery limit in no time.
-// If the broker can delay a requeued message, it waits there.
+// DeadPolicy is the policy for a dead-letter or parked queue. A failed message is retried in this process, after pauses
+// that double, and is requeued when the consumer timeout is near. Immediate requeues would quickly exhaust the queue's
+// delivery limit. If the broker can delay a requeued message, the message waits in the broker.
 func DeadPolicy(m topology.Manifest, can topology.Capabilities) Policy {
 	p := Policy{Capabilities: can, NeverGivesUp: true, MaxRetries: math.MaxInt32, Jitter: topology.DefaultJitter, Headers: m.Headers}
 	if m.DeadLetter != nil && !can.Journals {
@@ -184,8 +182,8 @@ func (p *Policy) RetryCount(d *Delivery) int {
 		rejectsSinceCopy := rmqtopology.Rejections(d.Message.Headers, p.Queue)
 		count = p.headerCount(d.Message.Headers) + clamp(rejectsSinceCopy, p.MaxRetries)
 	}
-	// In a sequenced topic retries happen here, and what the broker counts as requeued are sessions that ended. If it counts
-	// every delivery, it also dead-letters by that count, and the handler has to know it.
+	// A sequenced topic retries in this process, so the broker's requeue count only reflects ended sessions. But a
+	// broker that counts every delivery also dead-letters by that count, so the handler has to know it.
 	counted := p.Counts == topology.CountsDeliveries || p.Counts == topology.CountsRequeues && !p.Sequenced
 	if counted && p.Strategy != topology.Republish {
 		count += clamp(d.Count, p.MaxRetries) // each is bounded, so that the sum cannot overflow
@@ -199,7 +197,7 @@ func (p *Policy) losses(d *Delivery) int64 {
 		return d.Count
 	}
 	if p.Strategy == topology.Republish || p.Strategy == topology.DeadLetterLoop || p.Sequenced && p.Counts == topology.CountsRequeues {
-		// No retry is a requeue, but deploys and renewals are. So only the deliveries near the limit are evidence.
+		// Retries do not requeue here, but deploys and renewals do. Only deliveries near the limit suggest a crash.
 		return d.Count - max(0, p.NativeLimit-topology.DeliveryHeadroom)
 	}
 	return d.Count - int64(p.MaxRetries)
@@ -230,7 +228,7 @@ func (p *Policy) requeuesFreely(s Session) bool {
 
 func clamp(count int64, most int) int64 { return max(0, min(count, int64(most))) }
 
-// headerCount is what the convention's header says; a malformed one is 0.
+// headerCount returns the retry count in the convention's header, or 0 if the header is malformed.
 func (p *Policy) headerCount(headers map[string]any) int64 {
 	for _, name := range append([]string{p.Headers.RetryCount}, p.Headers.RetryCountAlso...) {
 		if value, ok := headers[name]; ok && name != "" {
@@ -244,9 +242,8 @@ func (p *Policy) headerCount(headers map[string]any) int64 {
 	return 0
 }
 
-// FirstSeen is when a message first came to a consumer: the convention's
-// header, where messages are republished, or the publisher's timestamp; zero
-// where neither says.
+// FirstSeen returns when a message first reached a consumer. It uses the convention's header if the strategy
+// republishes, and falls back to the publisher's timestamp. It is zero without either.
 func (p *Policy) FirstSeen(m *redeliver.Message) time.Time {
 	if p.republishes() {
 		return firstSeen(m, p.Headers.FirstSeen)
@@ -254,8 +251,7 @@ func (p *Policy) FirstSeen(m *redeliver.Message) time.Time {
 	return firstSeen(m, "")
 }
 
-// Remaining is how much longer a message waits that asked for a delay longer
-// than every hold queue's; 0 where it may be handed out.
+// Remaining returns the rest of a requested delay that exceeds the longest hold queue, or 0 if the message is due.
 func (p *Policy) Remaining(m *redeliver.Message, now time.Time) time.Duration {
 	if !p.republishes() || len(m.Headers) == 0 {
 		return 0
@@ -267,8 +263,7 @@ func (p *Policy) Remaining(m *redeliver.Message, now time.Time) time.Duration {
 	return max(0, time.UnixMilli(ms).Sub(now))
 }
 
-// delay is the delay of the tier for a retry count where it is waited in the
-// consumer. r in [0, 1) places it within the jitter.
+// delay returns how long a message with this retry count waits in the consumer. r in [0, 1) selects the jitter.
 func (p *Policy) delay(retryCount int, r float64) time.Duration {
 	switch {
 	case p.Strategy == topology.BrokerDelayed:
@@ -289,24 +284,23 @@ func (p *Policy) brokerDelay(deliveries int) time.Duration {
 	return min(p.DelayMin*time.Duration(max(1, deliveries)), p.DelayMax)
 }
 
-// holdShard is the hold queue in which a message of a retry count waits that
-// asks for no delay of its own; ok is false where it waits in place. One that
-// has no room to wait in place waits in a hold queue in any case.
-func (p *Policy) holdShard(retryCount int, messageID string, noRoom bool) (shard holdShard, ok bool) {
+// holdShard returns the hold queue for a retry without a requested delay. ok is false if the message waits in place.
+// With exceedsHold, the delay is too long to wait in place, so even a delay below HoldFrom uses its hold queue.
+func (p *Policy) holdShard(retryCount int, messageID string, exceedsHold bool) (shard holdShard, ok bool) {
 	if len(p.Holds) == 0 {
 		return holdShard{}, false
 	}
 	k := topology.TierFor(retryCount, len(p.Holds))
 	tier := p.Holds[k]
-	if len(tier) == 0 || p.Delays[k] < p.HoldFrom && !noRoom {
+	if len(tier) == 0 || p.Delays[k] < p.HoldFrom && !exceedsHold {
 		return holdShard{}, false
 	}
 	return tier[rmqtopology.ShardOf(messageID, len(tier))], true
 }
 
-// hop is the hold queue in which a message waits next that has to wait for
-// remaining; the wait is over after it where last. Only a tier's first shard
-// has the tier's very delay, and no delay that was asked for ends early.
+// hop returns the next hold queue for a message that must still wait for remaining. last is true if the wait ends after
+// that queue. It uses a tier's first shard, because only that shard has the tier's exact delay, and a requested delay
+// must not end early.
 func (p *Policy) hop(remaining time.Duration) (shard holdShard, last, ok bool) {
 	if len(p.Holds) == 0 {
 		return holdShard{}, false, false

@@ -48,7 +48,7 @@ func (r Replay[M]) Run(ctx context.Context, o redeliver.ReplayOptions) (redelive
 	}
 	queue, err := r.Open(ctx, source)
 	if err == nil {
-		err = refuse(queue.Abilities(), to)
+		err = checkAbilities(queue.Abilities(), to)
 	}
 	if err != nil {
 		return reportOf(transfer.Report{Left: -1}), fmt.Errorf("replaying queue %q: %w", source.Name, err)
@@ -90,8 +90,8 @@ func (r Replay[M]) selection(source topology.ManifestQueue, o redeliver.ReplayOp
 	return chosen
 }
 
-// refuse names an option that the broker lacks.
-func refuse(can transfer.Abilities, to transfer.Target) error {
+// checkAbilities returns an error if the target uses an option that the broker lacks.
+func checkAbilities(can transfer.Abilities, to transfer.Target) error {
 	switch can.Lacks(to) {
 	case transfer.OptionExchange:
 		return fmt.Errorf("%s has no exchanges: leave Exchange empty", can.Broker)

@@ -12,19 +12,21 @@ func (q *scheduler) scheduleReview() {
 	if q.reviewing || q.onReview == nil || !q.started || q.stopping {
 		return
 	}
-	if q.reviewing = q.adapts && q.buffer != (buffer{}) || q.surplus() > 0; q.reviewing {
+	q.reviewing = q.adapts && q.buffer != (buffer{}) || q.surplus() > 0
+	if q.reviewing {
 		q.clock.AfterFunc(bufferTime/2, q.onReview)
 	}
 }
 
-// review fits the window to what has happened lately, and requeues the messages beyond it.
+// review adapts the window to the recent handler calls, and requeues the messages that exceed it.
 func (c *Consumer) review() {
 	q := c.scheduler
 	q.firing.Lock()
 	defer q.firing.Unlock()
 	var surplus []*task
 	q.change(func(now time.Time) {
-		if q.reviewing = false; !q.stopping {
+		q.reviewing = false
+		if !q.stopping {
 			q.ageBuffer(now)
 			surplus = q.takeSurplus(now)
 		}

@@ -126,7 +126,8 @@ func (q *scheduler) setTimer(now time.Time) {
 	if q.stopTimer != nil {
 		q.stopTimer()
 	}
-	if q.timerAt, q.stopTimer = at, nil; !at.IsZero() {
+	q.timerAt, q.stopTimer = at, nil
+	if !at.IsZero() {
 		q.stopTimer = q.clock.AfterFunc(at.Sub(now), q.fire)
 	}
 }
@@ -137,7 +138,8 @@ func (q *scheduler) fire() {
 	var due []*held
 	now := q.clock.Now()
 	q.mu.Lock()
-	if q.timerAt = (time.Time{}); !q.closed {
+	q.timerAt = time.Time{}
+	if !q.closed {
 		due = q.held.takeDue(now)
 	}
 	q.suspects.release(now)
@@ -150,7 +152,8 @@ func (q *scheduler) fire() {
 // firstPrefetch returns the prefetch that a new session begins with.
 func (q *scheduler) firstPrefetch() (prefetch int) {
 	q.read(func() {
-		if prefetch = q.prefetch; q.resizable {
+		prefetch = q.prefetch
+		if q.resizable {
 			prefetch = q.window().Places
 		}
 	})
@@ -211,7 +214,7 @@ func (q *scheduler) done(worker int, o *redeliver.Outcome) (began, ended bool) {
 	now := q.clock.Now()
 	q.mu.Lock()
 	was, wasPlain := q.outage.logged, q.isPlain()
-	q.settling[worker] = strand(q.running[worker], "connection", now)
+	q.settling[worker] = strandedOf(q.running[worker], "connection", now)
 	q.finish(worker, o, now)
 	is := q.outage.logged
 	if wasPlain && q.isSteady() && (!q.resizable || q.window() == q.wanted) {
@@ -223,7 +226,7 @@ func (q *scheduler) done(worker int, o *redeliver.Outcome) (began, ended bool) {
 	return is && !was, was && !is
 }
 
-// holdResult says what became of a task that was to wait.
+// holdResult is the result of [scheduler.hold].
 type holdResult uint8
 
 const (
@@ -251,7 +254,8 @@ func (q *scheduler) hold(t *task, a Action, limit int) (result holdResult) {
 		default:
 			blocking := q.held.len()-q.held.blocking >= limit
 			q.held.add(&held{task: t, next: a, due: now.Add(a.Hold), blocking: blocking})
-			if result = holdTaken; blocking || q.isFull() {
+			result = holdTaken
+			if blocking || q.isFull() {
 				result = holdFull
 			}
 		}

@@ -14,20 +14,20 @@ import (
 )
 
 const (
-	// backoffFirst and backoffMax bound the pause before an attempt to connect. It doubles, and jitter shortens it to half
-	// at most, so that a broker that comes back does not meet all its consumers at once. (Capped after a jitter that goes
-	// both ways, half of the pauses would be the longest.)
+	// backoffFirst and backoffMax bound the pause before an attempt to connect. The pause doubles. Jitter shortens it
+	// by up to half, so that consumers do not all reconnect at once. Jitter in both directions would put half of the
+	// pauses exactly at the cap.
 	backoffFirst = 100 * time.Millisecond
 	backoffMax   = 30 * time.Second
 	// openBackoffMax bounds the pause while Open waits for the broker.
 	openBackoffMax = 2 * time.Second
-	// stableAfter is how long a session must have lasted for its loss to begin with the shortest pause again.
+	// stableAfter is how long a session must last to reset the backoff.
 	stableAfter = 10 * time.Second
-	// closeTimeout bounds the closing of what is of no more use.
+	// closeTimeout limits the time to close a session or publisher that is no longer needed.
 	closeTimeout = 5 * time.Second
 )
 
-// start takes a new session into service: its deliveries become ready.
+// start makes s the current session and begins to receive its deliveries.
 func (c *Consumer) start(s Session) {
 	c.sessions++
 	c.current = newSession(s, c.sessions, c.clock.Now())
@@ -82,7 +82,7 @@ func (c *Consumer) dropRevoked() {
 	}
 }
 
-// received ends the receiving: nothing more comes from a session.
+// received records why a session stopped delivering, and closes s.received.
 func (c *Consumer) received(s *session, err error) {
 	if _, lost := errors.AsType[*LostError](err); lost || !errors.Is(err, io.EOF) { // a closed connection causes io.EOF too
 		var hangs []hang
@@ -156,7 +156,7 @@ func (c *Consumer) admit(t *task) {
 			return
 		}
 		if !c.lanes.enter(t, key) {
-			c.scheduler.change(func(time.Time) {}) // the window makes up for it
+			c.scheduler.change(func(time.Time) {}) // grows the window for the waiting task
 			return
 		}
 	}
@@ -174,7 +174,7 @@ func (c *Consumer) serve(ctx context.Context) error {
 			}
 			return nil
 		}
-		if !c.current.renewed.Load() { // else renew has said so
+		if !c.current.renewed.Load() { // else renew has counted the activity
 			c.activity.add(1)
 		}
 		if c.clock.Now().Sub(c.current.since) >= stableAfter {
@@ -192,7 +192,7 @@ func (c *Consumer) serve(ctx context.Context) error {
 				c.counters.reconnects.Add(1)
 				c.start(s)
 			case ctx.Err() != nil:
-				return nil //nolint:nilerr // a shutdown that began while connecting is none
+				return nil //nolint:nilerr // a shutdown while connecting is not an error
 			case c.cfg.MaxReconnectAttempts > 0 && attempt >= c.cfg.MaxReconnectAttempts:
 				return fmt.Errorf("gave up connecting after %d attempts: %w", attempt, err)
 			default:
@@ -204,14 +204,12 @@ func (c *Consumer) serve(ctx context.Context) error {
 	}
 }
 
-// watchParts is how many looks at what waits for a worker there are in the time
-// that a delivery may be held.
+// watchParts is how many times watch checks the waiting deliveries within Policy.MaxUnacked.
 const watchParts = 16
 
-// watch waits until a session has ended; it returns false when ctx ended first.
-// Meanwhile it gives back what has waited for a worker so long that the broker's
-// consumer timeout is near: the broker would take back everything, and end the
-// session. It goes by the machine's clock, whatever the consumer's is.
+// watch waits until a session has ended. It returns false if ctx ends first. Meanwhile it requeues deliveries that
+// still wait for a worker when the consumer timeout is near. The broker would otherwise requeue everything and end the
+// session. It always uses the system clock.
 func (c *Consumer) watch(ctx context.Context, s *session) bool {
 	ticker := time.NewTicker(max(time.Millisecond, c.policy().MaxUnacked/watchParts))
 	defer ticker.Stop()
@@ -224,14 +222,14 @@ func (c *Consumer) watch(ctx context.Context, s *session) bool {
 			return true
 		case <-renewing:
 			renewing = nil // once
-			c.retire(s)    // Receive returns with this
+			c.retire(s)    // this makes Receive return
 		case <-ticker.C:
 			c.requeueLate(s)
 		}
 	}
 }
 
-// errNotStarted is why a message was handed back that no worker had started.
+// errNotStarted is the reason for requeuing a message that no worker has started.
 var errNotStarted = errors.New("the message waited for a worker until the broker's consumer timeout was near")
 
 // requeueLate requeues the deliveries that no worker has started within the time that they may stay unacked.
@@ -287,8 +285,7 @@ func (c *Consumer) renew(s *session) {
 	close(s.renewing)
 }
 
-// lose takes a session that has ended out of service. What it delivered belongs
-// to the broker again.
+// lose cleans up after a session that has ended. The broker redelivers its messages.
 func (c *Consumer) lose(s *session) {
 	s.end()
 	c.current = nil

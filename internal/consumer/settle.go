@@ -45,7 +45,7 @@ func (c *Consumer) facts(t *task) Facts {
 	return f
 }
 
-// begin begins an action. limit is that of [scheduler.hold].
+// begin counts an action and starts its wait. limit is passed to [scheduler.hold].
 func (c *Consumer) begin(t *task, a Action, limit int) {
 	if a.Fate.waits() {
 		c.noteWait(t, a)
@@ -111,12 +111,13 @@ func (c *Consumer) perform(t *task, a Action) {
 // errStillHangs is why a message fails without a call of the handler.
 var errStillHangs = errors.New("its handler ran into the broker's consumer timeout, and has not returned")
 
-// enqueue hands a task to the workers, after the rest of a wait that another consumer began. A message whose handler
-// ignores its context does not get a second one.
+// enqueue passes a task to the workers, after the rest of a wait that another consumer began. A message does not get a
+// second worker while an earlier call for it ignores its context.
 func (c *Consumer) enqueue(t *task) {
 	if !t.Due.IsZero() {
 		rest := t.Due.Sub(c.clock.Now())
-		if t.Due = (time.Time{}); rest > 0 {
+		t.Due = time.Time{}
+		if rest > 0 {
 			again := Action{Fate: FateHopped, Verb: VerbAgain, RetryCount: t.retries()}
 			c.hold(t, c.policy().hold(c.facts(t), again, rest), noLimit)
 			return
@@ -141,7 +142,7 @@ func (c *Consumer) remember(t *task, retries int, rest time.Duration) {
 	})
 }
 
-// settle settles a task with the broker, and reports whether the broker took that.
+// settle settles a task with the broker, and reports whether that succeeded.
 func (c *Consumer) settle(t *task, a Action) bool {
 	verb := a.Verb
 	if verb == VerbPublish { // its copy is confirmed
@@ -163,7 +164,8 @@ func (c *Consumer) nextInLane(t *task, a Action) {
 	}
 	switch a.Fate {
 	case FateDeadLettered, FateParked, FateDiscarded:
-		if !errors.Is(a.Reason, redeliver.ErrSequenceFailed) { // that one failed because of its key, which may have been reset since
+		// ErrSequenceFailed must not fail the key again, because the key may have been reset since.
+		if !errors.Is(a.Reason, redeliver.ErrSequenceFailed) {
 			c.lanes.fail(t)
 		}
 	}
@@ -172,8 +174,8 @@ func (c *Consumer) nextInLane(t *task, a Action) {
 	}
 }
 
-// requeue returns a task to the broker before its time, uncounted if the broker can do that. A broker that can delay it
-// keeps it for the rest of its wait, so that the next restart does not meet it again.
+// requeue returns an unfinished task to the broker, uncounted if the broker allows that. If the broker can delay a
+// requeue, the rest of the wait happens there, so that the next restart does not requeue the message again.
 func (c *Consumer) requeue(t *task, why error, rest time.Duration) {
 	if c.policy().Sequenced && !t.session.dead.Load() && !t.lost() {
 		return // it would come back behind its successors; closing the session requeues them all, in order

@@ -7,8 +7,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Shards consume the queues of one topic: its work queue, or the shards of a
-// sequenced topic, each with an engine of its own and all with one shutdown.
+// Shards consume the work queue of a topic, or all shards of a sequenced topic. Each queue has its own engine, and the
+// engines shut down together.
 type Shards struct {
 	topic   string
 	engines []*Consumer
@@ -17,7 +17,7 @@ type Shards struct {
 
 var _ redeliver.Runner = (*Shards)(nil)
 
-// Open makes and binds an engine for each queue. After an error none is left.
+// Open creates and binds an engine for each queue. After an error it closes them all.
 func Open(ctx context.Context, o Options, queues ...topology.ManifestQueue) (*Shards, error) {
 	s := &Shards{topic: o.Manifest.Topic}
 	runners := make([]redeliver.Runner, 0, len(queues))
@@ -59,7 +59,7 @@ func (s *Shards) Stats() redeliver.Stats {
 	return sum
 }
 
-// Health is that of the one engine, or of all.
+// Health combines the health of all engines.
 func (s *Shards) Health() redeliver.Health {
 	if len(s.engines) == 1 {
 		return s.engines[0].Health()
@@ -87,8 +87,8 @@ func (s *Shards) Resume() {
 	}
 }
 
-// ResetSequence lets the messages of a key be handled again after one of them
-// failed for good under redeliver.FailAll. It returns false when none had.
+// ResetSequence unblocks a key whose message failed permanently under redeliver.FailAll. It returns false if the key
+// had not failed.
 func (s *Shards) ResetSequence(key string) bool {
 	reset := false
 	for _, engine := range s.engines {

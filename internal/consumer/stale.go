@@ -17,7 +17,7 @@ type staleCheck struct {
 	mu       sync.Mutex
 	seed     maphash.Seed
 	requeues map[requeueKey]requeue
-	// uncounted and undelayed say what the queue was seen not to do.
+	// uncounted and undelayed are true once the queue has failed to count or to delay a requeue.
 	uncounted, undelayed bool
 }
 
@@ -100,7 +100,7 @@ func (c *Consumer) checkRedelivery(t *task) (remaining time.Duration) {
 	return remaining
 }
 
-// distrust makes a session do what its queue does not. The session's stale.mu is held.
+// distrust makes a session count or delay retries itself, because its queue does not. The session's stale.mu is held.
 func (c *Consumer) distrust(s *session) {
 	p, finding := *c.policy(), "does not delay requeued messages, so retries wait in the consumer"
 	if s.stale.uncounted {

@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// counters are what [redeliver.Stats] is read from.
+// counters are the source of [redeliver.Stats].
 type counters struct {
 	delivered, handled                                        atomic.Uint64
 	acked, retried, deferred, deadLettered, parked, discarded atomic.Uint64
@@ -35,14 +35,15 @@ func (c *Consumer) Stats() redeliver.Stats {
 		Exhausted: n.exhausted.Load(), TooOld: n.tooOld.Load(),
 		Undecodable: n.undecodable.Load(), Oversized: n.oversized.Load(), Panicked: n.panicked.Load(), TimedOut: n.timedOut.Load(),
 		Republished: n.republished.Load(), Hopped: n.hopped.Load(), HoldQueueMissing: n.holdQueueMissing.Load(),
-		SetAsideFailed: n.setAsideFailed.Load(), SetAsideFailures: c.health.setAsideFailures(), HeldFull: n.heldFull.Load(), HandedBack: n.handedBack.Load(), Dropped: n.dropped.Load(),
+		SetAsideFailed: n.setAsideFailed.Load(), SetAsideFailures: c.health.copyFailureCounts(),
+		HeldFull: n.heldFull.Load(), HandedBack: n.handedBack.Load(), Dropped: n.dropped.Load(),
 		SessionsLost: n.sessionsLost.Load(), Reconnects: n.reconnects.Load(),
 		Held: held, Waiting: c.waiting(), Running: running, LastDeliveries: last,
 		InFlight: m.InFlight, LeasesLost: m.LeasesLost, Throttled: m.Throttled, RequestsFailed: m.RequestsFailed,
 	}
 }
 
-// monitored is what the transport has to say; nothing, where it is none that does.
+// monitored returns the transport's counters and problems. It is zero if the transport is not a [Monitor].
 func (c *Consumer) monitored() Monitored {
 	if monitor, ok := c.transport.(Monitor); ok {
 		return monitor.Monitor()
@@ -58,7 +59,7 @@ func (c *Consumer) waiting() int {
 	return c.lanes.waiting()
 }
 
-// emit tells OnEvent, if there is one. The message in the event is a copy.
+// emit calls OnEvent, if it is set. The message in the event is a copy.
 func (c *Consumer) emit(e redeliver.Event) {
 	if c.cfg.OnEvent == nil {
 		return
@@ -93,7 +94,7 @@ func (c *Consumer) noteUndecodable(o redeliver.Outcome) {
 	}
 }
 
-// noteWait counts, logs and tells of a message that begins to wait.
+// noteWait counts, logs and emits an event for a message that begins to wait.
 func (c *Consumer) noteWait(t *task, a Action) {
 	debug := c.log.Enabled(context.Background(), slog.LevelDebug)
 	switch a.Fate {
@@ -121,7 +122,7 @@ func (c *Consumer) noteWait(t *task, a Action) {
 	}
 }
 
-// noteSettled counts, logs and tells of a message that was settled.
+// noteSettled counts, logs and emits an event for a settled message.
 func (c *Consumer) noteSettled(t *task, a Action) {
 	if a.Early {
 		c.counters.handedBack.Add(1)
@@ -136,7 +137,7 @@ func (c *Consumer) noteSettled(t *task, a Action) {
 		return
 	}
 	if a.Verb == VerbPublish {
-		c.health.took(a.Target.Name)
+		c.health.markHealthy(a.Target.Name)
 	}
 	switch a.Fate {
 	case FateRetried, FateDeferred, FateHopped:
@@ -176,27 +177,27 @@ func (c *Consumer) noteCause(a Action) {
 	}
 }
 
-// noteHandedBack counts a message that was given back before its time.
+// noteHandedBack counts a message that was requeued unfinished.
 func (c *Consumer) noteHandedBack(t *task, why error) {
 	c.counters.handedBack.Add(1)
 	c.emitFor(t, redeliver.Event{Kind: redeliver.EventHandedBack, Err: why})
 }
 
-// noteUnpublished counts, logs and tells of a copy that was not taken.
+// noteUnpublished counts, logs and emits an event for a copy that could not be published.
 func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
-	if errors.Is(err, ErrNoRejectCopy) { // the message goes on without one
+	if errors.Is(err, ErrNoRejectCopy) { // the message continues without a copy
 		return
 	}
 	attrs := messageAttrs(t, "target", a.Target.Name, "delay", next.Hold, "error", err, "reason", a.Reason)
 	if a.Fate.waits() && errors.Is(err, ErrNoQueue) {
 		c.counters.holdQueueMissing.Add(1)
-		c.health.miss(a.Target.Name, c.clock.Now())
+		c.health.markMissing(a.Target.Name, c.clock.Now())
 		c.log.Warn("a hold queue is missing or not bound: the message waits in the consumer; "+missingHoldFix, attrs...)
 		c.emitFor(t, redeliver.Event{Kind: redeliver.EventHoldQueueMissing, Delay: next.Hold, Target: a.Target.Name, Err: err})
 		return
 	}
 	c.counters.setAsideFailed.Add(1)
-	c.health.failSetAside(a.Target.Name, c.clock.Now(), err)
+	c.health.countCopyFailure(a.Target.Name, c.clock.Now(), err)
 	if next.Verb == VerbDeadLetter {
 		c.log.Error("a message could not be dead-lettered or parked by publishing, so it is rejected; "+
 			"if its dead-letter queue is missing, the queue's arguments decide whether the broker keeps or drops it", attrs...)
@@ -206,8 +207,7 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 	c.emitFor(t, redeliver.Event{Kind: redeliver.EventSetAsideFailed, Delay: next.Hold, Target: a.Target.Name, Err: err})
 }
 
-// noteUnsent counts and logs acknowledgements that waited for others when their
-// session ended.
+// noteUnsent counts and logs the batched acks that were still unsent when their session ended.
 func (c *Consumer) noteUnsent(s *session) {
 	batching, ok := s.Session.(Batcher)
 	if !ok {
@@ -219,8 +219,8 @@ func (c *Consumer) noteUnsent(s *session) {
 	}
 }
 
-// drop forgets a message that the broker has again. why is what the transport
-// said, which is of no use to anybody where the session has ended.
+// drop forgets a message that the broker will redeliver. why is the transport's error. Unless the lease was lost,
+// errSessionEnded replaces it, because its details are useless once the session has ended.
 func (c *Consumer) drop(t *task, why error) {
 	c.counters.dropped.Add(1)
 	if errors.Is(why, redeliver.ErrLeaseLost) {

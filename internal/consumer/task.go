@@ -22,22 +22,22 @@ type task struct {
 	retryCount atomic.Int32
 	// sum is the result of key, or 0.
 	sum atomic.Uint64
-	// These belong to the intake. tried is true if this process has handled the message before, and probe if it is the
-	// retry that runs in an outage. limit is the deadline for a handler that has hung on it. suspect is true if it may
-	// have crashed a process. queued is since when it waits for a worker.
+	// These belong to the intake. tried is true if this process has handled the message before. probe is true if the
+	// retry tests whether an outage has ended. suspect is true if the message may have crashed a process. queued is
+	// when it began to wait for a worker. limit is its handler's deadline after an earlier call hung.
 	tried, probe, suspect bool
 	queued, started       time.Time
 	limit                 time.Duration
 	// declined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
 	declined bool
-	// lane is where the task stands in line with the others of its key; nil where the topic is not sequenced.
+	// lane is the queue of the task's key. It is nil unless the topic is sequenced.
 	lane *lane
-	// ctx is what telemetry made of the handler's context; nil without telemetry.
+	// ctx is the handler's context as telemetry returned it. It is nil without telemetry.
 	ctx context.Context //nolint:containedctx // it belongs to this one message, and goes with it
 }
 
-// hand is the message for the next call of the handler: the handler's own, to change and to keep.
-func (t *task) hand() *redeliver.Message {
+// handlerMessage returns a copy of the message for the next handler call. The handler may change and keep it.
+func (t *task) handlerMessage() *redeliver.Message {
 	msg := new(redeliver.Message)
 	*msg = t.Message
 	msg.RetryCount = t.retries()
@@ -77,7 +77,7 @@ func (t *task) context() context.Context {
 	return t.ctx
 }
 
-// freeTasks are acked tasks, to be used again. Only their worker knows them by then.
+// freeTasks pools acked tasks for reuse. After the ack, only its worker refers to a task.
 type freeTasks struct{ pool sync.Pool }
 
 func (f *freeTasks) get(s *session) *task {
@@ -97,7 +97,7 @@ func (f *freeTasks) put(t *task) {
 // session is a transport's session with its state in the engine.
 type session struct {
 	Session
-	// leaser, holder and journal are the session if it is one, else nil.
+	// leaser, holder and journal are the optional interfaces of Session. Each is nil if it is not implemented.
 	leaser  Leaser
 	holder  Holder
 	journal Journal

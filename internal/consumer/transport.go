@@ -18,18 +18,18 @@ type Transport interface {
 	Subscribe(ctx context.Context, prefetch int) (Session, error)
 }
 
-// Session is one subscription. It ends once and is not revived: a new one is
-// opened instead, so that no settlement can reach a delivery of another.
+// Session is one subscription. An ended session is replaced and never reused, so that a settlement cannot reach another
+// session's delivery.
 type Session interface {
 	// Receive waits for the next delivery and fills in d, which is empty. When the subscription has ended it returns
 	// why: io.EOF after Stop, when all that was sent has been received; a *LostError otherwise. It is called by one
 	// goroutine at a time.
 	Receive(d *Delivery) error
 
-	// Settle settles a delivery of this session. An error means that the broker has the message again, because the session
-	// has ended or the delivery's lease has (see Leaser); else the session knows nothing of d any more. It may be called from
-	// several goroutines. An acknowledgement may wait for others, for some milliseconds. after is how long the broker is to
-	// wait before it delivers a requeued message again: 0, but for a policy whose broker waits.
+	// Settle settles a delivery of this session, which then forgets d. An error means that the broker will redeliver
+	// the message, because the session or the delivery's lease has ended (see Leaser). Settle is safe for concurrent
+	// use. Acks may be batched for a few milliseconds. after is how long the broker should delay a requeued message. It
+	// is 0 unless the broker supports such delays.
 	Settle(d *Delivery, verb Verb, after time.Duration) error
 
 	// Resize changes the prefetch. It takes effect in the background, and never requeues a delivery.
@@ -38,15 +38,15 @@ type Session interface {
 	// Stop tells the broker to send no more. Deliveries can still be settled.
 	Stop(ctx context.Context) error
 
-	// Close ends the session, whatever its state, before ctx does. What was not settled goes back to the broker.
+	// Close ends the session in any state, and returns before ctx is done. The broker requeues unsettled deliveries.
 	Close(ctx context.Context) error
 }
 
-// Window is how many unsettled deliveries the consumer wants: Places, in addition to those that wait.
+// Window is how many unsettled deliveries the consumer wants: Places plus Held.
 type Window struct {
-	// Places are for messages that a worker has or takes next.
+	// Places is the capacity for messages that a worker is handling or takes next.
 	Places int
-	// Held wait for something other than a worker, such as the end of their delay.
+	// Held counts the messages that wait for something other than a worker, such as the end of their delay.
 	Held int
 	// Slack is how many more places a transport may take while messages wait, if resizing is slow.
 	Slack int
@@ -56,7 +56,7 @@ type Window struct {
 	Paused bool
 }
 
-// Counter is a session whose broker's version decides what it counts.
+// Counter is a session in which the broker's version decides which requeues count as deliveries.
 type Counter interface {
 	// CountsHandBack reports whether [VerbHandBack] counts like [VerbRequeue].
 	CountsHandBack() bool
@@ -64,7 +64,7 @@ type Counter interface {
 
 // Holder is a session whose acknowledgements wait for those of earlier deliveries.
 type Holder interface {
-	// Hold says that a delivery will stay unsettled for a while, so that the acknowledgement of no other waits for it.
+	// Hold marks a delivery that will stay unsettled for a while, so that later acks do not wait for it.
 	Hold(d *Delivery)
 }
 
@@ -76,23 +76,22 @@ type MigrationWatcher interface {
 	AwaitMigration(ctx context.Context, hasWaiting func() bool) bool
 }
 
-// Diagnoser is a session that can find out more about its end.
+// Diagnoser is a session that can find out why it ended.
 type Diagnoser interface {
 	// Diagnose says more about the error with which Receive ended, and may ask the broker for some seconds.
 	Diagnose(lost error) error
 }
 
-// Batcher is a session that sends acknowledgements later than Settle takes them.
+// Batcher is a session that buffers acks, and sends them after Settle has returned.
 type Batcher interface {
-	// Unsent is how many of them never reached the broker, which delivers their messages again. It is known after Close.
+	// Unsent counts the acks that never reached the broker, which redelivers their messages. It is valid after Close.
 	Unsent() int
 }
 
-// Leaser is a session that can lose a single delivery, because the broker lends
-// messages for a time.
+// Leaser is a session that can lose a single delivery, because the broker leases each message for a limited time.
 type Leaser interface {
-	// Lease is ctx for the handler of a delivery, cancelled with redeliver.ErrLeaseLost as its cause when the delivery is
-	// lost. release is called when the handler has returned.
+	// Lease derives the handler's context from ctx. If the delivery is lost, the context is cancelled with the cause
+	// redeliver.ErrLeaseLost. Call release when the handler has returned.
 	Lease(ctx context.Context, d *Delivery) (leased context.Context, release func())
 
 	// Lost says whether a delivery is lost: another consumer may have the message.
@@ -125,16 +124,15 @@ type RetryLimiter interface {
 	SetRetryLimit(m topology.Manifest)
 }
 
-// Monitor is a transport that knows more about its service than what becomes of
-// messages.
+// Monitor is a transport that reports its own counters and health.
 type Monitor interface {
 	Monitor() Monitored
 }
 
-// Monitored is what a Monitor counts, and what is wrong at this moment.
+// Monitored has a Monitor's counters and current problems.
 type Monitored struct {
-	// InFlight is how many messages the broker counts as in flight because of this consumer: those that it has, and those
-	// that wait.
+	// InFlight is how many messages the broker counts as in flight because of this consumer. It includes messages in
+	// the consumer and waiting retries.
 	InFlight int
 	// LeasesLost, Throttled and RequestsFailed are those of redeliver.Stats.
 	LeasesLost, Throttled, RequestsFailed uint64
@@ -144,28 +142,26 @@ type Monitored struct {
 
 // Publisher publishes copies. A transport whose manifest publishes nothing has none.
 type Publisher interface {
-	// Check fails with a *redeliver.BindError when copies could not be published to the targets' exchanges, as far as that
-	// can be told without a message reaching anybody.
+	// Check returns a *redeliver.BindError if copies cannot be published to the targets' exchanges. It detects only the
+	// problems that show without delivering a message.
 	Check(ctx context.Context, targets []*topology.ManifestTarget) error
 
-	// Publish publishes a copy, persistent and mandatory, and calls done once: with nil when the broker confirmed it and a
-	// queue took it, with an error that matches ErrNoQueue when it came back, or redeliver.ErrLeaseLost if the broker has
-	// the original again. It never blocks, and done is called on another goroutine.
+	// Publish publishes a persistent, mandatory copy. It never blocks, and calls done once, on another goroutine. The
+	// error is nil if the copy was routed and confirmed. It matches ErrNoQueue if the copy was returned, and
+	// redeliver.ErrLeaseLost if the broker has taken the original back.
 	Publish(copy Copy, done func(error))
 
-	// Blocked says whether the broker takes no copies for the moment, and why.
+	// Blocked reports whether the broker currently blocks publishing, and why.
 	Blocked() (reason string, blocked bool)
 
-	// Close gives up what is still unconfirmed and closes the connection, before ctx does.
+	// Close abandons the unconfirmed copies, and closes the connection before ctx is done.
 	Close(ctx context.Context) error
 }
 
-// ErrNoQueue says that a copy came back: its target is not there, or nothing
-// leads to it.
+// ErrNoQueue means that a copy was returned, because its target queue is missing or not bound.
 var ErrNoQueue = errors.New("its queue is missing; deploy the current manifest, or apply the topic")
 
-// ErrUnpublishable says that a copy can never be published, whatever is tried:
-// it is too large, say.
+// ErrUnpublishable means that a copy can never be published, for example because it is too large.
 var ErrUnpublishable = errors.New("the copy cannot be published")
 
 // Delivery is one message as the broker sent it.
@@ -186,7 +182,7 @@ type Delivery struct {
 	// Received is when the client took it off the wire, as far as it can tell.
 	Received time.Time
 
-	// Prev, Next and Held are the session's own: its unsettled deliveries in order, and whether this one is held.
+	// Prev, Next and Held belong to the session. They link its unsettled deliveries in order, and mark the held ones.
 	Prev, Next *Delivery
 	Held       bool
 }
@@ -198,7 +194,7 @@ type Copy struct {
 	// Receipt and Entry are those of the message's delivery.
 	Receipt string
 	Entry   any
-	// Set are headers that are added or replaced, and Unset those that are left out. Set is the publisher's to change and to keep.
+	// Set has the headers to add or replace, and Unset the headers to remove. The publisher may change and keep Set.
 	Set   map[string]any
 	Unset []string
 	// Priority is the copy's priority; nil keeps the message's.
@@ -210,26 +206,24 @@ type Copy struct {
 // Verb is a way of settling a delivery.
 type Verb uint8
 
-// The verbs. They are ways of leaving the consumer's hands; Again,
-// Publish and Renew are carried out by the engine.
+// The verbs. The engine performs Again, Publish and Renew, and the transport performs the others.
 const (
 	_ Verb = iota
 	// VerbAck: the message is done.
 	VerbAck
-	// VerbRequeue gives the message back so that the broker counts it: a retry. RabbitMQ: basic.reject(requeue=true),
-	// which counts on a quorum queue of every version.
+	// VerbRequeue requeues the message so that the broker counts a retry. RabbitMQ: basic.reject(requeue=true), which
+	// counts on a quorum queue of every version.
 	VerbRequeue
-	// VerbHandBack gives the message back as cheaply as the broker can: it was not tried, or is not to be counted.
-	// RabbitMQ: basic.nack(requeue=true), which since 4.3 counts nothing and before it counts like a reject.
+	// VerbHandBack requeues the message uncounted if the broker allows that: it was not tried, or should not count.
+	// RabbitMQ: basic.nack(requeue=true), which is uncounted since 4.3 and counts like a reject before.
 	VerbHandBack
-	// VerbDeadLetter gives up the message: the queue's dead-letter exchange carries it. RabbitMQ:
-	// basic.reject(requeue=false).
+	// VerbDeadLetter rejects the message to the queue's dead-letter exchange. RabbitMQ: basic.reject(requeue=false).
 	VerbDeadLetter
 	// VerbAgain hands the message to a handler of this process again.
 	VerbAgain
 	// VerbPublish publishes a copy and then acknowledges.
 	VerbPublish
-	// VerbRenew ends the session, so that the broker takes everything back in order, and begins another one.
+	// VerbRenew replaces the session, so that the broker requeues all its messages in order.
 	VerbRenew
 )
 
@@ -238,7 +232,7 @@ func (v Verb) String() string {
 	return [...]string{"none", "ack", "requeue", "hand_back", "dead_letter", "again", "publish", "renew"}[v]
 }
 
-// LostError says why a session ended without being asked to.
+// LostError says why a session ended unexpectedly.
 type LostError struct {
 	// Reason tells the cases apart.
 	Reason LostReason
@@ -259,8 +253,8 @@ const (
 	LostConsumerTimeout LostReason = "consumer timeout"
 	// LostQueueDeleted: the queue was deleted.
 	LostQueueDeleted LostReason = "queue deleted"
-	// LostDetached: the subscription had no effect any more, and the broker had not said so: the queue was deleted and made
-	// again in one moment.
+	// LostDetached: the subscription stopped working without notice from the broker, because the queue was deleted and
+	// immediately recreated.
 	LostDetached LostReason = "queue deleted and recreated"
 	// LostAccess: the broker does not let the consumer receive any more.
 	LostAccess LostReason = "access denied"

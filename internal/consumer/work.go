@@ -106,13 +106,13 @@ func (c *Consumer) wasInterrupted(t *task, o redeliver.Outcome) bool {
 		retries && c.handlerCtx.Err() != nil
 }
 
-// handle returns the outcome for a task. The context of a leased one derives from parent.
+// handle returns the outcome for a task. If the session is a [Leaser], the handler's context derives from parent.
 func (c *Consumer) handle(parent context.Context, t *task) redeliver.Outcome {
 	if size := len(t.Message.Body); size > c.cfg.MaxMessageSize {
 		c.counters.oversized.Add(1)
 		return redeliver.Park(&redeliver.SizeError{Size: size, Max: c.cfg.MaxMessageSize})
 	}
-	msg := t.hand()
+	msg := t.handlerMessage()
 	c.counters.handled.Add(1)
 	ctx := t.session.handlerCtx
 	if leaser := t.session.leaser; leaser != nil {
