@@ -28,8 +28,8 @@ var Broker = topology.Broker{
 	},
 }
 
-// capabilities are those of RabbitMQ. A topic's manifest does not know the arguments of its dead-letter and parked
-// queues, and their messages are not requeued to be counted.
+// capabilities returns what RabbitMQ supports for a queue with this role. Dead-letter and parked queues get defaults:
+// the manifest does not know their arguments, and their retries are not counted by requeuing.
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
 	if role != topology.RoleWork {
 		return topology.Capabilities{Routes: true, MaxUnacked: topology.InPlaceBound(topology.DefaultConsumerTimeout)}
@@ -37,13 +37,14 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 	c := topology.Capabilities{Routes: true, MaxUnacked: topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout))}
 	if m.WorkQueue.Type == Quorum {
 		c.Counts = topology.CountsRequeues
-		if c.NativeLimit, _ = m.WorkQueue.Arguments[ArgDeliveryLimit].(int64); c.NativeLimit <= 0 {
+		c.NativeLimit, _ = m.WorkQueue.Arguments[ArgDeliveryLimit].(int64)
+		if c.NativeLimit <= 0 {
 			c.NativeLimit = implicitDeliveryLimit
 		}
 	}
 	_, c.NativeDeadLetter = m.WorkQueue.Arguments[ArgDeadLetterExchange]
 	c.DropsDeadLetters = m.WorkQueue.Arguments[ArgDeadLetterStrategy] != "at-least-once"
-	if m.Convention == topology.Custom { // a policy may set the exchange, and the exchange may lead elsewhere
+	if m.Convention == topology.Custom { // a policy may set the exchange, and the exchange may route elsewhere
 		c.NativeDeadLetter = m.DeadLetter != nil && m.Final == topology.FinalBroker
 	}
 	if m.Retry.Strategy == topology.DeadLetterLoop { // x-death counts, and a rejected message comes back

@@ -15,16 +15,16 @@ type Queue struct {
 	Role topology.Role
 	Name string
 	Type topology.QueueType
-	// Arguments are complete, x-queue-type included, but for what Policy sets.
+	// Arguments are all declared arguments, including x-queue-type. They exclude the settings in Policy.
 	Arguments topology.Arguments
-	// Policy is the queue's own, where its settings are in one ([Queue.ViaPolicy]); nil where its arguments say everything.
+	// Policy is the queue's own policy ([Queue.ViaPolicy]). It is nil if all settings are arguments.
 	Policy *Policy
-	// Delay is how long a hold queue holds; 0 for other roles.
+	// Delay is how long a message waits in a hold queue. It is 0 for other roles.
 	Delay time.Duration
-	// Tier (from 0) and Shard (from 0) place a hold queue in its ladder. Shard is also that of a sequenced topic's work
-	// queue.
+	// Tier and Shard are a hold queue's position in its ladder, both from 0. Shard also numbers the work queues of a
+	// sequenced topic.
 	Tier, Shard int
-	// Custom leaves the settings that the queue does not state to policies.
+	// Custom is true if policies may decide any setting that the queue does not state.
 	Custom bool
 }
 
@@ -33,11 +33,11 @@ type Exchange struct {
 	Name string
 	// Type is direct, or [ExchangeConsistentHash] for the exchange that spreads a sequenced topic over its shards.
 	Type string
-	// Shared: every topic of the vhost uses it, so that it is never deleted.
+	// Shared is true if all topics of the vhost use the exchange. It is then never deleted.
 	Shared bool
 }
 
-// Binding leads messages from an exchange to a queue or another exchange.
+// Binding routes messages from an exchange to a queue or another exchange.
 type Binding struct {
 	Source      string
 	Destination string
@@ -47,27 +47,27 @@ type Binding struct {
 	Arguments       topology.Arguments
 }
 
-// LeadsHome reports whether it is the way back from hold queues under some convention, and so none for publishers.
+// LeadsHome reports whether some convention uses the binding to return messages from hold queues to the work queue.
+// Such a binding is not meant for publishers.
 func (b Binding) LeadsHome() bool {
-	return b.Source != "" && slices.ContainsFunc(topology.Conventions(), func(c topology.Convention) bool { return schemeOf(c).homeExchange == b.Source })
+	return b.Source != "" && slices.ContainsFunc(topology.Conventions(), func(c topology.Convention) bool {
+		return schemeOf(c).returnExchange == b.Source
+	})
 }
 
-// Objects are what must exist on the broker, each kind in creation order.
-// Exchanges are created first, then queues, then bindings; the work queue comes
-// last, after everything that its failed and delayed messages go to.
+// Objects are the exchanges, queues and bindings that must exist on the broker, in creation order. The work queue is
+// the last queue, so that the queues for its failed and delayed messages already exist.
 type Objects struct {
 	Exchanges []Exchange
 	Queues    []Queue
 	Bindings  []Binding
 }
 
-// failureQueueDeliveryLimit keeps a dead letter that is looked at and given back:
-// without a limit of their own 4.x brokers drop it after 20 requeues, and -1
-// drops it after one on 3.10.
+// failureQueueDeliveryLimit lets a dead letter survive being peeked at and requeued. Without an explicit limit,
+// RabbitMQ 4.x drops it after 20 requeues. With -1, RabbitMQ 3.10 drops it after one.
 const failureQueueDeliveryLimit = 1_000_000
 
-// Build computes everything that belongs to the topic, in creation order. It
-// refuses what [Spec.Validate] refuses.
+// Build validates the spec, and computes all objects of the topic in creation order.
 func (s Spec) Build() (Objects, error) {
 	if err := s.Validate(); err != nil {
 		return Objects{}, err
@@ -84,8 +84,8 @@ func (s Spec) Build() (Objects, error) {
 	return s.withExtra(all)
 }
 
-// BuildWorkQueue computes what the topic itself owns: the work queue, the
-// exchanges it needs and its bindings. It refuses what [Spec.Validate] refuses.
+// BuildWorkQueue validates the spec, and computes the objects that the topic resource owns: the work queue, the
+// exchanges that it needs, and its bindings.
 func (s Spec) BuildWorkQueue() (Objects, error) {
 	if err := s.Validate(); err != nil {
 		return Objects{}, err
@@ -108,8 +108,7 @@ func (s Spec) BuildLadder() (Objects, error) {
 	return s.withExtra(s.ladder())
 }
 
-// BuildDeadLetterQueue computes the dead-letter queue, called DeadLetterQueue
-// or, where that is empty, by the convention.
+// BuildDeadLetterQueue computes the dead-letter queue. If DeadLetterQueue is empty, the convention names it.
 func (s Spec) BuildDeadLetterQueue() (Objects, error) {
 	name := s.DeadLetterQueue
 	if name == "" {
@@ -118,8 +117,7 @@ func (s Spec) BuildDeadLetterQueue() (Objects, error) {
 	return s.buildFailureQueue(topology.RoleDeadLetter, name)
 }
 
-// BuildParkedQueue computes the parked queue, called ParkedQueue or, where that
-// is empty, by the convention.
+// BuildParkedQueue computes the parked queue. If ParkedQueue is empty, the convention names it.
 func (s Spec) BuildParkedQueue() (Objects, error) {
 	if err := s.Identity.Validate(); err != nil {
 		return Objects{}, err
@@ -147,7 +145,7 @@ func (s Spec) buildFailureQueue(role topology.Role, name string) (Objects, error
 	return s.withExtra(s.failureQueue(role, name))
 }
 
-// work is the work queue with its dead-letter route and where its messages come from.
+// work returns the work queue with its dead-letter route and its bindings.
 func (s Spec) work() Objects {
 	scheme := schemeOf(s.Convention)
 	args := topology.Arguments{ArgQueueType: string(s.queueType())}
@@ -182,10 +180,10 @@ func (s Spec) work() Objects {
 	} else {
 		out.Queues = []Queue{work}
 	}
-	if scheme.homeExchange != "" {
-		// Expired messages leave their hold queue through this exchange; the binding is their way home.
-		out.addExchange(scheme.exchange(scheme.homeExchange))
-		out.Bindings = append(out.Bindings, bindQueue(scheme.homeExchange, s.WorkQueueName(), s.WorkQueueName()))
+	if scheme.returnExchange != "" {
+		// Expired messages leave their hold queue through this exchange. The binding returns them to the work queue.
+		out.addExchange(scheme.exchange(scheme.returnExchange))
+		out.Bindings = append(out.Bindings, bindQueue(scheme.returnExchange, s.WorkQueueName(), s.WorkQueueName()))
 	}
 	for _, b := range s.bindings() {
 		if !slices.ContainsFunc(out.Bindings, func(have Binding) bool { return have.Key() == b.Key() }) {
@@ -195,8 +193,7 @@ func (s Spec) work() Objects {
 	return out
 }
 
-// bindings are the topic's own, complete, in an order that does not depend on
-// the one they were given in.
+// bindings returns the configured bindings with their destinations filled in, sorted and without duplicates.
 func (s Spec) bindings() []Binding {
 	var out []Binding
 	for _, b := range s.Bindings {
@@ -233,16 +230,16 @@ func (s Spec) ladder() Objects {
 	var out Objects
 	for tier, delay := range s.HoldDelays {
 		for shard := range s.holdShards() {
-			name, home := s.holdQueueName(tier, delay, shard), s.WorkQueueName()
+			name, workQueue := s.holdQueueName(tier, delay, shard), s.WorkQueueName()
 			if s.SequenceShards > 0 {
-				home = s.ShardQueueName(shard)
+				workQueue = s.ShardQueueName(shard)
 			}
 			ttl := s.shardTTL(tier, shard)
 			args := topology.Arguments{
 				ArgQueueType:          string(scheme.holdType),
 				ArgMessageTTL:         ttl,
-				ArgDeadLetterExchange: scheme.homeExchange,
-				ArgDeadLetterKey:      home,
+				ArgDeadLetterExchange: scheme.returnExchange,
+				ArgDeadLetterKey:      workQueue,
 			}
 			if scheme.strict {
 				args[ArgDeadLetterStrategy] = "at-least-once"
@@ -259,14 +256,14 @@ func (s Spec) ladder() Objects {
 			}
 		}
 	}
-	if len(out.Queues) > 0 && scheme.homeExchange != "" {
-		out.addExchange(scheme.exchange(scheme.homeExchange))
+	if len(out.Queues) > 0 && scheme.returnExchange != "" {
+		out.addExchange(scheme.exchange(scheme.returnExchange))
 	}
 	return out
 }
 
 func (s Spec) failureQueue(role topology.Role, name string) Objects {
-	if s.custom() { // only its own resource knows more
+	if s.custom() { // only the queue's own resource knows its type and arguments
 		return Objects{Queues: []Queue{{Role: role, Name: name, Arguments: topology.Arguments{}, Custom: true}}}
 	}
 	scheme := schemeOf(s.Convention)
@@ -317,7 +314,7 @@ func (o *Objects) addExchange(e Exchange) {
 	o.Exchanges = append(o.Exchanges, e)
 }
 
-// withExtra adds the arguments beyond the contract to the queues they are for.
+// withExtra adds [Spec].Extra to the queues of each role.
 func (s Spec) withExtra(o Objects) (Objects, error) {
 	for i, q := range o.Queues {
 		extra, err := s.extra(q.Role)

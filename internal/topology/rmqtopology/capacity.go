@@ -9,25 +9,25 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Unlimited is a limit that a queue does not have.
+// Unlimited is the value of a limit that is not set.
 const Unlimited = math.MaxInt64
 
 // Capacity is how much a queue holds.
 type Capacity struct {
-	// Messages and Bytes bound what is ready in it.
+	// Messages and Bytes limit the ready messages.
 	Messages, Bytes int64
-	// Refuses says that a full queue keeps what it has and takes no more. Any other drops its oldest messages.
+	// Refuses is true if a full queue rejects new messages. Otherwise it drops its oldest messages.
 	Refuses bool
 }
 
 // Boundless is the capacity of a queue without limits.
 func Boundless() Capacity { return Capacity{Messages: Unlimited, Bytes: Unlimited} }
 
-// Capacity is that of the queue under a vhost's policies.
+// Capacity returns the queue's capacity under a vhost's policies.
 func (q Queue) Capacity(policies []Policy) Capacity {
 	settings := q.Settings().Clone()
 	for _, e := range q.Effects(policies, "") {
-		effective, _ := topology.ParseCanonical(map[string]string{e.Key: e.Effective}) // it was written as that
+		effective, _ := topology.ParseCanonical(map[string]string{e.Key: e.Effective}) // always valid canonical JSON
 		maps.Copy(settings, effective)
 	}
 	limit := func(key string) int64 {
@@ -40,21 +40,25 @@ func (q Queue) Capacity(policies []Policy) Capacity {
 	return Capacity{Messages: limit(ArgMaxLength), Bytes: limit(ArgMaxLengthBytes), Refuses: overflow != nil && overflow != "drop-head"}
 }
 
-// PlannedCapacity is what it will be when the queue's own policy among them is written or, where it is to have none, deleted.
+// PlannedCapacity returns the capacity after the apply, which replaces the queue's own policy with q.Policy, or deletes
+// it if q.Policy is nil.
 func (q Queue) PlannedCapacity(policies []Policy) Capacity {
-	return q.Capacity(q.foreign(policies))
+	return q.Capacity(q.withoutOwnPolicy(policies))
 }
 
-// PlannedLimits are the limits of [Queue.PlannedCapacity] that other policies than the queue's own decide.
+// PlannedLimits returns the limits of [Queue.PlannedCapacity] that come from policies other than the queue's own.
 func (q Queue) PlannedLimits(policies []Policy) []Effect {
-	return slices.DeleteFunc(q.Effects(q.foreign(policies), ""), func(e Effect) bool { return e.Key != ArgMaxLength && e.Key != ArgMaxLengthBytes })
+	return slices.DeleteFunc(q.Effects(q.withoutOwnPolicy(policies), ""), func(e Effect) bool {
+		return e.Key != ArgMaxLength && e.Key != ArgMaxLengthBytes
+	})
 }
 
-func (q Queue) foreign(policies []Policy) []Policy {
+func (q Queue) withoutOwnPolicy(policies []Policy) []Policy {
 	return slices.DeleteFunc(slices.Clone(policies), func(p Policy) bool { return p.owner() == q.Name })
 }
 
-// Shortfall says why so many messages of a queue that had the capacity before do not fit into c; "" where they do.
+// Shortfall explains why a queue's messages no longer fit if its capacity changes from before to c. It returns "" if
+// they fit.
 func (c Capacity) Shortfall(before Capacity, messages int64) string {
 	dropsNow := before.Refuses && !c.Refuses // a queue that refuses may hold more than its limit
 	switch short := messages > c.Messages && (c.Messages < before.Messages || dropsNow); {
@@ -69,5 +73,5 @@ func (c Capacity) Shortfall(before Capacity, messages int64) string {
 	}
 }
 
-// Below reports whether any number of messages has a [Capacity.Shortfall]: only then need they be counted.
+// Below reports whether a [Capacity.Shortfall] is possible at all. If not, the caller need not count the messages.
 func (c Capacity) Below(before Capacity) bool { return c.Shortfall(before, Unlimited) != "" }

@@ -111,7 +111,7 @@ func plainDurations(list []topology.Duration) []time.Duration {
 }
 
 // TestContract compares everything that is computed with the golden files:
-// "go test ./internal/topology -run Contract -update" writes them anew, and
+// "go test ./internal/topology/rmqtopology -run Contract -update" writes them anew, and
 // every line that then differs is a change of the contract.
 func TestContract(t *testing.T) {
 	t.Parallel()

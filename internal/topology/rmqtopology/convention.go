@@ -13,34 +13,35 @@ const (
 	Quorum  topology.QueueType = "quorum"
 )
 
-// scheme is what tells one convention from another on RabbitMQ, besides names. A function that is nil means that the
-// convention has no such thing.
+// scheme describes how a convention differs from the others on RabbitMQ, apart from names. A nil function means that
+// the convention lacks that object.
 type scheme struct {
 	retryExchange func(base string) string
 	// onePerAttempt: hold queue n belongs to attempt n.
 	onePerAttempt bool
-	// noLadder says why a ladder is refused; empty where it is not.
+	// noLadder says why a ladder is refused. It is empty if ladders are allowed.
 	noLadder string
 	// sharded: a tier may be split into sub-queues with staggered delays.
 	sharded bool
-	// shardExchange names the exchange that spreads a sequenced topic over its shards, and shard the shards; nil where a
-	// sequenced topic has one work queue.
+	// shardExchange names the exchange that spreads a sequenced topic over its shards, and shard names each shard. Both
+	// are nil if a sequenced topic has one work queue.
 	shardExchange func(base string) string
 	shard         func(base string, i int) string
-	// noSequence says why a sequenced topic is refused; empty where it is not.
+	// noSequence says why a sequenced topic is refused. It is empty if sequenced topics are allowed.
 	noSequence string
 
 	workTypes []topology.QueueType // allowed, the default first
-	// deadExchange is where the work queue dead-letters to; nil where it does not.
+	// deadExchange names the work queue's dead-letter exchange. It is nil if there is none.
 	deadExchange func(base string) string
-	// homeExchange is where an expired message leaves its hold queue; "" is the default exchange.
-	homeExchange string
+	// returnExchange routes expired messages from hold queues back to the work queue. "" is the default exchange.
+	returnExchange string
 	// sharedExchanges belong to every topic of the vhost and are never deleted.
 	sharedExchanges []string
-	// holdRoutedBy and deadRoutedBy name the exchange that hold queues, and dead-letter and parked queues, are bound
-	// to by their own names; nil where they are reached through the default exchange only.
+	// holdRoutedBy names the exchange that hold queues are bound to, with their names as keys. deadRoutedBy does the
+	// same for dead-letter and parked queues. Each is nil if only the default exchange routes to those queues.
 	holdRoutedBy, deadRoutedBy func(base string) string
-	// strict: arguments that keep messages safe where the broker allows them (at-least-once, reject-publish, limits).
+	// strict adds the arguments that prevent message loss, if the broker allows them: at-least-once, reject-publish and
+	// delivery limits.
 	strict bool
 	// holdType and deadType are the types of hold queues and of dead-letter and parked queues. An empty deadType follows the work queue.
 	holdType, deadType topology.QueueType
@@ -82,7 +83,7 @@ var schemes = map[topology.Convention]scheme{
 	topology.AceMQ: {
 		workTypes:       []topology.QueueType{Quorum, Classic},
 		deadExchange:    constant(acemqDeadLetterExchange),
-		homeExchange:    acemqRetryExchange,
+		returnExchange:  acemqRetryExchange,
 		sharedExchanges: []string{acemqRetryExchange, acemqDeadLetterExchange},
 		deadRoutedBy:    constant(acemqDeadLetterExchange),
 		holdType:        Classic,

@@ -66,7 +66,8 @@ func (s Spec) withCustomHolds(refs []HoldRef) (Spec, error) {
 	return s, nil
 }
 
-// customLadder is what a custom topic knows of its hold queues. Their resources know their types and other arguments.
+// customLadder returns a custom topic's hold queues, with only their names and delays. Their own resources know their
+// types and other arguments.
 func (s Spec) customLadder() Objects {
 	var out Objects
 	for tier, ref := range s.customHolds {
@@ -78,7 +79,7 @@ func (s Spec) customLadder() Objects {
 	return out
 }
 
-// validateLoop refuses a dead-letter loop that the topic does not have.
+// validateLoop checks that the topic has the queues and the route that dead_letter_loop needs.
 func (s Spec) validateLoop() error {
 	switch {
 	case !s.custom():
@@ -124,7 +125,8 @@ func RejectTarget(m topology.Manifest) *topology.ManifestTarget {
 	default:
 		return nil
 	}
-	if target.Exchange = exchange; !known {
+	target.Exchange = exchange
+	if !known {
 		target.RoutingKey = target.Name
 	} else if key, fixed := m.WorkQueue.Arguments[ArgDeadLetterKey].(string); fixed {
 		target.RoutingKey = key

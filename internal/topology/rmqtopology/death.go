@@ -7,8 +7,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The keys of a death in x-death, and what the headers x-first-death-* and
-// x-last-death-* end in.
+// The keys of an x-death entry. The headers x-first-death-* and x-last-death-* use them as suffixes.
 const (
 	deathQueue       = "queue"
 	deathReason      = "reason"
@@ -18,11 +17,10 @@ const (
 	deathTime        = "time"
 )
 
-// DeathExpired is the broker's reason for a message whose time to live is over:
-// how every message leaves a hold queue.
+// DeathExpired is the broker's reason for a message whose TTL has expired. Every message leaves a hold queue this way.
 const DeathExpired = "expired"
 
-// History is a message's x-death as it is written, or what a move kept of it.
+// History returns a message's raw x-death entries, or else the entries that were saved when it was moved.
 func History(headers map[string]any) []any {
 	entries, ok := headers[topology.HeaderDeath].([]any)
 	if !ok {
@@ -35,7 +33,7 @@ func History(headers map[string]any) []any {
 type Death struct {
 	// Queue is the queue it left, and Reason why: "rejected", "expired", "maxlen" or "delivery_limit".
 	Queue, Reason string
-	// Exchange and RoutingKeys are what it had been published to that queue with.
+	// Exchange and RoutingKeys are the route by which the message was published to that queue.
 	Exchange    string
 	RoutingKeys []string
 	// Count is how often that happened, and Time when it last did.
@@ -43,11 +41,9 @@ type Death struct {
 	Time  time.Time
 }
 
-// Deaths reads a message's dead-letter history, newest first: x-death, which
-// every version of RabbitMQ writes, or what else says how it died last. The
-// headers x-last-death-* (since 4.0) and x-first-death-* are read where a library
-// that copies messages kept only those. It takes nothing on trust: publishers can
-// send headers of these names with anything in them. Tables are plain maps.
+// Deaths returns a message's dead-letter history, newest first. It reads x-death, which every RabbitMQ version writes.
+// It falls back to x-last-death-* (since 4.0) and x-first-death-*, because some libraries copy only those. It tolerates
+// malformed values, since publishers can forge these headers. Tables must be plain maps.
 func Deaths(headers map[string]any) []Death {
 	var list []Death
 	for _, entry := range History(headers) {
@@ -69,8 +65,7 @@ func Deaths(headers map[string]any) []Death {
 	return nil
 }
 
-// death reads one entry of x-death. One without a count that makes sense
-// happened once.
+// death parses one entry of x-death. A missing or invalid count becomes 1.
 func death(table map[string]any) Death {
 	d := Death{
 		Queue: topology.HeaderText(table[deathQueue]), Reason: topology.HeaderText(table[deathReason]), Exchange: topology.HeaderText(table[deathExchange]),
@@ -103,7 +98,8 @@ func RecordReject(set, headers map[string]any, queue, expiration string, route t
 	})...)
 	for _, key := range []string{deathQueue, deathReason, deathExchange} {
 		first := topology.PrefixFirstDeath + key
-		if set[topology.PrefixLastDeath+key], set[first] = entry[key], headers[first]; set[first] == nil {
+		set[topology.PrefixLastDeath+key], set[first] = entry[key], headers[first]
+		if set[first] == nil {
 			set[first] = entry[key]
 		}
 	}
@@ -112,7 +108,7 @@ func RecordReject(set, headers map[string]any, queue, expiration string, route t
 // Rejections is how often a message was rejected from a queue, according to its x-death.
 func Rejections(headers map[string]any, queue string) int64 {
 	if _, live := headers[topology.HeaderDeath]; !live {
-		return 0 // what a move kept of the history is over
+		return 0 // history that was saved by a move does not count
 	}
 	for _, d := range Deaths(headers) {
 		if d.Queue == queue && d.Reason == "rejected" {
@@ -122,11 +118,10 @@ func Rejections(headers map[string]any, queue string) int64 {
 	return 0
 }
 
-// DeliveryCount is how often RabbitMQ says in a message's headers that it was
-// delivered before; anything that is no number is 0. A message that was not
-// delivered before has the count of an earlier queue, if any: a shovel copies it
-// from a dead letter, and a publisher can forge it. A quorum queue of 4.3
-// keeps that header after a nack, so its own count of all deliveries bounds it.
+// DeliveryCount returns the number of earlier deliveries from a message's headers. A value that is not a number counts
+// as 0. The header is ignored on a first delivery: a shovel may have copied it from a dead letter, or a publisher
+// forged it. A quorum queue of 4.3 keeps such a header after a nack, so there the result is capped by the queue's own
+// count of all deliveries.
 func DeliveryCount(headers map[string]any, redelivered, quorum43 bool) int64 {
 	if !redelivered {
 		return 0

@@ -11,33 +11,33 @@ import (
 )
 
 const (
-	// enoughDeliveries is a delivery limit that looks and replays do not use up.
+	// enoughDeliveries is a delivery limit that peeks and replays do not exhaust.
 	enoughDeliveries = 100_000
 	// limitSince4 is the delivery limit of quorum queues that state none, since RabbitMQ 4.0.
 	limitSince4 = 20
 )
 
-// ErrMayLose says that a queue may drop messages that are taken from it and given back, or that it has no room for.
+// ErrMayLose means that a queue may drop messages when they are requeued, or when it is full.
 var ErrMayLose = errors.New("may lose messages")
 
-// Deliveries is what decides how often a queue delivers a message, as far as it is known.
+// Deliveries has the known settings that decide a queue's delivery limit.
 type Deliveries struct {
 	// VHost, if known, lets the advice be a complete command.
 	VHost string
 	Queue Queue
-	// Policies are those of its vhost, and Policy is the one that the broker says it applies.
+	// Policies are the vhost's policies. Policy names the policy that the broker reports for the queue.
 	Policies []Policy
 	Policy   string
 	// Unstated: the manifest does not state the queue's type, so it counts as a quorum queue.
 	Unstated bool
 }
 
-// DeliveriesOf is what the manifest alone knows.
+// DeliveriesOf returns the settings that the manifest states, without policies.
 func DeliveriesOf(q topology.ManifestQueue) Deliveries {
 	return Deliveries{Queue: Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}, Unstated: q.Type == "" && q.Arguments != nil}
 }
 
-// Limit is the delivery limit on a version of RabbitMQ. 0 is a limit, and before 4.0 a negative one is that too.
+// Limit returns the delivery limit on a RabbitMQ version. 0 is a real limit. Before 4.0, a negative limit acts as 0.
 func (d Deliveries) Limit(version string) (limit int64, limited bool) {
 	if d.Queue.Type != Quorum && !d.Unstated {
 		return 0, false
@@ -59,7 +59,7 @@ func (d Deliveries) Limit(version string) (limit int64, limited bool) {
 	}
 }
 
-// Check is [ErrMayLose] where the limit is so low that giving a message back may drop it.
+// Check returns [ErrMayLose] if the limit is so low that a requeue may drop a message.
 func (d Deliveries) Check(version string) error {
 	limit, limited := d.Limit(version)
 	if !limited || limit >= enoughDeliveries {
@@ -78,7 +78,7 @@ func (d Deliveries) Check(version string) error {
 func (d Deliveries) Setting(key string) any {
 	for _, e := range d.Queue.Effects(d.Policies, d.Policy) {
 		if e.Key == key {
-			effective, _ := topology.ParseCanonical(map[string]string{key: e.Effective}) // it was written as that
+			effective, _ := topology.ParseCanonical(map[string]string{key: e.Effective}) // always valid canonical JSON
 			return effective[key]
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Keys of differences that are no arguments but properties of the queue.
+// Keys of differences in a queue's properties, as opposed to its arguments.
 const (
 	KeyDurable    = "durable"
 	KeyAutoDelete = "auto_delete"
@@ -18,7 +18,7 @@ const (
 // LiveQueue is a queue as a broker reports it.
 type LiveQueue struct {
 	Name string
-	// Type is the type the broker reports; "" where it is not known, and the arguments are believed.
+	// Type is the type that the broker reports. If it is "", the arguments decide.
 	Type                           topology.QueueType
 	Durable, AutoDelete, Exclusive bool
 	Arguments                      topology.Arguments
@@ -87,9 +87,8 @@ func DiffQueue(want Queue, live LiveQueue) []topology.Difference {
 	return diffs
 }
 
-// diffType puts the type that the broker reports in the place of what the
-// arguments say about it: a vhost's default queue type can make a quorum queue
-// without the argument.
+// diffType compares the type that the broker reports, instead of x-queue-type. A vhost's default queue type can create
+// a quorum queue without that argument.
 func diffType(diffs []topology.Difference, want Queue, live LiveQueue) []topology.Difference {
 	if live.Type == "" || want.Type == "" {
 		return diffs
@@ -112,8 +111,7 @@ func diffType(diffs []topology.Difference, want Queue, live LiveQueue) []topolog
 	return diffs
 }
 
-// typeOf is the queue type that an x-queue-type argument stands for: classic
-// where there is none. The argument is in canonical JSON.
+// typeOf returns the queue type for an x-queue-type value in canonical JSON. An absent value means classic.
 func typeOf(argument string) string {
 	if argument == "" {
 		return topology.CanonicalJSON(string(Classic))

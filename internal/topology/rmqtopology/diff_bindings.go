@@ -23,10 +23,8 @@ func (b Binding) Key() string {
 	return topology.CanonicalJSON([]any{b.Source, kind, b.Destination, b.RoutingKey, args})
 }
 
-// DiffBindings compares bindings by value. missing are those of want that are
-// not live, unexpected those that are live and not in want, each in its own
-// order and once. The binding that every queue has to the default exchange is
-// nobody's to add or remove and never unexpected.
+// DiffBindings compares bindings by value. missing are only in want, and unexpected are only in live. Both keep their
+// order and have no duplicates. Bindings to the default exchange are ignored, because they cannot be added or removed.
 func DiffBindings(want, live []Binding) (missing, unexpected []Binding) {
 	return without(want, live), without(live, want)
 }

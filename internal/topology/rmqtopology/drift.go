@@ -7,10 +7,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Drift compares a queue of a manifest with the live one, where the policies of the vhost count like arguments. applies is the
-// name of the policy that the broker says applies to the queue, "" where it does not say.
+// Drift compares a manifest's queue with the live queue. Settings from the vhost's policies count as arguments. applies
+// names the policy that the broker reports for the queue, or is "".
 //
-// It finds nothing to repair in what a plan leaves as it is: see [Queue.leavesOpen].
+// A difference that a Terraform plan would leave alone needs no repair: see [Queue.isUnstated].
 func (q Queue) Drift(c topology.Convention, live LiveQueue, policies []Policy, applies string) (differences []topology.Difference, overriddenBy []Effect) {
 	if q.Type == "" {
 		q.Type = live.Type
@@ -30,14 +30,14 @@ func (q Queue) Drift(c topology.Convention, live LiveQueue, policies []Policy, a
 	asked := q
 	asked.Arguments = q.Arguments.Clone()
 	for i, d := range differences {
-		if topology.Breaking(differences[i:i+1]) && q.leavesOpen(c, d, live) {
+		if topology.Breaking(differences[i:i+1]) && q.isUnstated(c, d, live) {
 			differences[i].Meaning = topology.NotStated
 			if value, ok := live.Arguments[d.Key]; ok {
 				asked.Arguments[d.Key] = value
 			}
 		}
 	}
-	// What a queue's own policy sets beyond the manifest was asked for, or merged into it, by whoever made it.
+	// Extra limits in the queue's own policy are intended: they were configured, or merged from another policy.
 	if own := OwnPolicy(q.Name, policies); own != nil {
 		for _, key := range []string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL} {
 			if limit, ok := own.Definition[PolicyKey(key)]; ok && asked.Arguments[key] == nil {
@@ -51,10 +51,10 @@ func (q Queue) Drift(c topology.Convention, live LiveQueue, policies []Policy, a
 	return differences, overriddenBy
 }
 
-// leavesOpen reports whether the manifest does not say an argument that the queue has. A topic's manifest states all of its work
-// queue. Its other queues have resources of their own, with extra arguments that the topic does not know, and with a type where
-// the convention leaves that open.
-func (q Queue) leavesOpen(c topology.Convention, d topology.Difference, live LiveQueue) bool {
+// isUnstated reports whether a difference concerns an argument that the manifest does not state. A manifest describes
+// its work queue completely. The other queues have their own resources, which may add extra arguments, and may choose
+// the type if the convention allows that.
+func (q Queue) isUnstated(c topology.Convention, d topology.Difference, live LiveQueue) bool {
 	switch {
 	case q.Role == topology.RoleWork:
 		return false

@@ -22,13 +22,13 @@ type Policy struct {
 	Priority int
 	// Operator policies apply in addition to the policies.
 	Operator bool
-	// Definition is what it sets, by the policy's own keys, which are those of arguments without "x-".
+	// Definition has the policy's settings. Its keys are argument names without "x-".
 	Definition topology.Arguments
 
 	compiled Matcher
-	// only is the queue whose own policy it is.
-	only string
-	// assumed: it is taken to match whatever its pattern, which cannot be read, may match.
+	// ownerQueue names the queue if this is a queue's own policy.
+	ownerQueue string
+	// assumed is true if a pattern that cannot be evaluated counts as a match.
 	assumed bool
 }
 
@@ -40,16 +40,17 @@ type Matcher interface {
 // ReadPattern compiles a pattern of a policy.
 type ReadPattern func(pattern string) (Matcher, error)
 
-// goPattern is one that Go reads, which always finds an answer.
+// goPattern is a pattern that Go's regexp accepts. Matching never fails.
 type goPattern struct{ *regexp.Regexp }
 
 func (p goPattern) MatchString(name string) (bool, error) { return p.Regexp.MatchString(name), nil }
 
-// Compiled is the policy with its pattern compiled, for those who ask about many queues. Erlang reads patterns that Go does
-// not, such as "^(?!amq\.)": read, unless it is nil, is asked for those. What that does not read either may match or not.
+// Compiled returns the policy with its pattern compiled, for matching many queues. Erlang accepts patterns that Go does
+// not, such as "^(?!amq\.)". read compiles those, unless it is nil. If that fails too, matches are unknown.
 func (p Policy) Compiled(read ReadPattern) Policy {
-	// There may be as many of a queue's own policies as there are queues: they are compared and not matched.
-	if p.only = p.owner(); p.only != "" {
+	// Every queue may have its own policy, so such policies are compared by name, without a regexp.
+	p.ownerQueue = p.owner()
+	if p.ownerQueue != "" {
 		return p
 	}
 	if pattern, err := regexp.Compile(p.Pattern); err == nil {
@@ -73,8 +74,9 @@ func (p Policy) String() string {
 	return fmt.Sprintf("%s %q%s", kind, p.Name, doubt)
 }
 
-// notApplied are settings that a policy of queues of a type may not have: RabbitMQ then applies nothing of it to them.
-// Measured on 3.10, 4.0 and 4.3; some more are like that on some of these.
+// notApplied lists the settings that each queue type does not support. If a policy has any of them, RabbitMQ ignores
+// the whole policy for queues of that type. Measured on 3.10, 4.0 and 4.3; some of these versions have more such
+// settings.
 var notApplied = map[topology.QueueType][]string{
 	Classic: {ArgDeliveryLimit, ArgDeadLetterStrategy, "x-max-age", "x-initial-cluster-size", "x-stream-max-segment-size-bytes", "x-target-group-size"},
 	Quorum:  {"x-queue-mode", "x-queue-master-locator", "x-ha-mode", "x-max-age", "x-initial-cluster-size", "x-stream-max-segment-size-bytes"},
@@ -83,10 +85,9 @@ var notApplied = map[topology.QueueType][]string{
 	},
 }
 
-// matches reports whether the policy can apply to the queue, and whether that is known: it is not where its pattern
-// cannot be read.
+// matches reports whether the policy can apply to the queue. known is false if its pattern cannot be evaluated.
 func (p Policy) matches(q Queue) (matches, known bool) {
-	if p.only != "" && p.only != q.Name { // first, because every queue of a vhost may have its own policy
+	if p.ownerQueue != "" && p.ownerQueue != q.Name { // first, because every queue of a vhost may have its own policy
 		return false, true
 	}
 	switch p.ApplyTo {
@@ -104,12 +105,12 @@ func (p Policy) matches(q Queue) (matches, known bool) {
 
 // MatchesName reports whether the policy's pattern matches the name of a queue or an exchange, and whether that is known.
 func (p Policy) MatchesName(name string) (matches, known bool) {
-	if p.compiled == nil && p.only == "" {
+	if p.compiled == nil && p.ownerQueue == "" {
 		p = p.Compiled(nil)
 	}
 	switch {
-	case p.only != "":
-		return p.only == name, true
+	case p.ownerQueue != "":
+		return p.ownerQueue == name, true
 	case p.compiled == nil:
 		return p.assumed, false
 	}
@@ -117,15 +118,14 @@ func (p Policy) MatchesName(name string) (matches, known bool) {
 	return found || err != nil && p.assumed, err == nil
 }
 
-// MayMatch reports that nobody but the broker knows whether the policy can apply to the queue.
+// MayMatch reports whether the match is unknown, because only the broker can evaluate the policy's pattern.
 func (p Policy) MayMatch(q Queue) bool {
 	_, known := p.matches(q)
 	return !known
 }
 
-// Policies are the policy and the operator policy that apply to the queue. live is the name of the policy that the
-// broker says applies, "" where it does not say. A policy that may match or not is none of them: see
-// [Queue.PossibleEffects].
+// Policies returns the policy and the operator policy that apply to the queue. live names the policy that the broker
+// reports, or is "". Other policies whose match is unknown are left out: see [Queue.PossibleEffects].
 func (q Queue) Policies(policies []Policy, live string) []Policy {
 	var out []Policy
 	for _, operator := range []bool{false, true} {
@@ -133,8 +133,8 @@ func (q Queue) Policies(policies []Policy, live string) []Policy {
 		for i := range policies {
 			p := &policies[i]
 			matches, _ := p.matches(q)
-			said := live != "" && !operator && p.Name == live
-			if p.Operator == operator && (said || matches) && (best == nil || p.Priority > best.Priority) {
+			reported := live != "" && !operator && p.Name == live
+			if p.Operator == operator && (reported || matches) && (best == nil || p.Priority > best.Priority) {
 				best = p
 			}
 		}
@@ -145,18 +145,18 @@ func (q Queue) Policies(policies []Policy, live string) []Policy {
 	return out
 }
 
-// merging says what applies where the argument of a queue and its policy both say something.
-type merging int
+// precedence says which value applies if both a queue argument and a policy set it.
+type precedence int
 
 const (
-	lowerApplies    merging = iota // the lower of two numbers
-	argumentApplies                // the argument
-	policyApplies                  // the policy
+	lowerApplies    precedence = iota // the lower of two numbers
+	argumentApplies                   // the argument
+	policyApplies                     // the policy
 )
 
-// merged are the keys of policies that matter to the contract. Measured on 3.10, 4.0 and 4.3; where queue types
-// differ, [mergingOf] says how.
-var merged = map[string]merging{
+// precedences has the policy settings that matter to the contract. Measured on 3.10, 4.0 and 4.3. [precedenceOf]
+// handles the differences between queue types.
+var precedences = map[string]precedence{
 	ArgMessageTTL:         lowerApplies,
 	ArgMaxLength:          lowerApplies,
 	ArgMaxLengthBytes:     lowerApplies,
@@ -172,33 +172,34 @@ var merged = map[string]merging{
 	ArgDelayedRetryMax:    policyApplies,
 }
 
-func mergingOf(key string, kind topology.QueueType) (how merging, known bool) {
+func precedenceOf(key string, kind topology.QueueType) (how precedence, known bool) {
 	if key == ArgOverflow && kind == Classic {
 		return argumentApplies, true
 	}
-	how, known = merged[key]
+	how, known = precedences[key]
 	return how, known
 }
 
-// Effect is what policies make of one argument of a queue.
+// Effect describes how policies change one argument of a queue.
 type Effect struct {
 	// Key is the argument's name.
 	Key string
-	// Argument is what the queue's arguments or its own policy say and Effective what applies, in the form of [CanonicalJSON]; "" is nothing.
+	// Argument is the value in the queue's arguments or its own policy, and Effective is the value that applies. Both
+	// are in the form of [topology.CanonicalJSON], and "" means unset.
 	Argument, Effective string
-	// Policy is the one that decides it.
+	// Policy is the policy that sets Effective.
 	Policy Policy
 }
 
-// Effects are the settings that apply otherwise than q says because of a vhost's policies, sorted by key. live is the
-// name of the policy that the broker says applies to the queue, "" where it does not say.
+// Effects returns the settings of q that a vhost's policies change, sorted by key. live names the policy that the
+// broker reports for the queue, or is "".
 func (q Queue) Effects(policies []Policy, live string) []Effect {
 	type setting struct {
 		value any
 		by    Policy
 	}
 	set := map[string]setting{}
-	if q.Policy != nil { // once it is there it applies in the place of all others
+	if q.Policy != nil { // once it is created, the queue's own policy replaces all but operator policies
 		policies = append(slices.DeleteFunc(slices.Clone(policies), func(p Policy) bool { return !p.Operator }), *q.Policy)
 		live = ""
 	}
@@ -206,7 +207,7 @@ func (q Queue) Effects(policies []Policy, live string) []Effect {
 	for _, p := range q.Policies(policies, live) { // an operator policy comes last
 		for key, value := range p.Definition {
 			key = "x-" + key
-			if have, both := set[key]; both && merged[key] == lowerApplies && !lower(value, have.value) {
+			if have, both := set[key]; both && precedences[key] == lowerApplies && !lower(value, have.value) {
 				continue
 			}
 			set[key] = setting{value, p}
@@ -215,7 +216,7 @@ func (q Queue) Effects(policies []Policy, live string) []Effect {
 	var out []Effect
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		s := set[key]
-		how, known := mergingOf(key, q.Type)
+		how, known := precedenceOf(key, q.Type)
 		argument, hasArgument := q.Arguments[key]
 		switch {
 		case !known, q.Type == Classic && ignoredByClassic[key] != "":
@@ -234,15 +235,15 @@ func (q Queue) Effects(policies []Policy, live string) []Effect {
 	return out
 }
 
-// lower reports whether a is a smaller number than b; a number is lower than what is none.
+// lower reports whether a is a smaller number than b. Any number is lower than a value that is not a number.
 func lower(a, b any) bool {
 	x, isNumber := a.(int64)
 	y, isNumberToo := b.(int64)
 	return isNumber && (!isNumberToo || x < y)
 }
 
-// Contradictions are those effects of policies that the contract does not allow for: what happens to messages is not what
-// the queue's arguments say. A consumer timeout is none by itself: see [Spec.CheckConsumerTimeout].
+// Contradictions returns the effects that break the contract: messages are not handled as the queue's arguments say. A
+// consumer timeout is checked separately, by [Spec.CheckConsumerTimeout].
 func (q Queue) Contradictions(effects []Effect) []Effect {
 	var out []Effect
 	for _, e := range effects {
@@ -250,7 +251,7 @@ func (q Queue) Contradictions(effects []Effect) []Effect {
 		case e.Key == ArgConsumerTimeout, q.Custom && e.Argument == "":
 		case e.Argument == "" && q.isSafetyLimit(e, effects):
 		case e.Key == ArgOverflow && e.Argument == "":
-			// To drop is the default, and a queue that refuses what it has no room for loses nothing.
+			// Dropping is already the default, and a full queue that rejects new messages loses nothing.
 		case e.Key == ArgDeadLetterStrategy && e.Argument == "":
 		case e.Key == ArgDeliveryLimit && e.Argument == "" && q.keepsFailures() && isHighLimit(e.Effective):
 			// This is the fix that [Deliveries.Warning] recommends.
@@ -263,7 +264,7 @@ func (q Queue) Contradictions(effects []Effect) []Effect {
 	return out
 }
 
-// generousLimits are the least limits that a queue does not reach while its consumers keep up.
+// generousLimits are the lowest limits that a queue does not reach while its consumers keep up.
 var generousLimits = map[string]int64{ArgMaxLength: 1000, ArgMaxLengthBytes: 1 << 20, ArgMessageTTL: 10 * 60_000}
 
 // isSafetyLimit reports whether an effect is a generous limit, at which the queue rejects or dead-letters messages.

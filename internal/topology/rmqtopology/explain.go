@@ -16,19 +16,19 @@ const (
 	ArgExpires        = "x-expires"
 )
 
-// effect says what a difference in one argument means for messages. In its
-// texts {want} is what the contract wants and {live} what is live.
+// effect explains how a difference in one argument affects messages. In its texts, {want} is the computed value and
+// {live} is the broker's value.
 type effect struct {
 	// changed: both have it with different values; missing: the broker lacks it; added: the contract lacks it.
 	changed, missing, added string
 	// show writes a value for people; nil shows its JSON.
 	show func(canonical string) string
-	// harmless: where the contract does not ask for it, no message fares otherwise for its being there.
+	// harmless is true if adding the argument does not change message handling.
 	harmless bool
 }
 
-// effects holds every argument and property whose meaning is known. The facts
-// are measured ones; where brokers differ, the text says which does what.
+// effects has every argument and property whose meaning is known. The facts were measured. If RabbitMQ versions differ,
+// the text names them.
 var effects = map[string]effect{
 	ArgQueueType: {
 		changed: "this is a {live} queue instead of a {want} queue: it stores, counts and dead-letters messages differently",
@@ -224,7 +224,7 @@ func showMilliseconds(canonical string) string {
 	return topology.FormatDuration(time.Duration(ms) * time.Millisecond)
 }
 
-// showLimit says what a negative limit is on which broker.
+// showLimit shows a delivery limit, and explains a negative limit for each RabbitMQ version.
 func showLimit(canonical string) string {
 	if n, err := strconv.ParseInt(canonical, 10, 64); err == nil && n < 0 {
 		return canonical + " (none on RabbitMQ 4; a single delivery on 3.10)"

@@ -65,7 +65,8 @@ func conventionFailure(headers map[string]any, h topology.Headers) topology.Fail
 	return f
 }
 
-// conventionIsLater compares whole seconds. A replay removes the convention's time, so a failure without one is old.
+// conventionIsLater reports whether the convention's failure is at least as recent as the framework's, in whole
+// seconds. A replay removes the convention's time, so a failure without a time is old.
 func conventionIsLater(own, foreign topology.Failure) bool {
 	return !own.At.IsZero() && own.At.Unix() >= foreign.At.Unix()
 }
@@ -86,8 +87,8 @@ func brokerIsLater(deaths []Death, f topology.Failure) bool {
 	return at == 0 && (!f.KeyKnown || d.Exchange == "" || d.Exchange == f.Exchange)
 }
 
-// brokerOrigin is the newest death that is no expiry. If there are only expiries, a queue that the convention recorded
-// comes first.
+// brokerOrigin returns the origin of the newest x-death entry that is not an expiry. If all entries are expiries, it
+// prefers the queue that the convention recorded.
 func brokerOrigin(deaths []Death, recorded string) topology.Origin {
 	if at := slices.IndexFunc(deaths, Death.failed); at >= 0 {
 		return deaths[at].origin()
@@ -98,15 +99,16 @@ func brokerOrigin(deaths []Death, recorded string) topology.Origin {
 	return deaths[0].origin()
 }
 
-// completeFrom fills in a consumer's origin from a death in the same queue. A consumer that names no queue is taken to
-// be in a dead-letter loop if a delay followed that death.
+// completeFrom fills in the origin of a consumer's failure from an x-death entry of the same queue. If the consumer
+// named no queue and an expiry followed that entry, it assumes a dead-letter loop.
 func (f *Failure) completeFrom(deaths []Death) {
 	at := slices.IndexFunc(deaths, Death.failed)
 	if at < 0 {
 		return
 	}
 	if d := deaths[at]; f.Queue == d.Queue || f.Queue == "" && at > 0 {
-		if f.Queue = d.Queue; len(d.RoutingKeys) > 0 {
+		f.Queue = d.Queue
+		if len(d.RoutingKeys) > 0 {
 			f.Origin = d.origin()
 		}
 	}

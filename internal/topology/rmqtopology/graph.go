@@ -22,14 +22,14 @@ func draw(g *topology.Graph, m topology.Manifest, of []string) {
 		g.Edge(queue, consumer, "")
 	}
 	drawRetries(g, m, work, consumer)
-	drawSetAside(g, m, work, consumer)
+	drawFailureQueues(g, m, work, consumer)
 }
 
 func drawPublishers(g *topology.Graph, m topology.Manifest, work, of []string) {
 	publishers := g.Node("publishers", "", topology.ShapeRound, "client", append(of, permissionDetails(m, topology.AccessPublisher)...)...)
 	entry, direct := work[0], "default exchange"
-	if entryOf(m) != "" {
-		entry = g.Exchange(entryOf(m))
+	if entryExchange(m) != "" {
+		entry = g.Exchange(entryExchange(m))
 		direct = "routing key = the message's key"
 		for _, queue := range work {
 			g.Edge(entry, queue, "by the hash of the routing key")
@@ -53,7 +53,7 @@ func drawPublishers(g *topology.Graph, m topology.Manifest, work, of []string) {
 // drawRetries draws where a retried message waits.
 func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer string) {
 	waits, again := "waits here "+topology.JoinDurations(m.Retry.Delays), "then back to the queue"
-	if m.WorkQueue.Type == Classic || m.Sequence != nil { // counts nothing, or keeps the order: what is retried stays with the consumer
+	if m.WorkQueue.Type == Classic || m.Sequence != nil { // no broker count, or ordered: retries stay in the consumer
 		again = "then handled again"
 	}
 	back := func(label string) {
@@ -85,9 +85,9 @@ func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer
 		source = exchange
 	}
 	for _, q := range m.HoldQueues {
-		home := work[0]
+		workQueue := work[0]
 		if len(work) > 1 && q.Shard < len(work) {
-			home = work[q.Shard]
+			workQueue = work[q.Shard]
 		}
 		hold := g.Node(q.Name, "hold queue "+q.Delay.String(), topology.ShapeQueue, "hold", argumentDetails(q.ManifestQueue, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey)...)
 		switch {
@@ -96,21 +96,21 @@ func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer
 		case publishes:
 			drawRoute(g, source, hold, m.HoldTarget(q), "retry, a copy")
 		case m.Retry.Strategy == topology.DeadLetterLoop:
-			drawRoute(g, home, hold, rejectRoute(m), "retry, rejected, "+budget)
+			drawRoute(g, workQueue, hold, rejectRoute(m), "retry, rejected, "+budget)
 		}
 		after := "after " + q.Delay.String()
 		if through, _ := q.Arguments[ArgDeadLetterExchange].(string); through != "" {
 			exchange := g.Exchange(through)
 			g.Edge(hold, exchange, after)
-			g.Edge(exchange, home, m.WorkQueue.Name)
+			g.Edge(exchange, workQueue, m.WorkQueue.Name)
 		} else {
-			g.Edge(hold, home, after)
+			g.Edge(hold, workQueue, after)
 		}
 	}
 }
 
-// drawSetAside draws where a message goes that is not retried.
-func drawSetAside(g *topology.Graph, m topology.Manifest, work []string, consumer string) {
+// drawFailureQueues draws where a message goes if it is not retried.
+func drawFailureQueues(g *topology.Graph, m topology.Manifest, work []string, consumer string) {
 	switch {
 	case m.DeadLetter == nil && m.Discovery != nil: // its dead letters may go to another work queue
 	case m.DeadLetter == nil:
@@ -152,7 +152,7 @@ func rejectRoute(m topology.Manifest) *topology.ManifestTarget {
 	return &topology.ManifestTarget{Exchange: exchange, RoutingKey: key}
 }
 
-// drawRoute draws the way to a target through its exchange, or straight where that is the default one.
+// drawRoute draws the route to a target through its exchange. The default exchange is drawn as a direct edge.
 func drawRoute(g *topology.Graph, from, to string, target *topology.ManifestTarget, why string) {
 	if target.Exchange == "" {
 		g.Edge(from, to, why)
@@ -163,7 +163,8 @@ func drawRoute(g *topology.Graph, from, to string, target *topology.ManifestTarg
 	g.Edge(exchange, to, target.RoutingKey)
 }
 
-// argumentDetails are the type and the arguments of a queue, one a line, without those that the picture shows anyway.
+// argumentDetails returns one line each for a queue's type and arguments. It omits the arguments in drawn, which the
+// diagram already shows.
 func argumentDetails(q topology.ManifestQueue, drawn ...string) []string {
 	var details []string
 	if q.Type != "" {
@@ -177,7 +178,7 @@ func argumentDetails(q topology.ManifestQueue, drawn ...string) []string {
 	return details
 }
 
-// permissionDetails are the patterns of what a role may do, but for those that allow nothing.
+// permissionDetails returns a role's permission patterns, except those that allow nothing.
 func permissionDetails(m topology.Manifest, role topology.AccessRole) []string {
 	set, err := Permissions(m, role)
 	if err != nil || m.Discovery != nil { // they depend on the retry strategy

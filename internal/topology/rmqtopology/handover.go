@@ -10,19 +10,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// HoldRef is a hold queue as a ladder hands it to its topic.
+// HoldRef describes a hold queue, as the ladder resource passes it to the topic resource.
 type HoldRef struct {
 	// Name is the queue's name.
 	Name string
 	// Delay is how long the queue holds a message.
 	Delay time.Duration
-	// Shard is 0, or the sub-queue's number where a tier is split.
+	// Shard is the sub-queue's number if the tier is split, and otherwise 0.
 	Shard int
-	// Route leads to the hold queue of a custom topic; nil is the default exchange.
+	// Route is the route to a custom topic's hold queue. Nil is the default exchange.
 	Route *topology.ManifestRoute
 }
 
-// HoldRefs are the hold queues of objects, to hand over to a topic.
+// HoldRefs returns the hold queues among the objects, to pass to a topic.
 func (o Objects) HoldRefs() []HoldRef {
 	var refs []HoldRef
 	for _, q := range o.Queues {
@@ -33,11 +33,9 @@ func (o Objects) HoldRefs() []HoldRef {
 	return refs
 }
 
-// WithHoldQueues returns the spec with the ladder that refs describe, in the
-// order in which a ladder hands them over: tier by tier, shard 0 first. Queues
-// that the convention would not give this topic are refused: they are another
-// topic's, and expired messages would go there. The shards of a sequenced
-// topic's ladder are the topic's.
+// WithHoldQueues returns the spec with the ladder that refs describe. refs must be in the ladder's order: tier by tier,
+// shard 0 first. It refuses names that the convention would not give this topic, because such queues would send expired
+// messages to another topic. A sequenced topic's ladder must have the same shards as the topic.
 func (s Spec) WithHoldQueues(refs []HoldRef) (Spec, error) {
 	s.HoldDelays, s.shardDelays, s.JitterShards, s.JitterFactor = nil, nil, 0, 0
 	if s.custom() {
@@ -82,7 +80,7 @@ func (s Spec) WithHoldQueues(refs []HoldRef) (Spec, error) {
 	return s, nil
 }
 
-// shardHint says what else may be wrong with a ladder under a convention whose sequenced topics have shards.
+// shardHint returns extra advice for a ladder error, if the convention shards its sequenced topics.
 func (s Spec) shardHint() string {
 	if schemeOf(s.Convention).shard == nil {
 		return ""
@@ -90,10 +88,8 @@ func (s Spec) shardHint() string {
 	return ", with the same sequence_shards as the topic"
 }
 
-// RecogniseLadder finds the topic's hold queues among queues of a broker, by
-// the names that the convention gives them, where they send messages home to
-// and their x-message-ttl. sequenceShards is the number of shards of a
-// sequenced topic that they belong to, 0 where that is no matter of shards.
+// RecogniseLadder finds the topic's hold queues among a broker's queues, by their names, dead-letter routing keys and
+// x-message-ttl. sequenceShards is the number of shards if they belong to a sharded sequenced topic, and otherwise 0.
 func (id Identity) RecogniseLadder(queues []Queue) (refs []HoldRef, sequenceShards int) {
 	refs = recogniseHolds(queues, id.WorkQueueName(), id.HoldQueueName)
 	if len(refs) > 0 || id.ShardQueueName(0) == "" {
@@ -118,12 +114,14 @@ func (id Identity) RecogniseLadder(queues []Queue) (refs []HoldRef, sequenceShar
 	return refs, sequenceShards
 }
 
-// recogniseHolds finds the hold queues from which messages go home to a queue.
-func recogniseHolds(queues []Queue, home string, name func(tier int, delay time.Duration, shard int) string) []HoldRef {
+// recogniseHolds finds the hold queues that return their messages to workQueue.
+func recogniseHolds(
+	queues []Queue, workQueue string, name func(tier int, delay time.Duration, shard int) string,
+) []HoldRef {
 	byName := map[string]time.Duration{}
 	for _, q := range queues {
 		ttl, ok := q.Arguments[ArgMessageTTL].(int64)
-		if ok && q.Arguments[ArgDeadLetterKey] == home {
+		if ok && q.Arguments[ArgDeadLetterKey] == workQueue {
 			byName[q.Name] = time.Duration(ttl) * time.Millisecond
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Keeping is the queue with the named arguments of the queue that it replaces, and without those of them that the other one
-// lacks. An argument that a broker of this version would refuse stays as it is computed: the other queue is gone by then. So
-// does the dead-letter exchange that a routing key needs.
+// Keeping returns q with the named arguments taken from was, the queue that it replaces. A named argument that was
+// lacks is removed. If this broker version would refuse an old value, the computed value stays, because the old queue
+// is already deleted when q is declared. The computed dead-letter exchange also stays if a routing key needs it.
 func (q Queue) Keeping(names []string, was LiveQueue, version string) Queue {
 	kept := q
 	kept.Arguments = maps.Clone(q.Arguments)

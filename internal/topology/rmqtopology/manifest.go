@@ -5,7 +5,7 @@ import "github.com/redeliver/terraform-provider-redeliver/internal/topology"
 // Name is the manifest's broker kind for RabbitMQ.
 const Name = "rabbitmq"
 
-// Manifest computes the topic's manifest. It refuses what [Spec.Validate] refuses.
+// Manifest validates the spec, and computes the topic's manifest.
 func (s Spec) Manifest() (topology.Manifest, error) {
 	objects, err := s.Build()
 	if err != nil {
@@ -72,8 +72,8 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 	return m, nil
 }
 
-// parkMode says how Park is carried out. Republishing consumers write to the
-// topic's queues anyway, so they park wherever there is a parked queue.
+// parkMode returns how a message is parked. Republishing consumers have write permission anyway, so they always publish
+// to the parked queue if there is one.
 func (s Spec) parkMode() topology.ParkMode {
 	if s.Retry.StrategyOrDefault() == topology.Republish && s.ParkedQueue != "" {
 		return topology.ParkPublish

@@ -6,8 +6,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// ObjectsOf are what must exist on the broker for the manifest to hold, in creation order: the queues with the arguments
-// that it states, and the exchanges and bindings that its convention has for them. A manifest of another broker has none.
+// ObjectsOf returns the objects that a manifest needs on the broker, in creation order: its queues with their stated
+// arguments, and the convention's exchanges and bindings. The result is empty for another broker's manifest.
 func ObjectsOf(m topology.Manifest) Objects {
 	if m.Broker != Name {
 		return Objects{}
@@ -21,14 +21,14 @@ func ObjectsOf(m topology.Manifest) Objects {
 	}{{topology.RoleDeadLetter, m.DeadLetter}, {topology.RoleParked, m.Parked}} {
 		if end.target != nil {
 			out.add(s.failureQueue(end.role, end.target.Name))
-			out.state(end.target.ManifestQueue)
+			out.applyStated(end.target.ManifestQueue)
 		}
 	}
 	for _, hold := range m.HoldQueues {
 		out.Queues = append(out.Queues, Queue{
 			Role: topology.RoleHold, Name: hold.Name, Delay: time.Duration(hold.Delay), Tier: hold.Tier, Shard: hold.Shard, Custom: s.custom(),
 		})
-		out.state(hold.ManifestQueue)
+		out.applyStated(hold.ManifestQueue)
 		if m.RetryExchange != "" {
 			out.addExchange(scheme.exchange(m.RetryExchange))
 			out.Bindings = append(out.Bindings, bindQueue(m.RetryExchange, hold.Name, hold.Name))
@@ -36,13 +36,13 @@ func ObjectsOf(m topology.Manifest) Objects {
 	}
 	out.add(s.work())
 	for _, queue := range m.WorkQueues() {
-		out.state(queue)
+		out.applyStated(queue)
 	}
 	return out
 }
 
-// state gives the queue of this name the type and the arguments that a manifest states.
-func (o *Objects) state(stated topology.ManifestQueue) {
+// applyStated copies the type and arguments of a manifest's queue to the queue with the same name.
+func (o *Objects) applyStated(stated topology.ManifestQueue) {
 	for i := range o.Queues {
 		if o.Queues[i].Name == stated.Name {
 			o.Queues[i].Type, o.Queues[i].Arguments = stated.Type, stated.Arguments
@@ -50,7 +50,7 @@ func (o *Objects) state(stated topology.ManifestQueue) {
 	}
 }
 
-// specOf is what the manifest was computed from, as far as exchanges and bindings depend on it.
+// specOf reconstructs the parts of a manifest's spec that decide its exchanges and bindings.
 func specOf(m topology.Manifest) Spec {
 	s := Spec{
 		Identity:  Identity{Topic: m.Topic, VHost: m.VHost, Convention: m.Convention, ConsumerGroup: m.ConsumerGroup},

@@ -12,27 +12,28 @@ import (
 // MaxNameBytes is the longest name of a queue or exchange on RabbitMQ.
 const MaxNameBytes = 255
 
-// DefaultVHost is the virtual host used where none is named.
+// DefaultVHost is the virtual host that is used if none is named.
 const DefaultVHost = "/"
 
-// Identity is what a topic's names are computed from.
+// Identity has the values from which a topic's names are computed.
 type Identity struct {
 	// Topic is the topic's name, which is also its work queue's name under every convention.
 	Topic string
-	// Convention is the naming scheme; "" is [Redeliver].
+	// Convention is the naming scheme; "" is [topology.Redeliver].
 	Convention topology.Convention
-	// ConsumerGroup is put between the topic's name and what is derived from it; only [Shove] has it.
+	// ConsumerGroup is inserted between the topic's name and the suffix of a derived name. Only [topology.Shove] has
+	// it.
 	ConsumerGroup string
 	// VHost is the virtual host; "" is [DefaultVHost]. It is part of no name.
 	VHost string
 }
 
-// names are what the identity has on every broker.
+// names returns the broker-independent part of the identity.
 func (id Identity) names() topology.Names {
 	return topology.Names{Topic: id.Topic, Convention: id.Convention, ConsumerGroup: id.ConsumerGroup}
 }
 
-// base is what every derived name starts with.
+// base is the prefix of every derived name.
 func (id Identity) base() string { return id.names().Base() }
 
 func (id Identity) vhost() string {
@@ -48,11 +49,11 @@ func (id Identity) WorkQueueName() string { return id.Topic }
 // DeadLetterQueueName is the name the convention gives the topic's dead-letter queue.
 func (id Identity) DeadLetterQueueName() string { return id.names().DeadLetterQueue() }
 
-// ParkedQueueName is the name the convention gives the topic's parked queue; "" where the convention has none.
+// ParkedQueueName is the convention's name for the topic's parked queue, or "" if the convention has none.
 func (id Identity) ParkedQueueName() string { return id.names().ParkedQueue() }
 
-// RetryExchangeName is the exchange of the topic's own that its hold, dead-letter and parked queues are bound to;
-// "" where the convention has none.
+// RetryExchangeName is the topic's own exchange, to which its hold, dead-letter and parked queues are bound. It is ""
+// if the convention has none.
 func (id Identity) RetryExchangeName() string {
 	if exchange := schemeOf(id.Convention).retryExchange; exchange != nil {
 		return exchange(id.base())
@@ -60,7 +61,7 @@ func (id Identity) RetryExchangeName() string {
 	return ""
 }
 
-// HoldQueueName is the name of the hold queue of tier (from 0) with the given delay; shard is 0 where the tier is not split.
+// HoldQueueName names the hold queue of a tier (from 0) with the given delay. shard is 0 if the tier is not split.
 func (id Identity) HoldQueueName(tier int, delay time.Duration, shard int) string {
 	name := id.names().HoldQueue(tier, delay)
 	if name != "" && shard > 0 {
@@ -72,8 +73,8 @@ func (id Identity) HoldQueueName(tier int, delay time.Duration, shard int) strin
 // MigratingQueueName is the queue that holds the work queue's messages while its arguments change.
 func (id Identity) MigratingQueueName() string { return id.Topic + topology.MigratingSuffix }
 
-// Validate refuses names the broker or the convention cannot have. Names that depend on more than the identity (hold
-// queues, a dead-letter queue with a name of its own) are checked where they are computed.
+// Validate refuses names that the broker or the convention does not allow. Names that depend on more than the identity,
+// such as hold queues and a custom dead-letter queue name, are checked when they are computed.
 func (id Identity) Validate() error {
 	convention, err := topology.ParseConvention(string(id.Convention))
 	if err != nil {
@@ -107,8 +108,7 @@ func (id Identity) validateGroup() error {
 	return id.names().ValidateGroup()
 }
 
-// ValidateName refuses what RabbitMQ does not take as the name of a queue or exchange. kind says what is named, for
-// the error.
+// ValidateName refuses a queue or exchange name that RabbitMQ does not accept. kind describes the object in the error.
 func ValidateName(kind, name string) error {
 	if err := validateText(kind, name); err != nil {
 		return err
@@ -122,7 +122,7 @@ func ValidateName(kind, name string) error {
 	return nil
 }
 
-// validateText refuses what cannot be a name, nor a part of one.
+// validateText refuses text that is invalid as a name or as part of a name.
 func validateText(kind, name string) error {
 	switch {
 	case name == "":
@@ -132,7 +132,7 @@ func validateText(kind, name string) error {
 	case strings.ContainsRune(name, 0):
 		return fmt.Errorf("%s %q: the name has a NUL byte in it; remove it", kind, name)
 	case strings.ContainsAny(name, "\r\n"):
-		// Measured on 3.10.8: declaring "a\nb" makes "ab", of which another topic may be the owner.
+		// Measured on 3.10.8: declaring "a\nb" creates "ab", which may belong to another topic.
 		return fmt.Errorf("%s %q: the name contains a line break, which RabbitMQ would silently strip to give %q; remove it",
 			kind, name, strings.NewReplacer("\r", "", "\n", "").Replace(name))
 	case len(name) > MaxNameBytes:
@@ -142,7 +142,7 @@ func validateText(kind, name string) error {
 	return nil
 }
 
-// ValidateVHost refuses what cannot be a virtual host's name.
+// ValidateVHost refuses an invalid virtual host name.
 func ValidateVHost(name string) error {
 	switch {
 	case name == "":
@@ -157,7 +157,7 @@ func ValidateVHost(name string) error {
 	return nil
 }
 
-// validateDerived refuses a topic for a name that is derived from it.
+// validateDerived checks a name that is derived from the topic's name.
 func (id Identity) validateDerived(derived string) error {
 	switch {
 	case strings.HasPrefix(derived, "amq."):
@@ -169,6 +169,6 @@ func (id Identity) validateDerived(derived string) error {
 	return nil
 }
 
-// ForeignFailureQueue reports the topic that name, used by id as its dead-letter or parked queue, looks derived from if that is
-// another topic than id's; "" if name is id's own or nobody's.
+// ForeignFailureQueue returns the other topic from which a dead-letter or parked queue's name seems to be derived. It
+// returns "" if the name is derived from this topic or from no topic.
 func (id Identity) ForeignFailureQueue(name string) string { return id.names().Foreign(name) }

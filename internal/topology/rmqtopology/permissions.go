@@ -9,11 +9,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// defaultExchange is the name by which permissions know the default exchange.
+// defaultExchange is the default exchange's name in permission patterns.
 const defaultExchange = "amq.default"
 
-// Permissions are the least permissions that role needs on the manifest's
-// vhost. Nobody needs configure: infrastructure declares everything.
+// Permissions returns the least permissions that role needs on the manifest's vhost. No role needs configure, because
+// Terraform declares everything.
 func Permissions(m topology.Manifest, role topology.AccessRole) (topology.PermissionSet, error) {
 	if m.Broker != Name {
 		return topology.PermissionSet{}, fmt.Errorf("topic %q is not on RabbitMQ: build_permissions computes RabbitMQ's patterns; for Amazon SQS use build_iam_policy", m.Topic)
@@ -31,8 +31,8 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 			write = append(write, b.Exchange)
 		}
 		if len(m.Bindings) == 0 {
-			write = []string{entryOf(m)}
-			notes = append(notes, fmt.Sprintf("Topic %q has no bindings: publishers reach its %s.", m.Topic, wayTo(m)))
+			write = []string{entryExchange(m)}
+			notes = append(notes, fmt.Sprintf("Topic %q has no bindings: publishers reach its %s.", m.Topic, describeEntry(m)))
 		}
 		if role == topology.AccessDelayedPublisher && len(m.HoldQueues) > 0 && m.Sequence == nil && m.Retry.Strategy != topology.DeadLetterLoop {
 			write = append(write, holdExchanges(m)...)
@@ -41,14 +41,14 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 			}
 		}
 	case topology.AccessOperator:
-		read, write = queueNames(m), []string{entryOf(m)}
+		read, write = queueNames(m), []string{entryExchange(m)}
 		for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 			if target != nil {
 				write = append(write, target.Exchange)
 			}
 		}
 		notes = append(notes,
-			fmt.Sprintf("Replay publishes to the %s.", wayTo(m)),
+			fmt.Sprintf("Replay publishes to the %s.", describeEntry(m)),
 			"Reading a queue can remove messages, as consuming does. Depths and arguments also need the user tag \"management\".")
 	default:
 		return topology.PermissionSet{}, fmt.Errorf("access role %q is not known: use one of %s", role, topology.QuotedList(topology.AccessRoles()))
@@ -60,17 +60,17 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 	return topology.PermissionSet{Configure: exactly(nil), Write: exactly(exchangeNames(write)), Read: exactly(read), Notes: notes}, nil
 }
 
-// entryOf is the exchange through which messages come to the work queue without a binding of the topic's own.
-func entryOf(m topology.Manifest) string {
+// entryExchange returns the exchange that routes to the work queues without any configured binding.
+func entryExchange(m topology.Manifest) string {
 	if m.Sequence != nil {
 		return m.Sequence.Exchange
 	}
 	return ""
 }
 
-// wayTo says in words which queue that is and how it is reached.
-func wayTo(m topology.Manifest) string {
-	if exchange := entryOf(m); exchange != "" {
+// describeEntry describes the work queues and the route to them, for a note.
+func describeEntry(m topology.Manifest) string {
+	if exchange := entryExchange(m); exchange != "" {
 		return fmt.Sprintf("%d shards through the exchange %q, with the ordering key as the routing key", len(m.Sequence.Shards), exchange)
 	}
 	return fmt.Sprintf("work queue %q through the default exchange", m.WorkQueue.Name)
@@ -84,9 +84,8 @@ func workQueueNames(m topology.Manifest) []string {
 	return names
 }
 
-// consumerWrites are the exchanges a consumer publishes to, "" for the default
-// one: nothing unless copies wait in hold queues, or final outcomes or
-// unreadable messages are published.
+// consumerWrites returns the exchanges that a consumer publishes to, with "" for the default exchange. It is empty
+// unless the consumer publishes retries, dead letters or parked messages.
 func consumerWrites(m topology.Manifest) []string {
 	var exchanges []string
 	if m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid {
@@ -101,7 +100,7 @@ func consumerWrites(m topology.Manifest) []string {
 	return exchanges
 }
 
-// holdExchanges lead to the hold queues.
+// holdExchanges returns the exchanges that route to the hold queues.
 func holdExchanges(m topology.Manifest) []string {
 	var exchanges []string
 	for _, q := range m.HoldQueues {
@@ -148,10 +147,9 @@ func exactly(names []string) string {
 	return "^" + strings.Join(sorted, "") + "$"
 }
 
-// escapePattern writes name as a pattern that matches only it, for the PCRE of
-// Erlang's re module (a "$" there also matches before one final newline, which
-// the broker strips from names) and for Go alike. Control characters are
-// written as escapes, so that the pattern stays on one line.
+// escapePattern returns a pattern that matches only name, both in Go and in the PCRE of Erlang's re module. In PCRE,
+// "$" also matches before a final newline, but the broker strips newlines from names. Control characters are escaped,
+// so that the pattern stays on one line.
 func escapePattern(name string) string {
 	var b strings.Builder
 	for _, r := range regexp.QuoteMeta(name) {

@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// A migration asks consumers to requeue their waiting messages with a pulse: it subscribes and cancels PulseConsumers
-// idle consumers in turn. The consumer count is the only signal that needs no permission beyond read on the queue,
-// that other consumers never receive, and that ends with a killed migration.
+// A pulse is a migration's request that consumers requeue their waiting messages. The migration repeatedly subscribes
+// and cancels PulseConsumers idle consumers, so that the queue's consumer count alternates. That count is the only
+// signal that needs just read permission on the queue, is never delivered to other consumers, and stops if the
+// migration is killed.
 //
 // Deployed consumers depend on these values.
 const (
@@ -21,7 +22,7 @@ const (
 	ArgReleases = "x-redeliver-releases"
 )
 
-// A pulse is pulseSteps steps within pulseSamples counts.
+// A pulse is detected if the count changes pulseSteps times within pulseSamples readings.
 const pulseSteps, pulseSamples = 3, 10
 
 // PulseDetector recognizes a pulse in successive consumer counts. The zero value is ready to use.

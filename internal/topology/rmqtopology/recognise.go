@@ -9,32 +9,33 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Recognised is a topic that a broker's queues show, with what belongs to it.
+// Recognised is a topic that was found among a broker's queues.
 type Recognised struct {
 	Identity
-	// WorkQueue: the queue of the topic's own name is there or, where Shards says how many, its shards are.
+	// WorkQueue is true if the work queue exists, or its shards if Shards is above 0.
 	WorkQueue bool
-	// Shards is the number of a sequenced topic's shards, 0 where it has one work queue.
+	// Shards is the number of a sequenced topic's shards, or 0 if the topic has one work queue.
 	Shards int
-	// DeadLetterQueue and ParkedQueue are the names of those that are there; "" where none is.
+	// DeadLetterQueue and ParkedQueue are the names of those queues, or "" if they do not exist.
 	DeadLetterQueue, ParkedQueue string
-	// Ladder: there are hold queues from which messages go home to the topic.
+	// Ladder is true if there are hold queues that return messages to the topic.
 	Ladder bool
 }
 
-// RecogniseTopics finds the topics of a convention among the queues of a vhost, sorted by name. like says the vhost, the
-// convention and the consumer group; its topic is not read. A queue is part of a topic where it has the name that the
-// convention gives it, and a work queue is one where something of the topic's is beside it, or where it dead-letters to a
-// queue as the convention has it: of a queue that stands alone nobody can tell. Conventions that give the same names are told
-// apart by where the work queue dead-letters to.
+// RecogniseTopics finds the topics of a convention among a vhost's queues, sorted by name. like gives the vhost, the
+// convention and the consumer group; its topic is ignored.
+//
+// A queue belongs to a topic if it has the name that the convention derives. A work queue is recognised only if another
+// queue of its topic exists, or if it dead-letters to a queue by the convention's route. A queue on its own gives no
+// evidence. If conventions share names, the work queue's dead-letter route tells them apart.
 func RecogniseTopics(like Identity, queues []Queue) []Recognised {
 	named := make(map[string]Queue, len(queues))
-	homebound := map[string][]Queue{} // hold queues by where messages go home to
+	holdsByTarget := map[string][]Queue{} // hold queues, by the queue that they return messages to
 	topics := map[string]bool{}
 	for _, q := range queues {
 		named[q.Name] = q
-		if home, ok := q.Arguments[ArgDeadLetterKey].(string); ok && q.Arguments[ArgMessageTTL] != nil {
-			homebound[home] = append(homebound[home], q)
+		if workQueue, ok := q.Arguments[ArgDeadLetterKey].(string); ok && q.Arguments[ArgMessageTTL] != nil {
+			holdsByTarget[workQueue] = append(holdsByTarget[workQueue], q)
 		}
 		base, _ := like.Convention.DerivedFrom(q.Name)
 		if base == "" {
@@ -52,7 +53,7 @@ func RecogniseTopics(like Identity, queues []Queue) []Recognised {
 		if id.Validate() != nil {
 			continue
 		}
-		if found := id.recognise(named, homebound); found.isTopic() {
+		if found := id.recognise(named, holdsByTarget); found.isTopic() {
 			out = append(out, found)
 		}
 	}
@@ -61,17 +62,17 @@ func RecogniseTopics(like Identity, queues []Queue) []Recognised {
 
 func (r Recognised) isTopic() bool { return r.DeadLetterQueue != "" || r.ParkedQueue != "" || r.Ladder }
 
-// recognise finds what belongs to a topic.
-func (id Identity) recognise(named map[string]Queue, homebound map[string][]Queue) Recognised {
+// recognise finds the queues of one topic.
+func (id Identity) recognise(named map[string]Queue, holdsByTarget map[string][]Queue) Recognised {
 	r := Recognised{Identity: id}
 	exists := func(name string) bool { _, ok := named[name]; return ok && name != "" }
 	work := id.WorkQueueName()
 	for r.Shards < MaxSequenceShards && !exists(work) && exists(id.ShardQueueName(r.Shards)) {
 		r.Shards++
 	}
-	holds := homebound[work]
+	holds := holdsByTarget[work]
 	for shard := range r.Shards {
-		holds = append(holds, homebound[id.ShardQueueName(shard)]...)
+		holds = append(holds, holdsByTarget[id.ShardQueueName(shard)]...)
 	}
 	r.WorkQueue = r.Shards > 0 || exists(work)
 	refs, _ := id.RecogniseLadder(holds)
@@ -82,8 +83,8 @@ func (id Identity) recognise(named map[string]Queue, homebound map[string][]Queu
 	if r.Shards > 0 {
 		work = id.ShardQueueName(0)
 	}
-	if !id.routesFrom(named[work]) {
-		return Recognised{Identity: id} // another convention's, which gives the same names
+	if !id.fitsWorkQueue(named[work]) {
+		return Recognised{Identity: id} // it belongs to another convention with the same names
 	}
 	if name, _ := named[work].Arguments[ArgDeadLetterKey].(string); r.WorkQueue && exists(name) {
 		r.DeadLetterQueue = name
@@ -93,9 +94,9 @@ func (id Identity) recognise(named map[string]Queue, homebound map[string][]Queu
 	return r
 }
 
-// routesFrom reports whether a work queue is of a type that the convention has, and dead-letters as it has it, or nowhere. A
-// hold queue, which has a time to live, is no work queue.
-func (id Identity) routesFrom(work Queue) bool {
+// fitsWorkQueue reports whether a queue can be the convention's work queue. It must have an allowed type, and either
+// the convention's dead-letter exchange or none. A queue that dead-letters and has a TTL is a hold queue instead.
+func (id Identity) fitsWorkQueue(work Queue) bool {
 	if kind, typed := work.Arguments[ArgQueueType].(string); typed && !slices.Contains(QueueTypes(id.Convention), topology.QueueType(kind)) {
 		return false
 	}
@@ -107,9 +108,8 @@ func (id Identity) routesFrom(work Queue) bool {
 	return route != nil && exchange == route(id.base()) && work.Arguments[ArgMessageTTL] == nil
 }
 
-// Unrecognised are the names of a topic's hold queues that are not among refs, what [Identity.RecogniseLadder] found:
-// queues of names that the convention gives hold queues, from which messages go home to the topic. They are those behind a
-// gap where the convention numbers its hold queues.
+// Unrecognised returns the topic's hold queues that are missing from refs, the result of [Identity.RecogniseLadder].
+// They have the convention's names and return messages to the topic, but follow a gap in the convention's numbering.
 func (id Identity) Unrecognised(queues []Queue, refs []HoldRef) []string {
 	var out []string
 	for _, q := range queues {
@@ -123,9 +123,9 @@ func (id Identity) Unrecognised(queues []Queue, refs []HoldRef) []string {
 	return out
 }
 
-// GuessIdentity says whose queue this is, and under which convention, for those who know nothing but its name and
-// arguments: the convention that has a queue of this name in this role, and of those the one whose contract the arguments
-// differ least from. ok is false where no convention has one of its type and dead-letter exchange.
+// GuessIdentity guesses a queue's topic and convention from only its name and arguments. Among the conventions that
+// give this name to a queue of this role, it chooses the one with the closest arguments. ok is false if no convention
+// matches the queue's type and dead-letter exchange.
 func GuessIdentity(role topology.Role, vhost, name string, arguments topology.Arguments) (id Identity, ok bool) {
 	least := 0
 	for _, convention := range topology.Conventions() {
@@ -133,32 +133,33 @@ func GuessIdentity(role topology.Role, vhost, name string, arguments topology.Ar
 		if role != topology.RoleWork {
 			candidate.Topic, _ = convention.DerivedFrom(name)
 		}
-		want, err := candidate.guessed(role, arguments)
+		want, err := candidate.expectedQueue(role, arguments)
 		if err != nil || want.Name != name {
 			continue
 		}
-		far := 0
+		distance := 0
 		for _, d := range DiffQueue(want, LiveQueue{Name: name, Durable: true, Arguments: arguments}) {
 			switch {
 			case d.Meaning == topology.EqualInEffect:
 			case d.Key == ArgDeadLetterExchange, d.Key == ArgQueueType:
-				far += 100 // what tells conventions apart; people add and leave out limits
+				distance += 100 // these tell conventions apart, whereas users add and remove limits
 			default:
-				far++
+				distance++
 			}
 		}
 		if key, routed := arguments[ArgDeadLetterKey]; routed && role == topology.RoleWork && key != candidate.DeadLetterQueueName() {
-			far += 10 // a dead-letter queue may have a name of its own, but the convention's is likelier
+			distance += 10 // a custom dead-letter queue name is possible, but less likely
 		}
-		if !ok || far < least {
-			id, least, ok = candidate, far, true
+		if !ok || distance < least {
+			id, least, ok = candidate, distance, true
 		}
 	}
 	return id, ok && least < 100
 }
 
-// guessed is the queue that the topic has in this role, taken to be what its arguments say where the contract leaves it open.
-func (id Identity) guessed(role topology.Role, arguments topology.Arguments) (Queue, error) {
+// expectedQueue computes the topic's queue for a role. It takes the settings that the convention leaves open from
+// arguments.
+func (id Identity) expectedQueue(role topology.Role, arguments topology.Arguments) (Queue, error) {
 	kind, _ := arguments[ArgQueueType].(string)
 	s := Spec{Identity: id}
 	if slices.Contains(QueueTypes(id.Convention), topology.QueueType(kind)) {

@@ -17,7 +17,7 @@ const maxDelay = 366 * 24 * time.Hour
 // goes to a hold queue instead. [Permissions] grants the same exchanges.
 func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
 	r := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: m.WorkQueue.Name}
-	if exchange := entryOf(*m); exchange != "" {
+	if exchange := entryExchange(*m); exchange != "" {
 		if len(m.Bindings) > 0 && p.RoutingKey != "" && p.RoutingKey != p.OrderingKey {
 			return r, fmt.Errorf("%w: RoutingKey %q differs from OrderingKey %q, and the routing key selects the shard; leave RoutingKey empty",
 				topology.ErrInvalidMessage, p.RoutingKey, p.OrderingKey)

@@ -19,11 +19,11 @@ const (
 	ConsistentHashPlugin   = "rabbitmq_consistent_hash_exchange"
 )
 
-// shardWeight is the key that a shard is bound with: how many of the hash
-// ring's buckets it gets. All shards get the same.
+// shardWeight is a shard's binding key, which is its number of buckets in the hash ring. All shards weigh the same.
 const shardWeight = "1"
 
-// SequenceExchangeName is the exchange that spreads a sequenced topic over its shards; "" where the convention has none.
+// SequenceExchangeName is the exchange that spreads a sequenced topic over its shards, or "" if the convention has
+// none.
 func (id Identity) SequenceExchangeName() string {
 	if exchange := schemeOf(id.Convention).shardExchange; exchange != nil {
 		return exchange(id.base())
@@ -31,8 +31,8 @@ func (id Identity) SequenceExchangeName() string {
 	return ""
 }
 
-// ShardQueueName is the name of a sequenced topic's shard, from 0; "" where the convention has none. Shards are the
-// topic's work queues, and no more than the one work queue of other topics do they carry the consumer group.
+// ShardQueueName names a sequenced topic's shard (from 0). It is "" if the convention has no shards. Shards are work
+// queues, so their names do not include the consumer group.
 func (id Identity) ShardQueueName(shard int) string {
 	if name := schemeOf(id.Convention).shard; name != nil {
 		return name(id.Topic, shard)
@@ -40,13 +40,13 @@ func (id Identity) ShardQueueName(shard int) string {
 	return ""
 }
 
-// shardHoldQueueName is the name of the hold queue of a tier from which messages go home to a shard.
+// shardHoldQueueName names a tier's hold queue that returns messages to the given shard.
 func (id Identity) shardHoldQueueName(tier int, delay time.Duration, shard int) string {
 	return id.names().HoldQueueOf(schemeOf(id.Convention).shard(id.base(), shard), tier, delay)
 }
 
-// validateSequence refuses what would break the order of a key's messages. The number of shards is checked with the
-// ladder, which has one too.
+// validateSequence refuses settings that would break the order of a key's messages. [Spec.ValidateLadder] checks the
+// number of shards, because a ladder has shards too.
 func (s Spec) validateSequence() error {
 	scheme := schemeOf(s.Convention)
 	switch strategy := s.Retry.StrategyOrDefault(); {
@@ -107,7 +107,7 @@ func (s Spec) shards(work Queue) Objects {
 	return out
 }
 
-// RecogniseShards counts the shards of a sequenced topic that a broker has, from 0 on without a gap.
+// RecogniseShards counts a sequenced topic's shards among a broker's queues, from shard 0 up to the first gap.
 func (id Identity) RecogniseShards(queues []Queue) int {
 	if id.ShardQueueName(0) == "" {
 		return 0

@@ -9,22 +9,22 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// SettingsVia says what carries those settings of a queue that a policy can set too.
+// SettingsVia says whether a queue gets its settings from arguments or from a policy, if both can set them.
 type SettingsVia string
 
-// The ways of settings.
+// The values of SettingsVia.
 const (
-	// ViaArguments: the arguments that the queue is declared with, which no broker can change.
+	// ViaArguments declares the settings as queue arguments, which cannot be changed later.
 	ViaArguments SettingsVia = "arguments"
-	// ViaPolicy: a policy of the queue's own, which can be changed while messages are in the queue.
+	// ViaPolicy puts them in the queue's own policy, which can be changed while the queue has messages.
 	ViaPolicy SettingsVia = "policy"
 )
 
-// SettingsVias lists every way, the default first.
+// SettingsVias lists all values, the default first.
 func SettingsVias() []SettingsVia { return []SettingsVia{ViaArguments, ViaPolicy} }
 
-// DefaultSettingsVia is the way of a work queue with this strategy where none is said: delays of the broker are tuned
-// while the topic is in use, and as arguments they could not be.
+// DefaultSettingsVia returns the default for a work queue with this strategy. broker_delayed uses a policy, because its
+// delays are tuned while the topic is in use, and arguments cannot be changed.
 func DefaultSettingsVia(strategy topology.Strategy) SettingsVia {
 	if strategy == topology.BrokerDelayed {
 		return ViaPolicy
@@ -32,14 +32,14 @@ func DefaultSettingsVia(strategy topology.Strategy) SettingsVia {
 	return ViaArguments
 }
 
-// Whoever sees a queue's own policy on the broker is to know whose it is, and it is to win against policies for many
-// queues, whose priorities are small numbers.
+// The prefix shows operators who manages a queue's own policy. The priority outranks policies for many queues, whose
+// priorities are usually small.
 const (
 	ownPolicyPrefix   = "redeliver:"
 	ownPolicyPriority = 1000
 )
 
-// The properties of a policy beside its settings, as [Policy.Canonical] calls them.
+// The keys that [Policy.Canonical] uses for a policy's properties, as opposed to its settings.
 const (
 	policyName     = "name"
 	policyPattern  = "pattern"
@@ -47,19 +47,19 @@ const (
 	policyPriority = "priority"
 )
 
-// OwnPolicyName is the name of the policy that sets the settings of one queue and of no other.
+// OwnPolicyName names a queue's own policy, which matches only that queue.
 func OwnPolicyName(queue string) string { return ownPolicyPrefix + queue }
 
-// policyCanSet reports whether a policy can set what an argument says of a queue of this type. Every broker that carries out
-// the argument lets a policy set it as well, consumer-timeout (not on 3.10) and delayed-retry-* (since 4.3) included, so
-// that the version makes no difference here: measured on 3.10, 4.0 and 4.3, of which older ones refuse a policy with a
-// setting that they do not know.
+// policyCanSet reports whether a policy can replace an argument on a queue of this type. The version does not matter:
+// every broker that supports the argument also accepts it in a policy, including consumer-timeout (not on 3.10) and
+// delayed-retry-* (since 4.3). Measured on 3.10, 4.0 and 4.3. The older versions refuse a policy with an unknown
+// setting.
 func policyCanSet(key string, kind topology.QueueType) bool {
-	_, known := merged[key]
+	_, known := precedences[key]
 	return known && !slices.Contains(notApplied[kind], key)
 }
 
-// ViaPolicy are the objects with queues whose settings a policy of their own has.
+// ViaPolicy returns the objects with [Queue.ViaPolicy] applied to every queue.
 func (o Objects) ViaPolicy() Objects {
 	queues := make([]Queue, len(o.Queues))
 	for i, q := range o.Queues {
@@ -69,8 +69,8 @@ func (o Objects) ViaPolicy() Objects {
 	return o
 }
 
-// ViaPolicy is the queue with what a policy can set in a policy that matches it alone, and with the arguments that none
-// can. A queue that has nothing of the kind needs no policy.
+// ViaPolicy returns the queue with its settings moved into a policy that matches only this queue. Settings that a
+// policy cannot set stay arguments. If no setting can move, the queue gets no policy.
 func (q Queue) ViaPolicy() Queue {
 	all := q.Settings()
 	definition := topology.Arguments{}
@@ -88,8 +88,7 @@ func (q Queue) ViaPolicy() Queue {
 	return q
 }
 
-// Settings are all that the contract has apply to the queue, in the form of arguments: its arguments, and what its own
-// policy sets.
+// Settings returns the queue's arguments together with the settings of its own policy, by argument name.
 func (q Queue) Settings() topology.Arguments {
 	if q.Policy == nil {
 		return q.Arguments
@@ -97,7 +96,7 @@ func (q Queue) Settings() topology.Arguments {
 	return q.Policy.Over(q.Arguments)
 }
 
-// Over are arguments together with what the policy sets beside them, in the form of arguments.
+// Over merges the policy's settings with arguments, by argument name. An argument wins if both have the key.
 func (p Policy) Over(arguments topology.Arguments) topology.Arguments {
 	out := make(topology.Arguments, len(arguments)+len(p.Definition))
 	for key, value := range p.Definition {
@@ -107,7 +106,7 @@ func (p Policy) Over(arguments topology.Arguments) topology.Arguments {
 	return out
 }
 
-// owner is the queue whose own policy it is; "" where it is no queue's.
+// owner returns the queue's name if p is a queue's own policy, and otherwise "".
 func (p Policy) owner() string {
 	queue, own := strings.CutPrefix(p.Name, ownPolicyPrefix)
 	if !own || p.Operator || p.Pattern != exactly([]string{queue}) {
@@ -116,7 +115,7 @@ func (p Policy) owner() string {
 	return queue
 }
 
-// OwnPolicy is the queue's own policy among those of a vhost, whatever it says by now; nil where there is none.
+// OwnPolicy finds a queue's own policy by name, even if it was edited. It returns nil if there is none.
 func OwnPolicy(queue string, policies []Policy) *Policy {
 	name := OwnPolicyName(queue)
 	for i := range policies {
@@ -138,8 +137,8 @@ func OwnPolicies(policies []Policy) map[string]Policy {
 	return out
 }
 
-// Others are the policies beside the queue's own that match it or may, operator policies aside: the one that would apply
-// comes first. live is the name of the policy that the broker says applies, "" where it does not say.
+// Others returns the policies that match the queue or may match it, highest priority first. It omits operator policies
+// and the queue's own policy. live names the policy that the broker reports, or is "".
 func (q Queue) Others(policies []Policy, live string) []Policy {
 	var out []Policy
 	for _, p := range policies {
@@ -154,8 +153,9 @@ func (q Queue) Others(policies []Policy, live string) []Policy {
 	return out
 }
 
-// Merge has the queue's own policy copy what the first of others sets, because it applies alone, and come before all of
-// them. What the contract sets stays as it is: kept are the keys in which the other one differs.
+// Merge copies the settings of others[0] into the queue's own policy, because only one policy applies to a queue. It
+// also raises the priority above all others. The computed settings win, and kept lists those that conflict with
+// others[0].
 func (q Queue) Merge(others []Policy) (merged Queue, kept []topology.Difference, err error) {
 	if q.Policy == nil || len(others) == 0 {
 		return q, nil, nil
@@ -185,8 +185,8 @@ func (q Queue) Merge(others []Policy) (merged Queue, kept []topology.Difference,
 	return q, kept, nil
 }
 
-// Canonical returns the policy's properties and settings in the form of [CanonicalJSON], by key: name, pattern, apply-to,
-// priority, and its settings under their own names, of which none is called like that.
+// Canonical returns the policy as a map of [topology.CanonicalJSON] values. The keys are name, pattern, apply-to,
+// priority, and the names of the settings, which never collide with those four.
 func (p Policy) Canonical() map[string]string {
 	out := p.Definition.Canonical()
 	out[policyName], out[policyPattern] = topology.CanonicalJSON(p.Name), topology.CanonicalJSON(p.Pattern)
@@ -194,7 +194,7 @@ func (p Policy) Canonical() map[string]string {
 	return out
 }
 
-// ParsePolicy reads what [Policy.Canonical] wrote; the zero policy where there is nothing.
+// ParsePolicy is the inverse of [Policy.Canonical]. An empty map gives the zero policy.
 func ParsePolicy(shown map[string]string) (Policy, error) {
 	all, err := topology.ParseCanonical(shown)
 	if err != nil || len(all) == 0 {
@@ -212,8 +212,8 @@ func ParsePolicy(shown map[string]string) (Policy, error) {
 	return p, nil
 }
 
-// DiffPolicy compares a queue's own policy with what a broker has of it, in the form of [Policy.Canonical], and returns
-// what differs, sorted by key. Either may be nil, which is none.
+// DiffPolicy compares a queue's own policy with the live policy, which is in the form of [Policy.Canonical]. It returns
+// the differences, sorted by key. Nil on either side means no policy.
 func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
 	wanted := map[string]string{}
 	if want != nil {
@@ -228,7 +228,7 @@ func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
 		switch key {
 		case policyName, policyPattern, policyApplyTo, policyPriority:
 			if d.Want == "" || d.Live == "" {
-				continue // the policy as a whole is missing, or is one too many: its settings say what that means
+				continue // the whole policy is missing or unexpected, and its settings explain the effect
 			}
 			d.Explanation = propertyMeaning[key]
 		default:
@@ -239,7 +239,7 @@ func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
 	return out
 }
 
-// DelayChanges reports whether among the differences of a policy is that of how long messages wait.
+// DelayChanges reports whether a policy's differences include a changed message-ttl.
 func DelayChanges(differences []topology.Difference) bool {
 	return slices.ContainsFunc(differences, func(d topology.Difference) bool { return "x-"+d.Key == ArgMessageTTL && d.Want != "" && d.Live != "" })
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// shardTTL is the delay in milliseconds of a tier's shard, computed or as a ladder handed it over.
+// shardTTL is the delay of a tier's shard in milliseconds. It is computed, unless the ladder has supplied it.
 func (s Spec) shardTTL(tier, shard int) int64 {
 	if s.SequenceShards > 0 {
 		return s.HoldDelays[tier].Milliseconds()
@@ -27,14 +27,14 @@ func shardTTL(delay time.Duration, shard, shards int, factor float64) int64 {
 	}
 	multiplier := 1 + factor
 	if shards > 2 {
-		// The conversion keeps processors that can from fusing the product and the sum, which would round otherwise.
+		// The conversion prevents a fused multiply-add, which would round differently on some processors.
 		multiplier = 1 + float64(factor*(-1+2*float64(shard-1)/float64(shards-2)))
 	}
 	return max(1, int64(math.Floor(float64(ms)*multiplier)))
 }
 
-// JitterFactorOf is the factor that the delays of a ladder's shards come from, to four decimals; 0 where no tier is
-// split. It is above 0 and below 1, as a factor has to be, even where the delays come from none.
+// JitterFactorOf infers the jitter factor from the delays of a ladder's shards, to four decimals. It is 0 if no tier is
+// split. Otherwise it is a valid factor, above 0 and below 1, even if no valid factor produces these delays.
 func JitterFactorOf(refs []HoldRef) float64 {
 	var tier time.Duration
 	spread, longest := 0.0, time.Duration(0)

@@ -10,13 +10,13 @@ import (
 // states none; 3.10 gives none.
 const implicitDeliveryLimit = 20
 
-// Spec is what can be asked for: one topic with everything that belongs to it.
-// A resource that owns a part of it fills in what it knows.
+// Spec is the configuration of one topic and all its queues. A resource that owns only a part of the topic fills in the
+// fields that it knows.
 type Spec struct {
 	Identity
 	// QueueType is the work queue's type; "" is the convention's default.
 	QueueType topology.QueueType
-	// DeadLetterQueue is the dead-letter queue's name; "" is none. A name of its own need not be the derived one.
+	// DeadLetterQueue is the dead-letter queue's name, or "" for none. It may differ from the convention's name.
 	DeadLetterQueue string
 	// ParkedQueue is the parked queue's name; "" is none.
 	ParkedQueue string
@@ -28,32 +28,32 @@ type Spec struct {
 	JitterShards int
 	// JitterFactor is how far the delays of shards spread, from 0 to below 1.
 	JitterFactor float64
-	// shardDelays are the delays of every tier's shards where a ladder handed them over; nil where they are computed.
+	// shardDelays are the delays of each tier's shards, as the ladder supplied them. If it is nil, they are computed.
 	shardDelays [][]time.Duration
 	// customHolds are the hold queues of a custom topic, one for each of HoldDelays.
 	customHolds []HoldRef
-	// DeliveryLimit is the work queue's x-delivery-limit; 0 lets the convention say.
+	// DeliveryLimit is the work queue's x-delivery-limit. 0 uses the convention's default.
 	DeliveryLimit int
-	// MaxPriority is the work queue's x-max-priority; nil lets the convention say, 0 leaves it out.
+	// MaxPriority is the work queue's x-max-priority. Nil uses the convention's default, and 0 omits the argument.
 	MaxPriority *int
 	// Retry is the retry policy.
 	Retry topology.RetryPolicy
 	// Sequenced keeps messages of one key in order: one consumer at a time receives them, also while they are retried.
 	Sequenced bool
-	// SequenceShards is the number of queues that a sequenced topic is spread over by the hash of the routing key; 0 is
-	// none, which leaves it to the one work queue. [Shove] has them and needs them.
+	// SequenceShards is the number of queues that a sequenced topic is spread over, by the hash of the routing key. 0
+	// means a single work queue. [topology.Shove] requires shards.
 	SequenceShards int
-	// Park says how Park is carried out where messages settle in place; "" is [ParkReject]. [Republish] publishes to the
-	// parked queue wherever there is one.
+	// Park says how a message is parked if retries wait in place. "" is [topology.ParkReject]. [topology.Republish]
+	// always publishes to the parked queue if there is one.
 	Park topology.ParkMode
 	// DeadLetterVia says how a message that failed permanently reaches the dead-letter queue; "" leaves it to the
 	// strategy and the convention.
 	DeadLetterVia DeadLetterVia
-	// Bindings are the topic's own: where its messages come from. Destination and its type are filled in, which with
-	// shards are those of the exchange that spreads messages over them; order and repetitions do not matter.
+	// Bindings route messages to the topic. Their destination is filled in: the work queue, or the hash exchange if
+	// there are shards. Order and duplicates do not matter.
 	Bindings []Binding
-	// Extra are arguments beyond the contract, by the role of the queues they are for. They cannot replace the
-	// contract's, and hold no nulls, which the management API refuses.
+	// Extra has additional arguments for the queues of each role. They cannot replace computed arguments. They cannot
+	// contain nulls, which the management API refuses.
 	Extra map[topology.Role]topology.Arguments
 }
 

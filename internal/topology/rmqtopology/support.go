@@ -9,17 +9,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// support says which queues of which brokers carry out an argument.
+// support says which queue types and RabbitMQ versions support an argument.
 type support struct {
-	// types are the queue types that do; empty is both.
+	// types are the queue types that support it. Empty means classic and quorum.
 	types []topology.QueueType
-	// since is the first series that does; "" is every one that is supported.
+	// since is the first release series that supports it. "" means every supported version.
 	since string
-	// typesSince narrows types from a series on.
+	// typesSince replaces types from the given release series on.
 	typesSince map[string][]topology.QueueType
-	// fits tells the values that the rule is about; nil is all.
+	// fits selects the values that the rule applies to. Nil selects all.
 	fits func(value any) bool
-	// otherwise is what happens elsewhere.
+	// otherwise describes what happens without support.
 	otherwise string
 }
 
@@ -28,8 +28,8 @@ const (
 	brokerIgnores = "the broker ignores it"
 )
 
-// supported is what is known about arguments that not every broker and queue type carries out: measured on 3.10.8,
-// 4.0.5 and 4.3.6, by what the management API answers and what messages do.
+// supported has the rules for arguments that only some versions or queue types support. They were measured on 3.10.8,
+// 4.0.5 and 4.3.6, from management API responses and message behaviour.
 var supported = map[string][]support{
 	ArgDelayedRetryType: delayedRetry,
 	ArgDelayedRetryMin:  delayedRetry,
@@ -69,8 +69,7 @@ func negative(value any) bool {
 	return ok && n < 0
 }
 
-// CheckArguments refuses arguments that a broker of this version would refuse, or take and not carry out on a queue of
-// this type.
+// CheckArguments refuses arguments that this RabbitMQ version would refuse or ignore on a queue of this type.
 func (q Queue) CheckArguments(version string) error {
 	var failed error
 	settings := q.Settings()
@@ -90,8 +89,8 @@ func (q Queue) CheckArguments(version string) error {
 	return failed
 }
 
-// needs says what a queue of this type on a broker of this version lacks; "" is nothing. A version that is none has
-// everything.
+// needs returns the queue type or version that the rule requires, or "" if it is met. A version that cannot be parsed
+// meets every rule.
 func (r support) needs(kind topology.QueueType, version string) string {
 	if !AtLeast(version, "0") {
 		return ""
@@ -114,8 +113,8 @@ func (r support) needs(kind topology.QueueType, version string) string {
 // ArgLeaderLocator is where the leader of a queue is placed when it is created.
 const ArgLeaderLocator = "x-queue-leader-locator"
 
-// ArgQuorumGroupSize is how many replicas a quorum queue starts with, and ArgQuorumTargetSize how many the broker is to make
-// of it, where it is configured to do so.
+// ArgQuorumGroupSize is how many replicas a quorum queue starts with. ArgQuorumTargetSize is how many replicas the
+// broker grows it to, if the broker is configured to do so.
 const (
 	ArgQuorumGroupSize  = "x-quorum-initial-group-size"
 	ArgQuorumTargetSize = "x-quorum-target-group-size"
@@ -123,8 +122,8 @@ const (
 	policyTargetSize = "target-group-size"
 )
 
-// CheckReplicas refuses a quorum queue that asks for more replicas than a cluster has nodes: the broker makes fewer
-// without a word. nodes is 0 where it is not known.
+// CheckReplicas refuses a quorum queue with more replicas than the cluster has nodes, because the broker would silently
+// create fewer. nodes is 0 if it is unknown.
 func (q Queue) CheckReplicas(nodes int) error {
 	for _, key := range []string{ArgQuorumGroupSize, ArgQuorumTargetSize} {
 		if replicas, stated := q.Arguments[key].(int64); stated && q.Type == Quorum && tooMany(replicas, nodes) {
@@ -134,8 +133,8 @@ func (q Queue) CheckReplicas(nodes int) error {
 	return nil
 }
 
-// CheckReplicasOf is [Queue.CheckReplicas] for what policies ask for. live is the name of the policy that the broker says
-// applies, "" where it does not say.
+// CheckReplicasOf is [Queue.CheckReplicas] for the replicas that policies request. live names the policy that the
+// broker reports, or is "".
 func (q Queue) CheckReplicasOf(policies []Policy, live string, nodes int) error {
 	for _, p := range q.Policies(policies, live) {
 		if replicas, stated := p.Definition[policyTargetSize].(int64); stated && q.Type == Quorum && tooMany(replicas, nodes) {
@@ -151,8 +150,8 @@ func hasNodes(nodes int) string {
 	return fmt.Sprintf("the cluster has %d %s, so RabbitMQ would silently create fewer replicas", nodes, map[bool]string{true: "node", false: "nodes"}[nodes == 1])
 }
 
-// DeclaresWithoutType reports whether applications of the convention declare classic queues without saying so, which a
-// vhost's default queue type then decides.
+// DeclaresWithoutType reports whether the convention's applications declare classic queues without x-queue-type. The
+// vhost's default queue type then applies.
 func DeclaresWithoutType(c topology.Convention) bool {
 	return c == topology.Shove || c == topology.AceMQ || c == topology.Queuey
 }

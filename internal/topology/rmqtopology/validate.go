@@ -12,9 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Validate refuses a topic that the broker or the convention cannot carry, or
-// that would lose messages without saying so. Every error says what, why and
-// what to do instead.
+// Validate refuses a topic that the broker or the convention does not support, or that would silently lose messages.
+// Every error states the problem, the reason and the fix.
 func (s Spec) Validate() error {
 	if err := s.Identity.Validate(); err != nil {
 		return err
@@ -72,8 +71,8 @@ func (s Spec) validateFailureQueues() error {
 	return nil
 }
 
-// ValidateFailureQueue refuses a dead-letter or parked queue's name that the topic
-// itself has another use for. An empty name is none and passes.
+// ValidateFailureQueue refuses a dead-letter or parked queue name that the topic already uses for something else. An
+// empty name means no queue, and is valid.
 func (s Spec) ValidateFailureQueue(role topology.Role, name string) error {
 	if name == "" {
 		return nil
@@ -84,8 +83,8 @@ func (s Spec) ValidateFailureQueue(role topology.Role, name string) error {
 	return s.names().ValidateSetAside(role, name)
 }
 
-// ValidateLadder refuses a ladder that cannot be: see [Convention.ValidateTiers] for the
-// delays; a convention without ladders; shards it does not have.
+// ValidateLadder refuses invalid delays (see [topology.Convention.ValidateTiers]), and ladders or shards that the
+// convention does not support.
 func (s Spec) ValidateLadder() error {
 	scheme := schemeOf(s.Convention)
 	if len(s.HoldDelays) > 0 && scheme.noLadder != "" {
@@ -157,8 +156,7 @@ func (s Spec) validateExtra() error {
 	return nil
 }
 
-// extra are the arguments beyond the contract for a role, in the types of
-// [Arguments].
+// extra validates a role's extra arguments, and converts them to the types of [topology.Arguments].
 func (s Spec) extra(role topology.Role) (topology.Arguments, error) {
 	args, err := settable(s.Extra[role])
 	if err != nil {
@@ -186,13 +184,13 @@ func (s Spec) extra(role topology.Role) (topology.Arguments, error) {
 // longestTimeout is the longest consumer timeout in milliseconds that a [time.Duration] holds. RabbitMQ takes any.
 const longestTimeout = math.MaxInt64 / int64(time.Millisecond)
 
-// extraValue says which values an argument beyond the contract may have.
+// extraValue describes the valid values of an extra argument.
 type extraValue struct {
 	text string
 	fits func(value any) bool
 }
 
-// extraValues are the arguments beyond the contract whose values every broker checks, from RabbitMQ 3.10 on.
+// extraValues has the extra arguments whose values RabbitMQ checks, in every version from 3.10 on.
 var extraValues = map[string]extraValue{
 	ArgMaxLength:                  wholeNumber(0, math.MaxInt64),
 	ArgMaxLengthBytes:             wholeNumber(0, math.MaxInt64),
@@ -226,8 +224,7 @@ func oneOfTexts(texts ...string) extraValue {
 	}}
 }
 
-// settable normalises arguments that are to be set, and refuses nulls: the
-// management API does (null_not_allowed).
+// settable normalises arguments for a declaration. It refuses nulls, as the management API does (null_not_allowed).
 func settable(args topology.Arguments) (topology.Arguments, error) {
 	normal, err := topology.NormaliseArguments(args)
 	if err != nil {
@@ -257,10 +254,9 @@ func holdsNull(value any) bool {
 	return false
 }
 
-// Dropping are those of extra arguments by which a dead-letter or parked queue
-// drops messages, sorted. None do where the queue dead-letters in its turn; and
-// a full queue that refuses new messages drops none where what dead-letters to
-// it keeps what is refused.
+// Dropping returns the extra arguments that make a dead-letter or parked queue drop messages, sorted. There are none if
+// the queue has its own dead-letter exchange. A length limit is also safe if the full queue rejects new messages, and
+// the source queue keeps the rejected dead letters.
 func Dropping(c topology.Convention, extra topology.Arguments) []string {
 	if _, onwards := extra[ArgDeadLetterExchange]; onwards {
 		return nil

@@ -45,9 +45,8 @@ func (s Spec) validateRetry() error {
 	return s.validateInPlaceWaits()
 }
 
-// ValidateHoldFrom refuses a hold_from that was written out and is no border
-// between short and long waits: zero too, which in a [RetryPolicy] would be the
-// default.
+// ValidateHoldFrom checks an explicit hold_from, which must separate short waits from long waits. It also refuses zero,
+// which a [topology.RetryPolicy] would read as the default.
 func ValidateHoldFrom(holdFrom time.Duration) error {
 	if holdFrom <= 0 || holdFrom%time.Millisecond != 0 {
 		return fmt.Errorf("retry.hold_from %s: use a positive duration in whole milliseconds. To never or always use hold queues, "+
@@ -79,8 +78,8 @@ func (s Spec) validateRetryDelays() error {
 	return nil
 }
 
-// validateBrokerDelayed refuses what a broker's delayed retry cannot do:
-// RabbitMQ 4.3 accepts bad values without a word and then does nothing.
+// validateBrokerDelayed refuses settings that the broker's delayed retry does not support. RabbitMQ 4.3 silently
+// accepts invalid values, and then delays nothing.
 func (s Spec) validateBrokerDelayed() error {
 	r := s.Retry
 	switch {
@@ -101,10 +100,9 @@ func (s Spec) validateBrokerDelayed() error {
 	return nil
 }
 
-// validateInPlaceWaits refuses what a consumer cannot wait in place: the broker
-// takes the delivery away after the consumer timeout, which runs from delivery.
-// That holds for every delay and, where all of a message's retries live in one
-// delivery, for their sum. Jitter may lengthen the wait.
+// validateInPlaceWaits refuses delays that are too long to wait in the consumer. The broker requeues a message at the
+// consumer timeout, which runs from its delivery. Each delay must fit, including jitter. If all retries of a message
+// share one delivery, their sum must fit too.
 func (s Spec) validateInPlaceWaits() error {
 	timeout := s.ConsumerTimeout()
 	bound := topology.InPlaceBound(timeout)
@@ -140,9 +138,9 @@ func (s Spec) waitsInPlace(delay time.Duration) bool {
 	return s.Retry.StrategyOrDefault() == topology.InPlace || s.Retry.StrategyOrDefault() == topology.Hybrid && delay < s.Retry.HoldFromOrDefault()
 }
 
-// inPlaceTotal is how long all retries of a message together wait in place at
-// most, in nanoseconds: every tier's delay once, and the last one's for each
-// retry that is left. It does not fit a [time.Duration] for every budget.
+// inPlaceTotal returns the longest total in-place wait of a message's retries, in nanoseconds. Each tier counts once,
+// and the last tier repeats for the remaining retries. The result is a float, because it can overflow a
+// [time.Duration].
 func (s Spec) inPlaceTotal() float64 {
 	total := 0.0
 	delays := s.delays()
@@ -178,8 +176,8 @@ func joinDelays(delays []time.Duration) string {
 
 func (s Spec) validateLimits() error {
 	quorum := s.queueType() == Quorum
-	// Where a retry is a requeue the broker counts it; a republished copy starts again at zero, and one of a sequenced
-	// topic stays with the consumer.
+	// The broker counts a retry only if it is a requeue. A republished copy restarts at zero, and a sequenced topic's
+	// retry stays in the consumer.
 	counts := s.Retry.Strategy != topology.Republish && s.Retry.Strategy != topology.DeadLetterLoop && !s.Sequenced
 	if extra, _ := s.extra(topology.RoleWork); s.custom() && quorum && s.DeliveryLimit == 0 {
 		switch limit, stated := extra[ArgDeliveryLimit].(int64); {

@@ -9,11 +9,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// BrokerDelayedSince is the first RabbitMQ series whose queues delay messages
-// that are given back. Older ones accept the arguments and do nothing.
+// BrokerDelayedSince is the first RabbitMQ series that can delay requeued messages. Older versions accept the arguments
+// and ignore them.
 const BrokerDelayedSince = "4.3"
 
-// CheckVersion refuses a topic that a broker of this version cannot carry.
+// CheckVersion refuses a topic that this RabbitMQ version does not support.
 func (s Spec) CheckVersion(have string) error {
 	if s.Retry.StrategyOrDefault() != topology.BrokerDelayed || AtLeast(have, BrokerDelayedSince) {
 		return nil
@@ -22,7 +22,7 @@ func (s Spec) CheckVersion(have string) error {
 		"Upgrade the broker, or use %q (the consumer waits), or %q or %q with hold queues", topology.BrokerDelayed, s.Topic, BrokerDelayedSince, have, topology.InPlace, topology.Republish, topology.Hybrid)
 }
 
-// CheckExchangeTypes refuses a topic whose exchanges a broker with these types of exchange cannot have.
+// CheckExchangeTypes refuses a topic that needs an exchange type which is not among the broker's types.
 func (s Spec) CheckExchangeTypes(types []string) error {
 	if s.SequenceShards == 0 || slices.Contains(types, ExchangeConsistentHash) {
 		return nil
@@ -32,7 +32,7 @@ func (s Spec) CheckExchangeTypes(types []string) error {
 }
 
 // AtLeast reports whether a broker's version, such as "4.3.6", is least or later. A release candidate counts as its
-// release, and what is not a version as older than any.
+// release. A version that cannot be parsed counts as older than all others.
 func AtLeast(have, least string) bool {
 	v, err := version.NewVersion(have)
 	return err == nil && v.Core().GreaterThanOrEqual(version.Must(version.NewVersion(least)))
