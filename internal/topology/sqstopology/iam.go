@@ -9,7 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The actions of SQS, as IAM policies name them. A batch takes the permission of its single call.
+// The SQS actions, as IAM policies name them. A batch call needs the same permission as the single call.
 const (
 	ActionReceive          = "sqs:ReceiveMessage"
 	ActionDelete           = "sqs:DeleteMessage"
@@ -31,13 +31,14 @@ const (
 	ActionListMoves        = "sqs:ListMessageMoveTasks"
 )
 
-// What a queue with a key takes of KMS.
+// The KMS actions that a queue with a KMS key needs.
 const (
 	actionDecrypt = "kms:Decrypt"
 	actionDataKey = "kms:GenerateDataKey"
 )
 
-// managedKMSAlias is the key that AWS manages for SQS in every account. Its own policy lets those use it who may use the queue.
+// managedKMSAlias is the key that AWS manages for SQS in every account. Its key policy admits every principal that may
+// use the queue.
 const managedKMSAlias = "alias/aws/sqs"
 
 // AccessLambda is the execution role of an AWS Lambda function that consumes the topic.
@@ -56,8 +57,8 @@ type iamStatement struct {
 	Condition map[string]map[string]string `json:",omitempty"`
 }
 
-// IAMPolicy is the least that role needs on an SQS topic: an identity policy in JSON, for an IAM role or user, with no
-// action and no queue more than it takes. notes are sentences for people on what it allows and leaves out.
+// IAMPolicy returns the least permissions that role needs on an SQS topic, as a JSON identity policy for an IAM role or
+// user. It has no unneeded action or queue. notes explain to the user what the policy allows and omits.
 func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, notes []string, err error) {
 	if m.Broker != Name {
 		return "", nil, fmt.Errorf("topic %q is not on Amazon SQS: build_iam_policy computes IAM policies; for RabbitMQ use build_permissions", m.Topic)
@@ -88,7 +89,7 @@ func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, 
 	return p.encode(), p.notes, nil
 }
 
-// consumerSends are the dead ends that a consumer sends to: none by default.
+// consumerSends returns the dead-letter and parked queues that a consumer sends to: none by default.
 func (p *iamPolicy) consumerSends(m topology.Manifest) {
 	if m.Final == topology.FinalPublish && m.DeadLetter != nil {
 		p.send("DeadLetter", m.DeadLetter.ManifestQueue)
@@ -102,7 +103,7 @@ func (p *iamPolicy) consumerSends(m topology.Manifest) {
 	}
 }
 
-// operate is what looking into a topic's queues and replaying takes.
+// operate grants inspect and replay permissions.
 func (p *iamPolicy) operate(m topology.Manifest) {
 	queues := []topology.ManifestQueue{m.WorkQueue}
 	if m.DeadLetter != nil {
@@ -134,7 +135,7 @@ func (p *iamPolicy) operate(m topology.Manifest) {
 type iamPolicy struct {
 	statements []iamStatement
 	notes      []string
-	// unknownKeys: a queue is among them of which it is not known whether it has a key.
+	// unknownKeys is true if, for some queue, it is unknown whether it has a KMS key.
 	unknownKeys bool
 }
 
@@ -146,19 +147,19 @@ func (p *iamPolicy) allow(sid string, actions []string, arns ...string) {
 	p.statements = append(p.statements, iamStatement{Sid: sid, Effect: "Allow", Action: actions, Resource: arns})
 }
 
-// receive allows to receive and settle the messages of a queue.
+// receive grants permission to receive and settle a queue's messages.
 func (p *iamPolicy) receive(sid string, q topology.ManifestQueue) {
 	p.allow(sid, []string{ActionReceive, ActionDelete, ActionChangeVisibility}, q.ARN)
 	p.key(sid+"Key", []string{actionDecrypt}, q)
 }
 
-// send allows to send messages to a queue. SQS also decrypts a new data key, to check it.
+// send grants permission to send to a queue. SQS also decrypts a new data key, to check it.
 func (p *iamPolicy) send(sid string, q topology.ManifestQueue) {
 	p.allow(sid, []string{ActionSend}, q.ARN)
 	p.key(sid+"Key", []string{actionDataKey, actionDecrypt}, q)
 }
 
-// key allows the use of a queue's key. An alias is no resource: permission is on keys that have it.
+// key grants the use of a queue's KMS key. An alias is not a resource, so the grant covers the keys with that alias.
 func (p *iamPolicy) key(sid string, actions []string, q topology.ManifestQueue) {
 	p.unknownKeys = p.unknownKeys || q.Attributes == nil
 	key := q.Attributes[AttrKMSKey]
@@ -190,7 +191,7 @@ func (p *iamPolicy) encode() string {
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
 	if err := enc.Encode(iamDocument{Version: "2012-10-17", Statement: p.statements}); err != nil {
-		panic(fmt.Sprintf("topology: an IAM policy always encodes: %v", err)) // texts all of it
+		panic(fmt.Sprintf("topology: an IAM policy always encodes: %v", err)) // it contains only strings
 	}
 	return strings.TrimSuffix(b.String(), "\n")
 }
