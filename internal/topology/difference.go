@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// Meaning says what a difference between the contract and a broker amounts to.
+// Meaning classifies a difference between the contract and a broker.
 type Meaning string
 
 // The meanings.
 const (
-	// ChangesBehaviour: messages fare otherwise than the contract says. RabbitMQ cannot change an argument of a live
-	// queue, so only a replacement repairs it.
+	// ChangesBehaviour: the difference changes message handling. RabbitMQ cannot change an argument of a live queue, so
+	// only a replacement repairs it.
 	ChangesBehaviour Meaning = "changes_behaviour"
-	// EqualInEffect: written otherwise on the broker, but no message fares otherwise. Nothing to repair.
+	// EqualInEffect: the broker has another value, but handles messages the same way. Nothing to repair.
 	EqualInEffect Meaning = "equal_in_effect"
-	// NotStated: the manifest does not say it, because another resource than the topic does. Nothing to repair.
+	// NotStated: the manifest omits the setting, because a resource other than the topic sets it. Nothing to repair.
 	NotStated Meaning = "not_stated"
-	// UnknownArgument: the broker has an argument that the contract does not compute and this package does not know, so
-	// that nobody can say what it does to messages.
+	// UnknownArgument: the broker has an argument that the contract does not compute and this package does not know.
+	// Its effect on messages is unknown.
 	UnknownArgument Meaning = "unknown_argument"
 )
 

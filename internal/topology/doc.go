@@ -1,6 +1,6 @@
 // Package topology is the contract between infrastructure and consumers: conventions and the names they give, retry
-// policies and schedules, the manifest, and pictures. What one broker makes of a topic is in topology/rabbitmq and
-// topology/sqs; topology/brokers lists the brokers whose manifests can be read.
+// policies and schedules, the manifest, and pictures. Each broker has its own package, such as rmqtopology and
+// sqstopology. Package brokers lists the brokers whose manifests can be read.
 //
 // The provider creates what these packages compute and consumers bind to what they computed, so the two cannot disagree.
 // Nothing outside them spells a derived name, an "x-" argument or a managed attribute.

@@ -100,7 +100,7 @@ type ManifestQueue struct {
 	Kafka *KafkaQueue `json:"kafka,omitempty"`
 }
 
-// SQSAttributes are the attributes of a queue on Amazon SQS, by name. topology/sqs reads them.
+// SQSAttributes are the attributes of a queue on Amazon SQS, by name. Package sqstopology reads them.
 type SQSAttributes map[string]string
 
 // ManifestSequence is how a sequenced topic keeps messages of one key in order:

@@ -83,7 +83,8 @@ func (q JetStreamQueue) String() string {
 // Address implements [StreamQueue].
 func (q JetStreamQueue) Address() (stream, reader string) { return q.Stream, q.Consumer }
 
-// JetStreamSettings are the settings of a stream or consumer, by their names in the JetStream API. topology/nats reads them.
+// JetStreamSettings are the settings of a stream or consumer, by their names in the JetStream API. Package natstopology
+// reads them.
 type JetStreamSettings map[string]string
 
 // KafkaQueue is a queue on Apache Kafka: a Kafka topic and a consumer group of it.
