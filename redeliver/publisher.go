@@ -76,7 +76,7 @@ type Outgoing struct {
 	// RoutingKey must match one of the topic's bindings. The message is published to that binding's exchange, so other
 	// queues that are bound there receive it too, unless it is delayed. Exchange chooses among bindings that match the same
 	// key. A topic without bindings ignores both. On NATS, RoutingKey is the subject, and Exchange must be empty.
-	// Redis ignores both.
+	// Redis ignores both. On Kafka, RoutingKey is the record's key, unless the topic is sequenced.
 	//
 	// RoutingKey defaults to the key of the topic's only binding, and Exchange to that of the first binding that matches.
 	RoutingKey, Exchange string

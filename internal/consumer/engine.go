@@ -183,7 +183,7 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 	isDefault := o.Config.Prefetch == 0 && o.Config.MaxHeld == 0
 	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || isDefault && p.StopKeepsOrder && !p.Journals)
 	q := &scheduler{clock: c.clock, activity: c.activity, due: c.perform, settling: make([]redeliver.Stranded, workers), intake: intake{
-		workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers),
+		workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers), batchWait: c.cfg.Batch.Wait,
 		resizable: resizable, adapts: resizable && isDefault, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,
 		outage:   outage{Outage: c.cfg.Outage, workers: workers, failed: map[uint64]struct{}{}},
 		suspects: suspects{narrow: resizable},

@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -248,6 +249,10 @@ func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args
 	if in.busy == in.workers && now.Sub(in.moved) > stuckLimit {
 		degraded("no handler has returned since %s, and all %d workers are busy; check whether they hang, and set HandlerTimeout",
 			in.moved.Format(time.RFC3339), in.workers)
+	}
+	isStuck := func(t *task) bool { return t != nil && now.Sub(t.started) > stuckLimit+in.batchWait }
+	if in.batchWait > 0 && in.busy < in.workers && slices.ContainsFunc(in.running, isStuck) { // it blocks free workers too
+		degraded("a batch has not ended for %s; check whether its handler hangs, and set HandlerTimeout", stuckLimit)
 	}
 	if t := in.suspects.running; in.suspects.isolates(t) {
 		degraded("message %q may have crashed a consumer, so it has been isolated since %s; check why consumers ended",

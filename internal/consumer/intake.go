@@ -29,6 +29,8 @@ type intake struct {
 	requeuesFreely bool
 	// noPrefetch is the configuration's.
 	noPrefetch bool
+	// batchWait is the configuration's. handlerTime includes it, but a shutdown does not wait.
+	batchWait time.Duration
 	// lanes has the messages that wait behind others of their key. It is nil unless the topic is sequenced.
 	lanes *lanes
 
@@ -230,12 +232,13 @@ func (in *intake) finishes(t *task, now time.Time) bool {
 	if t.retries() >= in.lastDelivery {
 		return true
 	}
+	takes := max(0, in.handlerTime-in.batchWait)
 	if in.policy.Polls() && t.Received.After(in.stoppedAt) { // an open poll took it from the other replicas
 		stalled := in.busy >= in.workers && now.Sub(in.moved) >= bufferTime
-		return !stalled && now.Add(in.handlerTime).Before(in.cancelAt) &&
+		return !stalled && now.Add(takes).Before(in.cancelAt) &&
 			!in.paused && in.limit.next.Sub(now) < bufferTime && !in.suspects.isolates(t)
 	}
-	inTime := in.measured && now.Add(2*in.handlerTime).Before(in.finishBy)
+	inTime := in.measured && now.Add(2*takes).Before(in.finishBy)
 	return inTime && in.countsHandBack && t.retries() < in.policy.MaxRetries &&
 		!in.paused && in.limit.rate == 0 && !in.suspects.isolates(t)
 }
