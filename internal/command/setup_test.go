@@ -40,7 +40,8 @@ func run(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	binary = filepath.Join(dir, "redeliver")
-	build := exec.CommandContext(context.Background(), "go", "build", "-o", binary, "../../cmd/redeliver")
+	build := exec.CommandContext(context.Background(), "go", "build", "-buildvcs=false", "-o", binary,
+		"../../cmd/redeliver")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is shipped
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "building the command: %v\n%s", err, out)
