@@ -104,7 +104,7 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 
 // reportMissing reports a binding's end that neither exists nor is planned. An update is refused, because it would fail
 // halfway. A create gets a warning, because another provider may create the object in the same run.
-func (rt *Runtime) reportMissing(
+func (rt *changeRuntime) reportMissing(
 	ctx context.Context, at path.Path, needs object, updates bool, diags *diag.Diagnostics,
 ) {
 	view, err := rt.view()

@@ -19,7 +19,7 @@ import (
 )
 
 // describePause says how long a step pauses the queue's consumers. It returns "" if there are none.
-func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.Step) string {
+func (rt *changeRuntime) describePause(ctx context.Context, vhost string, s journal.Step) string {
 	client, err := rt.asker()
 	if err != nil || s.Options.Discard || s.Role == topology.RoleHold {
 		return ""
@@ -43,7 +43,7 @@ func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.St
 }
 
 // warnOfDefaultExchange warns if publishers may be using the name of a work queue that a step deletes.
-func (rt *Runtime) warnOfDefaultExchange(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) {
+func (rt *changeRuntime) warnOfDefaultExchange(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) {
 	if s.Role != topology.RoleWork || s.Options.AllowDefaultExchangeLoss || s.Options.Discard {
 		return
 	}
@@ -59,7 +59,7 @@ func (rt *Runtime) warnOfDefaultExchange(ctx context.Context, vhost string, s jo
 }
 
 // policyAdvice prints the policy that makes a step's edit on these queues without recreating them, or returns "".
-func (rt *Runtime) policyAdvice(ctx context.Context, vhost string, s journal.Step, queues []string) string {
+func (rt *changeRuntime) policyAdvice(ctx context.Context, vhost string, s journal.Step, queues []string) string {
 	view, q := rt.RabbitMQ.Client.View(), s.Queue()
 	policies, err := view.Policies(ctx, vhost)
 	live, found, _ := view.FindQueue(ctx, vhost, s.From)
@@ -78,7 +78,7 @@ func (rt *Runtime) policyAdvice(ctx context.Context, vhost string, s journal.Ste
 }
 
 // alternateAdvice prints the policy that gives an exchange its first alternate exchange. It returns "" for other edits.
-func (rt *Runtime) alternateAdvice(ctx context.Context, want rmqadmin.LiveExchange) string {
+func (rt *changeRuntime) alternateAdvice(ctx context.Context, want rmqadmin.LiveExchange) string {
 	const key = rmqtopology.ArgAlternateExchange
 	view, alternate := rt.RabbitMQ.Client.View(), want.Arguments[key]
 	want.Arguments = want.Arguments.Clone()

@@ -20,7 +20,7 @@ import (
 // applyChange builds the new queues and routes, and adds a step to the journal for each old one. After it, the new
 // state is valid, and [Runtime.finishSteps] runs the steps. After an error the old state is valid, and either
 // configuration can be applied.
-func (rt *Runtime) applyChange(ctx context.Context, c change, request createRequest) error {
+func (rt *changeRuntime) applyChange(ctx context.Context, c change, request createRequest) error {
 	admin, err := rt.Admin()
 	if err != nil {
 		return err
@@ -72,13 +72,13 @@ func (rt *Runtime) applyChange(ctx context.Context, c change, request createRequ
 }
 
 // finishChange runs the steps that a change has added or unblocked.
-func (rt *Runtime) finishChange(ctx context.Context, c change, diags *diag.Diagnostics) error {
+func (rt *changeRuntime) finishChange(ctx context.Context, c change, diags *diag.Diagnostics) error {
 	return rt.finishUpdate(ctx, c.vhost, journal.NewQueue, queueNames(c.before.Queues), c.names(), diags)
 }
 
 // createResource creates a resource's objects, and runs the steps that waited for them. It calls setState if the
 // resource exists afterwards. left lists the queues that a failed create could not remove.
-func (rt *Runtime) createResource(ctx context.Context, request createRequest, uses []string, setState func(left []string)) error {
+func (rt *changeRuntime) createResource(ctx context.Context, request createRequest, uses []string, setState func(left []string)) error {
 	if j, err := rt.journal(ctx, request.vhost); err == nil && request.adopt {
 		j.Keep(request.objects)
 	}
@@ -93,7 +93,7 @@ func (rt *Runtime) createResource(ctx context.Context, request createRequest, us
 }
 
 // finishOrWarn is [Runtime.finishSteps] with a warning in place of an error, which would taint a new resource.
-func (rt *Runtime) finishOrWarn(ctx context.Context, vhost string, names []string, diags *diag.Diagnostics) {
+func (rt *changeRuntime) finishOrWarn(ctx context.Context, vhost string, names []string, diags *diag.Diagnostics) {
 	if err := rt.finishSteps(ctx, vhost, names, diags); err != nil {
 		diags.AddWarning("A pending change was not finished", tfutil.Sentence(err)+" Apply again to finish it.")
 	}
@@ -101,7 +101,7 @@ func (rt *Runtime) finishOrWarn(ctx context.Context, vhost string, names []strin
 
 // deleteHalfDeclared deletes the new queues whose declaration a kill has cut off, and removes them from c.have. It refuses
 // to resume a change with any other queue that has no leader.
-func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c change) error {
+func (rt *changeRuntime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c change) error {
 	admin := rt.RabbitMQ.Client
 	known := queueNames(c.before.Queues) // publishers use these names, so such a queue may have messages
 	for _, s := range j.Steps(func(s journal.Step) bool {
@@ -132,7 +132,7 @@ func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c
 
 // createMissing creates the exchanges and the queues that the resource does not have yet, without their bindings. It
 // records the queues first, so that the next apply takes them over if this one is interrupted.
-func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c change, request createRequest) error {
+func (rt *changeRuntime) createMissing(ctx context.Context, j *journal.Journal, c change, request createRequest) error {
 	request.objects = rmqtopology.Objects{Exchanges: c.after.Exchanges, Queues: c.missing()}
 	absent := creation{createRequest: request, rt: rt, admin: rt.RabbitMQ.Client}
 	if err := absent.findMissing(ctx); err != nil {
@@ -170,7 +170,7 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c chan
 }
 
 // updateQueues gives the existing queues their new arguments and policies. It returns the steps that have to wait.
-func (rt *Runtime) updateQueues(ctx context.Context, j *journal.Journal, c change, diags *diag.Diagnostics) (waiting []journal.Step, err error) {
+func (rt *changeRuntime) updateQueues(ctx context.Context, j *journal.Journal, c change, diags *diag.Diagnostics) (waiting []journal.Step, err error) {
 	admin := rt.RabbitMQ.Client
 	view := admin.FreshView()
 	for _, q := range c.after.Queues {
@@ -207,7 +207,7 @@ func (rt *Runtime) updateQueues(ctx context.Context, j *journal.Journal, c chang
 }
 
 // lockAndRecreate recreates a queue while no other resource changes it or the hold queues that it pins.
-func (rt *Runtime) lockAndRecreate(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) error {
+func (rt *changeRuntime) lockAndRecreate(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) error {
 	sources, err := rt.RabbitMQ.Client.DeadLetteringByName(ctx, vhost, s.From)
 	if err != nil {
 		return err
@@ -232,7 +232,7 @@ func release(j *journal.Journal, bindings []rmqtopology.Binding, exchanges []str
 }
 
 // deleteExchanges deletes those of a convention's exchanges that nothing uses.
-func (rt *Runtime) deleteExchanges(ctx context.Context, vhost string, names []string) (err error) {
+func (rt *changeRuntime) deleteExchanges(ctx context.Context, vhost string, names []string) (err error) {
 	for _, name := range names {
 		err = errors.Join(err, rt.deleteExchange(ctx, rt.RabbitMQ.Client, vhost, rmqtopology.Exchange{Name: name}))
 	}

@@ -22,7 +22,7 @@ import (
 
 // planChange describes the steps of a change, and refuses what apply would refuse. It reports whether a queue is
 // deleted.
-func (rt *Runtime) planChange(ctx context.Context, c change, diags *diag.Diagnostics) (deletes bool) {
+func (rt *changeRuntime) planChange(ctx context.Context, c change, diags *diag.Diagnostics) (deletes bool) {
 	if rt.Applying.Load() {
 		return false
 	}
@@ -105,7 +105,7 @@ func (c change) describe(s journal.Step, pause string, diags *diag.Diagnostics) 
 }
 
 // checkSteps refuses the first step that could lose messages.
-func (rt *Runtime) checkSteps(ctx context.Context, j *journal.Journal, c change, steps []journal.Step, diags *diag.Diagnostics) {
+func (rt *changeRuntime) checkSteps(ctx context.Context, j *journal.Journal, c change, steps []journal.Step, diags *diag.Diagnostics) {
 	var deleted []string
 	for _, s := range steps {
 		deleted = append(deleted, s.From)
@@ -148,7 +148,7 @@ func (rt *Runtime) checkSteps(ctx context.Context, j *journal.Journal, c change,
 
 // refuseStranded refuses to rename a work queue if other queues would keep returning messages to the old name. Its
 // consumers move to the new name, so no consumer would get those.
-func (rt *Runtime) refuseStranded(ctx context.Context, j *journal.Journal, vhost string, s journal.Step, diags *diag.Diagnostics) {
+func (rt *changeRuntime) refuseStranded(ctx context.Context, j *journal.Journal, vhost string, s journal.Step, diags *diag.Diagnostics) {
 	sources, err := rt.RabbitMQ.Client.View().DeadLetteringByName(ctx, vhost, s.From)
 	if err != nil {
 		rt.sayUnchecked(diags, err)
@@ -216,8 +216,8 @@ func acceptedBy(err error) string {
 	}
 }
 
-// planUnknown plans a change whose queues depend on values that are not known yet. Apply checks its steps.
-func (rt *Runtime) planUnknown(ctx context.Context, c change, depends map[string]attr.Value, diags *diag.Diagnostics) {
+// planUnknownChange plans a change whose queues depend on values that are not known yet. Apply checks its steps.
+func planUnknownChange(ctx context.Context, rt *Runtime, c change, depends map[string]attr.Value, diags *diag.Diagnostics) {
 	queues := slices.Sorted(maps.Keys(c.have))
 	for _, name := range slices.Sorted(maps.Keys(depends)) {
 		if tfutil.FullyKnown(depends[name]) || len(queues) == 0 {
@@ -234,7 +234,7 @@ func (rt *Runtime) planUnknown(ctx context.Context, c change, depends map[string
 }
 
 // warnOfNeeded warns of bindings that apply will keep, because dead letters need them.
-func (rt *Runtime) warnOfNeeded(ctx context.Context, j *journal.Journal, vhost string, bindings []rmqtopology.Binding, diags *diag.Diagnostics) {
+func (rt *changeRuntime) warnOfNeeded(ctx context.Context, j *journal.Journal, vhost string, bindings []rmqtopology.Binding, diags *diag.Diagnostics) {
 	for _, b := range bindings {
 		needing, err := j.Needing(ctx, rt.RabbitMQ.Client.View(), b)
 		if err != nil {
@@ -249,7 +249,7 @@ func (rt *Runtime) warnOfNeeded(ctx context.Context, j *journal.Journal, vhost s
 }
 
 // checkAddedBindings checks the bindings that a custom hold, dead-letter or parked queue gains.
-func (rt *Runtime) checkAddedBindings(ctx context.Context, c change, exists, failures bool, diags *diag.Diagnostics) {
+func (rt *changeRuntime) checkAddedBindings(ctx context.Context, c change, exists, failures bool, diags *diag.Diagnostics) {
 	added := without(c.after.Bindings, c.inherited())
 	rt.checkExchangesExist(ctx, c.vhost, added, exists, diags)
 	rt.warnOfTwins(ctx, c.vhost, added, queueNames(c.before.Queues), failures, diags)
@@ -257,7 +257,7 @@ func (rt *Runtime) checkAddedBindings(ctx context.Context, c change, exists, fai
 
 // warnOfTwins warns if a new binding duplicates retries or dead letters. old lists the queues that the destinations
 // succeed. failures is true if the bindings route to a dead-letter or parked queue.
-func (rt *Runtime) warnOfTwins(ctx context.Context, vhost string, added []rmqtopology.Binding, old []string, failures bool, diags *diag.Diagnostics) {
+func (rt *changeRuntime) warnOfTwins(ctx context.Context, vhost string, added []rmqtopology.Binding, old []string, failures bool, diags *diag.Diagnostics) {
 	if len(added) == 0 || rt.Applying.Load() || rt.claims.Has(vhostKey(vhost), creates) {
 		return
 	}
@@ -277,7 +277,7 @@ func (rt *Runtime) warnOfTwins(ctx context.Context, vhost string, added []rmqtop
 }
 
 // checkExchangesExist reports bindings whose exchanges neither exist nor are planned.
-func (rt *Runtime) checkExchangesExist(
+func (rt *changeRuntime) checkExchangesExist(
 	ctx context.Context, vhost string, added []rmqtopology.Binding, updates bool, diags *diag.Diagnostics,
 ) {
 	for _, b := range added {

@@ -61,17 +61,20 @@ type object struct{ kind, vhost, name string }
 
 func (o object) key() string { return tfutil.ObjectKey(o.kind, o.vhost, o.name) }
 
+// queueObject identifies a queue.
+func queueObject(vhost, name string) object { return object{"queue", vhost, name} }
+
 func queueObjects(vhost string, names []string) []object {
 	out := make([]object, len(names))
 	for i, name := range names {
-		out[i] = object{"queue", vhost, name}
+		out[i] = queueObject(vhost, name)
 	}
 	return out
 }
 
 // claim notes what a plan makes of a resource's objects. It refuses two resources with one object: Terraform orders neither before the
 // other, so that one would be refused, or delete what the other has just made. A resource that adopts takes what it finds.
-func (rt *Runtime) claim(before, after []object, adopts bool, diags *diag.Diagnostics) (ok bool) {
+func (rt *changeRuntime) claim(before, after []object, adopts bool, diags *diag.Diagnostics) (ok bool) {
 	if rt.Applying.Load() {
 		return true
 	}
@@ -129,7 +132,7 @@ func (o object) refuse(before, contradicts claim, diags *diag.Diagnostics) {
 }
 
 // planUnbinds notes the bindings that a plan removes.
-func (rt *Runtime) planUnbinds(vhost string, bindings []rmqtopology.Binding, what claim) {
+func (rt *changeRuntime) planUnbinds(vhost string, bindings []rmqtopology.Binding, what claim) {
 	rt.routingOf(vhost).remove(bindings)
 	for _, b := range bindings {
 		rt.claims.leavesAny.Store(true)
@@ -138,8 +141,8 @@ func (rt *Runtime) planUnbinds(vhost string, bindings []rmqtopology.Binding, wha
 }
 
 // pointsAt notes which dead-letter queue a topic names, and refuses one that the same plan destroys.
-func (rt *Runtime) pointsAt(vhost, topic, queue string, diags *diag.Diagnostics) {
-	o := object{"queue", vhost, queue}
+func (rt *changeRuntime) pointsAt(vhost, topic, queue string, diags *diag.Diagnostics) {
+	o := queueObject(vhost, queue)
 	if queue == "" || rt.Applying.Load() {
 		return
 	}
@@ -152,8 +155,8 @@ func (rt *Runtime) pointsAt(vhost, topic, queue string, diags *diag.Diagnostics)
 }
 
 // pointedAt refuses to destroy a dead-letter queue that a topic of the same plan names.
-func (rt *Runtime) pointedAt(vhost, queue string, diags *diag.Diagnostics) {
-	o := object{"queue", vhost, queue}
+func (rt *changeRuntime) pointedAt(vhost, queue string, diags *diag.Diagnostics) {
+	o := queueObject(vhost, queue)
 	rt.claims.mu.Lock()
 	topic, named := rt.claims.targets[o.key()]
 	rt.claims.mu.Unlock()

@@ -61,7 +61,7 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 	}
 	rt.RabbitMQ.Client = client
 	if object.IsNull() { // only the environment names RabbitMQ, and the configuration may not use it
-		rt.RabbitMQ.pending = &settings
+		rt.pending = &settings
 		return diags
 	}
 	rt.ping(ctx, settings, fail)
@@ -85,11 +85,11 @@ func (rt *Runtime) ping(ctx context.Context, settings config.Settings, fail func
 
 // pingPending asks a broker that only the environment names, once a resource uses it.
 func (rt *Runtime) pingPending(ctx context.Context, diags *diag.Diagnostics) {
-	settings := rt.RabbitMQ.pending
+	settings := rt.pending
 	if settings == nil {
 		return
 	}
-	rt.RabbitMQ.pinged.Do(func() {
+	rt.pinged.Do(func() {
 		rt.ping(ctx, *settings, func(setting string, err error) {
 			rt.RabbitMQ.unreachable = err
 			rt.RabbitMQ.said.Do(func() {

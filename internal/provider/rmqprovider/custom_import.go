@@ -14,7 +14,7 @@ import (
 )
 
 // adoptable returns a vhost with its routes followed. One run reads it once.
-func (rt *Runtime) adoptable(ctx context.Context, vhost string) (*adopt.VHost, error) {
+func (rt *changeRuntime) adoptable(ctx context.Context, vhost string) (*adopt.VHost, error) {
 	client, err := rt.client()
 	if err != nil {
 		return nil, err
@@ -32,8 +32,8 @@ func (rt *Runtime) adoptable(ctx context.Context, vhost string) (*adopt.VHost, e
 	return read()
 }
 
-// importCustom describes a queue that is being imported, and fills in what all roles have.
-func (rt *Runtime) importCustom(ctx context.Context, part *partModel, role topology.Role, name string) (*adopt.VHost, adopt.Queue, error) {
+// importCustomQueue describes a queue that is being imported, and fills in what all roles have.
+func importCustomQueue(ctx context.Context, rt *Runtime, part *partModel, role topology.Role, name string) (*adopt.VHost, adopt.Queue, error) {
 	vhost, err := rt.adoptable(ctx, part.VHost.ValueString())
 	if err != nil {
 		return nil, adopt.Queue{}, err
@@ -56,7 +56,7 @@ func (rt *Runtime) importCustom(ctx context.Context, part *partModel, role topol
 
 // importCustom fills in a dead-letter, parked or hold queue that is being imported.
 func (m *sideQueueModel) importCustom(ctx context.Context, rt *Runtime, part *partModel, role topology.Role) (adopt.Queue, error) {
-	_, q, err := rt.importCustom(ctx, part, role, m.Name.ValueString())
+	_, q, err := importCustomQueue(ctx, rt, part, role, m.Name.ValueString())
 	if m.Bindings = bindingSet(q.Bindings); q.Type == rmqtopology.Quorum {
 		m.QueueType = types.StringValue(string(q.Type))
 	}
@@ -65,7 +65,7 @@ func (m *sideQueueModel) importCustom(ctx context.Context, rt *Runtime, part *pa
 
 // importCustom fills in a topic that is being imported.
 func (m *topicModel) importCustom(ctx context.Context, rt *Runtime) error {
-	vhost, _, err := rt.importCustom(ctx, &m.partModel, topology.RoleWork, m.Name.ValueString())
+	vhost, _, err := importCustomQueue(ctx, rt, &m.partModel, topology.RoleWork, m.Name.ValueString())
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ const warningRoute = "dead_letter_route"
 // checkRoutes refuses queues whose dead letters do not get where the convention has them go, because ignore_arguments has the
 // queues keep another route: those of the work queue to deadLetterQueue, and those of hold queues back to the topic. queues are
 // as computed, and planned are their arguments.
-func (rt *Runtime) checkRoutes(ctx context.Context, vhost, deadLetterQueue string, queues []rmqtopology.Queue, planned map[string]map[string]string, acknowledged []string, diags *diag.Diagnostics) {
+func (rt *changeRuntime) checkRoutes(ctx context.Context, vhost, deadLetterQueue string, queues []rmqtopology.Queue, planned map[string]map[string]string, acknowledged []string, diags *diag.Diagnostics) {
 	if rt.Applying.Load() {
 		return
 	}
@@ -84,7 +84,7 @@ func asPlanned(q rmqtopology.Queue, planned map[string]string) routes.VHost {
 }
 
 // checkCustomRoutes refuses a custom topic whose rejected or retried messages do not reach their queues.
-func (rt *Runtime) checkCustomRoutes(ctx context.Context, spec rmqtopology.Spec, work rmqtopology.Queue, planned map[string]string, acknowledged []string, diags *diag.Diagnostics) {
+func (rt *changeRuntime) checkCustomRoutes(ctx context.Context, spec rmqtopology.Spec, work rmqtopology.Queue, planned map[string]string, acknowledged []string, diags *diag.Diagnostics) {
 	manifest, err := spec.Manifest()
 	if err != nil || rt.Applying.Load() {
 		return

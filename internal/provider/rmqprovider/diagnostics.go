@@ -39,7 +39,7 @@ func whichAttribute(err error) string {
 }
 
 // addRefusal adds the error of a Delete, and what a refusal of it takes.
-func (rt *Runtime) addRefusal(diags *diag.Diagnostics, summary string, err error) {
+func (rt *changeRuntime) addRefusal(diags *diag.Diagnostics, summary string, err error) {
 	var notEmpty *rmqadmin.NotEmptyError
 	var pointedAt *rmqadmin.PointedAtError
 	if errors.As(err, &pointedAt) {

@@ -236,7 +236,7 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 }
 
 // goes reports whether the plan destroys or renames what uses an exchange.
-func (rt *Runtime) goes(vhost, exchange string, user rmqadmin.ExchangeUser) bool {
+func (rt *changeRuntime) goes(vhost, exchange string, user rmqadmin.ExchangeUser) bool {
 	destroyed := func(kind, name string) bool {
 		return rt.claims.Has(tfutil.ObjectKey(kind, vhost, name), destroys|leaves)
 	}

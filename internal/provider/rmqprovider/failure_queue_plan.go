@@ -24,7 +24,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	}
 	if plan == nil {
 		r.rt.checkQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
-		r.rt.planTargetDestroy(ctx, &state.partModel, &state.sideQueueModel, resp)
+		planTargetDestroy(ctx, r.rt, &state.partModel, &state.sideQueueModel, resp)
 		return
 	}
 	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Name = config.VHost, config.Convention, config.ConsumerGroup, config.Name
@@ -35,7 +35,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		before = &state.partModel
 	}
 	plan.planVia(&config.partModel, before, defaultVia())
-	known := r.rt.planIdentity(ctx, &plan.partModel, before, resp)
+	known := planIdentity(ctx, r.rt, &plan.partModel, before, resp)
 	plan.refuseMisplaced(&plan.partModel, nil, map[string]attr.Value{"work_queue_type": plan.WorkQueueType}, &resp.Diagnostics)
 	extra, extraKnown := plan.extra(&resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
@@ -79,8 +79,8 @@ func (r *failureQueueResource) planKnown(ctx context.Context, plan, state *failu
 	}
 	r.fill(plan, objects, diags)
 	name := plan.Name.ValueString()
-	p.describe(ctx, &plan.partModel, plan.AcknowledgeWarnings, r.typeName())
-	objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, p.acknowledged, objects, diags)
+	plan.fillPlanned(ctx, &p, plan.AcknowledgeWarnings, r.typeName())
+	objects, unmerged := withPolicies(ctx, r.rt, &plan.partModel, p.acknowledged, objects, diags)
 	r.warn(ctx, plan, objects.Queues[0].Settings(), diags)
 	var havePolicy map[string]map[string]string
 	if p.objects = objects; state != nil {
@@ -98,7 +98,7 @@ func (r *failureQueueResource) planKnown(ctx context.Context, plan, state *failu
 	}
 	plan.Arguments = tfutil.StringMap(planArguments(queues, p.have, p.ignore)[name])
 	if plan.Policy = plan.policyUnknown(types.StringType); unmerged == nil {
-		plan.Policy = plan.policyOf(r.rt.planPolicies(ctx, &plan.partModel, objects.Queues, havePolicy, diags), name)
+		plan.Policy = plan.policyOf(planPolicies(ctx, r.rt, &plan.partModel, objects.Queues, havePolicy, diags), name)
 	} else {
 		r.rt.sayUnchecked(diags, unmerged)
 	}
@@ -117,7 +117,7 @@ func (r *failureQueueResource) planKnown(ctx context.Context, plan, state *failu
 // planUnknown plans a queue that depends on unknown values.
 func (r *failureQueueResource) planUnknown(ctx context.Context, plan, state *failureQueueModel, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if state != nil {
-		r.rt.planUnknown(ctx, r.change(ctx, plan, state, rmqtopology.Objects{}, req.Private), map[string]attr.Value{
+		planUnknownChange(ctx, r.rt, r.change(ctx, plan, state, rmqtopology.Objects{}, req.Private), map[string]attr.Value{
 			"name": plan.Name, "topic": plan.Topic, "convention": plan.Convention, "work_queue_type": plan.WorkQueueType,
 			"queue_type": plan.QueueType, "extra_arguments": plan.ExtraArguments, "settings_via": plan.SettingsVia,
 		}, &resp.Diagnostics)

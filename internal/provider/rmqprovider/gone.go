@@ -67,6 +67,6 @@ func (g *gone) String() string {
 }
 
 // addFailure adds the error of a write, and what the apply had deleted by then.
-func (rt *Runtime) addFailure(diags *diag.Diagnostics, summary string, err error) {
+func (rt *changeRuntime) addFailure(diags *diag.Diagnostics, summary string, err error) {
 	tfutil.AddError(diags, summary, err, whichAttribute(err), rt.gone.String())
 }

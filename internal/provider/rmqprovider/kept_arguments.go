@@ -12,7 +12,7 @@ import (
 // are. An apply plans again, after it has deleted the other queue, whose arguments [Runtime.carryArguments] has then.
 
 // keepLive is for the plan of a create: the queues with the ignored arguments of those that they replace or adopt.
-func (rt *Runtime) keepLive(ctx context.Context, vhost string, queues []rmqtopology.Queue, ignore []string) []rmqtopology.Queue {
+func (rt *changeRuntime) keepLive(ctx context.Context, vhost string, queues []rmqtopology.Queue, ignore []string) []rmqtopology.Queue {
 	client, err := rt.asker()
 	if err != nil || len(ignore) == 0 {
 		return queues
@@ -38,7 +38,7 @@ func (rt *Runtime) keepLive(ctx context.Context, vhost string, queues []rmqtopol
 
 // keepPlanned is for an apply: the queues with the ignored arguments that the plan shows, by queue. What was not known then is as
 // for a plan.
-func (rt *Runtime) keepPlanned(ctx context.Context, vhost string, queues []rmqtopology.Queue, planned map[string]map[string]string, ignore []string) []rmqtopology.Queue {
+func (rt *changeRuntime) keepPlanned(ctx context.Context, vhost string, queues []rmqtopology.Queue, planned map[string]map[string]string, ignore []string) []rmqtopology.Queue {
 	kept := slices.Clone(queues)
 	for i, q := range queues {
 		if was := planned[q.Name]; was != nil {
@@ -51,7 +51,7 @@ func (rt *Runtime) keepPlanned(ctx context.Context, vhost string, queues []rmqto
 }
 
 // carryArguments keeps the arguments of queues that are deleted, for whatever is created under their names later in this run.
-func (rt *Runtime) carryArguments(vhost string, shown map[string]map[string]string) {
+func (rt *changeRuntime) carryArguments(vhost string, shown map[string]map[string]string) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	for queue, arguments := range shown {
@@ -59,7 +59,7 @@ func (rt *Runtime) carryArguments(vhost string, shown map[string]map[string]stri
 	}
 }
 
-func (rt *Runtime) deletedArguments(vhost, queue string) map[string]string {
+func (rt *changeRuntime) deletedArguments(vhost, queue string) map[string]string {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	return rt.arguments[tfutil.ObjectKey("queue", vhost, queue)]

@@ -20,7 +20,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	if plan == nil {
 		r.rt.checkQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
 		if state.custom() {
-			r.rt.planTargetDestroy(ctx, &state.partModel, &state.sideQueueModel, resp)
+			planTargetDestroy(ctx, r.rt, &state.partModel, &state.sideQueueModel, resp)
 		}
 		return
 	}
@@ -32,7 +32,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	}
 	plan.Migrating = types.BoolNull()
 	plan.planVia(&config.partModel, before, defaultVia())
-	known := r.rt.planIdentity(ctx, &plan.partModel, before, resp)
+	known := planIdentity(ctx, r.rt, &plan.partModel, before, resp)
 	plan.refuseMisplaced(&plan.partModel, map[string]attr.Value{"name": plan.Name}, map[string]attr.Value{
 		"jitter_shards": plan.JitterShards, "jitter_factor": plan.JitterFactor, "sequence_shards": plan.SequenceShards,
 	}, &resp.Diagnostics)
@@ -77,8 +77,8 @@ func (r *holdLadderResource) planKnown(ctx context.Context, plan, state *holdLad
 		return
 	}
 	r.fill(plan, objects, diags)
-	p.describe(ctx, &plan.partModel, plan.AcknowledgeWarnings, ladderTypeName)
-	objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, p.acknowledged, objects, diags)
+	plan.fillPlanned(ctx, &p, plan.AcknowledgeWarnings, ladderTypeName)
+	objects, unmerged := withPolicies(ctx, r.rt, &plan.partModel, p.acknowledged, objects, diags)
 	var havePolicies map[string]map[string]string
 	if p.objects = objects; state != nil {
 		if p.have = ladderArguments(state); plan.viaPolicy() == state.viaPolicy() {
@@ -97,7 +97,7 @@ func (r *holdLadderResource) planKnown(ctx context.Context, plan, state *holdLad
 		r.rt.checkRoutes(ctx, p.vhost, "", objects.Queues, arguments, p.acknowledged, diags)
 	}
 	if plan.Policies = plan.policyUnknown(queueArgumentsType); unmerged == nil {
-		plan.Policies = plan.policiesOf(r.rt.planPolicies(ctx, &plan.partModel, objects.Queues, havePolicies, diags))
+		plan.Policies = plan.policiesOf(planPolicies(ctx, r.rt, &plan.partModel, objects.Queues, havePolicies, diags))
 	} else {
 		r.rt.sayUnchecked(diags, unmerged)
 	}

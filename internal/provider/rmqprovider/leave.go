@@ -48,14 +48,14 @@ func leftInPlace(o object, users string) string {
 }
 
 // deleteLater retries a delete after each later update in the vhost.
-func (rt *Runtime) deleteLater(vhost string, retry func(context.Context) (gone bool)) {
+func (rt *changeRuntime) deleteLater(vhost string, retry func(context.Context) (gone bool)) {
 	c := rt.changesOf(vhost)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.left = append(c.left, retry)
 }
 
-func (rt *Runtime) deleteLeft(ctx context.Context, vhost string) {
+func (rt *changeRuntime) deleteLeft(ctx context.Context, vhost string) {
 	c := rt.changesOf(vhost)
 	c.retrying.Lock()
 	defer c.retrying.Unlock()

@@ -43,7 +43,7 @@ func (p planned) warnOfLibraryArguments(diags *diag.Diagnostics) {
 }
 
 // checkDeadLetterType warns if the convention's library would declare the topic's dead-letter queue with another type.
-func (p planned) checkDeadLetterType(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkDeadLetterType(ctx context.Context, rt *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if p.spec == nil || p.spec.LibraryDeadLetterType() == "" || slices.Contains(p.acknowledged, warningLibraryArguments) {
 		return nil
 	}

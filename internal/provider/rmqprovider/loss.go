@@ -34,7 +34,7 @@ type queuePlan struct {
 }
 
 // checkQueues refuses a destroy or a replacement that apply would refuse, by when other resources are already deleted.
-func (rt *Runtime) checkQueues(ctx context.Context, p queuePlan, diags *diag.Diagnostics) {
+func (rt *changeRuntime) checkQueues(ctx context.Context, p queuePlan, diags *diag.Diagnostics) {
 	if (p.destroyed || len(p.after) > 0) && !p.second && !rt.claim(p.before, p.after, p.adopts, diags) {
 		return
 	}
@@ -75,7 +75,7 @@ type loss struct {
 }
 
 // refuseLoss refuses to delete queues that hold messages. A missing count is only a warning, because apply waits for it.
-func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l loss) {
+func (rt *changeRuntime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l loss) {
 	read := (*rmqadmin.View).Held
 	switch {
 	case l.accepted || l.stays || rt.refused.Load(): // stale counts will do, because they decide nothing
@@ -118,7 +118,7 @@ func (rt *Runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, l lo
 }
 
 // refuseUnprovable refuses to delete queues that apply could not prove empty.
-func (rt *Runtime) refuseUnprovable(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) {
+func (rt *changeRuntime) refuseUnprovable(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) {
 	view, err := rt.view()
 	if err != nil || rt.Applying.Load() {
 		return
@@ -148,7 +148,7 @@ const otherPlansWait = 2 * time.Second
 // which kind of plan it makes. The plan of terraform destroy refreshes nothing and keeps nothing. Other plans look the same at first:
 // Terraform may plan a removed resource before it refreshes any, and -refresh=false refreshes none. Only one resource waits, so that
 // Terraform has workers left for the others. Its error is enough to fail the plan.
-func (rt *Runtime) blocksDestroy(ctx context.Context, used func() bool) bool {
+func (rt *changeRuntime) blocksDestroy(ctx context.Context, used func() bool) bool {
 	if !used() || !rt.waitsForPlans.TryLock() {
 		return false
 	}
@@ -164,7 +164,7 @@ func (rt *Runtime) blocksDestroy(ctx context.Context, used func() bool) bool {
 // refusePointing reports the queues that dead-letter to one that the plan destroys. In a full destroy Terraform plans
 // the resources that refer to the queue first, so any others belong to another configuration. It returns whether Delete
 // may leave the queue in place.
-func (rt *Runtime) refusePointing(ctx context.Context, o object, topic string, diags *diag.Diagnostics) (leave bool) {
+func (rt *changeRuntime) refusePointing(ctx context.Context, o object, topic string, diags *diag.Diagnostics) (leave bool) {
 	view, err := rt.view()
 	if err != nil || rt.Applying.Load() {
 		return false

@@ -19,7 +19,7 @@ import (
 )
 
 // recreate performs a [journal.Update]. The caller holds the queue's lock.
-func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) error {
+func (rt *changeRuntime) recreate(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) error {
 	admin, q := rt.RabbitMQ.Client, s.Queue()
 	queues := []rmqtopology.Queue{q}
 	if _, _, err := differingPolicies(ctx, admin, vhost, s.Options.MergePolicy, queues); err != nil {
@@ -76,7 +76,7 @@ func leavesQueueDetached(err error) bool {
 }
 
 // move performs a [journal.Move] as far as wait allows. The caller holds the locks of all queues involved.
-func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait journal.Wait, diags *diag.Diagnostics) error {
+func (rt *changeRuntime) move(ctx context.Context, vhost string, s journal.Step, wait journal.Wait, diags *diag.Diagnostics) error {
 	admin := rt.RabbitMQ.Client
 	o := migrationOf(ctx, admin, vhost, s)
 	o.KeepOld = wait.KeepOld
@@ -155,13 +155,13 @@ func unfinished(err error, vhost, queue string, report migration.Report) error {
 	return fmt.Errorf("%w%s.\nProgress: %s", err, acceptedBy(err), text)
 }
 
-// deleteQueues deletes a resource's queues. It first finishes interrupted changes, so that every message is counted.
-func (rt *Runtime) deleteQueues(ctx context.Context, m *migrateModel, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange, diags *diag.Diagnostics) error {
+// safeDelete deletes a resource's queues. It first finishes interrupted changes, so that every message is counted.
+func (rt *changeRuntime) safeDelete(ctx context.Context, timeout time.Duration, migrates bool, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange, diags *diag.Diagnostics) error {
 	admin, err := rt.Admin()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(m.Timeouts, "delete", defaultChangeTimeout))
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	vhost := request.VHost
 	if request.Queues, err = rt.windUp(ctx, request, diags); err != nil {
@@ -172,7 +172,7 @@ func (rt *Runtime) deleteQueues(ctx context.Context, m *migrateModel, request rm
 	}
 	// Another apply may have started a migration since, so that a queue was empty because its messages are elsewhere.
 	for _, queue := range request.Queues {
-		if !m.migrates() {
+		if !migrates {
 			break
 		}
 		switch migrating, err := rmqadmin.IsMigrating(ctx, admin, vhost, queue); {
@@ -189,7 +189,7 @@ func (rt *Runtime) deleteQueues(ctx context.Context, m *migrateModel, request rm
 
 // windUp finishes the interrupted migrations of queues that are about to be deleted. It returns those queues, with the
 // old and new ones that unfinished steps link to them. An old queue stays if others still dead-letter to it.
-func (rt *Runtime) windUp(ctx context.Context, request rmqadmin.SafeDelete, diags *diag.Diagnostics) ([]string, error) {
+func (rt *changeRuntime) windUp(ctx context.Context, request rmqadmin.SafeDelete, diags *diag.Diagnostics) ([]string, error) {
 	admin, vhost, queues := rt.RabbitMQ.Client, request.VHost, request.Queues
 	if j, err := rt.journal(ctx, vhost); err == nil {
 		queues = slices.Clone(queues)
@@ -208,7 +208,7 @@ func (rt *Runtime) windUp(ctx context.Context, request rmqadmin.SafeDelete, diag
 			if len(sources) == 0 || migrating {
 				queues = append(queues, queue)
 			} else {
-				warnOfLeft(object{"queue", vhost, queue}, diags)
+				warnOfLeft(queueObject(vhost, queue), diags)
 			}
 		}
 	}

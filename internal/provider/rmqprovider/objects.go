@@ -44,7 +44,7 @@ func (m *partModel) createRequest(ctx context.Context, resourceType string, obje
 
 // create creates the missing exchanges, policies, queues and bindings, in that order. It checks all queues first. After
 // a failure it deletes what it created, and returns the queues that it had to leave because they hold messages.
-func (rt *Runtime) create(ctx context.Context, req createRequest) (left []string, err error) {
+func (rt *changeRuntime) create(ctx context.Context, req createRequest) (left []string, err error) {
 	admin, err := rt.Admin()
 	if err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (rt *Runtime) create(ctx context.Context, req createRequest) (left []string
 		return left, err
 	}
 	for _, q := range req.objects.Queues {
-		o := object{"queue", req.vhost, q.Name}
+		o := queueObject(req.vhost, q.Name)
 		rt.gone.restored(o)
 		if !slices.Contains(queueNames(c.missing), q.Name) {
 			rt.NoteAdopted(o.key())
@@ -79,7 +79,7 @@ func (rt *Runtime) create(ctx context.Context, req createRequest) (left []string
 // creation is one create in progress.
 type creation struct {
 	createRequest
-	rt    *Runtime
+	rt    *changeRuntime
 	admin *rmqadmin.Client
 	// missing are the queues to create. The others are adopted.
 	missing []rmqtopology.Queue
@@ -269,7 +269,7 @@ func refused(err error) bool {
 }
 
 // remove deletes empty queues, their policies and their unused exchanges. It keeps their bindings for a -replace.
-func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange) error {
+func (rt *changeRuntime) remove(ctx context.Context, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange) error {
 	admin, err := rt.Admin()
 	if err != nil {
 		return err
@@ -296,7 +296,7 @@ func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exch
 	// The new resource creates its own bindings.
 	foreign := without(result.Bindings, request.OwnBindings)
 	for _, q := range result.Deleted {
-		rt.carry(object{"queue", request.VHost, q}, bindingsTo(foreign, q))
+		rt.carry(queueObject(request.VHost, q), bindingsTo(foreign, q))
 		if slices.Contains(policies, q) {
 			if failed := admin.DeletePolicy(ctx, request.VHost, rmqtopology.OwnPolicyName(q)); failed != nil {
 				err = errors.Join(err, fmt.Errorf("queue %q was deleted, but its policy remains and must be deleted by hand: %w", q, failed))

@@ -100,7 +100,7 @@ func argumentsAttribute(of string) schema.Attribute {
 
 // resolve fills in what the configuration leaves to the provider's defaults. known is false while any of it is not known.
 func (m *partModel) resolve(rt *Runtime, state *partModel) (known bool) {
-	m.VHost, m.Convention, m.ConsumerGroup = rt.identity(m, state)
+	m.VHost, m.Convention, m.ConsumerGroup = resolveIdentity(rt, m, state)
 	return tfutil.AllKnown([]attr.Value{m.VHost, m.Convention, m.ConsumerGroup})
 }
 

@@ -31,7 +31,7 @@ type vhostChanges struct {
 	left []func(context.Context) bool
 }
 
-func (rt *Runtime) changesOf(vhost string) *vhostChanges {
+func (rt *changeRuntime) changesOf(vhost string) *vhostChanges {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if rt.changes[vhost] == nil {
@@ -40,10 +40,10 @@ func (rt *Runtime) changesOf(vhost string) *vhostChanges {
 	return rt.changes[vhost]
 }
 
-func (rt *Runtime) routesLock(vhost string) *sync.RWMutex { return &rt.changesOf(vhost).routes }
+func (rt *changeRuntime) routesLock(vhost string) *sync.RWMutex { return &rt.changesOf(vhost).routes }
 
 // journal returns the pending steps of a vhost. They are read once in a run.
-func (rt *Runtime) journal(ctx context.Context, vhost string) (*journal.Journal, error) {
+func (rt *changeRuntime) journal(ctx context.Context, vhost string) (*journal.Journal, error) {
 	client, err := rt.asker()
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (rt *Runtime) journal(ctx context.Context, vhost string) (*journal.Journal,
 
 // readQueueProgress reports whether a change of a resource's queues is unfinished. It refuses to import a queue that a
 // killed create has left without a leader.
-func (rt *Runtime) readQueueProgress(ctx context.Context, vhost string, objects rmqtopology.Objects, imported bool, diags *diag.Diagnostics) (bool, error) {
+func (rt *changeRuntime) readQueueProgress(ctx context.Context, vhost string, objects rmqtopology.Objects, imported bool, diags *diag.Diagnostics) (bool, error) {
 	queues := queueNames(objects.Queues)
 	if imported {
 		if err := rt.RabbitMQ.Client.RequireLeaders(ctx, vhost, queues...); err != nil {
@@ -93,7 +93,7 @@ func (rt *Runtime) readQueueProgress(ctx context.Context, vhost string, objects 
 }
 
 // readSteps reports whether one of a resource's pending steps can run now. It warns of those that still wait.
-func (rt *Runtime) readSteps(ctx context.Context, j *journal.Journal, vhost string, own func(journal.Step) bool, diags *diag.Diagnostics) (ready bool, err error) {
+func (rt *changeRuntime) readSteps(ctx context.Context, j *journal.Journal, vhost string, own func(journal.Step) bool, diags *diag.Diagnostics) (ready bool, err error) {
 	for _, s := range j.Steps(own) {
 		wait, err := j.Wait(ctx, rt.RabbitMQ.Client.View(), s)
 		if err != nil {
@@ -110,7 +110,7 @@ func (rt *Runtime) readSteps(ctx context.Context, j *journal.Journal, vhost stri
 
 // finishSteps runs the pending steps that involve the named objects, as far as they no longer wait. It saves the others
 // on the broker, also after an error or an interruption.
-func (rt *Runtime) finishSteps(ctx context.Context, vhost string, names []string, diags *diag.Diagnostics) error {
+func (rt *changeRuntime) finishSteps(ctx context.Context, vhost string, names []string, diags *diag.Diagnostics) error {
 	j, err := rt.journal(ctx, vhost)
 	if err != nil {
 		return nil //nolint:nilerr // this run has added no step, and the next plan shows older ones
@@ -133,7 +133,7 @@ func save(ctx context.Context, j *journal.Journal) error {
 }
 
 // finishUpdate is finishSteps for a resource whose new state is set. Its new objects no longer need their records.
-func (rt *Runtime) finishUpdate(ctx context.Context, vhost string, kind journal.Kind, own, names []string, diags *diag.Diagnostics) error {
+func (rt *changeRuntime) finishUpdate(ctx context.Context, vhost string, kind journal.Kind, own, names []string, diags *diag.Diagnostics) error {
 	j, err := rt.journal(ctx, vhost)
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func (rt *Runtime) finishUpdate(ctx context.Context, vhost string, kind journal.
 }
 
 // finishAll runs every step that no longer waits, after a write that can change any route.
-func (rt *Runtime) finishAll(ctx context.Context, vhost string, diags *diag.Diagnostics) {
+func (rt *changeRuntime) finishAll(ctx context.Context, vhost string, diags *diag.Diagnostics) {
 	var names []string
 	if j, err := rt.journal(ctx, vhost); err == nil {
 		for _, s := range j.Steps(func(journal.Step) bool { return true }) {
@@ -159,7 +159,7 @@ func (rt *Runtime) finishAll(ctx context.Context, vhost string, diags *diag.Diag
 }
 
 // forget cancels the steps of deleted queues, and runs those that waited for them.
-func (rt *Runtime) forget(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) error {
+func (rt *changeRuntime) forget(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) error {
 	if j, err := rt.journal(ctx, vhost); err == nil {
 		j.Cancel(func(s journal.Step) bool {
 			return s.Kind != journal.Rename && s.Kind != journal.NewExchange && slices.Contains(queues, s.To)
@@ -170,7 +170,7 @@ func (rt *Runtime) forget(ctx context.Context, vhost string, queues []string, di
 
 // finisher is one call of [Runtime.finishSteps].
 type finisher struct {
-	rt    *Runtime
+	rt    *changeRuntime
 	j     *journal.Journal
 	vhost string
 	// names grows by the objects of each finished step.

@@ -17,7 +17,7 @@ import (
 )
 
 // planIdentity fills in the provider's defaults. Only another vhost replaces a resource, because no route can span two.
-func (rt *Runtime) planIdentity(ctx context.Context, m, state *partModel, resp *resource.ModifyPlanResponse) (known bool) {
+func planIdentity(ctx context.Context, rt *Runtime, m, state *partModel, resp *resource.ModifyPlanResponse) (known bool) {
 	rt.refuseUnconfigured(&resp.Diagnostics)
 	tfutil.PassToDelete(ctx, resp.Private, m.DeleteNonEmpty, &resp.Diagnostics)
 	known = m.resolve(rt, state)
@@ -46,7 +46,7 @@ func lacking(broker rmqadmin.Broker, spec rmqtopology.Spec) (at path.Path, err e
 
 // warnOf warns of queues that hold messages or may hold some. The summary names a queue, because Terraform shows only
 // the first of several warnings with the same summary.
-func (*Runtime) warnOf(diags *diag.Diagnostics, vhost string, depths []rmqadmin.Depth, consequence string) {
+func (*changeRuntime) warnOf(diags *diag.Diagnostics, vhost string, depths []rmqadmin.Depth, consequence string) {
 	var holding, unknown []rmqadmin.Depth
 	for _, d := range depths {
 		if d.Known {
@@ -77,7 +77,7 @@ func listDepths(depths []rmqadmin.Depth) string {
 type depthReader func(view *rmqadmin.View, ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
 
 // count returns the queues that hold messages or may hold some. It warns if the broker cannot be read.
-func (rt *Runtime) count(ctx context.Context, read depthReader, vhost string, queues []string, diags *diag.Diagnostics) []rmqadmin.Depth {
+func (rt *changeRuntime) count(ctx context.Context, read depthReader, vhost string, queues []string, diags *diag.Diagnostics) []rmqadmin.Depth {
 	if len(queues) == 0 || rt.Applying.Load() {
 		return nil
 	}

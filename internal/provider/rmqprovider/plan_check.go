@@ -53,8 +53,8 @@ type planned struct {
 	resourceType, importID string
 }
 
-// describe fills in the settings that all queue resources share.
-func (p *planned) describe(ctx context.Context, m *partModel, acknowledged types.Set, resourceType string) {
+// fillPlanned fills in the settings that all queue resources share.
+func (m *partModel) fillPlanned(ctx context.Context, p *planned, acknowledged types.Set, resourceType string) {
 	p.vhost, p.convention = m.VHost.ValueString(), topology.Convention(m.Convention.ValueString())
 	p.adopt, p.merge = m.AdoptExisting.ValueBool(), m.MergePolicy.ValueBool()
 	p.ignore, p.acknowledged = tfutil.StringsOf(ctx, m.IgnoreArguments), tfutil.StringsOf(ctx, acknowledged)
@@ -63,7 +63,7 @@ func (p *planned) describe(ctx context.Context, m *partModel, acknowledged types
 
 // checkPlan holds what is planned against the live broker, and adds what is wrong: with errors what the broker cannot
 // carry, with warnings what would turn out otherwise than the configuration says. What cannot be asked is said once.
-func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnostics) (ok bool) {
+func (rt *changeRuntime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnostics) (ok bool) {
 	p.warnOfLibraryArguments(diags)
 	client, err := rt.asker()
 	if err != nil {
@@ -91,7 +91,7 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 		return true
 	}
 	view := client.View()
-	for _, check := range []func(context.Context, *Runtime, *rmqadmin.View, *diag.Diagnostics) error{
+	for _, check := range []func(context.Context, *changeRuntime, *rmqadmin.View, *diag.Diagnostics) error{
 		p.checkReplicas, p.tryQueue, p.checkExisting, p.checkExchanges, p.checkOthers, p.checkPolicies, p.checkConsumers, p.checkCycle, p.checkDefaultType,
 		p.checkDeadLetterType, p.checkDeliveryLimit,
 	} {
@@ -103,7 +103,7 @@ func (rt *Runtime) checkPlan(ctx context.Context, p planned, diags *diag.Diagnos
 }
 
 // noteAdoptable notes the queues that a replacement could adopt.
-func (p planned) noteAdoptable(ctx context.Context, rt *Runtime, view *rmqadmin.View) {
+func (p planned) noteAdoptable(ctx context.Context, rt *changeRuntime, view *rmqadmin.View) {
 	for _, q := range p.objects.Queues {
 		have := p.have[q.Name]
 		if have == nil {
@@ -118,7 +118,7 @@ func (p planned) noteAdoptable(ctx context.Context, rt *Runtime, view *rmqadmin.
 }
 
 // sayUnchecked says once what a plan could not look at, and why.
-func (rt *Runtime) sayUnchecked(diags *diag.Diagnostics, err error) {
+func (rt *changeRuntime) sayUnchecked(diags *diag.Diagnostics, err error) {
 	if errors.Is(err, errNotConfigured) || rt.Applying.Load() {
 		return // said as an error, and by whatever is written
 	}
@@ -152,7 +152,7 @@ func (p planned) checkArguments(ctx context.Context, client *rmqadmin.Client, di
 }
 
 // checkReplicas refuses more replicas than the cluster has nodes. Those that a policy asks for checkPolicies looks at.
-func (p planned) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkReplicas(ctx context.Context, _ *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	for _, q := range p.objects.Queues {
 		if q.Arguments[rmqtopology.ArgQuorumGroupSize] == nil && q.Arguments[rmqtopology.ArgQuorumTargetSize] == nil {
 			continue
@@ -171,7 +171,7 @@ func (p planned) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.V
 
 // tryQueue refuses arguments that RabbitMQ does. It asks with a trial declaration: what a broker takes depends on its version, and
 // a replacement would find out after the old queue is deleted. Queues of one resource, and resources of one kind, are tried once.
-func (p planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) tryQueue(ctx context.Context, rt *changeRuntime, _ *rmqadmin.View, diags *diag.Diagnostics) error {
 	at := slices.IndexFunc(p.objects.Queues, func(q rmqtopology.Queue) bool {
 		return p.have[q.Name] == nil || len(queueDifferences(q, p.have[q.Name], p.ignore)) > 0
 	})
@@ -192,12 +192,12 @@ func (p planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, di
 	}
 	// A ladder that only gains tiers deletes nothing.
 	replaces := p.exists && (p.have[q.Name] != nil || len(p.objects.Queues) <= len(p.have))
-	rt.sayUntried(ctx, diags, object{"queue", p.vhost, q.Name}, replaces, err)
+	rt.sayUntried(ctx, diags, queueObject(p.vhost, q.Name), replaces, err)
 	return nil
 }
 
 // checkExisting says what is there already of queues that are to be created.
-func (p planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkExisting(ctx context.Context, rt *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if p.replacing {
 		return nil
 	}
@@ -242,7 +242,7 @@ func (p planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 // refuseExisting refuses to create what is there. An apply plans its creates again, and with create_before_destroy the old object is there
 // by then: an error would keep Terraform from putting it back into the state. What tells a plan is that it has read a resource; before
 // that, as with a configuration of which nothing was applied yet, it is a warning, and the create refuses.
-func (rt *Runtime) refuseExisting(diags *diag.Diagnostics, planning bool, summary, detail string) {
+func (rt *changeRuntime) refuseExisting(diags *diag.Diagnostics, planning bool, summary, detail string) {
 	if planning || rt.Refreshed.Load() {
 		diags.AddError(summary, detail)
 	} else {
@@ -251,7 +251,7 @@ func (rt *Runtime) refuseExisting(diags *diag.Diagnostics, planning bool, summar
 }
 
 // checkExchanges refuses new queues whose exchanges are there as something else. Those of queues that exist are drift.
-func (p planned) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkExchanges(ctx context.Context, rt *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if p.replacing || !slices.ContainsFunc(p.objects.Queues, func(q rmqtopology.Queue) bool { return p.have[q.Name] == nil }) {
 		return nil
 	}
@@ -269,7 +269,7 @@ func (p planned) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin
 }
 
 // checkPolicies says which policies make the queues other than their arguments say.
-func (p planned) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkPolicies(ctx context.Context, rt *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	policies, err := rt.plannedPolicies(ctx, view, p.vhost)
 	if err != nil || len(policies) == 0 {
 		return err
@@ -314,7 +314,7 @@ func (p planned) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.
 }
 
 // checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
-func (p planned) checkDeliveryLimit(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkDeliveryLimit(ctx context.Context, rt *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	q := p.objects.Queues[0]
 	if q.Role == topology.RoleWork || q.Role == topology.RoleHold || slices.Contains(p.acknowledged, warningDeliveryLimit) {
 		return nil
@@ -336,7 +336,7 @@ func (p planned) checkDeliveryLimit(ctx context.Context, rt *Runtime, view *rmqa
 }
 
 // checkConsumers says who takes messages out of hold queues.
-func (p planned) checkConsumers(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkConsumers(ctx context.Context, _ *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if !p.exists && !p.adopt {
 		return nil
 	}
@@ -364,7 +364,7 @@ func (p planned) checkConsumers(ctx context.Context, _ *Runtime, view *rmqadmin.
 }
 
 // checkCycle says where dead letters come back to where they came from.
-func (p planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkCycle(ctx context.Context, rt *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if slices.Contains(p.acknowledged, warningCycle) {
 		return nil
 	}
@@ -399,7 +399,7 @@ func (p planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 }
 
 // checkDefaultType says where a vhost makes another queue of what applications declare than what is planned.
-func (p planned) checkDefaultType(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkDefaultType(ctx context.Context, _ *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	at := slices.IndexFunc(p.objects.Queues, func(q rmqtopology.Queue) bool { return q.Type == rmqtopology.Classic })
 	if at < 0 || !rmqtopology.DeclaresWithoutType(p.convention) || slices.Contains(p.acknowledged, warningDefaultType) {
 		return nil
@@ -420,7 +420,7 @@ func (p planned) checkDefaultType(ctx context.Context, _ *Runtime, view *rmqadmi
 }
 
 // firstOf reports whether nobody has said of these queues that they are a circle.
-func (rt *Runtime) firstOf(vhost string, cycle []string) bool {
+func (rt *changeRuntime) firstOf(vhost string, cycle []string) bool {
 	key := tfutil.ObjectKey("queues", vhost, strings.Join(slices.Sorted(slices.Values(cycle)), "\x00"))
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

@@ -265,7 +265,7 @@ func (r *routing) withPlanned(policies []rmqtopology.Policy) []rmqtopology.Polic
 }
 
 // plannedPolicies returns a vhost's policies after the changes planned so far. During an apply they are the live ones.
-func (rt *Runtime) plannedPolicies(
+func (rt *changeRuntime) plannedPolicies(
 	ctx context.Context, view *rmqadmin.View, vhost string,
 ) ([]rmqtopology.Policy, error) {
 	policies, err := view.Policies(ctx, vhost)
@@ -280,7 +280,7 @@ func (rt *Runtime) plannedPolicies(
 
 // managesPolicy reports whether a resource of this run has the policy. That resource reports the policy's risks when it
 // changes. Only the first call for a policy waits for the plans of other resources.
-func (rt *Runtime) managesPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) bool {
+func (rt *changeRuntime) managesPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) bool {
 	key := tfutil.ObjectKey("policy", vhost, p.Name)
 	managed := func() bool { return rt.claims.Has(key, keeps) }
 	if p.Operator {

@@ -44,7 +44,7 @@ func differingPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string
 
 // putPolicies writes the queues' own policies that are not what they are to be, and deletes those that are not to be. before is
 // what was changed so far.
-func (rt *Runtime) putPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue) (before []policyBefore, err error) {
+func (rt *changeRuntime) putPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue) (before []policyBefore, err error) {
 	differ, before, err := differingPolicies(ctx, admin, vhost, merge, queues)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (rt *Runtime) putPolicies(ctx context.Context, admin *rmqadmin.Client, vhos
 }
 
 // repairPolicies is putPolicies for queues that are there, and may hold messages that a policy would drop.
-func (rt *Runtime) repairPolicies(ctx context.Context, vhost string, merge, deleteNonEmpty bool, queues []rmqtopology.Queue) error {
+func (rt *changeRuntime) repairPolicies(ctx context.Context, vhost string, merge, deleteNonEmpty bool, queues []rmqtopology.Queue) error {
 	admin, err := rt.Admin()
 	if err != nil {
 		return err

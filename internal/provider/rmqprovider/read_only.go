@@ -14,7 +14,7 @@ import (
 // plan only if the user may change the object itself, and is thus likely to apply it. Apply checks again.
 
 // plansReadOnly reports whether the provider's user may not change an object. It then adds the run's one warning.
-func (rt *Runtime) plansReadOnly(ctx context.Context, vhost, name string, diags *diag.Diagnostics) bool {
+func (rt *changeRuntime) plansReadOnly(ctx context.Context, vhost, name string, diags *diag.Diagnostics) bool {
 	readOnly := errors.Is(rt.RabbitMQ.Client.CheckPermissions(ctx, vhost, name), rmqadmin.ErrUnauthorized)
 	if readOnly {
 		rt.sayReadOnly(diags, fmt.Sprintf("change %q in vhost %q", name, vhost))
@@ -23,7 +23,7 @@ func (rt *Runtime) plansReadOnly(ctx context.Context, vhost, name string, diags 
 }
 
 // sayReadOnly warns once that the provider's user may not do something.
-func (rt *Runtime) sayReadOnly(diags *diag.Diagnostics, action string) {
+func (rt *changeRuntime) sayReadOnly(diags *diag.Diagnostics, action string) {
 	rt.readOnly.Do(func() {
 		diags.AddWarning("Parts of the plan were not checked", "The provider's user may not "+action+". Without write "+
 			"access, a plan cannot check permissions and AMQP access, or whether RabbitMQ accepts new arguments and "+

@@ -152,7 +152,7 @@ func (r *failureQueueResource) finish(ctx context.Context, plan *failureQueueMod
 		return objects, false
 	}
 	r.fill(plan, objects, diags)
-	objects, err = r.rt.withPolicies(ctx, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
+	objects, err = withPolicies(ctx, r.rt, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
 	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
@@ -297,8 +297,8 @@ func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRe
 		VHost: state.VHost.ValueString(), Queues: []string{state.Name.ValueString()}, NotPointedAt: true,
 		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}
-	r.rt.deleteTarget(ctx, r.noun(), func(ctx context.Context, diags *diag.Diagnostics) error {
-		return r.rt.deleteQueues(ctx, &state.migrateModel, request, objects.Exchanges, diags)
+	deleteTarget(ctx, r.rt, r.noun(), func(ctx context.Context, diags *diag.Diagnostics) error {
+		return deleteQueues(ctx, r.rt, &state.migrateModel, request, objects.Exchanges, diags)
 	}, req, resp)
 }
 

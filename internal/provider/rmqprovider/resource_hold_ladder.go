@@ -155,7 +155,7 @@ func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, 
 		return objects, false
 	}
 	r.fill(plan, objects, diags)
-	objects, err = r.rt.withPolicies(ctx, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
+	objects, err = withPolicies(ctx, r.rt, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
 	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
@@ -341,8 +341,8 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: bindingsTo(objects.Bindings, queues...),
 		NotPointedAt: state.custom(), DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}
-	r.rt.deleteTarget(ctx, "hold ladder", func(ctx context.Context, diags *diag.Diagnostics) error {
-		return r.rt.deleteQueues(ctx, &migrateModel{changeModel: state.changeModel}, request, objects.Exchanges, diags)
+	deleteTarget(ctx, r.rt, "hold ladder", func(ctx context.Context, diags *diag.Diagnostics) error {
+		return deleteQueues(ctx, r.rt, &migrateModel{changeModel: state.changeModel}, request, objects.Exchanges, diags)
 	}, req, resp)
 }
 

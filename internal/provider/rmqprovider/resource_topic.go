@@ -108,7 +108,7 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 	if !ok || !check(ctx, admin, spec, true, diags) {
 		return objects, false
 	}
-	objects, err = r.rt.withPolicies(ctx, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
+	objects, err = withPolicies(ctx, r.rt, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
 	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
@@ -316,9 +316,9 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 		return
 	}
 	r.rt.carryArguments(state.VHost.ValueString(), state.shown(ctx))
-	sources, err := r.rt.sourcesOf(ctx, &state)
+	sources, err := sourcesOf(ctx, r.rt, &state)
 	if err == nil {
-		err = r.rt.deleteQueues(ctx, &state.migrateModel, rmqadmin.SafeDelete{
+		err = deleteQueues(ctx, r.rt, &state.migrateModel, rmqadmin.SafeDelete{
 			VHost: state.VHost.ValueString(), Queues: state.workQueues(), AlsoEmpty: append(topicQueues(ctx, &state)[len(state.workQueues()):], sources...),
 			OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 		}, objects.Exchanges, &resp.Diagnostics)

@@ -11,7 +11,7 @@ import (
 )
 
 // ensureExchange declares an exchange of the contract. Several resources share it, so that finding it is no error.
-func (rt *Runtime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, vhost string, e rmqtopology.Exchange) (created bool, err error) {
+func (rt *changeRuntime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, vhost string, e rmqtopology.Exchange) (created bool, err error) {
 	defer rt.Locks.Lock(tfutil.ObjectKey("exchange", vhost, e.Name))()
 	if rt.WasCreated(ensuredKey(vhost, e)) {
 		return false, nil
@@ -55,7 +55,7 @@ func ensuredKey(vhost string, e rmqtopology.Exchange) string {
 
 // bind makes a binding. Where one of the resource's own exchanges is gone again (another resource may have removed it
 // as unused at the same moment) it is declared once more.
-func (rt *Runtime) bind(ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding, own []rmqtopology.Exchange) error {
+func (rt *changeRuntime) bind(ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding, own []rmqtopology.Exchange) error {
 	err := rt.bindOnce(ctx, admin, vhost, b)
 	if !rmqadmin.IsMissingExchange(err) {
 		return err
@@ -73,7 +73,7 @@ func (rt *Runtime) bind(ctx context.Context, admin *rmqadmin.Client, vhost strin
 	return err
 }
 
-func (rt *Runtime) bindOnce(ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding) error {
+func (rt *changeRuntime) bindOnce(ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding) error {
 	err := admin.Bind(ctx, vhost, b)
 	if err == nil && b.DestinationType != rmqtopology.BindingToExchange {
 		rt.NoteCreated(routeKey(vhost, b))
@@ -87,12 +87,12 @@ func routeKey(vhost string, b rmqtopology.Binding) string {
 }
 
 // wasRouted reports whether this run made a queue and its binding, so that a topic that needs both need not look.
-func (rt *Runtime) wasRouted(vhost string, b rmqtopology.Binding) bool {
+func (rt *changeRuntime) wasRouted(vhost string, b rmqtopology.Binding) bool {
 	return rt.WasCreated(tfutil.ObjectKey("queue", vhost, b.Destination)) && rt.WasCreated(routeKey(vhost, b))
 }
 
 // repairRoutes declares a resource's exchanges and bindings that are missing.
-func (rt *Runtime) repairRoutes(ctx context.Context, vhost string, objects rmqtopology.Objects) error {
+func (rt *changeRuntime) repairRoutes(ctx context.Context, vhost string, objects rmqtopology.Objects) error {
 	admin, err := rt.Admin()
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (rt *Runtime) repairRoutes(ctx context.Context, vhost string, objects rmqto
 }
 
 // deleteExchange removes an exchange of the contract unless something still uses it, or every topic does.
-func (rt *Runtime) deleteExchange(ctx context.Context, admin *rmqadmin.Client, vhost string, e rmqtopology.Exchange) error {
+func (rt *changeRuntime) deleteExchange(ctx context.Context, admin *rmqadmin.Client, vhost string, e rmqtopology.Exchange) error {
 	if e.Shared {
 		return nil
 	}

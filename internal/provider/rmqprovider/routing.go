@@ -34,7 +34,7 @@ var builtInExchanges = []routes.Exchange{
 	{Name: "amq.match", Type: "headers"},
 }
 
-func (rt *Runtime) routingOf(vhost string) *routing {
+func (rt *changeRuntime) routingOf(vhost string) *routing {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if rt.routing[vhost] == nil {
@@ -79,7 +79,7 @@ func (r *routing) remove(bindings []rmqtopology.Binding) {
 }
 
 // followRoutes calls follow with the routes of a vhost. If the broker cannot be asked, it warns and returns false.
-func (rt *Runtime) followRoutes(ctx context.Context, vhost string, diags *diag.Diagnostics, follow func(*routes.Map, routes.SettingsOf)) bool {
+func (rt *changeRuntime) followRoutes(ctx context.Context, vhost string, diags *diag.Diagnostics, follow func(*routes.Map, routes.SettingsOf)) bool {
 	view, err := rt.view()
 	r := rt.routingOf(vhost)
 	r.mu.Lock()

@@ -16,13 +16,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
 )
 
-// Runtime is what every resource of one run shares. It lives as long as the
+// changeRuntime is what every resource of one run shares. It lives as long as the
 // provider's process, which is one plan or one apply.
-type Runtime struct {
+type changeRuntime struct {
 	*tfutil.Run
-
-	// vhost is the provider's default; it may be unknown while planning.
-	vhost types.String
 
 	RabbitMQ struct {
 		Client *rmqadmin.Client // nil where it is not configured, or not known yet
@@ -31,9 +28,6 @@ type Runtime struct {
 		// unreachable is why no broker answered when the provider was configured; said is that a resource reported it.
 		unreachable error
 		said        sync.Once
-		// pending are the settings of a broker that is first asked when a resource uses it.
-		pending *config.Settings
-		pinged  sync.Once
 	}
 
 	// unchecked: that a plan could not ask the broker was said.
@@ -68,10 +62,10 @@ type Runtime struct {
 	arguments map[string]map[string]string
 }
 
-// NewRuntime returns the runtime of a provider that is not configured yet.
-func NewRuntime(defaults *tfutil.Run) *Runtime {
-	return &Runtime{
-		Run: defaults, vhost: types.StringValue(rmqtopology.DefaultVHost),
+// newChangeRuntime returns the runtime of a provider that is not configured yet.
+func newChangeRuntime(defaults *tfutil.Run) *changeRuntime {
+	return &changeRuntime{
+		Run:    defaults,
 		claims: newClaims(), circles: map[string]bool{}, routing: map[string]*routing{}, carried: map[string][]rmqtopology.Binding{}, arguments: map[string]map[string]string{},
 		changes: map[string]*vhostChanges{}, adoption: map[string]func() (*adopt.VHost, error){},
 	}
@@ -85,12 +79,12 @@ var (
 )
 
 // Admin returns the client for RabbitMQ's management API to who is about to write.
-func (rt *Runtime) Admin() (*rmqadmin.Client, error) {
+func (rt *changeRuntime) Admin() (*rmqadmin.Client, error) {
 	rt.Applying.Store(true)
 	return rt.client()
 }
 
-func (rt *Runtime) client() (*rmqadmin.Client, error) {
+func (rt *changeRuntime) client() (*rmqadmin.Client, error) {
 	switch {
 	case rt.RabbitMQ.Unknown:
 		return nil, errUnknown
@@ -103,7 +97,7 @@ func (rt *Runtime) client() (*rmqadmin.Client, error) {
 // Reader returns the view of the broker for a refresh. While the provider's configuration is not known the state is kept as it is,
 // and the warning says so. A broker that did not answer is an error once, not once a resource: the refresh fails as a
 // whole, and keeps every state.
-func (rt *Runtime) Reader(diags *diag.Diagnostics) (*rmqadmin.View, bool) {
+func (rt *changeRuntime) Reader(diags *diag.Diagnostics) (*rmqadmin.View, bool) {
 	rt.Refreshed.Store(true)
 	client, err := rt.client()
 	switch {
@@ -121,14 +115,14 @@ func (rt *Runtime) Reader(diags *diag.Diagnostics) (*rmqadmin.View, bool) {
 }
 
 // refuseUnconfigured says once that there is no RabbitMQ, which every resource needs.
-func (rt *Runtime) refuseUnconfigured(diags *diag.Diagnostics) {
+func (rt *changeRuntime) refuseUnconfigured(diags *diag.Diagnostics) {
 	if _, err := rt.client(); errors.Is(err, errNotConfigured) {
 		rt.RabbitMQ.said.Do(func() { AddBrokerError(diags, "RabbitMQ is not configured", err) })
 	}
 }
 
 // asker returns the client for what a plan would like to know and can do without.
-func (rt *Runtime) asker() (*rmqadmin.Client, error) {
+func (rt *changeRuntime) asker() (*rmqadmin.Client, error) {
 	client, err := rt.client()
 	if err == nil {
 		err = rt.RabbitMQ.unreachable
@@ -137,7 +131,7 @@ func (rt *Runtime) asker() (*rmqadmin.Client, error) {
 }
 
 // view returns the view of the broker for what a plan would like to know and can do without.
-func (rt *Runtime) view() (*rmqadmin.View, error) {
+func (rt *changeRuntime) view() (*rmqadmin.View, error) {
 	client, err := rt.asker()
 	if err != nil {
 		return nil, err
@@ -146,7 +140,7 @@ func (rt *Runtime) view() (*rmqadmin.View, error) {
 }
 
 // carry keeps the bindings of something deleted for whatever is created under its name later in this run.
-func (rt *Runtime) carry(o object, bindings []rmqtopology.Binding) {
+func (rt *changeRuntime) carry(o object, bindings []rmqtopology.Binding) {
 	key := o.key()
 	rt.ForgetCreated(key)
 	rt.gone.add(o, bindings)
@@ -158,7 +152,7 @@ func (rt *Runtime) carry(o object, bindings []rmqtopology.Binding) {
 }
 
 // takeCarried returns the bindings that something created under this name gets back.
-func (rt *Runtime) takeCarried(key string) []rmqtopology.Binding {
+func (rt *changeRuntime) takeCarried(key string) []rmqtopology.Binding {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	bindings := rt.carried[key]
@@ -166,15 +160,30 @@ func (rt *Runtime) takeCarried(key string) []rmqtopology.Binding {
 	return bindings
 }
 
-// identity is what a part of a topic is identified by besides the topic, as far as it is known: what m says first, then
+// resolveIdentity is what a part of a topic is identified by besides the topic, as far as it is known: what m says first, then
 // the provider's defaults. While a default is not known, what the state has is kept, or every queue would be replaced.
-func (rt *Runtime) identity(m, state *partModel) (vhost, convention, group types.String) {
+func resolveIdentity(rt *Runtime, m, state *partModel) (vhost, convention, group types.String) {
 	if state == nil {
 		state = &partModel{VHost: types.StringUnknown(), Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown()}
 	}
 	vhost = tfutil.Defaulted(m.VHost, rt.vhost, state.VHost)
 	convention, group = rt.Names(m.Convention, m.ConsumerGroup, state.Convention, state.ConsumerGroup)
 	return vhost, convention, group
+}
+
+// Runtime adds the provider's configuration to the state that the resources of one run share.
+type Runtime struct {
+	*changeRuntime
+	// vhost is the provider's default. It may be unknown during a plan.
+	vhost types.String
+	// pending has the settings of a broker that is not contacted until a resource uses it.
+	pending *config.Settings
+	pinged  sync.Once
+}
+
+// NewRuntime returns the runtime of a provider that is not configured yet.
+func NewRuntime(defaults *tfutil.Run) *Runtime {
+	return &Runtime{changeRuntime: newChangeRuntime(defaults), vhost: types.StringValue(rmqtopology.DefaultVHost)}
 }
 
 // plannedVHost is the vhost of a resource that belongs to no topic.

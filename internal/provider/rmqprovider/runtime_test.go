@@ -46,7 +46,7 @@ func TestKeyedLocksLetOtherNamesThrough(t *testing.T) {
 func TestCarriedBindingsAreGivenBackOnce(t *testing.T) {
 	t.Parallel()
 	rt := NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
-	queue := object{"queue", "/", "orders"}
+	queue := queueObject("/", "orders")
 	key := queue.key()
 	rt.NoteCreated(key)
 	rt.carry(queue, []rmqtopology.Binding{{Source: "x"}})
@@ -99,7 +99,7 @@ func TestIdentityDefaults(t *testing.T) {
 	} {
 		rt := NewRuntime(tfutil.NewRun(test.convention, test.group))
 		rt.vhost = test.vhost
-		vhost, convention, group := rt.identity(test.config, test.state)
+		vhost, convention, group := resolveIdentity(rt, test.config, test.state)
 		if !vhost.Equal(test.want.VHost) || !convention.Equal(test.want.Convention) || !group.Equal(test.want.ConsumerGroup) {
 			t.Errorf("%s: %s, %s, %s", name, vhost, convention, group)
 		}

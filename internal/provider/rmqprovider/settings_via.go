@@ -87,7 +87,7 @@ func defaultVia() types.String { return types.StringValue(string(rmqtopology.Via
 
 // withPolicies puts the settings of queues where settings_via says, and has their policies copy what merge_policy says.
 // The policies that others made are read for that alone, once in a run.
-func (rt *Runtime) withPolicies(ctx context.Context, m *partModel, acknowledged []string, objects rmqtopology.Objects, diags *diag.Diagnostics) (rmqtopology.Objects, error) {
+func withPolicies(ctx context.Context, rt *Runtime, m *partModel, acknowledged []string, objects rmqtopology.Objects, diags *diag.Diagnostics) (rmqtopology.Objects, error) {
 	if !m.viaPolicy() {
 		return objects, nil
 	}
@@ -146,7 +146,7 @@ func (m *partModel) mergesLater(ctx context.Context, req resource.ModifyPlanRequ
 }
 
 // planPolicies plans the own policies of queues. have is what the state has of them, nil where there is nothing to compare with.
-func (rt *Runtime) planPolicies(ctx context.Context, m *partModel, queues []rmqtopology.Queue, have map[string]map[string]string, diags *diag.Diagnostics) map[string]map[string]string {
+func planPolicies(ctx context.Context, rt *Runtime, m *partModel, queues []rmqtopology.Queue, have map[string]map[string]string, diags *diag.Diagnostics) map[string]map[string]string {
 	planned := plannedPolicies(queues)
 	var texts []string
 	differ, fresh, delays := "", false, false
@@ -157,7 +157,7 @@ func (rt *Runtime) planPolicies(ctx context.Context, m *partModel, queues []rmqt
 		}
 		if differences := rmqtopology.DiffPolicy(q.Policy, have[q.Name]); len(differences) > 0 {
 			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, describe(differences)))
-			rt.refuseDropped(ctx, m, q, diags)
+			refuseDropped(ctx, rt, m, q, diags)
 			delays = delays || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
 			if differ == "" {
 				differ = rmqtopology.OwnPolicyName(q.Name)
@@ -184,7 +184,7 @@ func (rt *Runtime) planPolicies(ctx context.Context, m *partModel, queues []rmqt
 }
 
 // refuseDropped refuses a change of a queue's own policy that would drop messages.
-func (rt *Runtime) refuseDropped(ctx context.Context, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
+func refuseDropped(ctx context.Context, rt *Runtime, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
 	view, err := rt.view()
 	if err != nil || rt.Applying.Load() {
 		return
@@ -348,7 +348,7 @@ func besideError(q rmqtopology.Queue, other rmqtopology.Policy, vhost string) er
 }
 
 // checkOthers refuses queues' own policies beside others, or says where they displace them already.
-func (p planned) checkOthers(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p planned) checkOthers(ctx context.Context, rt *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if !slices.ContainsFunc(p.objects.Queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) || p.merge {
 		return nil
 	}

@@ -13,14 +13,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // planTargetDestroy checks the destroy of a queue that other queues may dead-letter to.
-func (rt *Runtime) planTargetDestroy(ctx context.Context, part *partModel, queue *sideQueueModel, resp *resource.ModifyPlanResponse) {
+func planTargetDestroy(ctx context.Context, rt *Runtime, part *partModel, queue *sideQueueModel, resp *resource.ModifyPlanResponse) {
 	if part.DeleteNonEmpty.ValueBool() {
 		return
 	}
-	o := object{"queue", part.VHost.ValueString(), queue.Name.ValueString()}
+	o := queueObject(part.VHost.ValueString(), queue.Name.ValueString())
 	rt.pointedAt(o.vhost, o.name, &resp.Diagnostics)
 	allowLeaving(ctx, resp.Private, rt.refusePointing(ctx, o, queue.Topic.ValueString(), &resp.Diagnostics), &resp.Diagnostics)
 }
@@ -29,7 +30,7 @@ func (rt *Runtime) planTargetDestroy(ctx context.Context, part *partModel, queue
 const usersWait = 90 * time.Second
 
 // deleteTarget deletes such a queue. The plan may have told it to wait, or allowed it to stay, while it is used.
-func (rt *Runtime) deleteTarget(ctx context.Context, noun string, remove func(context.Context, *diag.Diagnostics) error, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+func deleteTarget(ctx context.Context, rt *Runtime, noun string, remove func(context.Context, *diag.Diagnostics) error, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	err := remove(ctx, &resp.Diagnostics)
 	var used *rmqadmin.PointedAtError
 	for begun := time.Now(); errors.As(err, &used) && hasFlag(ctx, req.Private, awaitKey) && time.Since(begun) < usersWait; {
@@ -40,7 +41,7 @@ func (rt *Runtime) deleteTarget(ctx context.Context, noun string, remove func(co
 	}
 	if errors.As(err, &used) && hasFlag(ctx, req.Private, leaveKey) {
 		resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q was left in place", used.Queue),
-			leftInPlace(object{"queue", used.VHost, used.Queue}, quoted(used.By)))
+			leftInPlace(queueObject(used.VHost, used.Queue), quoted(used.By)))
 		rt.deleteLater(used.VHost, func(ctx context.Context) bool { return remove(ctx, &diag.Diagnostics{}) == nil })
 	} else if err != nil {
 		rt.addRefusal(&resp.Diagnostics, "Could not delete the "+noun, err)
@@ -52,7 +53,7 @@ func (rt *Runtime) deleteTarget(ctx context.Context, noun string, remove func(co
 
 // sourcesOf names the queues that dead-letter to a custom topic, except its hold queues. They must be empty when it is
 // deleted. A convention's work queue is no other queue's target.
-func (rt *Runtime) sourcesOf(ctx context.Context, topic *topicModel) ([]string, error) {
+func sourcesOf(ctx context.Context, rt *Runtime, topic *topicModel) ([]string, error) {
 	if !topic.custom() {
 		return nil, nil
 	}
@@ -65,12 +66,12 @@ func (rt *Runtime) sourcesOf(ctx context.Context, topic *topicModel) ([]string, 
 }
 
 // planSourcesOf checks the delete of a custom topic that other queues dead-letter to.
-func (rt *Runtime) planSourcesOf(ctx context.Context, topic *topicModel, fate string, diags *diag.Diagnostics) {
+func planSourcesOf(ctx context.Context, rt *Runtime, topic *topicModel, fate string, diags *diag.Diagnostics) {
 	if rt.Applying.Load() || topic.DeleteNonEmpty.ValueBool() {
 		return
 	}
 	vhost, name := topic.VHost.ValueString(), topic.Name.ValueString()
-	sources, err := rt.sourcesOf(ctx, topic)
+	sources, err := sourcesOf(ctx, rt, topic)
 	if err != nil {
 		rt.sayUnchecked(diags, err)
 	}
@@ -88,4 +89,10 @@ func (rt *Runtime) planSourcesOf(ctx context.Context, topic *topicModel, fate st
 	} else {
 		diags.AddWarning(summary, detail+"Apply refuses unless they are empty.")
 	}
+}
+
+// deleteQueues deletes a resource's queues within its delete timeout.
+func deleteQueues(ctx context.Context, rt *Runtime, m *migrateModel, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange, diags *diag.Diagnostics) error {
+	timeout := tfutil.Timeout(m.Timeouts, "delete", defaultChangeTimeout)
+	return rt.safeDelete(ctx, timeout, m.migrates(), request, exchanges, diags)
 }

@@ -40,8 +40,8 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	if plan == nil {
 		r.rt.checkQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
-		r.rt.warnOfConsumers(ctx, state, &resp.Diagnostics)
-		r.rt.planSourcesOf(ctx, state, destroysThem, &resp.Diagnostics)
+		warnOfConsumers(ctx, r.rt, state, &resp.Diagnostics)
+		planSourcesOf(ctx, r.rt, state, destroysThem, &resp.Diagnostics)
 		r.rt.planUnbinds(state.VHost.ValueString(), state.bindings(), destroys)
 		return
 	}
@@ -56,7 +56,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		before = &state.partModel
 	}
 	plan.planVia(&config.partModel, before, plan.defaultVia(ctx))
-	known := r.rt.planIdentity(ctx, &plan.partModel, before, resp)
+	known := planIdentity(ctx, r.rt, &plan.partModel, before, resp)
 	spec, specKnown := plan.spec(ctx, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -114,9 +114,9 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 	}
 	plan.warn(ctx, spec, diags)
 	acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
-	objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, acknowledged, objects, diags)
+	objects, unmerged := withPolicies(ctx, r.rt, &plan.partModel, acknowledged, objects, diags)
 	live := planned{objects: objects, spec: &spec, exists: exists, replacing: p.second, extra: spec.Extra[topology.RoleWork]}
-	if live.describe(ctx, &plan.partModel, plan.AcknowledgeWarnings, TopicTypeName); p.state != nil {
+	if plan.fillPlanned(ctx, &live, plan.AcknowledgeWarnings, TopicTypeName); p.state != nil {
 		live.have = p.state.shown(ctx)
 	}
 	if !r.rt.checkPlan(ctx, live, diags) {
@@ -142,9 +142,9 @@ func (r *topicResource) planReplacement(ctx context.Context, plan, state *topicM
 		r.rt.checkExchangesExist(ctx, plan.VHost.ValueString(), plan.bindings(), true, &resp.Diagnostics)
 	}
 	if !plan.DeleteNonEmpty.ValueBool() {
-		r.rt.planSourcesOf(ctx, state, replacesThem, &resp.Diagnostics)
+		planSourcesOf(ctx, r.rt, state, replacesThem, &resp.Diagnostics)
 	}
-	r.rt.warnOfConsumers(ctx, state, &resp.Diagnostics)
+	warnOfConsumers(ctx, r.rt, state, &resp.Diagnostics)
 	r.warnOfLostBindings(ctx, state, &resp.Diagnostics)
 	guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 }
@@ -199,7 +199,7 @@ func (r *topicResource) planWorkQueues(ctx context.Context, p topicPlan, objects
 	}
 	plan.show(planArguments(objects.Queues, have, ignore))
 	if unmerged == nil {
-		plan.showPolicies(r.rt.planPolicies(ctx, &plan.partModel, objects.Queues, havePolicies, &resp.Diagnostics))
+		plan.showPolicies(planPolicies(ctx, r.rt, &plan.partModel, objects.Queues, havePolicies, &resp.Diagnostics))
 	} else {
 		plan.policiesUnknown()
 		r.rt.sayUnchecked(&resp.Diagnostics, unmerged)
@@ -270,7 +270,7 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 			return
 		}
 		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
-		objects, unmerged := r.rt.withPolicies(ctx, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
+		objects, unmerged := withPolicies(ctx, r.rt, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
 		r.planWorkQueues(ctx, p, objects, unmerged, resp)
 	case p.state != nil:
 		depends := map[string]attr.Value{
@@ -284,7 +284,7 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 				depends["retry"] = types.ObjectUnknown(retryAttrTypes)
 			}
 		}
-		r.rt.planUnknown(ctx, plan.change(ctx, p.state, rmqtopology.Objects{}, p.req.Private), depends, &resp.Diagnostics)
+		planUnknownChange(ctx, r.rt, plan.change(ctx, p.state, rmqtopology.Objects{}, p.req.Private), depends, &resp.Diagnostics)
 	}
 	plan.unknown(ctx)
 	if plan.custom() && !r.rt.Applying.Load() {

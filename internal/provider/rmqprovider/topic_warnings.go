@@ -56,7 +56,7 @@ func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *dia
 }
 
 // warnOfConsumers warns before a topic with consumers is deleted. They keep its queue empty, so no count shows its use.
-func (rt *Runtime) warnOfConsumers(ctx context.Context, topic *topicModel, diags *diag.Diagnostics) {
+func warnOfConsumers(ctx context.Context, rt *Runtime, topic *topicModel, diags *diag.Diagnostics) {
 	client, err := rt.asker()
 	if err != nil || rt.Applying.Load() || diags.HasError() {
 		return

@@ -32,7 +32,7 @@ func (t *trials) once(key string, try func() (refusal string, err error)) (refus
 }
 
 // sayUntried reports a trial that could not be made. A missing permission matters only if an object is recreated.
-func (rt *Runtime) sayUntried(ctx context.Context, diags *diag.Diagnostics, o object, replaces bool, err error) {
+func (rt *changeRuntime) sayUntried(ctx context.Context, diags *diag.Diagnostics, o object, replaces bool, err error) {
 	switch {
 	case err == nil:
 	case !errors.Is(err, rmqadmin.ErrUnauthorized):
