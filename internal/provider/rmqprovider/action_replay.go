@@ -20,6 +20,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -33,7 +34,7 @@ const (
 )
 
 // replayAction moves a topic's dead-lettered or parked messages back to it.
-type replayAction struct{ configured }
+type replayAction struct{ rmqconfig.Base }
 
 var _ action.ActionWithConfigure = (*replayAction)(nil)
 
@@ -101,7 +102,7 @@ func (*replayAction) Schema(_ context.Context, _ action.SchemaRequest, resp *act
 }
 
 func (a *replayAction) Configure(ctx context.Context, req action.ConfigureRequest, resp *action.ConfigureResponse) {
-	a.configure(ctx, req.ProviderData, &resp.Diagnostics)
+	a.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, resp *action.InvokeResponse) {
@@ -182,9 +183,9 @@ func (m *replayModel) source(diags *diag.Diagnostics) (_ topology.Manifest, _ to
 }
 
 func (a *replayAction) open(m topology.Manifest, source topology.ManifestQueue) (rmqtransfer.Queue, error) {
-	client, err := a.rt.Admin()
+	client, err := a.Runtime.Admin()
 	if err == nil {
-		err = a.rt.RabbitMQ.unreachable
+		err = a.Runtime.RabbitMQ.Unreachable
 	}
 	if err != nil {
 		return rmqtransfer.Queue{}, err

@@ -2,10 +2,8 @@ package rmqprovider
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -14,7 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -27,7 +25,7 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		return
 	}
 	if plan == nil {
-		r.rt.claim(state.objects(), nil, false, &resp.Diagnostics)
+		r.Runtime.Claim(state.objects(), nil, false, &resp.Diagnostics)
 		return
 	}
 	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
@@ -38,15 +36,15 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		return
 	}
 	if state == nil {
-		plan.VHost = r.rt.plannedVHost(config.VHost, nil, &resp.Diagnostics)
+		plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, &resp.Diagnostics)
 	} else {
-		plan.VHost = r.rt.plannedVHost(config.VHost, &state.VHost, &resp.Diagnostics)
+		plan.VHost = r.Runtime.PlannedVHost(config.VHost, &state.VHost, &resp.Diagnostics)
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, plan.VHost}})
 	}
 	plan.ID, plan.Migrating = types.StringUnknown(), types.BoolNull()
 	if known && tfutil.AllKnown([]attr.Value{plan.VHost, plan.Source, plan.Destination, plan.DestinationType, plan.RoutingKey}) {
 		plan.ID = types.StringValue(plan.importID(b.Arguments))
-		r.rt.routingOf(plan.VHost.ValueString()).plan(routes.VHost{Bindings: []rmqtopology.Binding{b}})
+		r.Runtime.RoutingOf(plan.VHost.ValueString()).Plan(routes.VHost{Bindings: []rmqtopology.Binding{b}})
 		if !replacing {
 			r.check(ctx, plan, state, b, &resp.Diagnostics)
 		}
@@ -56,26 +54,26 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 
 // check refuses what apply would refuse.
 func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	var before []object
+	var before []rmqchange.Object
 	if state != nil {
 		before = state.objects()
 	}
 	vhost, only := plan.VHost.ValueString(), []rmqtopology.Binding{b}
-	if !r.rt.claim(before, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
+	if !r.Runtime.Claim(before, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
 		return
 	}
 	same := slices.Equal(before, plan.objects())
 	if !same {
-		source := object{rmqtopology.BindingToExchange, vhost, b.Source}
-		destination := object{b.DestinationType, vhost, b.Destination}
-		r.rt.reportMissing(ctx, path.Root("source"), source, state != nil, diags)
-		r.rt.reportMissing(ctx, path.Root("destination"), destination, state != nil, diags)
+		source := rmqchange.Object{Kind: rmqtopology.BindingToExchange, VHost: vhost, Name: b.Source}
+		destination := rmqchange.Object{Kind: b.DestinationType, VHost: vhost, Name: b.Destination}
+		r.Runtime.ReportMissing(ctx, path.Root("source"), source, state != nil, diags)
+		r.Runtime.ReportMissing(ctx, path.Root("destination"), destination, state != nil, diags)
 	}
 	switch {
 	case same:
 	case state == nil || !state.VHost.Equal(plan.VHost):
 		r.checkExisting(ctx, plan, b, diags)
-		r.rt.warnOfTwins(ctx, vhost, only, nil, false, diags)
+		r.Runtime.WarnOfDuplicates(ctx, vhost, only, nil, false, diags)
 	default:
 		r.planUpdate(ctx, state, b, diags)
 	}
@@ -85,16 +83,16 @@ func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourc
 func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
 	vhost := state.VHost.ValueString()
 	old, _, _ := state.binding()
-	j, err := r.rt.journal(ctx, vhost)
-	if err != nil || !r.rt.AsksLive(true) {
+	j, err := r.Runtime.Journal(ctx, vhost)
+	if err != nil || !r.Runtime.AsksLive(true) {
 		return
 	}
-	r.rt.routingOf(vhost).remove([]rmqtopology.Binding{old})
-	r.rt.warnOfTwins(ctx, vhost, []rmqtopology.Binding{b}, []string{old.Destination}, false, diags)
-	if r.rt.claims.Has(tfutil.ObjectKey(old.DestinationType, vhost, old.Destination), leaves) {
+	r.Runtime.RoutingOf(vhost).Remove([]rmqtopology.Binding{old})
+	r.Runtime.WarnOfDuplicates(ctx, vhost, []rmqtopology.Binding{b}, []string{old.Destination}, false, diags)
+	if r.Runtime.Claims.Has(tfutil.ObjectKey(old.DestinationType, vhost, old.Destination), rmqchange.Leaves) {
 		return // the binding moves with its destination
 	}
-	r.rt.warnOfNeeded(ctx, j, vhost, []rmqtopology.Binding{old}, diags)
+	r.Runtime.WarnOfNeeded(ctx, j, vhost, []rmqtopology.Binding{old}, diags)
 	if old.Destination != b.Destination {
 		diags.AddWarning(fmt.Sprintf("Messages may be delivered twice, to %q and %q", old.Destination, b.Destination),
 			fmt.Sprintf("In vhost %q apply creates the new binding before it removes the old one. A message that is "+
@@ -102,62 +100,33 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 	}
 }
 
-// reportMissing reports a binding's end that neither exists nor is planned. An update is refused, because it would fail
-// halfway. A create gets a warning, because another provider may create the object in the same run.
-func (rt *changeRuntime) reportMissing(
-	ctx context.Context, at path.Path, needs object, updates bool, diags *diag.Diagnostics,
-) {
-	view, err := rt.view()
-	if err != nil || rt.Applying.Load() || rt.claims.Has(needs.key(), provides) {
-		return
-	}
-	var found bool
-	if needs.kind == rmqtopology.BindingToExchange {
-		_, err = view.Exchange(ctx, needs.vhost, needs.name)
-		found = err == nil || errors.Is(err, rmqadmin.ErrVHostGone) && strings.HasPrefix(needs.name, "amq.") // comes with the vhost
-	} else {
-		_, found, err = view.FindQueue(ctx, needs.vhost, needs.name)
-	}
-	switch {
-	case err != nil && !errors.Is(err, rmqadmin.ErrNotFound):
-		rt.sayUnchecked(diags, err)
-	case !found && !updates:
-		diags.AddAttributeWarning(at, fmt.Sprintf("There is no %q", needs.name), fmt.Sprintf("This plan adds a binding that "+
-			"needs %[1]s %[2]q, which vhost %[3]q does not have. Apply fails unless it is created first. Correct the name, "+
-			"or take it from the resource that creates the %[1]s.", needs.kind, needs.name, needs.vhost))
-	case !found:
-		diags.AddAttributeError(at, fmt.Sprintf("There is no %q", needs.name),
-			fmt.Sprintf("This plan adds a binding that needs %s %q, which vhost %q does not have. Correct the name, or take it from the resource that creates the %s.", needs.kind, needs.name, needs.vhost, needs.kind)+createItFirst)
-	}
-}
-
 // checkHandover refuses to take over a binding of a queue that is in use. Its resource would remove it first.
 func (r *bindingResource) checkHandover(ctx context.Context, vhost string, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	if use, _ := migration.InUse(ctx, r.rt.RabbitMQ.Client, vhost, b.Destination, true); use != "" {
+	if use, _ := migration.InUse(ctx, r.Runtime.RabbitMQ.Client, vhost, b.Destination, true); use != "" {
 		diags.AddError(fmt.Sprintf("A binding of %q would be missing for a moment", b.Destination),
 			fmt.Sprintf("In vhost %q %s. Apply would remove this binding from one resource before it creates it for the other:\n%s\n"+
 				"Give this resource an argument, such as arguments = { owner = \"terraform\" }, and apply. Then remove the other binding.",
-				vhost, use, listBindings([]rmqtopology.Binding{b})))
+				vhost, use, rmqchange.ListBindings([]rmqtopology.Binding{b})))
 	}
 }
 
 // checkExisting refuses to create a binding that exists.
 func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	view, err := r.rt.view()
+	view, err := r.Runtime.View()
 	if err != nil {
-		r.rt.sayUnchecked(diags, err)
+		r.Runtime.WarnUnchecked(diags, err)
 		return
 	}
-	key := plan.objects()[0].key()
-	if r.rt.claims.Has(key, leaves) && !r.rt.Applying.Load() {
+	key := plan.objects()[0].Key()
+	if r.Runtime.Claims.Has(key, rmqchange.Leaves) && !r.Runtime.Applying.Load() {
 		r.checkHandover(ctx, plan.VHost.ValueString(), b, diags)
 	}
-	if !r.rt.AsksLive(false) || r.rt.WasSeen(key) || r.rt.claims.Has(key, leaves|destroys) {
+	if !r.Runtime.AsksLive(false) || r.Runtime.WasSeen(key) || r.Runtime.Claims.Has(key, rmqchange.Leaves|rmqchange.Destroys) {
 		return
 	}
-	found, err := findBinding(ctx, view, plan.VHost.ValueString(), b)
+	found, err := rmqchange.FindBinding(ctx, view, plan.VHost.ValueString(), b)
 	if err != nil {
-		r.rt.sayUnchecked(diags, err)
+		r.Runtime.WarnUnchecked(diags, err)
 		return
 	}
 	if !found {
@@ -168,7 +137,7 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 		diags.AddWarning(fmt.Sprintf("Binding from exchange %q to %q exists and is adopted", b.Source, b.Destination), text+"adopt_existing is true: apply takes it over.")
 		return
 	}
-	r.rt.refuseExisting(diags, false, fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
+	r.Runtime.RefuseExisting(diags, false, fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
 		text+"It may belong to a topic's bindings, or to another resource. "+tfutil.ShiftAdvice+
 			"\nTo manage it, import it:\n"+tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString())+"\n"+
 			"or set adopt_existing = true.")

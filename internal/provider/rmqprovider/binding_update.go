@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -36,35 +37,35 @@ func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest
 	if err == nil {
 		plan.ID = types.StringValue(plan.importID(b.Arguments))
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		release(j, []rmqtopology.Binding{old}, nil, false)
-		names := namesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{old, b}})
-		err = r.rt.finishUpdate(ctx, vhost, journal.NewQueue, nil, names, &resp.Diagnostics)
+		rmqchange.Release(j, []rmqtopology.Binding{old}, nil, false)
+		names := rmqchange.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{old, b}})
+		err = r.Runtime.FinishUpdate(ctx, vhost, journal.NewQueue, nil, names, &resp.Diagnostics)
 	}
-	r.rt.addFailure(&resp.Diagnostics, "Could not update the binding", err)
+	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the binding", err)
 }
 
 // bind creates a binding, unless its queue is about to inherit it.
 func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.Binding) (*journal.Journal, error) {
-	admin, err := r.rt.Admin()
+	admin, err := r.Runtime.Admin()
 	if err != nil {
 		return nil, err
 	}
-	j, err := r.rt.journal(ctx, vhost)
+	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
-	lock := r.rt.routesLock(vhost)
+	lock := r.Runtime.RoutesLock(vhost)
 	lock.RLock()
 	defer lock.RUnlock()
-	defer r.rt.Locks.Lock(tfutil.ObjectKey("queue", vhost, b.Destination))() // it may be migrating
+	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, b.Destination))() // it may be migrating
 	only := []rmqtopology.Binding{b}
 	j.Keep(rmqtopology.Objects{Bindings: only})
 	moves := j.Steps(func(s journal.Step) bool { return s.To == b.Destination })
 	inherited, err := journal.Inherited(ctx, admin.FreshView(), vhost, moves)
-	if err != nil || len(present(only, inherited)) > 0 {
+	if err != nil || len(rmqchange.Present(only, inherited)) > 0 {
 		return j, err
 	}
-	if found, _ := findBinding(ctx, admin, vhost, b); found { // perhaps at the switch
+	if found, _ := rmqchange.FindBinding(ctx, admin, vhost, b); found { // perhaps at the switch
 		return j, nil
 	}
 	return j, admin.Bind(ctx, vhost, b)
@@ -73,7 +74,7 @@ func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.
 // isUnfinished reports whether the state must keep a binding for an update: a pending step would remove it, or a rename
 // of one of its ends may have moved it. A create would find the moved binding and refuse it.
 func (r *bindingResource) isUnfinished(ctx context.Context, view *rmqadmin.View, vhost string, b rmqtopology.Binding, found bool) bool {
-	j, err := r.rt.journal(ctx, vhost)
+	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil {
 		return false
 	}
@@ -84,7 +85,7 @@ func (r *bindingResource) isUnfinished(ctx context.Context, view *rmqadmin.View,
 		return true
 	}
 	_, exists, err := view.FindQueue(ctx, vhost, b.Destination)
-	return b.DestinationType == rmqtopology.BindingToQueue && !exists && err == nil && !r.rt.RabbitMQ.Client.VHostGone(ctx, vhost)
+	return b.DestinationType == rmqtopology.BindingToQueue && !exists && err == nil && !r.Runtime.RabbitMQ.Client.VHostGone(ctx, vhost)
 }
 
 // Delete removes the binding, unless dead letters need it until a later update in this run.
@@ -94,29 +95,29 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 		return
 	}
 	vhost := state.VHost.ValueString()
-	admin, err := r.rt.Admin()
+	admin, err := r.Runtime.Admin()
 	b, _, invalid := state.binding()
-	if err = errors.Join(err, invalid); err == nil && (r.rt.WasAdopted(state.objects()[0].key()) || admin.VHostGone(ctx, vhost)) {
+	if err = errors.Join(err, invalid); err == nil && (r.Runtime.WasAdopted(state.objects()[0].Key()) || admin.VHostGone(ctx, vhost)) {
 		return
 	}
 	var j *journal.Journal
 	if err == nil {
-		j, err = r.rt.journal(ctx, vhost)
+		j, err = r.Runtime.Journal(ctx, vhost)
 	}
 	only := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
 	if err == nil {
-		release(j, only.Bindings, nil, true)
-		err = r.rt.finishSteps(ctx, vhost, namesOf(only), &resp.Diagnostics)
+		rmqchange.Release(j, only.Bindings, nil, true)
+		err = r.Runtime.FinishSteps(ctx, vhost, rmqchange.NamesOf(only), &resp.Diagnostics)
 	}
 	switch {
 	case err != nil:
-		r.rt.addFailure(&resp.Diagnostics, "Could not delete the binding", err)
+		r.Runtime.AddFailure(&resp.Diagnostics, "Could not delete the binding", err)
 	case j.Has(func(s journal.Step) bool { return s.Changes(only) }):
 		resp.Diagnostics.AddWarning(fmt.Sprintf("A binding of %q was left in place", b.Destination),
 			fmt.Sprintf("In vhost %q dead letters still need this binding:\n%s\nIt is removed if this apply changes or deletes "+
 				"their queues. Otherwise Terraform no longer manages it: remove it by hand when nothing dead-letters that way.",
-				vhost, listBindings(only.Bindings)))
+				vhost, rmqchange.ListBindings(only.Bindings)))
 	default:
-		r.rt.gone.add(state.objects()[0], nil)
+		r.Runtime.Deleted.Add(state.objects()[0], nil)
 	}
 }

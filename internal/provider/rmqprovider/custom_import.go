@@ -3,7 +3,6 @@ package rmqprovider
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -13,28 +12,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
 )
 
-// adoptable returns a vhost with its routes followed. One run reads it once.
-func (rt *changeRuntime) adoptable(ctx context.Context, vhost string) (*adopt.VHost, error) {
-	client, err := rt.client()
-	if err != nil {
-		return nil, err
-	}
-	rt.mu.Lock()
-	read := rt.adoption[vhost]
-	if read == nil {
-		read = sync.OnceValues(func() (*adopt.VHost, error) {
-			snapshot, err := client.Snapshot(ctx, vhost)
-			return adopt.New(snapshot), err
-		})
-		rt.adoption[vhost] = read
-	}
-	rt.mu.Unlock()
-	return read()
-}
-
 // importCustomQueue describes a queue that is being imported, and fills in what all roles have.
 func importCustomQueue(ctx context.Context, rt *Runtime, part *partModel, role topology.Role, name string) (*adopt.VHost, adopt.Queue, error) {
-	vhost, err := rt.adoptable(ctx, part.VHost.ValueString())
+	vhost, err := rt.AdoptionSnapshot(ctx, part.VHost.ValueString())
 	if err != nil {
 		return nil, adopt.Queue{}, err
 	}
@@ -73,7 +53,7 @@ func (m *topicModel) importCustom(ctx context.Context, rt *Runtime) error {
 	m.QueueType, m.AllowMessageLoss = types.StringValue(string(t.QueueType)), types.BoolValue(t.AllowMessageLoss)
 	m.DeadLetterQueue, m.ParkedQueue = tfutil.OptionalText(t.DeadLetterQueue), tfutil.OptionalText(t.ParkedQueue)
 	m.DeadLetterVia, m.Park = tfutil.OptionalText(string(t.DeadLetterVia)), tfutil.OptionalText(string(t.Park))
-	m.Retry = retriedTimes(t.Retry.Strategy, t.Retry.MaxRetries)
+	m.Retry = retryObject(t.Retry.Strategy, t.Retry.MaxRetries)
 	if len(t.Retry.Delays) > 0 {
 		retry := m.Retry.Attributes()
 		retry["delays"], _ = types.ListValueFrom(ctx, types.StringType, delayTexts(t.Retry.Delays))

@@ -47,7 +47,7 @@ func (*queueDataSource) Metadata(_ context.Context, _ datasource.MetadataRequest
 func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Reads any queue: its arguments, applied policies, message counts and consumer count. " +
-			"It fails if the queue does not exist. To check whether a topic's queues exist, use `redeliver_rabbitmq_topology`." + whenRead,
+			"It fails if the queue does not exist. To check whether a topic's queues exist, use `redeliver_rabbitmq_topology`." + readTimingNote,
 		Attributes: map[string]schema.Attribute{
 			"vhost": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.VhostName(),
@@ -93,7 +93,7 @@ func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, 
 		return
 	}
 	if m.VHost.IsNull() {
-		m.VHost = d.rt.vhost
+		m.VHost = d.Runtime.DefaultVHost
 	}
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	live, err := view.Queue(ctx, vhost, name)

@@ -10,20 +10,21 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // dataSource is what the data sources have in common: they read through the view that the run shares.
-type dataSource struct{ configured }
+type dataSource struct{ rmqconfig.Base }
 
 func (d *dataSource) Configure(ctx context.Context, req datasource.ConfigureRequest, resp *datasource.ConfigureResponse) {
-	d.configure(ctx, req.ProviderData, &resp.Diagnostics)
+	d.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // view returns the view of the broker, without which a data source has nothing to say.
 func (d *dataSource) view(diags *diag.Diagnostics) (*rmqadmin.View, bool) {
-	view, err := d.rt.view()
+	view, err := d.Runtime.View()
 	AddBrokerError(diags, "Could not read from RabbitMQ", err)
 	return view, err == nil
 }
@@ -91,6 +92,6 @@ func overridesOf(effects []rmqtopology.Effect) types.List {
 	return types.ListValueMust(overrideType, elements)
 }
 
-// whenRead says when the data sources are read, for their documentation.
-const whenRead = "\n\nTerraform reads the data source during the plan if its arguments are known. If they, or `depends_on`, refer to pending changes, " +
+// readTimingNote says when the data sources are read, for their documentation.
+const readTimingNote = "\n\nTerraform reads the data source during the plan if its arguments are known. If they, or `depends_on`, refer to pending changes, " +
 	"Terraform reads it during the apply. All data sources and resources of a run share their requests to the broker."

@@ -57,7 +57,7 @@ func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest,
 		MarkdownDescription: "Checks the broker for drift from a topic's manifest: every queue, exchange and binding. " +
 			"A `check` block can assert `in_order`, even in a configuration that manages none of the queues. The data source changes nothing, " +
 			"and needs only the `management` tag and read permission. An object that the user cannot see is `unknown`, never missing, " +
-			"and `unseen` gives the reason." + whenRead,
+			"and `unseen` gives the reason." + readTimingNote,
 		Attributes: map[string]schema.Attribute{
 			"manifest": schema.StringAttribute{
 				Required:            true,

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -26,7 +27,7 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 		return
 	}
 	if plan == nil {
-		r.rt.claim(state.objects(), nil, false, &resp.Diagnostics)
+		r.Runtime.Claim(state.objects(), nil, false, &resp.Diagnostics)
 		if !state.DeleteInUse.ValueBool() {
 			allowLeaving(ctx, resp.Private, r.checkUse(ctx, state, &resp.Diagnostics), &resp.Diagnostics)
 		}
@@ -43,9 +44,9 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	}
 	var shown map[string]string
 	if state == nil {
-		plan.VHost = r.rt.plannedVHost(config.VHost, nil, &resp.Diagnostics)
+		plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, &resp.Diagnostics)
 	} else {
-		plan.VHost = r.rt.plannedVHost(config.VHost, &state.VHost, &resp.Diagnostics)
+		plan.VHost = r.Runtime.PlannedVHost(config.VHost, &state.VHost, &resp.Diagnostics)
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, plan.VHost}})
 		shown = tfutil.MapOf(ctx, state.Arguments)
 	}
@@ -55,10 +56,10 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	}
 	if known && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() {
 		planned := routes.Exchange{Name: plan.Name.ValueString(), Type: plan.Type.ValueString(), Arguments: args}
-		r.rt.routingOf(plan.VHost.ValueString()).plan(routes.VHost{Exchanges: []routes.Exchange{planned}})
+		r.Runtime.RoutingOf(plan.VHost.ValueString()).Plan(routes.VHost{Exchanges: []routes.Exchange{planned}})
 	}
 	if known {
-		plan.Arguments = tfutil.StringMap(plannedArguments(args, shown, exchangeDifferences(args, shown)))
+		plan.Arguments = tfutil.StringMap(rmqchange.PlannedArguments(args, shown, exchangeDifferences(args, shown)))
 	}
 	if known && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() && !replacing {
 		r.check(ctx, plan, state, args, resp)
@@ -69,15 +70,15 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 // check refuses what apply would refuse.
 func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel, args topology.Arguments, resp *resource.ModifyPlanResponse) {
 	diags, want := &resp.Diagnostics, plan.live(args)
-	var before []object
+	var before []rmqchange.Object
 	if state != nil {
 		before = state.objects()
 	}
-	if !r.rt.claim(before, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
+	if !r.Runtime.Claim(before, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
 		return
 	}
 	same := slices.Equal(before, plan.objects())
-	if same && !differsFrom(state.live(mirrored("", tfutil.MapOf(ctx, state.Arguments)).Arguments), want) {
+	if same && !rmqchange.DiffersFrom(state.live(rmqchange.ParseMirror("", tfutil.MapOf(ctx, state.Arguments)).Arguments), want) {
 		return
 	}
 	r.tryExchange(ctx, want, same || len(resp.RequiresReplace) > 0, diags)
@@ -91,8 +92,8 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 	case same && !plan.DeleteInUse.ValueBool():
 		r.refuseRecreate(ctx, want, diags)
 	case !same:
-		if view, err := r.rt.view(); err == nil && !plan.DeleteInUse.ValueBool() && !diags.HasError() {
-			if live, err := view.Exchange(ctx, want.VHost, want.Name); err == nil && differsFrom(live, want) {
+		if view, err := r.Runtime.View(); err == nil && !plan.DeleteInUse.ValueBool() && !diags.HasError() {
+			if live, err := view.Exchange(ctx, want.VHost, want.Name); err == nil && rmqchange.DiffersFrom(live, want) {
 				r.refuseRecreate(ctx, want, diags) // an earlier rename has left it in use
 			}
 		}
@@ -104,40 +105,40 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 func (r *exchangeResource) refuseRecreate(ctx context.Context, want rmqadmin.LiveExchange, diags *diag.Diagnostics) {
 	if users := r.users(ctx, want.VHost, want.Name, diags); len(users) > 0 {
 		diags.AddError(fmt.Sprintf("Exchange %q cannot be changed while it is used", want.Name),
-			cannotRecreate(want, users)+"."+r.rt.alternateAdvice(ctx, want))
+			rmqchange.CannotRecreate(want, users)+"."+r.Runtime.AlternateAdvice(ctx, want))
 	}
 }
 
 // planRename describes a rename, and adds the copied bindings to the plan's routes.
 func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost string, diags *diag.Diagnostics) {
-	client, err := r.rt.asker()
-	if err != nil || !r.rt.AsksLive(true) {
+	client, err := r.Runtime.ReachableClient()
+	if err != nil || !r.Runtime.AsksLive(true) {
 		return
 	}
-	bindings, _ := exchangeBindings(ctx, client.View(), vhost, s.From) // users reports an error
-	err = mayRenameExchange(ctx, client, vhost, s, bindings)
-	if err != nil && !r.rt.plansReadOnly(ctx, vhost, s.From, diags) {
+	bindings, _ := rmqchange.ExchangeBindings(ctx, client.View(), vhost, s.From) // users reports an error
+	err = rmqchange.CheckExchangeRename(ctx, client, vhost, s, bindings)
+	if err != nil && !r.Runtime.PlansReadOnly(ctx, vhost, s.From, diags) {
 		diags.AddError(fmt.Sprintf("Exchange %q cannot be renamed", s.From), tfutil.Sentence(err))
 		return
 	}
-	r.rt.routingOf(vhost).plan(routes.VHost{Bindings: s.Renamed(bindings)})
+	r.Runtime.RoutingOf(vhost).Plan(routes.VHost{Bindings: s.Renamed(bindings)})
 	text := fmt.Sprintf("In vhost %q apply creates exchange %q with all bindings of %q, and deletes %[3]q once nothing "+
 		"refers to it. RabbitMQ then rejects messages that are published to the old name.", vhost, s.To, s.From)
 	if users := r.users(ctx, vhost, s.From, diags); len(users) > 0 {
-		text += " It keeps working while any of these remain:\n" + listUsers(users)
+		text += " It keeps working while any of these remain:\n" + rmqchange.ListUsers(users)
 	}
 	diags.AddWarning(fmt.Sprintf("Exchange %q moves to %q", s.From, s.To), text)
 }
 
 // users returns what uses an exchange. It returns nothing during an apply, which checks again.
 func (r *exchangeResource) users(ctx context.Context, vhost, name string, diags *diag.Diagnostics) []rmqadmin.ExchangeUser {
-	view, err := r.rt.view()
-	if err != nil || r.rt.Applying.Load() {
+	view, err := r.Runtime.View()
+	if err != nil || r.Runtime.Applying.Load() {
 		return nil
 	}
 	users, err := view.ExchangeUsers(ctx, vhost, name)
 	if err != nil {
-		r.rt.sayUnchecked(diags, err)
+		r.Runtime.WarnUnchecked(diags, err)
 	}
 	return users
 }
@@ -145,12 +146,12 @@ func (r *exchangeResource) users(ctx context.Context, vhost, name string, diags 
 // checkExisting refuses to create an exchange that exists.
 func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeModel, args topology.Arguments, diags *diag.Diagnostics) {
 	vhost, name := plan.VHost.ValueString(), plan.Name.ValueString()
-	view, err := r.rt.view()
+	view, err := r.Runtime.View()
 	if err != nil {
-		r.rt.sayUnchecked(diags, err)
+		r.Runtime.WarnUnchecked(diags, err)
 		return
 	}
-	if !r.rt.AsksLive(false) || r.rt.WasSeen(tfutil.ObjectKey("exchange", vhost, name)) {
+	if !r.Runtime.AsksLive(false) || r.Runtime.WasSeen(tfutil.ObjectKey("exchange", vhost, name)) {
 		return
 	}
 	live, err := view.Exchange(ctx, vhost, name)
@@ -158,15 +159,15 @@ func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeMode
 	switch {
 	case errors.Is(err, rmqadmin.ErrNotFound):
 	case err != nil:
-		r.rt.sayUnchecked(diags, err)
+		r.Runtime.WarnUnchecked(diags, err)
 	case !plan.AdoptExisting.ValueBool():
-		r.rt.refuseExisting(diags, false, fmt.Sprintf("Exchange %q already exists", name),
+		r.Runtime.RefuseExisting(diags, false, fmt.Sprintf("Exchange %q already exists", name),
 			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s. An operator, an application or "+
 				"another resource may have created it. "+tfutil.ShiftAdvice+"\n"+
 				"To manage it, import it:\n%s\nor set adopt_existing = true.", vhost, describeExchange(live), describeExchange(want),
 				tfutil.ImportBlock(exchangeTypeName, plan.importID())))
 	case describeExchange(live) != describeExchange(want):
-		r.rt.refuseExisting(diags, false, fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
+		r.Runtime.RefuseExisting(diags, false, fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
 			fmt.Sprintf("In vhost %q it is %s, but the configuration says %s. RabbitMQ cannot change an exchange. Change the configuration to match, "+
 				"or delete the exchange.", vhost, describeExchange(live), describeExchange(want)))
 	default:
@@ -187,19 +188,19 @@ func exchangeDifferences(want topology.Arguments, shown map[string]string) []top
 	return rmqtopology.DiffArguments(want, live)
 }
 
-func (m *exchangeModel) objects() []object {
-	return []object{{"exchange", m.VHost.ValueString(), m.Name.ValueString()}}
+func (m *exchangeModel) objects() []rmqchange.Object {
+	return []rmqchange.Object{{Kind: "exchange", VHost: m.VHost.ValueString(), Name: m.Name.ValueString()}}
 }
 
 // tryExchange declares a trial exchange, to find out whether RabbitMQ accepts its type and arguments.
 func (r *exchangeResource) tryExchange(ctx context.Context, want rmqadmin.LiveExchange, replaces bool, diags *diag.Diagnostics) {
-	client, err := r.rt.asker()
-	if err != nil || r.rt.Applying.Load() || len(want.Arguments) == 0 && slices.Contains(builtInTypes, want.Type) {
+	client, err := r.Runtime.ReachableClient()
+	if err != nil || r.Runtime.Applying.Load() || len(want.Arguments) == 0 && slices.Contains(builtInTypes, want.Type) {
 		return
 	}
 	key := tfutil.ObjectKey("exchange", want.VHost, want.Type+topology.CanonicalJSON(want.Arguments))
-	refusal, err := r.rt.trials.once(key, func() (string, error) { return client.TryExchange(ctx, want.VHost, want) })
-	r.rt.sayUntried(ctx, diags, object{"exchange", want.VHost, want.Name}, replaces, err)
+	refusal, err := r.Runtime.Trials.Once(key, func() (string, error) { return client.TryExchange(ctx, want.VHost, want) })
+	r.Runtime.WarnUntried(ctx, diags, rmqchange.Object{Kind: "exchange", VHost: want.VHost, Name: want.Name}, replaces, err)
 	if refusal != "" {
 		diags.AddError("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. "+
 			"Change type or extra_arguments, or enable the plugin that provides them.",
@@ -217,49 +218,20 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	users := r.users(ctx, vhost, name, diags)
 	used := func() bool {
-		users = slices.DeleteFunc(users, func(user rmqadmin.ExchangeUser) bool { return r.rt.goes(vhost, name, user) })
+		users = slices.DeleteFunc(users, func(user rmqadmin.ExchangeUser) bool { return r.Runtime.RemovesUser(vhost, name, user) })
 		return len(users) > 0
 	}
-	blocked := r.rt.blocksDestroy(ctx, used)
+	blocked := r.Runtime.BlocksDestroy(ctx, used)
 	if !used() {
-		return r.rt.keepsAny.Load() // a binding that a resource gives up is removed only by that resource's update
+		return r.Runtime.KeepsAny.Load() // a binding that a resource gives up is removed only by that resource's update
 	}
 	summary := fmt.Sprintf("Exchange %q is still used", name)
-	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost, listUsers(users))
+	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost, rmqchange.ListUsers(users))
 	if blocked {
 		diags.AddError(summary, detail+"Remove these first, or apply delete_in_use = true before the destroy. "+
-			"Messages published to the exchange are then lost."+destroyThemFirst)
+			"Messages published to the exchange are then lost."+rmqchange.DestroyThemFirst)
 	} else {
-		diags.AddWarning(summary, detail+leavesIt+"To delete it, remove them first or set delete_in_use = true.")
+		diags.AddWarning(summary, detail+rmqchange.LeftInPlaceNote+"To delete it, remove them first or set delete_in_use = true.")
 	}
 	return !blocked
-}
-
-// goes reports whether the plan destroys or renames what uses an exchange.
-func (rt *changeRuntime) goes(vhost, exchange string, user rmqadmin.ExchangeUser) bool {
-	destroyed := func(kind, name string) bool {
-		return rt.claims.Has(tfutil.ObjectKey(kind, vhost, name), destroys|leaves)
-	}
-	b := user.Binding
-	if b == nil {
-		return rt.claims.destroysQueue(vhost, user.Queue) || destroyed("exchange", user.Exchange)
-	}
-	if migratedFrom(b.Destination) != b.Destination && rt.claims.destroysQueue(vhost, b.Destination) {
-		return true // an interrupted migration has moved the binding to its switch
-	}
-	return destroyed("binding", bindingID(vhost, *b)) || b.Source != exchange && destroyed("exchange", b.Source) ||
-		(b.Source == exchange && destroyed(b.DestinationType, b.Destination))
-}
-
-// mayRenameExchange refuses a rename for which the provider's user lacks a permission.
-func mayRenameExchange(
-	ctx context.Context, client *rmqadmin.Client, vhost string, s journal.Step, bindings []rmqtopology.Binding,
-) error {
-	err := mayRename(ctx, client, vhost, s)
-	for _, b := range s.Renamed(bindings) {
-		if err == nil {
-			err = client.CheckBind(ctx, vhost, s.From, b)
-		}
-	}
-	return err
 }

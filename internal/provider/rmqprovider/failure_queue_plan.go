@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -23,8 +24,8 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		return
 	}
 	if plan == nil {
-		r.rt.checkQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
-		planTargetDestroy(ctx, r.rt, &state.partModel, &state.sideQueueModel, resp)
+		r.Runtime.CheckQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
+		planTargetDestroy(ctx, r.Runtime, &state.partModel, &state.sideQueueModel, resp)
 		return
 	}
 	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Name = config.VHost, config.Convention, config.ConsumerGroup, config.Name
@@ -35,7 +36,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		before = &state.partModel
 	}
 	plan.planVia(&config.partModel, before, defaultVia())
-	known := planIdentity(ctx, r.rt, &plan.partModel, before, resp)
+	known := planIdentity(ctx, r.Runtime, &plan.partModel, before, resp)
 	plan.refuseMisplaced(&plan.partModel, nil, map[string]attr.Value{"work_queue_type": plan.WorkQueueType}, &resp.Diagnostics)
 	extra, extraKnown := plan.extra(&resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
@@ -46,7 +47,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		current = nil
 	}
 	if known && extraKnown && plan.known() && tfutil.AllKnown([]attr.Value{plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy}) {
-		r.planKnown(ctx, plan, current, planned{extra: extra, exists: state != nil, replacing: replacing}, req, resp)
+		r.planKnown(ctx, plan, current, rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: replacing}, req, resp)
 	} else {
 		r.planUnknown(ctx, plan, current, req, resp)
 	}
@@ -54,11 +55,11 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		return
 	}
 	queues := plan.queuePlan(state, plan)
-	queues.replaced, queues.second = replaced, replacing
-	r.rt.checkQueues(ctx, queues, &resp.Diagnostics)
+	queues.Replaced, queues.Second = replaced, replacing
+	r.Runtime.CheckQueues(ctx, queues, &resp.Diagnostics)
 	if replaced {
 		if !plan.DeleteNonEmpty.ValueBool() {
-			leave := r.rt.refusePointing(ctx, queues.before[0], state.Topic.ValueString(), &resp.Diagnostics)
+			leave := r.Runtime.CheckDeadLetterSources(ctx, queues.Before[0], state.Topic.ValueString(), &resp.Diagnostics)
 			allowLeaving(ctx, resp.Private, leave, &resp.Diagnostics)
 		}
 		guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
@@ -71,53 +72,53 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 }
 
 // planKnown plans a queue whose configuration is known. state is nil if the queue is created.
-func (r *failureQueueResource) planKnown(ctx context.Context, plan, state *failureQueueModel, p planned, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+func (r *failureQueueResource) planKnown(ctx context.Context, plan, state *failureQueueModel, p rmqchange.Planned, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
-	objects, err := r.objects(plan, p.extra)
+	objects, err := r.objects(plan, p.Extra)
 	if AddBrokerError(diags, "Invalid "+r.noun(), err); err != nil {
 		return
 	}
 	r.fill(plan, objects, diags)
 	name := plan.Name.ValueString()
 	plan.fillPlanned(ctx, &p, plan.AcknowledgeWarnings, r.typeName())
-	objects, unmerged := withPolicies(ctx, r.rt, &plan.partModel, p.acknowledged, objects, diags)
+	objects, unmerged := withPolicies(ctx, r.Runtime, &plan.partModel, p.Acknowledged, objects, diags)
 	r.warn(ctx, plan, objects.Queues[0].Settings(), diags)
 	var havePolicy map[string]map[string]string
-	if p.objects = objects; state != nil {
-		p.have = state.shown(ctx)
+	if p.Objects = objects; state != nil {
+		p.Have = state.shown(ctx)
 	}
-	if p.have[name] != nil && plan.viaPolicy() == state.viaPolicy() {
+	if p.Have[name] != nil && plan.viaPolicy() == state.viaPolicy() {
 		havePolicy = map[string]map[string]string{name: tfutil.MapOf(ctx, state.Policy)}
 	}
-	if !r.rt.checkPlan(ctx, p, diags) {
+	if !r.Runtime.CheckPlan(ctx, p, diags) {
 		return
 	}
 	queues := objects.Queues
 	if state == nil {
-		queues = r.rt.keepLive(ctx, p.vhost, queues, p.ignore)
+		queues = r.Runtime.KeepLive(ctx, p.VHost, queues, p.Ignore)
 	}
-	plan.Arguments = tfutil.StringMap(planArguments(queues, p.have, p.ignore)[name])
+	plan.Arguments = tfutil.StringMap(rmqchange.PlanArguments(queues, p.Have, p.Ignore)[name])
 	if plan.Policy = plan.policyUnknown(types.StringType); unmerged == nil {
-		plan.Policy = plan.policyOf(planPolicies(ctx, r.rt, &plan.partModel, objects.Queues, havePolicy, diags), name)
+		plan.Policy = plan.policyOf(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, havePolicy, diags), name)
 	} else {
-		r.rt.sayUnchecked(diags, unmerged)
+		r.Runtime.WarnUnchecked(diags, unmerged)
 	}
-	c := change{vhost: p.vhost, after: objects}
+	c := rmqchange.Change{VHost: p.VHost, After: objects}
 	if state != nil {
 		c = r.change(ctx, plan, state, objects, req.Private)
-		if r.rt.planChange(ctx, c, diags) && !plan.migrates() {
-			guardImport(ctx, p.vhost, state.Name.ValueString(), plan.AdoptExisting, req, resp)
+		if r.Runtime.PlanChange(ctx, c, diags) && !plan.migrates() {
+			guardImport(ctx, p.VHost, state.Name.ValueString(), plan.AdoptExisting, req, resp)
 		}
 	}
 	if plan.custom() {
-		r.rt.checkAddedBindings(ctx, c, state != nil, true, diags)
+		r.Runtime.CheckAddedBindings(ctx, c, state != nil, true, diags)
 	}
 }
 
 // planUnknown plans a queue that depends on unknown values.
 func (r *failureQueueResource) planUnknown(ctx context.Context, plan, state *failureQueueModel, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if state != nil {
-		planUnknownChange(ctx, r.rt, r.change(ctx, plan, state, rmqtopology.Objects{}, req.Private), map[string]attr.Value{
+		planUnknownChange(ctx, r.Runtime, r.change(ctx, plan, state, rmqtopology.Objects{}, req.Private), map[string]attr.Value{
 			"name": plan.Name, "topic": plan.Topic, "convention": plan.Convention, "work_queue_type": plan.WorkQueueType,
 			"queue_type": plan.QueueType, "extra_arguments": plan.ExtraArguments, "settings_via": plan.SettingsVia,
 		}, &resp.Diagnostics)
@@ -137,29 +138,29 @@ func (m *failureQueueModel) shown(ctx context.Context) map[string]map[string]str
 }
 
 // change returns the change from state to the planned objects.
-func (r *failureQueueResource) change(ctx context.Context, plan, state *failureQueueModel, after rmqtopology.Objects, private tfutil.PrivateState) change {
+func (r *failureQueueResource) change(ctx context.Context, plan, state *failureQueueModel, after rmqtopology.Objects, private tfutil.PrivateState) rmqchange.Change {
 	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, plan.migrates())
-	c.after, c.have = after, state.shown(ctx)
-	if c.before, _ = r.objects(state, nil); len(c.before.Queues) == 0 { // Read reports an invalid state
-		c.before.Queues = namedQueues([]string{state.Name.ValueString()})
+	c.After, c.Have = after, state.shown(ctx)
+	if c.Before, _ = r.objects(state, nil); len(c.Before.Queues) == 0 { // Read reports an invalid state
+		c.Before.Queues = rmqchange.NamedQueues([]string{state.Name.ValueString()})
 	}
 	if tfutil.WasImported(ctx, private) || plan.custom() && !state.custom() {
-		c.keepRoutes()
+		c.KeepRoutes()
 	}
 	if !state.Topic.IsNull() {
-		c.options.Feeders = []string{state.Topic.ValueString()}
+		c.Options.Feeders = []string{state.Topic.ValueString()}
 	}
 	return c
 }
 
 // queuePlan lists the queue before and after. Either is nil if there is no queue.
-func (m *failureQueueModel) queuePlan(before, after *failureQueueModel) queuePlan {
-	p := queuePlan{destroyed: after == nil, deleteNonEmpty: m.DeleteNonEmpty.ValueBool(), adopts: m.AdoptExisting.ValueBool()}
+func (m *failureQueueModel) queuePlan(before, after *failureQueueModel) rmqchange.QueuePlan {
+	p := rmqchange.QueuePlan{Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool()}
 	if before != nil {
-		p.before = queueObjects(before.VHost.ValueString(), []string{before.Name.ValueString()})
+		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), []string{before.Name.ValueString()})
 	}
 	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Name}) {
-		p.after = queueObjects(after.VHost.ValueString(), []string{after.Name.ValueString()})
+		p.After = rmqchange.QueueObjects(after.VHost.ValueString(), []string{after.Name.ValueString()})
 	}
 	return p
 }

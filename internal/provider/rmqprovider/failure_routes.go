@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -60,7 +61,7 @@ func routeTo(target *topology.ManifestTarget) rmqtopology.Binding {
 func withRoutes(objects rmqtopology.Objects, routes []rmqtopology.Binding) rmqtopology.Objects {
 	objects.Bindings = slices.Concat(objects.Bindings, routes)
 	for _, b := range routes {
-		if !slices.Contains(exchangeNames(objects.Exchanges), b.Source) {
+		if !slices.Contains(rmqchange.ExchangeNames(objects.Exchanges), b.Source) {
 			objects.Exchanges = append(slices.Clone(objects.Exchanges), rmqtopology.Exchange{Name: b.Source, Type: "direct"})
 		}
 	}
@@ -75,9 +76,9 @@ func noFailureQueue(vhost, queue string) error {
 // planFailureRoutes refuses an update after which a topic would not reach one of its other queues. A new topic
 // is checked at apply, because its queue's resource may be planned later.
 func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exists bool, diags *diag.Diagnostics) {
-	view, err := r.rt.view()
+	view, err := r.Runtime.View()
 	plan := p.plan
-	if err != nil || !exists || r.rt.Applying.Load() {
+	if err != nil || !exists || r.Runtime.Applying.Load() {
 		return
 	}
 	m, err := brokers.All.Decode([]byte(plan.Manifest.ValueString()))
@@ -85,7 +86,7 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 		return // fill has computed it
 	}
 	changed := p.state == nil || !p.state.Manifest.Equal(tfutil.ManifestValue(m, p.state.Paused))
-	if !changed && !r.rt.claims.leavesAny.Load() {
+	if !changed && !r.Runtime.Claims.LeavesAny.Load() {
 		return
 	}
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
@@ -99,7 +100,7 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 	}
 	for _, hold := range m.HoldQueues {
 		route := routeTo(m.HoldTarget(hold))
-		if !plan.custom() && r.rt.claims.Has(tfutil.ObjectKey("binding", m.VHost, bindingID(m.VHost, route)), leaves) {
+		if !plan.custom() && r.Runtime.Claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, route)), rmqchange.Leaves) {
 			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, hold.Name), fmt.Sprintf("This plan unbinds the "+
 				"queue from exchange %q in vhost %q, through which retries reach it. Give the topic and the hold ladder "+
 				"the same convention.", route.Source, m.VHost))
@@ -110,19 +111,19 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 
 // failureQueueProblem returns why a topic could not use a queue, or "". added is true if it starts to use it.
 func (r *topicResource) failureQueueProblem(ctx context.Context, view *rmqadmin.View, m topology.Manifest, target *topology.ManifestTarget, added bool) string {
-	claims, key := r.rt.claims, tfutil.ObjectKey("queue", m.VHost, target.Name)
-	planned := func() bool { return claims.Has(key, provides) }
+	claims, key := r.Runtime.Claims, tfutil.ObjectKey("queue", m.VHost, target.Name)
+	planned := func() bool { return claims.Has(key, rmqchange.Provides) }
 	live, found, err := view.FindQueue(ctx, m.VHost, target.Name)
-	if !planned() && (claims.Has(key, leaves) || added && err == nil && !found && !claims.Await(ctx, planned)) {
-		return tfutil.Sentence(noFailureQueue(m.VHost, target.Name)) + createItFirst
+	if !planned() && (claims.Has(key, rmqchange.Leaves) || added && err == nil && !found && !claims.Await(ctx, planned)) {
+		return tfutil.Sentence(noFailureQueue(m.VHost, target.Name)) + rmqchange.CreateItFirst
 	}
 	const fix = "Give the topic and the queue the same convention."
 	have := topology.Arguments{rmqtopology.ArgQueueType: string(live.Type)} // a policy may set the rest
 	keys := []string{rmqtopology.ArgQueueType}
-	if q, ok := r.rt.routingOf(m.VHost).queue(target.Name); ok {
+	if q, ok := r.Runtime.RoutingOf(m.VHost).Queue(target.Name); ok {
 		have, keys, found = q.Settings(), slices.Sorted(maps.Keys(target.Arguments)), true
 	}
-	recreated := claims.Has(key, recreates)
+	recreated := claims.Has(key, rmqchange.Recreates)
 	for _, key := range keys {
 		want := topology.CanonicalJSON(target.Arguments[key])
 		breaks := recreated && topology.CanonicalJSON(live.Arguments[key]) == want
@@ -130,7 +131,7 @@ func (r *topicResource) failureQueueProblem(ctx context.Context, view *rmqadmin.
 			return fmt.Sprintf("The topic's manifest would describe it with %s = %s, which it does not have. %s", key, want, fix)
 		}
 	}
-	if claims.Has(tfutil.ObjectKey("binding", m.VHost, bindingID(m.VHost, routeTo(target))), leaves) {
+	if claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, routeTo(target))), rmqchange.Leaves) {
 		return fmt.Sprintf("This plan unbinds the queue from exchange %q in vhost %q, through which the topic reaches it. "+
 			"Keep the queue's topic attribute. %s", target.Exchange, m.VHost, fix)
 	}
@@ -140,13 +141,13 @@ func (r *topicResource) failureQueueProblem(ctx context.Context, view *rmqadmin.
 // missingFailureRoutes returns the failure routes that the topic has to create. It waits for a queue that the same apply
 // creates, because a configuration may spell its name instead of referring to it.
 func (r *topicResource) missingFailureRoutes(ctx context.Context, manifest string) (missing []rmqtopology.Binding, err error) {
-	admin, err := r.rt.Admin()
+	admin, err := r.Runtime.Admin()
 	if err != nil {
 		return nil, err
 	}
 	vhost, routes, err := failureRoutes(manifest)
 	for _, route := range routes {
-		for deadline := time.Now().Add(tfutil.RouteWait); !r.rt.wasRouted(vhost, route); {
+		for deadline := time.Now().Add(tfutil.RouteWait); !r.Runtime.WasRouted(vhost, route); {
 			bound, err := r.isBound(ctx, admin, vhost, route)
 			if errors.Is(err, rmqadmin.ErrNotFound) {
 				if err = noFailureQueue(vhost, route.Destination); time.Now().Before(deadline) && sleep.For(ctx, routePoll) == nil {
@@ -158,7 +159,7 @@ func (r *topicResource) missingFailureRoutes(ctx context.Context, manifest strin
 			}
 			if !bound {
 				missing = append(missing, route)
-				r.rt.NoteCreated(sharedKey(vhost, route))
+				r.Runtime.NoteCreated(sharedKey(vhost, route))
 			}
 			break
 		}
@@ -175,8 +176,8 @@ func sharedKey(vhost string, b rmqtopology.Binding) string {
 
 // isBound reports whether a route exists. The error is [rmqadmin.ErrNotFound] if its queue does not.
 func (r *topicResource) isBound(ctx context.Context, admin *rmqadmin.Client, vhost string, route rmqtopology.Binding) (bool, error) {
-	defer r.rt.Locks.Lock(tfutil.ObjectKey("queue", vhost, route.Destination))() // its own resource may be at work
-	if found, err := findBinding(ctx, admin, vhost, route); found || err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
+	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, route.Destination))() // its own resource may be at work
+	if found, err := rmqchange.FindBinding(ctx, admin, vhost, route); found || err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 		return found, err
 	}
 	_, err := admin.Queue(ctx, vhost, route.Destination)
@@ -185,37 +186,37 @@ func (r *topicResource) isBound(ctx context.Context, admin *rmqadmin.Client, vho
 
 // bindFailureQueues creates the missing failure routes before an update, and adds the topic's old and new ones to the
 // change. It returns the new ones.
-func (r *topicResource) bindFailureQueues(ctx context.Context, manifest string, c *change, resp *resource.UpdateResponse) ([]rmqtopology.Binding, error) {
+func (r *topicResource) bindFailureQueues(ctx context.Context, manifest string, c *rmqchange.Change, resp *resource.UpdateResponse) ([]rmqtopology.Binding, error) {
 	missing, err := r.missingFailureRoutes(ctx, manifest)
 	if err != nil {
 		return nil, err
 	}
 	old := sharedRoutes(ctx, resp.Private)
-	all := without(slices.Concat(old, missing), nil)
+	all := rmqchange.Without(slices.Concat(old, missing), nil)
 	setSharedRoutes(ctx, resp.Private, all, &resp.Diagnostics) // in case the update fails
 	_, routes, _ := failureRoutes(manifest)
-	shared := present(all, routes)
-	c.before, c.after = withRoutes(c.before, old), withRoutes(c.after, shared)
-	return shared, r.rt.repairRoutes(ctx, c.vhost, withRoutes(rmqtopology.Objects{}, missing))
+	shared := rmqchange.Present(all, routes)
+	c.Before, c.After = withRoutes(c.Before, old), withRoutes(c.After, shared)
+	return shared, r.Runtime.RepairRoutes(ctx, c.VHost, withRoutes(rmqtopology.Objects{}, missing))
 }
 
 // unbindFailureQueues removes the failure routes of a deleted topic.
 func (r *topicResource) unbindFailureQueues(ctx context.Context, state *topicModel, shared []rmqtopology.Binding, diags *diag.Diagnostics) error {
 	vhost := state.VHost.ValueString()
-	j, err := r.rt.journal(ctx, vhost)
+	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil {
 		return nil //nolint:nilerr // the topic is gone, and a leftover binding does no harm
 	}
 	objects, _ := state.routes(ctx)
-	exchanges := change{before: objects}.oldExchanges()
-	release(j, shared, exchanges, true)
-	return r.rt.finishSteps(ctx, vhost, slices.Concat(state.uses(ctx), namesOf(objects)), diags)
+	exchanges := rmqchange.Change{Before: objects}.OldExchanges()
+	rmqchange.Release(j, shared, exchanges, true)
+	return r.Runtime.FinishSteps(ctx, vhost, slices.Concat(state.uses(ctx), rmqchange.NamesOf(objects)), diags)
 }
 
 // markLostRoutes shows a missing failure route as drift of the topic's exchanges.
-func markLostRoutes(ctx context.Context, admin broker, vhost string, shared []rmqtopology.Binding, exchanges []string) ([]string, error) {
+func markLostRoutes(ctx context.Context, admin rmqchange.BrokerReader, vhost string, shared []rmqtopology.Binding, exchanges []string) ([]string, error) {
 	for _, b := range shared {
-		found, err := findBinding(ctx, admin, vhost, b)
+		found, err := rmqchange.FindBinding(ctx, admin, vhost, b)
 		if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 			return nil, err
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
@@ -31,7 +32,7 @@ func (m *topicModel) warnOfKeptBindings(ctx context.Context, state *topicModel, 
 	if !tfutil.WasImported(ctx, req.Private) || m.Bindings.IsUnknown() {
 		return
 	}
-	kept := without(state.bindings(), m.bindings())
+	kept := rmqchange.Without(state.bindings(), m.bindings())
 	if len(kept) == 0 {
 		return
 	}

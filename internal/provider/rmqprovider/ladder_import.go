@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -54,7 +55,7 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 	}
 	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", left[0]),
 		fmt.Sprintf("In vhost %q topic %q has more hold queues after a gap in the ladder: %s. The delay of the missing queue is unknown. "+
-			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost, id.Topic, quoted(left), missingDelay,
+			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost, id.Topic, rmqchange.Quoted(left), missingDelay,
 			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.params()}.WithParam("delays", strings.Join(slices.Concat(delayTexts(known), []string{missingDelay}, delayTexts(behind)), ","))))
 }
 
@@ -70,12 +71,12 @@ func delayTexts(delays []time.Duration) []string {
 }
 
 // recogniseCustom fills in a custom hold queue that is being imported. It returns false if there is no such queue.
-func (r *holdLadderResource) recogniseCustom(ctx context.Context, admin broker, m *holdLadderModel) (bool, error) {
-	live, err := readArguments(ctx, admin, m.VHost.ValueString(), []string{m.Name.ValueString()})
+func (r *holdLadderResource) recogniseCustom(ctx context.Context, admin rmqchange.BrokerReader, m *holdLadderModel) (bool, error) {
+	live, err := rmqchange.ReadArguments(ctx, admin, m.VHost.ValueString(), []string{m.Name.ValueString()})
 	if err != nil || len(live) == 0 {
 		return false, err
 	}
-	q, err := m.importCustom(ctx, r.rt, &m.partModel, topology.RoleHold)
+	q, err := m.importCustom(ctx, r.Runtime, &m.partModel, topology.RoleHold)
 	if err == nil && q.Delay == 0 {
 		err = fmt.Errorf("queue %q has no message TTL, so it is not a hold queue; import it as a dead-letter queue or a topic", q.Name)
 	}

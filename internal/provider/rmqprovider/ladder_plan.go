@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -18,9 +19,9 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 		return
 	}
 	if plan == nil {
-		r.rt.checkQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
+		r.Runtime.CheckQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
 		if state.custom() {
-			planTargetDestroy(ctx, r.rt, &state.partModel, &state.sideQueueModel, resp)
+			planTargetDestroy(ctx, r.Runtime, &state.partModel, &state.sideQueueModel, resp)
 		}
 		return
 	}
@@ -32,7 +33,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	}
 	plan.Migrating = types.BoolNull()
 	plan.planVia(&config.partModel, before, defaultVia())
-	known := planIdentity(ctx, r.rt, &plan.partModel, before, resp)
+	known := planIdentity(ctx, r.Runtime, &plan.partModel, before, resp)
 	plan.refuseMisplaced(&plan.partModel, map[string]attr.Value{"name": plan.Name}, map[string]attr.Value{
 		"jitter_shards": plan.JitterShards, "jitter_factor": plan.JitterFactor, "sequence_shards": plan.SequenceShards,
 	}, &resp.Diagnostics)
@@ -47,7 +48,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	}
 	settings := []attr.Value{plan.JitterShards, plan.JitterFactor, plan.SequenceShards, plan.SettingsVia, plan.MergePolicy}
 	if known && extraKnown && delaysKnown && plan.known() && tfutil.AllKnown(settings) {
-		r.planKnown(ctx, plan, current, planned{extra: extra, exists: state != nil, replacing: replacing}, req, &resp.Diagnostics)
+		r.planKnown(ctx, plan, current, rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: replacing}, req, &resp.Diagnostics)
 	} else {
 		plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
 		plan.Queues, plan.Arguments = types.ListUnknown(holdRefType), types.MapUnknown(queueArgumentsType)
@@ -61,8 +62,8 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 		setFlag(ctx, resp.Private, awaitKey, replaced, &resp.Diagnostics)
 	}
 	queues := plan.queuePlan(state, plan)
-	queues.replaced, queues.second = replaced, replacing
-	r.rt.checkQueues(ctx, queues, &resp.Diagnostics)
+	queues.Replaced, queues.Second = replaced, replacing
+	r.Runtime.CheckQueues(ctx, queues, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 	if plan.mergesLater(ctx, req, resp) {
 		plan.Policies = plan.policyUnknown(queueArgumentsType)
@@ -71,69 +72,69 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 }
 
 // planKnown plans a ladder whose configuration is known. state is nil if the ladder is created.
-func (r *holdLadderResource) planKnown(ctx context.Context, plan, state *holdLadderModel, p planned, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
-	objects, err := r.objects(ctx, plan, p.extra)
+func (r *holdLadderResource) planKnown(ctx context.Context, plan, state *holdLadderModel, p rmqchange.Planned, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
+	objects, err := r.objects(ctx, plan, p.Extra)
 	if AddBrokerError(diags, "Invalid hold ladder", err); err != nil {
 		return
 	}
 	r.fill(plan, objects, diags)
 	plan.fillPlanned(ctx, &p, plan.AcknowledgeWarnings, ladderTypeName)
-	objects, unmerged := withPolicies(ctx, r.rt, &plan.partModel, p.acknowledged, objects, diags)
+	objects, unmerged := withPolicies(ctx, r.Runtime, &plan.partModel, p.Acknowledged, objects, diags)
 	var havePolicies map[string]map[string]string
-	if p.objects = objects; state != nil {
-		if p.have = ladderArguments(state); plan.viaPolicy() == state.viaPolicy() {
+	if p.Objects = objects; state != nil {
+		if p.Have = ladderArguments(state); plan.viaPolicy() == state.viaPolicy() {
 			havePolicies = argumentsByQueue(ctx, state.Policies)
 		}
 	}
-	if !r.rt.checkPlan(ctx, p, diags) {
+	if !r.Runtime.CheckPlan(ctx, p, diags) {
 		return
 	}
 	queues := objects.Queues
 	if state == nil {
-		queues = r.rt.keepLive(ctx, p.vhost, queues, p.ignore)
+		queues = r.Runtime.KeepLive(ctx, p.VHost, queues, p.Ignore)
 	}
-	arguments := planArguments(queues, p.have, p.ignore)
+	arguments := rmqchange.PlanArguments(queues, p.Have, p.Ignore)
 	if plan.Arguments = argumentsMap(arguments); !plan.AllowMessageLoss.ValueBool() {
-		r.rt.checkRoutes(ctx, p.vhost, "", objects.Queues, arguments, p.acknowledged, diags)
+		r.Runtime.CheckRoutes(ctx, p.VHost, "", objects.Queues, arguments, p.Acknowledged, diags)
 	}
 	if plan.Policies = plan.policyUnknown(queueArgumentsType); unmerged == nil {
-		plan.Policies = plan.policiesOf(planPolicies(ctx, r.rt, &plan.partModel, objects.Queues, havePolicies, diags))
+		plan.Policies = plan.policiesOf(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, havePolicies, diags))
 	} else {
-		r.rt.sayUnchecked(diags, unmerged)
+		r.Runtime.WarnUnchecked(diags, unmerged)
 	}
-	c := change{vhost: p.vhost, after: objects}
+	c := rmqchange.Change{VHost: p.VHost, After: objects}
 	if state != nil {
 		c = r.change(ctx, plan, state, objects, req.Private)
-		r.rt.planChange(ctx, c, diags)
+		r.Runtime.PlanChange(ctx, c, diags)
 	}
 	if plan.custom() {
-		r.rt.checkAddedBindings(ctx, c, state != nil, false, diags)
+		r.Runtime.CheckAddedBindings(ctx, c, state != nil, false, diags)
 	}
 }
 
 // change returns the change from state to the planned objects.
-func (r *holdLadderResource) change(ctx context.Context, plan, state *holdLadderModel, after rmqtopology.Objects, private tfutil.PrivateState) change {
+func (r *holdLadderResource) change(ctx context.Context, plan, state *holdLadderModel, after rmqtopology.Objects, private tfutil.PrivateState) rmqchange.Change {
 	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, true)
-	c.after, c.have = after, ladderArguments(state)
-	c.options.AllowMessageLoss = plan.AllowMessageLoss.ValueBool()
-	c.options.Discard = plan.DeleteNonEmpty.ValueBool()
-	if c.before, _ = r.objects(ctx, state, nil); len(c.before.Queues) == 0 { // Read reports an invalid state
-		c.before.Queues = namedQueues(ownedQueues(state))
+	c.After, c.Have = after, ladderArguments(state)
+	c.Options.AllowMessageLoss = plan.AllowMessageLoss.ValueBool()
+	c.Options.Discard = plan.DeleteNonEmpty.ValueBool()
+	if c.Before, _ = r.objects(ctx, state, nil); len(c.Before.Queues) == 0 { // Read reports an invalid state
+		c.Before.Queues = rmqchange.NamedQueues(ownedQueues(state))
 	}
 	if tfutil.WasImported(ctx, private) || plan.custom() && !state.custom() {
-		c.keepRoutes()
+		c.KeepRoutes()
 	}
 	return c
 }
 
 // queuePlan lists the hold queues before and after. Either is nil if there is no ladder.
-func (m *holdLadderModel) queuePlan(before, after *holdLadderModel) queuePlan {
-	p := queuePlan{destroyed: after == nil, deleteNonEmpty: m.DeleteNonEmpty.ValueBool(), adopts: m.AdoptExisting.ValueBool()}
+func (m *holdLadderModel) queuePlan(before, after *holdLadderModel) rmqchange.QueuePlan {
+	p := rmqchange.QueuePlan{Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool()}
 	if before != nil {
-		p.before = queueObjects(before.VHost.ValueString(), ownedQueues(before))
+		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), ownedQueues(before))
 	}
 	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Queues}) {
-		p.after = queueObjects(after.VHost.ValueString(), ownedQueues(after))
+		p.After = rmqchange.QueueObjects(after.VHost.ValueString(), ownedQueues(after))
 	}
 	return p
 }

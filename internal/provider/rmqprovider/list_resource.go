@@ -13,6 +13,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -21,7 +23,7 @@ import (
 // listResource finds the resources of one type that a vhost has, for terraform query: by the names and arguments that a
 // convention gives them, whoever made them.
 type listResource struct {
-	configured
+	rmqconfig.Base
 	// managed is the resource that is listed.
 	managed tfutil.ManagedResource
 	form    tfutil.IdentityForm
@@ -96,7 +98,7 @@ func unlessDerived(name, derived string) string {
 // recognised finds those parts of topics that is says are there.
 func recognised(is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func(context.Context, *rmqadmin.View, rmqtopology.Identity) ([]tfutil.ImportID, error) {
 	return func(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
-		queues, err := liveQueues(ctx, admin, like.VHost)
+		queues, err := rmqchange.LiveQueues(ctx, admin, like.VHost)
 		if err != nil {
 			return nil, err
 		}
@@ -112,7 +114,7 @@ func recognised(is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func(co
 
 // custom finds the queues that appear to have the resource's role.
 func (l *listResource) custom(ctx context.Context, _ *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
-	vhost, err := l.rt.adoptable(ctx, like.VHost)
+	vhost, err := l.Runtime.AdoptionSnapshot(ctx, like.VHost)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +132,7 @@ func exchanges(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Ident
 	all, err := admin.Exchanges(ctx, like.VHost)
 	var out []tfutil.ImportID
 	for _, e := range all {
-		if e.Name != "" && !strings.HasPrefix(e.Name, "amq.") && migratedFrom(e.Name) == e.Name {
+		if e.Name != "" && !strings.HasPrefix(e.Name, "amq.") && rmqchange.MigratedFrom(e.Name) == e.Name {
 			out = append(out, tfutil.ImportID{Segments: []string{like.VHost, e.Name}})
 		}
 	}
@@ -142,7 +144,7 @@ func (l *listResource) Metadata(ctx context.Context, req resource.MetadataReques
 }
 
 func (l *listResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	l.configure(ctx, req.ProviderData, &resp.Diagnostics)
+	l.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 	l.managed.Configure(ctx, req, resp)
 }
 
@@ -192,17 +194,17 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 		diags.Append(config.Get(ctx, &only)...)
 		m.VHost = only.VHost
 	}
-	view, ok := l.rt.Reader(diags)
+	view, ok := l.Runtime.Reader(diags)
 	if !ok || diags.HasError() {
 		return nil
 	}
 	part := partModel{VHost: m.VHost, Convention: m.Convention, ConsumerGroup: m.ConsumerGroup}
-	if !part.resolve(l.rt, nil) {
-		AddBrokerError(diags, "Could not list", errUnknown)
+	if !part.resolve(l.Runtime, nil) {
+		AddBrokerError(diags, "Could not list", rmqchange.ErrConfigUnknown)
 		return nil
 	}
 	identity := part.identityOf(types.StringNull())
-	if l.rt.RabbitMQ.Client.VHostGone(ctx, identity.VHost) { // its lists are empty
+	if l.Runtime.RabbitMQ.Client.VHostGone(ctx, identity.VHost) { // its lists are empty
 		diags.AddError("Could not list", fmt.Sprintf("Vhost %q does not exist.", identity.VHost))
 		return nil
 	}

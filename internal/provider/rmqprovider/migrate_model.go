@@ -12,12 +12,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// The values of on_argument_change.
-const (
-	OnChangeReplace = "replace"
-	OnChangeMigrate = "migrate"
-)
-
 // defaultChangeTimeout is the default of timeouts.update and timeouts.delete.
 const defaultChangeTimeout = time.Hour
 

@@ -1,6 +1,7 @@
 package rmqprovider
 
 import (
+	"context"
 	"maps"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -10,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -139,7 +141,7 @@ func (m *partModel) extra(diags *diag.Diagnostics) (args topology.Arguments, kno
 // recogniseExtra fills in extra_arguments of queues that are being imported: what they have beyond the contract, by
 // argument or by their own policy, but for what that copied from another one.
 func (m *partModel) recogniseExtra(queues []rmqtopology.Queue, shown map[string]map[string]string, copied topology.Arguments) {
-	extra := beyond(queues, shown)
+	extra := rmqchange.ExtraArguments(queues, shown)
 	maps.DeleteFunc(extra, func(key string, value any) bool {
 		from, ok := copied[key]
 		return ok && topology.CanonicalJSON(from) == topology.CanonicalJSON(value)
@@ -188,10 +190,51 @@ func bindingSet(bindings []rmqtopology.Binding) types.Set {
 	return types.SetValueMust(bindingType, elements)
 }
 
-func exchangeNames(exchanges []rmqtopology.Exchange) []string {
-	names := make([]string, len(exchanges))
-	for i, e := range exchanges {
-		names[i] = e.Name
+// queueArgumentsType is that of the arguments of one queue among several.
+var queueArgumentsType = types.MapType{ElemType: types.StringType}
+
+// argumentsMap shows the arguments of queues by name.
+func argumentsMap(arguments map[string]map[string]string) types.Map {
+	elements := make(map[string]attr.Value, len(arguments))
+	for name, args := range arguments {
+		elements[name] = tfutil.StringMap(args)
 	}
-	return names
+	return types.MapValueMust(queueArgumentsType, elements)
+}
+
+// argumentsByQueue reads what [argumentsMap] wrote; it is empty where there is nothing to read.
+func argumentsByQueue(ctx context.Context, arguments types.Map) map[string]map[string]string {
+	out := map[string]map[string]string{}
+	for name, element := range arguments.Elements() {
+		if args, ok := element.(types.Map); ok {
+			out[name] = tfutil.MapOf(ctx, args)
+		}
+	}
+	return out
+}
+
+func (m *partModel) createRequest(ctx context.Context, resourceType string, objects rmqtopology.Objects, diags *diag.Diagnostics) rmqchange.CreateRequest {
+	return rmqchange.CreateRequest{
+		VHost: m.VHost.ValueString(), Objects: objects, Adopt: m.AdoptExisting.ValueBool(), Merge: m.MergePolicy.ValueBool(),
+		Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), ResourceType: resourceType, ImportID: m.ID.ValueString(), Diags: diags,
+	}
+}
+
+// fillPlanned fills in the settings that all queue resources share.
+func (m *partModel) fillPlanned(ctx context.Context, p *rmqchange.Planned, acknowledged types.Set, resourceType string) {
+	p.VHost, p.Convention = m.VHost.ValueString(), topology.Convention(m.Convention.ValueString())
+	p.Adopt, p.Merge = m.AdoptExisting.ValueBool(), m.MergePolicy.ValueBool()
+	p.Ignore, p.Acknowledged = tfutil.StringsOf(ctx, m.IgnoreArguments), tfutil.StringsOf(ctx, acknowledged)
+	p.ResourceType, p.ImportID = resourceType, m.ID.ValueString()
+}
+
+// resolveIdentity is what a part of a topic is identified by besides the topic, as far as it is known: what m says first, then
+// the provider's defaults. While a default is not known, what the state has is kept, or every queue would be replaced.
+func resolveIdentity(rt *Runtime, m, state *partModel) (vhost, convention, group types.String) {
+	if state == nil {
+		state = &partModel{VHost: types.StringUnknown(), Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown()}
+	}
+	vhost = tfutil.Defaulted(m.VHost, rt.DefaultVHost, state.VHost)
+	convention, group = rt.Names(m.Convention, m.ConsumerGroup, state.Convention, state.ConsumerGroup)
+	return vhost, convention, group
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -22,7 +24,7 @@ const bindingTypeName = tfutil.TypeName + "_rabbitmq_binding"
 
 // bindingResource is one binding with typed arguments, or one whose
 // destination is no topic.
-type bindingResource struct{ configured }
+type bindingResource struct{ rmqconfig.Base }
 
 var (
 	_ resource.ResourceWithConfigure   = (*bindingResource)(nil)
@@ -93,7 +95,7 @@ func (*bindingResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 }
 
 func (r *bindingResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
+	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // binding is the model as a binding; known is false while its arguments are not known.
@@ -106,22 +108,13 @@ func (m *bindingResourceModel) binding() (b rmqtopology.Binding, known bool, err
 }
 
 func (m *bindingResourceModel) importID(args topology.Arguments) string {
-	return bindingID(m.VHost.ValueString(), rmqtopology.Binding{
+	return rmqchange.BindingID(m.VHost.ValueString(), rmqtopology.Binding{
 		Source: m.Source.ValueString(), Destination: m.Destination.ValueString(), DestinationType: m.DestinationType.ValueString(), RoutingKey: m.RoutingKey.ValueString(), Arguments: args,
 	})
 }
 
-// bindingID is what a binding is imported by.
-func bindingID(vhost string, b rmqtopology.Binding) string {
-	params := map[string]string{"routing_key": b.RoutingKey}
-	if len(b.Arguments) > 0 {
-		params["arguments"] = topology.CanonicalJSON(b.Arguments)
-	}
-	return tfutil.ImportID{Segments: []string{vhost, b.Source, b.DestinationType, b.Destination}, Params: params}.String()
-}
-
-func (m *bindingResourceModel) objects() []object {
-	return []object{{"binding", m.VHost.ValueString(), m.ID.ValueString()}}
+func (m *bindingResourceModel) objects() []rmqchange.Object {
+	return []rmqchange.Object{{Kind: "binding", VHost: m.VHost.ValueString(), Name: m.ID.ValueString()}}
 }
 
 func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -131,36 +124,36 @@ func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest
 		return
 	}
 	if err := r.create(ctx, &plan); err != nil {
-		r.rt.addFailure(&resp.Diagnostics, "Could not create the binding", err)
+		r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the binding", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	names := []string{plan.Source.ValueString(), plan.Destination.ValueString()}
-	r.rt.finishOrWarn(ctx, plan.VHost.ValueString(), names, &resp.Diagnostics)
+	r.Runtime.FinishOrWarn(ctx, plan.VHost.ValueString(), names, &resp.Diagnostics)
 }
 
 func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel) error {
-	admin, err := r.rt.Admin()
+	admin, err := r.Runtime.Admin()
 	if err != nil {
 		return err
 	}
 	if plan.VHost.IsUnknown() {
-		plan.VHost = r.rt.vhost
+		plan.VHost = r.Runtime.DefaultVHost
 	}
 	b, _, err := plan.binding()
 	if err != nil {
 		return err
 	}
 	plan.ID = types.StringValue(plan.importID(b.Arguments))
-	defer r.rt.Locks.Lock(plan.ID.ValueString(), tfutil.ObjectKey("queue", plan.VHost.ValueString(), b.Destination))() // which may be migrating
-	found, err := findBinding(ctx, admin, plan.VHost.ValueString(), b)
+	defer r.Runtime.Locks.Lock(plan.ID.ValueString(), tfutil.ObjectKey("queue", plan.VHost.ValueString(), b.Destination))() // which may be migrating
+	found, err := rmqchange.FindBinding(ctx, admin, plan.VHost.ValueString(), b)
 	if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 		return err
 	}
 	only := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
 	// A topic of this run may have created it as its failure route, or -replace may have left it for dead letters.
-	own := r.rt.WasCreated(sharedKey(plan.VHost.ValueString(), b))
-	if j, err := r.rt.journal(ctx, plan.VHost.ValueString()); err == nil {
+	own := r.Runtime.WasCreated(sharedKey(plan.VHost.ValueString(), b))
+	if j, err := r.Runtime.Journal(ctx, plan.VHost.ValueString()); err == nil {
 		own = own || j.Has(func(s journal.Step) bool { return s.Changes(only) })
 		if own || !found || plan.AdoptExisting.ValueBool() {
 			j.Keep(only)
@@ -173,37 +166,17 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 			tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString()))
 	}
 	if found {
-		r.rt.NoteAdopted(tfutil.ObjectKey("binding", plan.VHost.ValueString(), plan.ID.ValueString()))
+		r.Runtime.NoteAdopted(tfutil.ObjectKey("binding", plan.VHost.ValueString(), plan.ID.ValueString()))
 		return nil
 	}
 	// An interruption would leave the binding out of the state.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rmqchange.RollbackTimeout)
 	defer cancel()
 	if err := admin.Bind(ctx, plan.VHost.ValueString(), b); err != nil {
 		return err
 	}
-	r.rt.gone.restored(plan.objects()[0])
+	r.Runtime.Deleted.Restored(plan.objects()[0])
 	return nil
-}
-
-// atSwitch returns a queue's binding as it is during a migration, also an interrupted one.
-func atSwitch(b rmqtopology.Binding) rmqtopology.Binding {
-	b.Destination, b.DestinationType = rmqtopology.Queue{Name: b.Destination}.Migrating().Switch, rmqtopology.BindingToExchange
-	return b
-}
-
-// findBinding reports whether a binding exists, at its queue or at the switch. The error is [rmqadmin.ErrNotFound]
-// if its vhost is gone.
-func findBinding(ctx context.Context, admin broker, vhost string, b rmqtopology.Binding) (bool, error) {
-	source, _, err := admin.ExchangeBindings(ctx, vhost, b.Source)
-	if err != nil {
-		return false, err
-	}
-	missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, source)
-	if len(missing) > 0 && b.DestinationType == rmqtopology.BindingToQueue {
-		missing, _ = rmqtopology.DiffBindings([]rmqtopology.Binding{atSwitch(b)}, source)
-	}
-	return len(missing) == 0, nil
 }
 
 func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -212,7 +185,7 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	admin, ok := r.rt.Reader(&resp.Diagnostics)
+	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
 	if !ok {
 		return
 	}
@@ -220,8 +193,8 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 	if AddBrokerError(&resp.Diagnostics, "Could not read the binding", err); err != nil {
 		return
 	}
-	r.rt.See(tfutil.ObjectKey("binding", state.VHost.ValueString(), state.ID.ValueString()))
-	found, err := findBinding(ctx, admin, state.VHost.ValueString(), b)
+	r.Runtime.See(tfutil.ObjectKey("binding", state.VHost.ValueString(), state.ID.ValueString()))
+	found, err := rmqchange.FindBinding(ctx, admin, state.VHost.ValueString(), b)
 	if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 		AddBrokerError(&resp.Diagnostics, "Could not read the binding", err)
 		return
@@ -238,7 +211,7 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 
 func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer bindingForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	if !r.canImport(&resp.Diagnostics) {
+	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}
 	id, err := tfutil.ParseImportID(bindingForm.ImportText(ctx, req, &resp.Diagnostics), "VHOST/SOURCE/DESTINATION_TYPE/DESTINATION", "routing_key", "arguments")

@@ -14,16 +14,17 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 const exchangeTypeName = tfutil.TypeName + "_rabbitmq_exchange"
 
 // exchangeResource is an exchange that messages are published to; those of the
 // retry topology belong to the resources that need them.
-type exchangeResource struct{ configured }
+type exchangeResource struct{ rmqconfig.Base }
 
 var (
 	_ resource.ResourceWithConfigure   = (*exchangeResource)(nil)
@@ -110,7 +111,7 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 }
 
 func (r *exchangeResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
+	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 func (m *exchangeModel) importID() string {
@@ -132,7 +133,7 @@ func (r *exchangeResource) Create(ctx context.Context, req resource.CreateReques
 		return
 	}
 	if err := r.create(ctx, &plan); err != nil {
-		r.rt.addFailure(&resp.Diagnostics, "Could not create the exchange", err)
+		r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the exchange", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
@@ -141,7 +142,7 @@ func (r *exchangeResource) Create(ctx context.Context, req resource.CreateReques
 // finish computes the attributes that the plan left unknown, and returns the exchange.
 func (r *exchangeResource) finish(plan *exchangeModel) (rmqadmin.LiveExchange, error) {
 	if plan.VHost.IsUnknown() {
-		plan.VHost = r.rt.vhost
+		plan.VHost = r.Runtime.DefaultVHost
 	}
 	plan.ID = types.StringValue(plan.importID())
 	args, _, err := tfutil.DynamicArguments(plan.ExtraArguments)
@@ -167,14 +168,8 @@ func refuseAdoption(plan *exchangeModel, live, want rmqadmin.LiveExchange) error
 	}
 }
 
-// differsFrom reports whether a live exchange must be recreated.
-func differsFrom(live, want rmqadmin.LiveExchange) bool {
-	return live.Type != want.Type || live.Durable != want.Durable || live.AutoDelete != want.AutoDelete ||
-		live.Internal != want.Internal || len(rmqtopology.DiffArguments(want.Arguments, live.Arguments)) > 0
-}
-
 func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) error {
-	admin, err := r.rt.Admin()
+	admin, err := r.Runtime.Admin()
 	if err != nil {
 		return err
 	}
@@ -183,38 +178,38 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 		return err
 	}
 	// An interruption would leave the exchange out of the state.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rmqchange.RollbackTimeout)
 	defer cancel()
 	vhost, name := want.VHost, want.Name
 	key := tfutil.ObjectKey("exchange", vhost, name)
-	defer r.rt.Locks.Lock(key)()
+	defer r.Runtime.Locks.Lock(key)()
 	live, err := admin.Exchange(ctx, vhost, name)
 	switch {
 	case errors.Is(err, rmqadmin.ErrNotFound):
 		if err := admin.CreateExchange(ctx, vhost, want); err != nil {
 			return err
 		}
-		r.rt.NoteCreated(key)
+		r.Runtime.NoteCreated(key)
 	case err != nil:
 		return err
 	default:
 		if err := refuseAdoption(plan, live, want); err != nil {
 			return err
 		}
-		r.rt.NoteAdopted(key)
-		if j, err := r.rt.journal(ctx, vhost); err == nil {
+		r.Runtime.NoteAdopted(key)
+		if j, err := r.Runtime.Journal(ctx, vhost); err == nil {
 			j.Cancel(func(s journal.Step) bool { return s.Kind == journal.Rename && s.From == name })
 			if err := j.Save(ctx); err != nil {
 				return err
 			}
 		}
 	}
-	for _, b := range r.rt.takeCarried(key) {
+	for _, b := range r.Runtime.TakeCarried(key) {
 		if err := admin.Bind(ctx, vhost, b); err != nil {
 			return fmt.Errorf("exchange %q was replaced, but one of its bindings could not be restored: %w", name, err)
 		}
 	}
-	r.rt.gone.restored(plan.objects()[0])
+	r.Runtime.Deleted.Restored(plan.objects()[0])
 	return nil
 }
 
@@ -239,11 +234,11 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	admin, ok := r.rt.Reader(&resp.Diagnostics)
+	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
 	if !ok {
 		return
 	}
-	r.rt.See(state.objects()[0].key())
+	r.Runtime.See(state.objects()[0].Key())
 	unfinished, err := r.readProgress(ctx, state.VHost.ValueString(), state.Name.ValueString(), &resp.Diagnostics)
 	if AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err); err != nil {
 		return
@@ -278,26 +273,26 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 	}
 	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse), hasFlag(ctx, req.Private, leaveKey), &resp.Diagnostics)
 	if err != nil {
-		r.rt.addFailure(&resp.Diagnostics, "Could not delete the exchange", err)
+		r.Runtime.AddFailure(&resp.Diagnostics, "Could not delete the exchange", err)
 		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
 func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inUse, leave bool, diags *diag.Diagnostics) error {
-	admin, err := r.rt.Admin()
+	admin, err := r.Runtime.Admin()
 	if err != nil {
 		return err
 	}
 	vhost, name := state.VHost.ValueString(), state.Name.ValueString()
 	key := tfutil.ObjectKey("exchange", vhost, name)
-	if r.rt.WasAdopted(key) {
+	if r.Runtime.WasAdopted(key) {
 		return nil
 	}
 	if err := r.forget(ctx, vhost, name, diags); err != nil {
 		return err
 	}
-	defer r.rt.Locks.Lock(key)()
+	defer r.Runtime.Locks.Lock(key)()
 	if inUse {
 		source, destination, err := admin.ExchangeBindings(ctx, vhost, name)
 		if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
@@ -306,7 +301,7 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 		if err := admin.DeleteExchange(ctx, vhost, name); err != nil {
 			return err
 		}
-		r.rt.carry(state.objects()[0], append(source, destination...))
+		r.Runtime.Carry(state.objects()[0], append(source, destination...))
 		return nil
 	}
 	deleted, usedBy, err := admin.DeleteExchangeIfUnused(ctx, vhost, name)
@@ -315,8 +310,8 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 	}
 	if !deleted && len(usedBy) > 0 {
 		if leave {
-			diags.AddWarning(fmt.Sprintf("Exchange %q was left in place", name), leftInPlace(state.objects()[0], strings.Join(usedBy, "\n  ")))
-			r.rt.deleteLater(vhost, func(ctx context.Context) bool {
+			diags.AddWarning(fmt.Sprintf("Exchange %q was left in place", name), rmqchange.LeftInPlace(state.objects()[0], strings.Join(usedBy, "\n  ")))
+			r.Runtime.DeleteLater(vhost, func(ctx context.Context) bool {
 				deleted, _, _ := admin.DeleteExchangeIfUnused(ctx, vhost, name)
 				return deleted
 			})
@@ -326,13 +321,13 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 			"before a destroy, apply that setting first. Messages published to the exchange are then lost",
 			name, vhost, strings.Join(usedBy, "\n  "))
 	}
-	r.rt.carry(state.objects()[0], nil)
+	r.Runtime.Carry(state.objects()[0], nil)
 	return nil
 }
 
 func (r *exchangeResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer exchangeForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	if !r.canImport(&resp.Diagnostics) {
+	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}
 	id, err := tfutil.ParseImportID(exchangeForm.ImportText(ctx, req, &resp.Diagnostics), "VHOST/NAME")

@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -22,7 +24,7 @@ const warningBounded = "messages_dropped"
 
 // failureQueueResource is a dead-letter or parked queue. The two differ only in their role.
 type failureQueueResource struct {
-	configured
+	rmqconfig.Base
 	role topology.Role
 }
 
@@ -87,7 +89,7 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 				MarkdownDescription: "The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. " +
 					"Defaults to the convention's default.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(warningBounded, warningPolicy, warningDefaultType, warningCycle, warningLibraryArguments, warningDeliveryLimit),
+			"acknowledge_warnings": tfutil.WarningsAttribute(warningBounded, rmqchange.WarningPolicy, rmqchange.WarningDefaultType, rmqchange.WarningCycle, rmqchange.WarningLibraryArguments, rmqchange.WarningDeliveryLimit),
 			"arguments":            argumentsAttribute("the queue"),
 			"policy":               policyAttribute("the queue"),
 		})),
@@ -96,7 +98,7 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 }
 
 func (r *failureQueueResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
+	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // objects computes what the resource owns.
@@ -132,15 +134,15 @@ func (r *failureQueueResource) importID(m *failureQueueModel) string {
 func (r *failureQueueResource) fill(m *failureQueueModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
 	m.Name = types.StringValue(objects.Queues[0].Name)
 	m.ID = types.StringValue(r.importID(m))
-	m.Exchanges = tfutil.StringSet(exchangeNames(objects.Exchanges))
+	m.Exchanges = tfutil.StringSet(rmqchange.ExchangeNames(objects.Exchanges))
 	m.planBindings(&m.partModel, objects, diags)
 }
 
 // finish computes the attributes that the plan left unknown.
 func (r *failureQueueResource) finish(ctx context.Context, plan *failureQueueModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	plan.settleVia(defaultVia())
-	if !plan.settle(r.rt) {
-		AddBrokerError(diags, "Could not apply the "+r.noun(), errUnknown)
+	if !plan.settle(r.Runtime) {
+		AddBrokerError(diags, "Could not apply the "+r.noun(), rmqchange.ErrConfigUnknown)
 		return rmqtopology.Objects{}, false
 	}
 	if plan.Name.IsUnknown() {
@@ -152,12 +154,12 @@ func (r *failureQueueResource) finish(ctx context.Context, plan *failureQueueMod
 		return objects, false
 	}
 	r.fill(plan, objects, diags)
-	objects, err = withPolicies(ctx, r.rt, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
+	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
 	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
 	planned := map[string]map[string]string{plan.Name.ValueString(): tfutil.MapOf(ctx, plan.Arguments)}
-	objects.Queues = r.rt.keepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned, tfutil.StringsOf(ctx, plan.IgnoreArguments))
+	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned, tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
 		plan.Arguments = tfutil.StringMap(objects.Queues[0].Arguments.Canonical())
 	}
@@ -175,10 +177,10 @@ func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRe
 	if !ok {
 		return
 	}
-	err := r.rt.createResource(ctx, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics), nil, func([]string) {
+	err := r.Runtime.CreateResource(ctx, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics), nil, func([]string) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	})
-	r.rt.addFailure(&resp.Diagnostics, "Could not create the "+r.noun(), err)
+	r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the "+r.noun(), err)
 }
 
 func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -187,19 +189,19 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	admin, ok := r.rt.Reader(&resp.Diagnostics)
+	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
 	if !ok {
 		return
 	}
 	vhost := state.VHost.ValueString()
-	r.rt.See(tfutil.ObjectKey("queue", vhost, state.Name.ValueString()))
+	r.Runtime.See(tfutil.ObjectKey("queue", vhost, state.Name.ValueString()))
 	tfutil.NoteImported(ctx, state.Arguments.IsNull(), resp)
 	live, err := admin.Queue(ctx, vhost, state.Name.ValueString())
 	gone, unfinished := errors.Is(err, rmqadmin.ErrNotFound), false
 	if err == nil || gone {
 		owned, _ := r.objects(&state, nil) // an error is reported below
-		owned.Queues = namedQueues([]string{state.Name.ValueString()})
-		unfinished, err = r.rt.readQueueProgress(ctx, vhost, owned, state.Arguments.IsNull(), &resp.Diagnostics)
+		owned.Queues = rmqchange.NamedQueues([]string{state.Name.ValueString()})
+		unfinished, err = r.Runtime.ReadQueueProgress(ctx, vhost, owned, state.Arguments.IsNull(), &resp.Diagnostics)
 	}
 	if AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
 		return
@@ -226,12 +228,12 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 	if AddBrokerError(&resp.Diagnostics, "Could not read the policy of the "+r.noun(), err); err != nil {
 		return
 	}
-	state.Arguments, state.Policy = tfutil.StringMap(mirrorArguments(live)), state.policyOf(policies, live.Name)
+	state.Arguments, state.Policy = tfutil.StringMap(rmqchange.MirrorArguments(live)), state.policyOf(policies, live.Name)
 	objects, err := r.objects(&state, nil)
 	if AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
 		return
 	}
-	exchanges, bindings, err := mirrorRoutes(ctx, admin, vhost, objects)
+	exchanges, bindings, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
 	if AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
 		return
 	}
@@ -241,12 +243,12 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 }
 
 // recognise fills in what the broker tells about a queue that is being imported.
-func (r *failureQueueResource) recognise(ctx context.Context, admin broker, state *failureQueueModel, live rmqadmin.LiveQueue) error {
+func (r *failureQueueResource) recognise(ctx context.Context, admin rmqchange.BrokerReader, state *failureQueueModel, live rmqadmin.LiveQueue) error {
 	if state.custom() {
-		_, err := state.importCustom(ctx, r.rt, &state.partModel, r.role)
+		_, err := state.importCustom(ctx, r.Runtime, &state.partModel, r.role)
 		return err
 	}
-	settings, copied, err := state.recogniseVia(ctx, admin, map[string]map[string]string{live.Name: mirrorArguments(live)})
+	settings, copied, err := state.recogniseVia(ctx, admin, map[string]map[string]string{live.Name: rmqchange.MirrorArguments(live)})
 	if err != nil {
 		return err
 	}
@@ -275,12 +277,12 @@ func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRe
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultChangeTimeout))
 	defer cancel()
 	c := r.change(ctx, &plan, &state, objects, req.Private)
-	err := r.rt.applyChange(ctx, c, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics))
+	err := r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics))
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		err = r.rt.finishChange(ctx, c, &resp.Diagnostics)
+		err = r.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
 	}
-	r.rt.addFailure(&resp.Diagnostics, "Could not update the "+r.noun(), err)
+	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the "+r.noun(), err)
 }
 
 func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
@@ -292,19 +294,19 @@ func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRe
 	if AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
 		return
 	}
-	r.rt.carryArguments(state.VHost.ValueString(), state.shown(ctx))
+	r.Runtime.CarryArguments(state.VHost.ValueString(), state.shown(ctx))
 	request := rmqadmin.SafeDelete{
 		VHost: state.VHost.ValueString(), Queues: []string{state.Name.ValueString()}, NotPointedAt: true,
 		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}
-	deleteTarget(ctx, r.rt, r.noun(), func(ctx context.Context, diags *diag.Diagnostics) error {
-		return deleteQueues(ctx, r.rt, &state.migrateModel, request, objects.Exchanges, diags)
+	deleteTarget(ctx, r.Runtime, r.noun(), func(ctx context.Context, diags *diag.Diagnostics) error {
+		return deleteQueues(ctx, r.Runtime, &state.migrateModel, request, objects.Exchanges, diags)
 	}, req, resp)
 }
 
 func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	if !r.canImport(&resp.Diagnostics) {
+	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}
 	m := failureQueueModel{partModel: nullPart(), migrateModel: nullMigrate(), AcknowledgeWarnings: types.SetNull(types.StringType), Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType)}

@@ -18,6 +18,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -25,7 +27,7 @@ import (
 
 const ladderTypeName = tfutil.TypeName + "_rabbitmq_hold_ladder"
 
-type holdLadderResource struct{ configured }
+type holdLadderResource struct{ rmqconfig.Base }
 
 var (
 	_ resource.ResourceWithConfigure   = (*holdLadderResource)(nil)
@@ -79,7 +81,7 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 				}},
 				MarkdownDescription: "The hold queues. Pass them to the topic's `hold_queues`.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(warningPolicy, warningDefaultType, warningRoute, warningLibraryArguments),
+			"acknowledge_warnings": tfutil.WarningsAttribute(rmqchange.WarningPolicy, rmqchange.WarningDefaultType, rmqchange.WarningRoute, rmqchange.WarningLibraryArguments),
 			"allow_message_loss": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Allow hold queues whose messages do not return to the work queue because of `ignore_arguments`. " +
@@ -106,7 +108,7 @@ func ladderTimeouts(ctx context.Context) schema.Attribute {
 }
 
 func (r *holdLadderResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
+	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // objects computes what the resource owns.
@@ -137,7 +139,7 @@ func (r *holdLadderResource) importID(m *holdLadderModel) string {
 // fill sets the computed attributes that follow from the configuration alone.
 func (r *holdLadderResource) fill(m *holdLadderModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
 	m.ID = types.StringValue(r.importID(m))
-	m.Exchanges = tfutil.StringSet(exchangeNames(objects.Exchanges))
+	m.Exchanges = tfutil.StringSet(rmqchange.ExchangeNames(objects.Exchanges))
 	m.planBindings(&m.partModel, objects, diags)
 	m.Queues = holdRefList(objects.HoldRefs())
 }
@@ -145,8 +147,8 @@ func (r *holdLadderResource) fill(m *holdLadderModel, objects rmqtopology.Object
 // finish computes the attributes that the plan left unknown.
 func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	plan.settleVia(defaultVia())
-	if !plan.settle(r.rt) {
-		AddBrokerError(diags, "Could not apply the hold ladder", errUnknown)
+	if !plan.settle(r.Runtime) {
+		AddBrokerError(diags, "Could not apply the hold ladder", rmqchange.ErrConfigUnknown)
 		return rmqtopology.Objects{}, false
 	}
 	extra, _ := plan.extra(diags)
@@ -155,12 +157,12 @@ func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, 
 		return objects, false
 	}
 	r.fill(plan, objects, diags)
-	objects, err = withPolicies(ctx, r.rt, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
+	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
 	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
 	plan.Policies = plan.policiesOf(plannedPolicies(objects.Queues))
-	objects.Queues = r.rt.keepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, ladderArguments(plan), tfutil.StringsOf(ctx, plan.IgnoreArguments))
+	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, ladderArguments(plan), tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
 		computed := map[string]map[string]string{}
 		for _, q := range objects.Queues {
@@ -181,13 +183,13 @@ func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequ
 	if !ok {
 		return
 	}
-	err := r.rt.createResource(ctx, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics), nil, func(left []string) {
+	err := r.Runtime.CreateResource(ctx, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics), nil, func(left []string) {
 		if len(left) > 0 {
 			plan.keepOnly(ctx, objects, left)
 		}
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	})
-	r.rt.addFailure(&resp.Diagnostics, "Could not create the hold ladder", err)
+	r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the hold ladder", err)
 }
 
 // keepOnly reduces the state of a failed create to the queues that it left on the broker.
@@ -213,15 +215,15 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 		return
 	}
 	c := r.change(ctx, &plan, &state, objects, req.Private)
-	limit := defaultChangeTimeout + c.before.Queues[len(c.before.Queues)-1].Delay
+	limit := defaultChangeTimeout + c.Before.Queues[len(c.Before.Queues)-1].Delay
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", limit))
 	defer cancel()
-	err := r.rt.applyChange(ctx, c, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics))
+	err := r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics))
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		err = r.rt.finishChange(ctx, c, &resp.Diagnostics)
+		err = r.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
 	}
-	r.rt.addFailure(&resp.Diagnostics, "Could not update the hold ladder", err)
+	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the hold ladder", err)
 }
 
 func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -230,7 +232,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	admin, ok := r.rt.Reader(&resp.Diagnostics)
+	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
 	if !ok {
 		return
 	}
@@ -247,8 +249,8 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 		}
 	}
 	owned, _ := r.objects(ctx, &state, nil) // an error is reported below
-	owned.Queues = namedQueues(ownedQueues(&state))
-	unfinished, err := r.rt.readQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
+	owned.Queues = rmqchange.NamedQueues(ownedQueues(&state))
+	unfinished, err := r.Runtime.ReadQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
 	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
 		return
 	}
@@ -257,7 +259,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 		return
 	}
-	live, err := readArguments(ctx, admin, vhost, ownedQueues(&state))
+	live, err := rmqchange.ReadArguments(ctx, admin, vhost, ownedQueues(&state))
 	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
 		return
 	}
@@ -285,7 +287,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	if imported && !state.custom() {
 		state.recogniseExtra(objects.Queues, settings, copied)
 	}
-	exchanges, bindings, err := mirrorRoutes(ctx, admin, vhost, objects)
+	exchanges, bindings, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
 	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
 		return
 	}
@@ -294,11 +296,11 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 }
 
 // recognise fills in the tiers of a ladder that is being imported.
-func (r *holdLadderResource) recognise(ctx context.Context, admin broker, state *holdLadderModel, diags *diag.Diagnostics) (bool, error) {
+func (r *holdLadderResource) recognise(ctx context.Context, admin rmqchange.BrokerReader, state *holdLadderModel, diags *diag.Diagnostics) (bool, error) {
 	if state.custom() {
 		return r.recogniseCustom(ctx, admin, state)
 	}
-	queues, err := liveQueues(ctx, admin, state.VHost.ValueString())
+	queues, err := rmqchange.LiveQueues(ctx, admin, state.VHost.ValueString())
 	if err != nil {
 		return false, err
 	}
@@ -336,19 +338,19 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 		return
 	}
 	queues := ownedQueues(&state)
-	r.rt.carryArguments(state.VHost.ValueString(), ladderArguments(&state))
+	r.Runtime.CarryArguments(state.VHost.ValueString(), ladderArguments(&state))
 	request := rmqadmin.SafeDelete{
-		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: bindingsTo(objects.Bindings, queues...),
+		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: rmqchange.BindingsTo(objects.Bindings, queues...),
 		NotPointedAt: state.custom(), DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}
-	deleteTarget(ctx, r.rt, "hold ladder", func(ctx context.Context, diags *diag.Diagnostics) error {
-		return deleteQueues(ctx, r.rt, &migrateModel{changeModel: state.changeModel}, request, objects.Exchanges, diags)
+	deleteTarget(ctx, r.Runtime, "hold ladder", func(ctx context.Context, diags *diag.Diagnostics) error {
+		return deleteQueues(ctx, r.Runtime, &migrateModel{changeModel: state.changeModel}, request, objects.Exchanges, diags)
 	}, req, resp)
 }
 
 func (r *holdLadderResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer ladderForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	if !r.canImport(&resp.Diagnostics) {
+	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}
 	m := holdLadderModel{

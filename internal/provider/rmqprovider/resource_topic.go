@@ -9,12 +9,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
-
-// TopicTypeName is the resource type of topics.
-const TopicTypeName = tfutil.TypeName + "_rabbitmq_topic"
 
 // The warnings that a topic's acknowledge_warnings accepts.
 const (
@@ -26,7 +25,7 @@ const (
 	warningUnusedParkedQueue = "unused_parked_queue"
 )
 
-type topicResource struct{ configured }
+type topicResource struct{ rmqconfig.Base }
 
 var (
 	_ resource.ResourceWithConfigure   = (*topicResource)(nil)
@@ -43,7 +42,7 @@ func (*topicResource) Metadata(_ context.Context, _ resource.MetadataRequest, re
 }
 
 func (r *topicResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(ctx, req.ProviderData, &resp.Diagnostics)
+	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // ValidateConfig checks what does not depend on the provider's defaults.
@@ -78,7 +77,7 @@ func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopolog
 	m.ID = types.StringValue(r.importID(m))
 	m.QueueType = types.StringValue(string(objects.Queues[0].Type))
 	m.Park = types.StringValue(string(manifest.Park))
-	m.Exchanges = tfutil.StringSet(exchangeNames(objects.Exchanges))
+	m.Exchanges = tfutil.StringSet(rmqchange.ExchangeNames(objects.Exchanges))
 	home, err := m.home()
 	if err != nil {
 		AddBrokerError(diags, "Invalid topic", err)
@@ -95,24 +94,24 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 	arguments, shards, planned := plan.Arguments, plan.ShardArguments, plan.shown(ctx)
 	plan.takeConfigured(config)
 	plan.settleVia(plan.defaultVia(ctx))
-	if !plan.settle(r.rt) {
-		AddBrokerError(diags, "Could not apply the topic", errUnknown)
+	if !plan.settle(r.Runtime) {
+		AddBrokerError(diags, "Could not apply the topic", rmqchange.ErrConfigUnknown)
 		return rmqtopology.Objects{}, false
 	}
 	spec, _ := plan.spec(ctx, diags)
-	admin, err := r.rt.Admin()
+	admin, err := r.Runtime.Admin()
 	if AddBrokerError(diags, "Could not apply the topic", err); diags.HasError() {
 		return rmqtopology.Objects{}, false
 	}
 	objects, ok := r.fill(ctx, plan, spec, diags)
-	if !ok || !check(ctx, admin, spec, true, diags) {
+	if !ok || !checkSupport(ctx, admin, spec, true, diags) {
 		return objects, false
 	}
-	objects, err = withPolicies(ctx, r.rt, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
+	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
 	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
 		return objects, false
 	}
-	objects.Queues = r.rt.keepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned, tfutil.StringsOf(ctx, plan.IgnoreArguments))
+	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned, tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	computed := map[string]map[string]string{}
 	for _, q := range objects.Queues {
 		computed[q.Name] = q.Arguments.Canonical()
@@ -128,8 +127,8 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 	return objects, true
 }
 
-// check refuses a topic that the broker does not support. must makes an unreachable broker an error.
-func check(ctx context.Context, admin *rmqadmin.Client, spec rmqtopology.Spec, must bool, diags *diag.Diagnostics) bool {
+// checkSupport refuses a topic that the broker does not support. must makes an unreachable broker an error.
+func checkSupport(ctx context.Context, admin *rmqadmin.Client, spec rmqtopology.Spec, must bool, diags *diag.Diagnostics) bool {
 	broker, err := admin.Ping(ctx)
 	if err != nil {
 		if must {
@@ -137,7 +136,7 @@ func check(ctx context.Context, admin *rmqadmin.Client, spec rmqtopology.Spec, m
 		}
 		return !must
 	}
-	at, err := lacking(broker, spec)
+	at, err := checkCapabilities(broker, spec)
 	if err != nil {
 		diags.AddAttributeError(at, "The broker does not support the topic", tfutil.Sentence(err))
 	}
@@ -158,15 +157,15 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 	}
 	shared, err := r.missingFailureRoutes(ctx, plan.Manifest.ValueString())
 	if err != nil {
-		r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
+		r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the topic", err)
 		return
 	}
 	objects = withRoutes(objects, shared)
-	err = r.rt.createResource(ctx, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics), plan.uses(ctx), func([]string) {
+	err = r.Runtime.CreateResource(ctx, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics), plan.uses(ctx), func([]string) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 		setSharedRoutes(ctx, resp.Private, shared, &resp.Diagnostics)
 	})
-	r.rt.addFailure(&resp.Diagnostics, "Could not create the topic", err)
+	r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the topic", err)
 }
 
 func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -175,12 +174,12 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
 	}
-	admin, ok := r.rt.Reader(&resp.Diagnostics)
+	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
 	if !ok {
 		return
 	}
 	vhost, imported := state.VHost.ValueString(), state.Arguments.IsNull()
-	r.rt.See(queueKeys(vhost, state.workQueues())...)
+	r.Runtime.See(rmqchange.QueueKeys(vhost, state.workQueues())...)
 	tfutil.NoteImported(ctx, imported, resp)
 	if imported {
 		err := r.recogniseShards(ctx, admin, &state)
@@ -188,13 +187,13 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 			return
 		}
 	}
-	shown, err := readArguments(ctx, admin, vhost, state.workQueues())
+	shown, err := rmqchange.ReadArguments(ctx, admin, vhost, state.workQueues())
 	if AddBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
 		return
 	}
 	owned, _ := state.routes(ctx) // an import may not have enough yet, and an error is reported below
-	owned.Queues = namedQueues(state.workQueues())
-	unfinished, err := r.rt.readQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
+	owned.Queues = rmqchange.NamedQueues(state.workQueues())
+	unfinished, err := r.Runtime.ReadQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
 	if AddBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
 		return
 	}
@@ -224,7 +223,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
 		return
 	}
-	exchanges, found, err := mirrorRoutes(ctx, admin, vhost, objects)
+	exchanges, found, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
 	if AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err); err != nil {
 		return
 	}
@@ -244,7 +243,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	state.Exchanges, state.HomeBindings = tfutil.StringSet(exchanges), homeBindings(home, found)
 	if !state.Bindings.IsNull() {
-		state.Bindings = bindingSet(present(state.bindings(), found))
+		state.Bindings = bindingSet(rmqchange.Present(state.bindings(), found))
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
@@ -274,30 +273,30 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 		shared, err = r.bindFailureQueues(ctx, plan.Manifest.ValueString(), &c, resp)
 	}
 	if err == nil {
-		err = r.rt.applyChange(ctx, c, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics))
+		err = r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics))
 	}
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 		setSharedRoutes(ctx, resp.Private, shared, &resp.Diagnostics)
-		err = r.rt.finishChange(ctx, c, &resp.Diagnostics)
+		err = r.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
 	}
-	r.rt.addFailure(&resp.Diagnostics, "Could not update the topic", err)
+	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the topic", err)
 }
 
 // change returns the change from state to the planned objects.
-func (m *topicModel) change(ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState) change {
+func (m *topicModel) change(ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState) rmqchange.Change {
 	c := newChange(ctx, &m.partModel, &m.changeModel, &state.changeModel, m.migrates())
-	c.after, c.have, c.uses = after, state.shown(ctx), slices.Concat(m.uses(ctx), state.uses(ctx))
-	if c.before, _ = state.routes(ctx); len(c.before.Queues) == 0 { // Read reports an invalid state
-		c.before.Queues = namedQueues(state.workQueues())
+	c.After, c.Have, c.Uses = after, state.shown(ctx), slices.Concat(m.uses(ctx), state.uses(ctx))
+	if c.Before, _ = state.routes(ctx); len(c.Before.Queues) == 0 { // Read reports an invalid state
+		c.Before.Queues = rmqchange.NamedQueues(state.workQueues())
 	}
 	if tfutil.WasImported(ctx, private) || m.custom() && !state.custom() { // see warnOfKeptBindings
-		c.before.Exchanges, c.before.Bindings = nil, state.bindings()
+		c.Before.Exchanges, c.Before.Bindings = nil, state.bindings()
 		if tfutil.WasImported(ctx, private) {
-			c.keepRoutes()
+			c.KeepRoutes()
 		}
 	}
-	c.options.Ordered = m.Sequenced.ValueBool() || state.Sequenced.ValueBool()
+	c.Options.Ordered = m.Sequenced.ValueBool() || state.Sequenced.ValueBool()
 	return c
 }
 
@@ -315,10 +314,10 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
 		return
 	}
-	r.rt.carryArguments(state.VHost.ValueString(), state.shown(ctx))
-	sources, err := sourcesOf(ctx, r.rt, &state)
+	r.Runtime.CarryArguments(state.VHost.ValueString(), state.shown(ctx))
+	sources, err := sourcesOf(ctx, r.Runtime, &state)
 	if err == nil {
-		err = deleteQueues(ctx, r.rt, &state.migrateModel, rmqadmin.SafeDelete{
+		err = deleteQueues(ctx, r.Runtime, &state.migrateModel, rmqadmin.SafeDelete{
 			VHost: state.VHost.ValueString(), Queues: state.workQueues(), AlsoEmpty: append(topicQueues(ctx, &state)[len(state.workQueues()):], sources...),
 			OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 		}, objects.Exchanges, &resp.Diagnostics)
@@ -327,7 +326,7 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 		err = r.unbindFailureQueues(ctx, &state, sharedRoutes(ctx, req.Private), &resp.Diagnostics)
 	}
 	if err != nil {
-		r.rt.addRefusal(&resp.Diagnostics, "Could not delete the topic", err)
+		r.Runtime.AddRefusal(&resp.Diagnostics, "Could not delete the topic", err)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

@@ -9,20 +9,22 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqaccess"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
 // Service is RabbitMQ's part of the provider.
 func Service() tfutil.Service {
 	return tfutil.Service{
-		Name: "rabbitmq", Schema: configSchema,
+		Name: "rabbitmq", Schema: rmqconfig.Schema,
 		Configure: func(ctx context.Context, object types.Object, s tfutil.Setup) (any, diag.Diagnostics) {
 			rt := NewRuntime(tfutil.NewRun(s.Convention, s.ConsumerGroup))
 			return rt, rt.ConfigureRabbitMQ(ctx, object, s.Getenv, s.Version)
 		},
 		Resources: []func() resource.Resource{
 			newTopicResource, newHoldLadderResource, newDeadLetterQueueResource, newParkedQueueResource, newExchangeResource, newBindingResource,
-			newVHostResource, newUserResource, newPermissionsResource, newPolicyResource,
+			rmqaccess.NewVHostResource, rmqaccess.NewUserResource, rmqaccess.NewPermissionsResource, rmqaccess.NewPolicyResource,
 		},
 		DataSources:   []func() datasource.DataSource{newQueueDataSource, newTopologyDataSource},
 		ListResources: listResources(),

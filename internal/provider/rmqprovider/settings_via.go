@@ -2,7 +2,6 @@ package rmqprovider
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -96,11 +96,11 @@ func withPolicies(ctx context.Context, rt *Runtime, m *partModel, acknowledged [
 		return objects, nil
 	}
 	vhost := m.VHost.ValueString()
-	view, err := rt.view()
+	view, err := rt.View()
 	if err != nil {
 		return objects, err
 	}
-	policies, err := rt.plannedPolicies(ctx, view, vhost)
+	policies, err := rt.PlannedPolicies(ctx, view, vhost)
 	if err != nil {
 		return objects, err
 	}
@@ -117,9 +117,9 @@ func withPolicies(ctx context.Context, rt *Runtime, m *partModel, acknowledged [
 			texts = append(texts, fmt.Sprintf("  queue %q: %s sets %s to %s, and the queue's own policy keeps %s", q.Name, others[0], d.Key, d.Live, d.Want))
 		}
 	}
-	if len(texts) > 0 && !slices.Contains(acknowledged, warningPolicy) {
+	if len(texts) > 0 && !slices.Contains(acknowledged, rmqchange.WarningPolicy) {
 		diags.AddAttributeWarning(path.Root("merge_policy"), "A merged policy contradicts the configuration",
-			fmt.Sprintf("In vhost %q some keys of the other policy are not copied:\n%s\nIf this is intended, set acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), warningPolicy))
+			fmt.Sprintf("In vhost %q some keys of the other policy are not copied:\n%s\nIf this is intended, set acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), rmqchange.WarningPolicy))
 	}
 	return objects, nil
 }
@@ -156,7 +156,7 @@ func planPolicies(ctx context.Context, rt *Runtime, m *partModel, queues []rmqto
 			continue
 		}
 		if differences := rmqtopology.DiffPolicy(q.Policy, have[q.Name]); len(differences) > 0 {
-			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, describe(differences)))
+			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, rmqchange.DescribeDifferences(differences)))
 			refuseDropped(ctx, rt, m, q, diags)
 			delays = delays || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
 			if differ == "" {
@@ -174,10 +174,10 @@ func planPolicies(ctx context.Context, rt *Runtime, m *partModel, queues []rmqto
 		}
 		diags.AddAttributeWarning(path.Root("settings_via"), fmt.Sprintf("Policy %q differs from the configuration", differ), fate+"\n"+strings.Join(texts, "\n"))
 	}
-	if client, err := rt.asker(); err == nil && (fresh || len(texts) > 0) && !rt.Applying.Load() {
+	if client, err := rt.ReachableClient(); err == nil && (fresh || len(texts) > 0) && !rt.Applying.Load() {
 		may, err := client.MayWritePolicies(ctx)
-		if err == nil && !may && !rt.plansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags) {
-			diags.AddAttributeError(path.Root("settings_via"), "Policies cannot be written", tfutil.Sentence(errNoPolicymaker))
+		if err == nil && !may && !rt.PlansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags) {
+			diags.AddAttributeError(path.Root("settings_via"), "Policies cannot be written", tfutil.Sentence(rmqchange.ErrNoPolicymaker))
 		}
 	}
 	return planned
@@ -185,7 +185,7 @@ func planPolicies(ctx context.Context, rt *Runtime, m *partModel, queues []rmqto
 
 // refuseDropped refuses a change of a queue's own policy that would drop messages.
 func refuseDropped(ctx context.Context, rt *Runtime, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
-	view, err := rt.view()
+	view, err := rt.View()
 	if err != nil || rt.Applying.Load() {
 		return
 	}
@@ -197,24 +197,20 @@ func refuseDropped(ctx context.Context, rt *Runtime, m *partModel, q rmqtopology
 		}
 		return []rmqadmin.Depth{depth}, err
 	}
-	loss, err := droppedByPolicy(ctx, view, count, m.VHost.ValueString(), q)
+	loss, err := rmqchange.DroppedByPolicy(ctx, view, count, m.VHost.ValueString(), q)
 	summary, detail := fmt.Sprintf("Queue %q would exceed its length limit", q.Name), fmt.Sprintf("In vhost %q %s. ", m.VHost.ValueString(), loss)
 	switch {
 	case err != nil:
-		rt.sayUnchecked(diags, err)
+		rt.WarnUnchecked(diags, err)
 	case loss == "":
 	case m.DeleteNonEmpty.ValueBool():
 		diags.AddWarning(summary, detail+"delete_non_empty is true, so the messages will be lost.")
 	case !depth.Known:
-		diags.AddWarning(summary, detail+"Apply fails if messages would be dropped. "+makeRoom+".")
+		diags.AddWarning(summary, detail+"Apply fails if messages would be dropped. "+rmqchange.CapacityAdvice+".")
 	default:
-		diags.AddError(summary, detail+makeRoom+".")
+		diags.AddError(summary, detail+rmqchange.CapacityAdvice+".")
 	}
 }
-
-var errNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), which is needed to write policies. " +
-	"Nothing was changed. Add the tag to the user's existing tags (rabbitmqctl set_user_tags NAME management policymaker), " +
-	"or use settings_via = \"arguments\"")
 
 // policyOf is how the policy of a resource's only queue shows.
 func (m *partModel) policyOf(shown map[string]map[string]string, queue string) types.Map {
@@ -235,7 +231,7 @@ func (m *partModel) policiesOf(shown map[string]map[string]string) types.Map {
 
 // readPolicies reads how the own policies of queues show, and fills in settings_via where the state is older. Where no
 // policy is wanted they are looked for and need not be found.
-func (m *partModel) readPolicies(ctx context.Context, admin broker, queues []string) (map[string]map[string]string, error) {
+func (m *partModel) readPolicies(ctx context.Context, admin rmqchange.BrokerReader, queues []string) (map[string]map[string]string, error) {
 	if m.SettingsVia.IsNull() {
 		m.SettingsVia = defaultVia()
 	}
@@ -280,7 +276,7 @@ func warnOfLeftPolicies(diags *diag.Diagnostics, vhost string, policies map[stri
 
 // recogniseVia finds out how a resource that is being imported has its settings, and adds what policies set to the
 // arguments of its queues, as if they were arguments. copied is what those policies may have from another one.
-func (m *partModel) recogniseVia(ctx context.Context, admin broker, shown map[string]map[string]string) (settings map[string]map[string]string, copied topology.Arguments, err error) {
+func (m *partModel) recogniseVia(ctx context.Context, admin rmqchange.BrokerReader, shown map[string]map[string]string) (settings map[string]map[string]string, copied topology.Arguments, err error) {
 	policies, err := admin.Policies(ctx, m.VHost.ValueString())
 	if err != nil {
 		return nil, nil, err
@@ -289,7 +285,7 @@ func (m *partModel) recogniseVia(ctx context.Context, admin broker, shown map[st
 	for name, arguments := range shown {
 		settings[name] = arguments
 		own := rmqtopology.OwnPolicy(name, policies)
-		live := mirrored(name, arguments)
+		live := rmqchange.ParseMirror(name, arguments)
 		q := rmqtopology.Queue{Name: name, Type: live.Type}
 		if own == nil || len(q.Policies([]rmqtopology.Policy{*own}, "")) == 0 {
 			continue
@@ -302,76 +298,6 @@ func (m *partModel) recogniseVia(ctx context.Context, admin broker, shown map[st
 		}
 	}
 	return settings, copied, nil
-}
-
-// ownedPolicies are the queues that have a policy of their own; none where that cannot be read, which fails the refresh of
-// who has any.
-func ownedPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, queues []string) []string {
-	policies, err := admin.View().Policies(ctx, vhost)
-	if err != nil {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(queues), func(q string) bool { return rmqtopology.OwnPolicy(q, policies) == nil })
-}
-
-// refuseOthers refuses a queue's own policy beside another one: only one of them applies. Where its own one applies
-// already, what the other sets is not lost by writing it again.
-func refuseOthers(q rmqtopology.Queue, policies []rmqtopology.Policy, live, vhost string, merge bool) error {
-	if q.Policy == nil || merge {
-		return nil
-	}
-	others := q.Others(policies, live)
-	if len(others) == 0 || applies(q, policies, others[0]) {
-		return nil
-	}
-	return besideError(q, others[0], vhost)
-}
-
-// applies reports whether the queue's own policy is there and comes before another one, and is to do so.
-func applies(q rmqtopology.Queue, policies []rmqtopology.Policy, other rmqtopology.Policy) bool {
-	own := rmqtopology.OwnPolicy(q.Name, policies)
-	return own != nil && min(own.Priority, q.Policy.Priority) > other.Priority
-}
-
-func besideError(q rmqtopology.Queue, other rmqtopology.Policy, vhost string) error {
-	what := "the queue's own policy would override the other"
-	if other.Priority >= q.Policy.Priority {
-		what = "the other policy would override the queue's own settings"
-	}
-	matches := "matches"
-	if other.MayMatch(q) {
-		matches = "has a pattern that cannot be evaluated and may match"
-	}
-	return fmt.Errorf("%s (pattern %q, priority %d, which sets %s) %s queue %q in vhost %q too. RabbitMQ applies only one policy to a queue, so %s. "+
-		"Exclude the queue from that pattern, set merge_policy = true to copy its keys, or set settings_via = %q",
-		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matches, q.Name, vhost, what, rmqtopology.ViaArguments)
-}
-
-// checkOthers refuses queues' own policies beside others, or says where they displace them already.
-func (p planned) checkOthers(ctx context.Context, rt *changeRuntime, view *rmqadmin.View, diags *diag.Diagnostics) error {
-	if !slices.ContainsFunc(p.objects.Queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) || p.merge {
-		return nil
-	}
-	policies, err := rt.plannedPolicies(ctx, view, p.vhost)
-	if err != nil {
-		return err
-	}
-	for _, q := range p.objects.Queues {
-		live, _, err := view.FindQueue(ctx, p.vhost, q.Name)
-		if err != nil {
-			return err
-		}
-		if err := refuseOthers(q, policies, live.Policy, p.vhost, false); err != nil {
-			diags.AddAttributeError(path.Root("settings_via"), "Another policy matches the queue", tfutil.Sentence(err))
-			return nil
-		}
-		if others := q.Others(policies, live.Policy); q.Policy != nil && len(others) > 0 && !slices.Contains(p.acknowledged, warningPolicy) {
-			diags.AddAttributeWarning(path.Root("settings_via"), "Another policy is overridden",
-				fmt.Sprintf("%s The queue's own policy already exists and takes precedence. If this is intended, set acknowledge_warnings = [%q].", tfutil.Sentence(besideError(q, others[0], p.vhost)), warningPolicy))
-			return nil
-		}
-	}
-	return nil
 }
 
 // policyUnknown is a policy that depends on what is not known yet; known to be none where settings are in arguments.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -21,9 +22,9 @@ func planTargetDestroy(ctx context.Context, rt *Runtime, part *partModel, queue 
 	if part.DeleteNonEmpty.ValueBool() {
 		return
 	}
-	o := queueObject(part.VHost.ValueString(), queue.Name.ValueString())
-	rt.pointedAt(o.vhost, o.name, &resp.Diagnostics)
-	allowLeaving(ctx, resp.Private, rt.refusePointing(ctx, o, queue.Topic.ValueString(), &resp.Diagnostics), &resp.Diagnostics)
+	o := rmqchange.QueueObject(part.VHost.ValueString(), queue.Name.ValueString())
+	rt.RefuseClaimedTarget(o.VHost, o.Name, &resp.Diagnostics)
+	allowLeaving(ctx, resp.Private, rt.CheckDeadLetterSources(ctx, o, queue.Topic.ValueString(), &resp.Diagnostics), &resp.Diagnostics)
 }
 
 // usersWait is how long a ladder waits for the topics that move with it. Proving a queue empty can take a minute.
@@ -41,10 +42,10 @@ func deleteTarget(ctx context.Context, rt *Runtime, noun string, remove func(con
 	}
 	if errors.As(err, &used) && hasFlag(ctx, req.Private, leaveKey) {
 		resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q was left in place", used.Queue),
-			leftInPlace(queueObject(used.VHost, used.Queue), quoted(used.By)))
-		rt.deleteLater(used.VHost, func(ctx context.Context) bool { return remove(ctx, &diag.Diagnostics{}) == nil })
+			rmqchange.LeftInPlace(rmqchange.QueueObject(used.VHost, used.Queue), rmqchange.Quoted(used.By)))
+		rt.DeleteLater(used.VHost, func(ctx context.Context) bool { return remove(ctx, &diag.Diagnostics{}) == nil })
 	} else if err != nil {
-		rt.addRefusal(&resp.Diagnostics, "Could not delete the "+noun, err)
+		rt.AddRefusal(&resp.Diagnostics, "Could not delete the "+noun, err)
 		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
 		setFlag(ctx, resp.Private, awaitKey, false, &resp.Diagnostics)
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
@@ -57,7 +58,7 @@ func sourcesOf(ctx context.Context, rt *Runtime, topic *topicModel) ([]string, e
 	if !topic.custom() {
 		return nil, nil
 	}
-	view, err := rt.view()
+	view, err := rt.View()
 	if err != nil {
 		return nil, err
 	}
@@ -73,19 +74,19 @@ func planSourcesOf(ctx context.Context, rt *Runtime, topic *topicModel, fate str
 	vhost, name := topic.VHost.ValueString(), topic.Name.ValueString()
 	sources, err := sourcesOf(ctx, rt, topic)
 	if err != nil {
-		rt.sayUnchecked(diags, err)
+		rt.WarnUnchecked(diags, err)
 	}
-	if sources = slices.DeleteFunc(sources, func(source string) bool { return rt.claims.destroysQueue(vhost, source) }); len(sources) == 0 {
+	if sources = slices.DeleteFunc(sources, func(source string) bool { return rt.Claims.DestroysQueue(vhost, source) }); len(sources) == 0 {
 		return
 	}
-	if fate == destroysThem {
-		rt.pointedAt(vhost, name, diags)
+	if fate == rmqchange.FateDestroy {
+		rt.RefuseClaimedTarget(vhost, name, diags)
 	}
 	summary := fmt.Sprintf("Queue %q is still a dead-letter target", name)
 	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
-		"Their dead letters are lost while it does not exist. ", vhost, fate, name, quoted(sources))
-	if holding := rt.count(ctx, (*rmqadmin.View).Held, vhost, sources, diags); slices.ContainsFunc(holding, func(d rmqadmin.Depth) bool { return d.Known }) {
-		diags.AddError(summary, fmt.Sprintf("%sCurrently %s. Drain them first, or set delete_non_empty = true.", detail, listDepths(holding)))
+		"Their dead letters are lost while it does not exist. ", vhost, fate, name, rmqchange.Quoted(sources))
+	if holding := rt.NonEmpty(ctx, (*rmqadmin.View).Held, vhost, sources, diags); slices.ContainsFunc(holding, func(d rmqadmin.Depth) bool { return d.Known }) {
+		diags.AddError(summary, fmt.Sprintf("%sCurrently %s. Drain them first, or set delete_non_empty = true.", detail, rmqchange.ListDepths(holding)))
 	} else {
 		diags.AddWarning(summary, detail+"Apply refuses unless they are empty.")
 	}
@@ -94,5 +95,5 @@ func planSourcesOf(ctx context.Context, rt *Runtime, topic *topicModel, fate str
 // deleteQueues deletes a resource's queues within its delete timeout.
 func deleteQueues(ctx context.Context, rt *Runtime, m *migrateModel, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange, diags *diag.Diagnostics) error {
 	timeout := tfutil.Timeout(m.Timeouts, "delete", defaultChangeTimeout)
-	return rt.safeDelete(ctx, timeout, m.migrates(), request, exchanges, diags)
+	return rt.SafeDelete(ctx, timeout, m.migrates(), request, exchanges, diags)
 }

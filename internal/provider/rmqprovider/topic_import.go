@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -18,12 +19,12 @@ func (r *topicResource) importID(m *topicModel) string {
 }
 
 // recogniseShards finds out whether a topic that is being imported has shards in the place of a queue of its own name.
-func (r *topicResource) recogniseShards(ctx context.Context, admin broker, state *topicModel) error {
+func (r *topicResource) recogniseShards(ctx context.Context, admin rmqchange.BrokerReader, state *topicModel) error {
 	id := state.identityOf(state.Name)
 	if id.SequenceExchangeName() == "" {
 		return nil
 	}
-	queues, err := liveQueues(ctx, admin, state.VHost.ValueString())
+	queues, err := rmqchange.LiveQueues(ctx, admin, state.VHost.ValueString())
 	if err != nil {
 		return err
 	}
@@ -35,9 +36,9 @@ func (r *topicResource) recogniseShards(ctx context.Context, admin broker, state
 }
 
 // recognise fills in what the broker tells about a topic that is being imported. shown are its work queue or its shards.
-func (r *topicResource) recognise(ctx context.Context, admin broker, state *topicModel, shown map[string]map[string]string) error {
+func (r *topicResource) recognise(ctx context.Context, admin rmqchange.BrokerReader, state *topicModel, shown map[string]map[string]string) error {
 	if state.custom() {
-		return state.importCustom(ctx, r.rt)
+		return state.importCustom(ctx, r.Runtime)
 	}
 	vhost, id := state.VHost.ValueString(), state.identityOf(state.Name)
 	shown, copied, err := state.recogniseVia(ctx, admin, shown)
@@ -45,14 +46,14 @@ func (r *topicResource) recognise(ctx context.Context, admin broker, state *topi
 		return err
 	}
 	first := slices.Sorted(maps.Keys(shown))[0]
-	live := mirrored(first, shown[first])
+	live := rmqchange.ParseMirror(first, shown[first])
 	if slices.Contains(rmqtopology.QueueTypes(id.Convention), live.Type) {
 		state.QueueType = types.StringValue(string(live.Type)) // a type that the convention cannot have shows as drift
 	}
 	if key, ok := live.Arguments[rmqtopology.ArgDeadLetterKey].(string); ok && key != "" {
 		state.DeadLetterQueue = types.StringValue(key)
 	}
-	queues, err := liveQueues(ctx, admin, vhost)
+	queues, err := rmqchange.LiveQueues(ctx, admin, vhost)
 	if err != nil {
 		return err
 	}
@@ -75,12 +76,12 @@ func (r *topicResource) recognise(ctx context.Context, admin broker, state *topi
 	if state.SequenceShards.ValueInt64() > 0 {
 		entry = rmqtopology.Binding{Destination: id.SequenceExchangeName(), DestinationType: rmqtopology.BindingToExchange}
 	}
-	bindings, err := bindingsBeside(ctx, admin, vhost, entry)
+	bindings, err := rmqchange.DestinationBindings(ctx, admin, vhost, entry)
 	if err != nil {
 		return err
 	}
 	// The resource's bindings have no arguments; one that has some belongs to a binding resource.
-	own := slices.DeleteFunc(without(bindings, home), func(b rmqtopology.Binding) bool { return len(b.Arguments) > 0 })
+	own := slices.DeleteFunc(rmqchange.Without(bindings, home), func(b rmqtopology.Binding) bool { return len(b.Arguments) > 0 })
 	if len(own) > 0 {
 		state.Bindings = bindingSet(own)
 	}
@@ -126,7 +127,7 @@ func (r *topicResource) recogniseArguments(ctx context.Context, state *topicMode
 
 func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	if !r.canImport(&resp.Diagnostics) {
+	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}
 	m := topicModel{

@@ -40,7 +40,7 @@ func (m *topicModel) recogniseRetry(ctx context.Context) {
 	} {
 		tried := *m
 		if policy.strategy != "" || policy.maxRetries != topology.DefaultMaxRetries {
-			tried.Retry = retriedTimes(policy.strategy, policy.maxRetries)
+			tried.Retry = retryObject(policy.strategy, policy.maxRetries)
 		}
 		var unsaid diag.Diagnostics
 		if spec, known := tried.spec(ctx, &unsaid); known && !unsaid.HasError() && spec.Validate() == nil {
@@ -50,8 +50,8 @@ func (m *topicModel) recogniseRetry(ctx context.Context) {
 	}
 }
 
-// retriedTimes is the retry policy of a topic whose messages are retried so often; "" leaves the strategy to the default.
-func retriedTimes(strategy topology.Strategy, maxRetries int) types.Object {
+// retryObject is the retry policy of a topic whose messages are retried so often; "" leaves the strategy to the default.
+func retryObject(strategy topology.Strategy, maxRetries int) types.Object {
 	return types.ObjectValueMust(retryAttrTypes, map[string]attr.Value{
 		"strategy": tfutil.OptionalText(string(strategy)), "max_retries": types.Int64Value(int64(maxRetries)),
 		"delays": types.ListNull(types.StringType), "delay_min": types.StringNull(), "delay_max": types.StringNull(),

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -399,7 +400,7 @@ func (m *topicModel) home() ([]rmqtopology.Binding, error) {
 // such as the shards of a topic, was found to have it.
 func homeBindings(home, found []rmqtopology.Binding) types.Set {
 	same := func(a, b rmqtopology.Binding) bool { return a.Source == b.Source && a.RoutingKey == b.RoutingKey }
-	missing := without(home, found)
+	missing := rmqchange.Without(home, found)
 	whole := slices.DeleteFunc(slices.Clone(home), func(b rmqtopology.Binding) bool {
 		return slices.ContainsFunc(missing, func(m rmqtopology.Binding) bool { return same(m, b) })
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -39,10 +40,10 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	if plan == nil {
-		r.rt.checkQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
-		warnOfConsumers(ctx, r.rt, state, &resp.Diagnostics)
-		planSourcesOf(ctx, r.rt, state, destroysThem, &resp.Diagnostics)
-		r.rt.planUnbinds(state.VHost.ValueString(), state.bindings(), destroys)
+		r.Runtime.CheckQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
+		warnOfConsumers(ctx, r.Runtime, state, &resp.Diagnostics)
+		planSourcesOf(ctx, r.Runtime, state, rmqchange.FateDestroy, &resp.Diagnostics)
+		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.Destroys)
 		return
 	}
 	// Computed attributes start from the configuration, so that removing an attribute unsets it.
@@ -56,7 +57,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		before = &state.partModel
 	}
 	plan.planVia(&config.partModel, before, plan.defaultVia(ctx))
-	known := planIdentity(ctx, r.rt, &plan.partModel, before, resp)
+	known := planIdentity(ctx, r.Runtime, &plan.partModel, before, resp)
 	spec, specKnown := plan.spec(ctx, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -64,7 +65,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	replaced := len(resp.RequiresReplace) > 0
 	if replaced {
 		queues.state = nil
-		r.rt.planUnbinds(state.VHost.ValueString(), state.bindings(), leaves)
+		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.Leaves)
 	}
 	if known && specKnown && tfutil.AllKnown([]attr.Value{plan.Name, plan.SettingsVia, plan.MergePolicy}) {
 		r.planKnown(ctx, queues, spec, state != nil, resp)
@@ -75,9 +76,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	all := plan.queuePlan(ctx, state, plan)
-	all.replaced, all.second = replaced, queues.second
-	r.rt.checkQueues(ctx, all, &resp.Diagnostics)
-	r.rt.pointsAt(plan.VHost.ValueString(), plan.Name.ValueString(), plan.DeadLetterQueue.ValueString(), &resp.Diagnostics)
+	all.Replaced, all.Second = replaced, queues.second
+	r.Runtime.CheckQueues(ctx, all, &resp.Diagnostics)
+	r.Runtime.ClaimTarget(plan.VHost.ValueString(), plan.Name.ValueString(), plan.DeadLetterQueue.ValueString(), &resp.Diagnostics)
 	if replaced {
 		r.planReplacement(ctx, plan, state, req, resp)
 	} else if state != nil {
@@ -109,29 +110,29 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 	if !ok {
 		return
 	}
-	if admin, err := r.rt.asker(); err == nil && !check(ctx, admin, spec, false, diags) {
+	if admin, err := r.Runtime.ReachableClient(); err == nil && !checkSupport(ctx, admin, spec, false, diags) {
 		return
 	}
 	plan.warn(ctx, spec, diags)
 	acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
-	objects, unmerged := withPolicies(ctx, r.rt, &plan.partModel, acknowledged, objects, diags)
-	live := planned{objects: objects, spec: &spec, exists: exists, replacing: p.second, extra: spec.Extra[topology.RoleWork]}
+	objects, unmerged := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, diags)
+	live := rmqchange.Planned{Objects: objects, Spec: &spec, Exists: exists, Replacing: p.second, Extra: spec.Extra[topology.RoleWork]}
 	if plan.fillPlanned(ctx, &live, plan.AcknowledgeWarnings, TopicTypeName); p.state != nil {
-		live.have = p.state.shown(ctx)
+		live.Have = p.state.shown(ctx)
 	}
-	if !r.rt.checkPlan(ctx, live, diags) {
+	if !r.Runtime.CheckPlan(ctx, live, diags) {
 		return
 	}
 	r.planWorkQueues(ctx, p, objects, unmerged, resp)
 	if plan.custom() {
-		r.rt.checkCustomRoutes(ctx, spec, objects.Queues[0], plan.shown(ctx)[spec.Topic], acknowledged, diags)
+		r.Runtime.CheckCustomRoutes(ctx, spec, objects.Queues[0], plan.shown(ctx)[spec.Topic], acknowledged, diags)
 	} else if spec.DeadLetterQueue != "" && !spec.AllowMessageLoss {
-		r.rt.checkRoutes(ctx, spec.VHost, spec.DeadLetterQueue, objects.Queues, plan.shown(ctx), acknowledged, diags)
+		r.Runtime.CheckRoutes(ctx, spec.VHost, spec.DeadLetterQueue, objects.Queues, plan.shown(ctx), acknowledged, diags)
 	}
 	if p.state != nil {
-		r.rt.checkExchangesExist(ctx, spec.VHost, without(plan.bindings(), p.state.bindings()), true, diags)
+		r.Runtime.CheckExchangesExist(ctx, spec.VHost, rmqchange.Without(plan.bindings(), p.state.bindings()), true, diags)
 	} else if !exists && !p.second {
-		r.rt.checkExchangesExist(ctx, spec.VHost, plan.bindings(), false, diags)
+		r.Runtime.CheckExchangesExist(ctx, spec.VHost, plan.bindings(), false, diags)
 	}
 	r.planFailureRoutes(ctx, p, exists, diags)
 }
@@ -139,51 +140,51 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 // planReplacement checks a move to another vhost, which deletes the old topic first.
 func (r *topicResource) planReplacement(ctx context.Context, plan, state *topicModel, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if tfutil.AllKnown([]attr.Value{plan.Manifest, plan.VHost}) {
-		r.rt.checkExchangesExist(ctx, plan.VHost.ValueString(), plan.bindings(), true, &resp.Diagnostics)
+		r.Runtime.CheckExchangesExist(ctx, plan.VHost.ValueString(), plan.bindings(), true, &resp.Diagnostics)
 	}
 	if !plan.DeleteNonEmpty.ValueBool() {
-		planSourcesOf(ctx, r.rt, state, replacesThem, &resp.Diagnostics)
+		planSourcesOf(ctx, r.Runtime, state, rmqchange.FateReplace, &resp.Diagnostics)
 	}
-	warnOfConsumers(ctx, r.rt, state, &resp.Diagnostics)
+	warnOfConsumers(ctx, r.Runtime, state, &resp.Diagnostics)
 	r.warnOfLostBindings(ctx, state, &resp.Diagnostics)
 	guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 }
 
 // warnOfLostBindings names other configurations' bindings, which cannot follow a topic to another vhost.
 func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicModel, diags *diag.Diagnostics) {
-	view, err := r.rt.view()
+	view, err := r.Runtime.View()
 	own, invalid := state.routes(ctx)
-	if err != nil || invalid != nil || r.rt.Applying.Load() {
+	if err != nil || invalid != nil || r.Runtime.Applying.Load() {
 		return
 	}
 	var lost []rmqtopology.Binding
 	for _, queue := range state.workQueues() {
 		live, err := view.QueueBindings(ctx, state.VHost.ValueString(), queue)
 		if err != nil {
-			r.rt.sayUnchecked(diags, err)
+			r.Runtime.WarnUnchecked(diags, err)
 			return
 		}
-		lost = append(lost, without(live, own.Bindings)...)
+		lost = append(lost, rmqchange.Without(live, own.Bindings)...)
 	}
 	if lost = slices.DeleteFunc(lost, func(b rmqtopology.Binding) bool { return b.Source == "" }); len(lost) > 0 {
 		diags.AddWarning(fmt.Sprintf("Topic %q loses bindings", state.Name.ValueString()),
 			fmt.Sprintf("The new queue gets only the bindings of this configuration. These are deleted with the old queue:\n%s\n"+
-				"Add them to bindings, unless a %s already has them.", listBindings(lost), bindingTypeName))
+				"Add them to bindings, unless a %s already has them.", rmqchange.ListBindings(lost), bindingTypeName))
 	}
 }
 
 // queuePlan lists the work queues before and after. Either is nil if there is no topic.
-func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) queuePlan {
-	p := queuePlan{destroyed: after == nil, deleteNonEmpty: m.DeleteNonEmpty.ValueBool(), adopts: m.AdoptExisting.ValueBool()}
+func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) rmqchange.QueuePlan {
+	p := rmqchange.QueuePlan{Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool()}
 	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Convention, after.Name, after.SequenceShards}) {
-		p.after = queueObjects(after.VHost.ValueString(), after.workQueues())
+		p.After = rmqchange.QueueObjects(after.VHost.ValueString(), after.workQueues())
 	}
 	held := after
 	if before != nil {
 		held = before
-		p.before = queueObjects(before.VHost.ValueString(), before.workQueues())
+		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), before.workQueues())
 	}
-	p.alsoEmpty = topicQueues(ctx, held)[len(held.workQueues()):]
+	p.AlsoEmpty = topicQueues(ctx, held)[len(held.workQueues()):]
 	return p
 }
 
@@ -193,53 +194,53 @@ func (r *topicResource) planWorkQueues(ctx context.Context, p topicPlan, objects
 	plan, ignore := p.plan, tfutil.StringsOf(ctx, p.plan.IgnoreArguments)
 	var have, havePolicies map[string]map[string]string
 	if p.state == nil {
-		objects.Queues = r.rt.keepLive(ctx, plan.VHost.ValueString(), objects.Queues, ignore)
+		objects.Queues = r.Runtime.KeepLive(ctx, plan.VHost.ValueString(), objects.Queues, ignore)
 	} else if have = p.state.shown(ctx); have[objects.Queues[0].Name] != nil && plan.viaPolicy() == p.state.viaPolicy() {
 		havePolicies = p.state.shownPolicies(ctx)
 	}
-	plan.show(planArguments(objects.Queues, have, ignore))
+	plan.show(rmqchange.PlanArguments(objects.Queues, have, ignore))
 	if unmerged == nil {
-		plan.showPolicies(planPolicies(ctx, r.rt, &plan.partModel, objects.Queues, havePolicies, &resp.Diagnostics))
+		plan.showPolicies(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, havePolicies, &resp.Diagnostics))
 	} else {
 		plan.policiesUnknown()
-		r.rt.sayUnchecked(&resp.Diagnostics, unmerged)
+		r.Runtime.WarnUnchecked(&resp.Diagnostics, unmerged)
 	}
 	if p.state == nil {
 		return
 	}
 	c := plan.change(ctx, p.state, objects, p.req.Private)
 	if plan.Bindings.IsUnknown() || plan.Manifest.IsUnknown() {
-		c.keepRoutes()
+		c.KeepRoutes()
 	}
-	if r.rt.planChange(ctx, c, &resp.Diagnostics) && !plan.migrates() {
-		guardImport(ctx, c.vhost, p.state.Name.ValueString(), plan.AdoptExisting, p.req, resp)
+	if r.Runtime.PlanChange(ctx, c, &resp.Diagnostics) && !plan.migrates() {
+		guardImport(ctx, c.VHost, p.state.Name.ValueString(), plan.AdoptExisting, p.req, resp)
 	}
-	if !r.rt.Applying.Load() {
+	if !r.Runtime.Applying.Load() {
 		summary := fmt.Sprintf("The shards of topic %q cannot be changed", p.state.Name.ValueString())
 		AddBrokerError(&resp.Diagnostics, summary, r.checkShards(ctx, c, p.state))
 	}
 }
 
 // checkShards refuses another set of shards while the topic is in use, or while other bindings route to the old set.
-func (r *topicResource) checkShards(ctx context.Context, c change, state *topicModel) error {
-	old := queueNames(c.before.Queues)
-	client, err := r.rt.asker()
-	if err != nil || state.SequenceShards.IsNull() || slices.Equal(old, queueNames(c.after.Queues)) || c.options.Discard {
+func (r *topicResource) checkShards(ctx context.Context, c rmqchange.Change, state *topicModel) error {
+	old := rmqchange.QueueNames(c.Before.Queues)
+	client, err := r.Runtime.ReachableClient()
+	if err != nil || state.SequenceShards.IsNull() || slices.Equal(old, rmqchange.QueueNames(c.After.Queues)) || c.Options.Discard {
 		return nil //nolint:nilerr // the change itself reports an unreachable broker
 	}
 	for _, queue := range old {
-		if use, err := migration.InUse(ctx, client, c.vhost, queue, true); err != nil {
+		if use, err := migration.InUse(ctx, client, c.VHost, queue, true); err != nil {
 			return err
 		} else if use != "" {
 			return fmt.Errorf("in vhost %q %s. Keys would move to other shards and lose their order. "+
-				"Stop the topic's publishers and consumers, and drain it first", c.vhost, use)
+				"Stop the topic's publishers and consumers, and drain it first", c.VHost, use)
 		}
 	}
 	hash := state.identityOf(state.Name).SequenceExchangeName()
-	_, inbound, err := client.View().ExchangeBindings(ctx, c.vhost, hash)
-	if other := without(inbound, state.bindings()); len(other) > 0 && slices.Contains(c.oldExchanges(), hash) {
+	_, inbound, err := client.View().ExchangeBindings(ctx, c.VHost, hash)
+	if other := rmqchange.Without(inbound, state.bindings()); len(other) > 0 && slices.Contains(c.OldExchanges(), hash) {
 		return fmt.Errorf("in vhost %q the topic would stop using exchange %q, which would then drop the messages of "+
-			"these bindings:\n%s\nRemove them first", c.vhost, hash, listBindings(other))
+			"these bindings:\n%s\nRemove them first", c.VHost, hash, rmqchange.ListBindings(other))
 	}
 	return err
 }
@@ -270,7 +271,7 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 			return
 		}
 		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
-		objects, unmerged := withPolicies(ctx, r.rt, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
+		objects, unmerged := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
 		r.planWorkQueues(ctx, p, objects, unmerged, resp)
 	case p.state != nil:
 		depends := map[string]attr.Value{
@@ -284,10 +285,10 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 				depends["retry"] = types.ObjectUnknown(retryAttrTypes)
 			}
 		}
-		planUnknownChange(ctx, r.rt, plan.change(ctx, p.state, rmqtopology.Objects{}, p.req.Private), depends, &resp.Diagnostics)
+		planUnknownChange(ctx, r.Runtime, plan.change(ctx, p.state, rmqtopology.Objects{}, p.req.Private), depends, &resp.Diagnostics)
 	}
 	plan.unknown(ctx)
-	if plan.custom() && !r.rt.Applying.Load() {
+	if plan.custom() && !r.Runtime.Applying.Load() {
 		resp.Diagnostics.AddWarning("The routes were not checked",
 			"The topic depends on values that are not known yet. Plan again after the apply, before you publish to it.")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -161,7 +162,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"For a binding with arguments, use `redeliver_rabbitmq_binding`. With `sequence_shards`, the destination is the hash exchange, " +
 					"and the routing key is the ordering key.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignFailureQueue, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, warningPolicy, warningDefaultType, warningCycle, warningRoute, warningLibraryArguments, warningMissingHoldQueues),
+			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignFailureQueue, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, rmqchange.WarningPolicy, rmqchange.WarningDefaultType, rmqchange.WarningCycle, rmqchange.WarningRoute, rmqchange.WarningLibraryArguments, rmqchange.WarningMissingHoldQueues),
 			"arguments":            argumentsAttribute("the work queue"),
 			"shard_arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,

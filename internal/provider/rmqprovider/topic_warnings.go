@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -17,7 +18,7 @@ import (
 // warn adds the topic's standing warnings that are not acknowledged.
 func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *diag.Diagnostics) {
 	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
-	warnOfMissingTiers(spec, acknowledged, diags)
+	rmqchange.WarnOfMissingTiers(spec, acknowledged, diags)
 	if spec.ParkedQueue != "" && m.Park.ValueString() == string(topology.ParkReject) && !slices.Contains(acknowledged, warningUnusedParkedQueue) {
 		diags.AddAttributeWarning(path.Root("parked_queue"), "Nothing is parked",
 			fmt.Sprintf("Topic %q has the parked queue %q, but with park = %q consumers dead-letter unreadable messages. Set park = %q, "+
@@ -57,7 +58,7 @@ func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *dia
 
 // warnOfConsumers warns before a topic with consumers is deleted. They keep its queue empty, so no count shows its use.
 func warnOfConsumers(ctx context.Context, rt *Runtime, topic *topicModel, diags *diag.Diagnostics) {
-	client, err := rt.asker()
+	client, err := rt.ReachableClient()
 	if err != nil || rt.Applying.Load() || diags.HasError() {
 		return
 	}
@@ -67,7 +68,7 @@ func warnOfConsumers(ctx context.Context, rt *Runtime, topic *topicModel, diags 
 			diags.AddWarning(fmt.Sprintf("Topic %q is in use", topic.Name.ValueString()), fmt.Sprintf("This plan deletes "+
 				"queue %q in vhost %q, which has %d %s. RabbitMQ then drops new messages that no other queue is bound "+
 				"for. Stop the topic's publishers and consumers first. %s",
-				queue, vhost, n, plural(n, "consumer", "consumers"), tfutil.ShiftAdvice))
+				queue, vhost, n, rmqchange.Plural(n, "consumer", "consumers"), tfutil.ShiftAdvice))
 			return
 		}
 	}

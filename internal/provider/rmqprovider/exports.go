@@ -1,0 +1,24 @@
+package rmqprovider
+
+import (
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
+)
+
+// Runtime is the state that the resources of one run share.
+type Runtime = rmqconfig.Runtime
+
+// The topic's resource type, and the values of on_argument_change. The diagnostics of rmqchange name them too.
+const (
+	TopicTypeName   = rmqchange.TopicTypeName
+	OnChangeReplace = rmqchange.OnChangeReplace
+	OnChangeMigrate = rmqchange.OnChangeMigrate
+)
+
+// These functions are defined in the packages below this package.
+var (
+	NewRuntime       = rmqconfig.NewRuntime
+	RabbitMQSettings = rmqconfig.RabbitMQSettings
+	AddBrokerError   = rmqchange.AddBrokerError
+	LogProgress      = rmqchange.LogProgress
+)

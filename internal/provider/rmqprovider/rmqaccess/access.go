@@ -1,0 +1,193 @@
+package rmqaccess
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/setdefault"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+)
+
+// accessResource is what the vhost, user, permissions and policy resources share.
+type accessResource struct {
+	rmqconfig.Base
+	typeName string
+	form     tfutil.IdentityForm
+	// importForm is the syntax of the import id, such as "VHOST/USER".
+	importForm string
+}
+
+const needsAdministrator = " The provider's user needs the tag `administrator`."
+
+func (r *accessResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName = r.typeName
+}
+
+func (r *accessResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
+}
+
+func (r *accessResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = r.form.Schema()
+}
+
+// ImportState sets the id and the attributes in it. Read sets the rest.
+func (r *accessResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if !r.CanImport(&resp.Diagnostics) {
+		return
+	}
+	id, err := tfutil.ParseImportID(r.form.ImportText(ctx, req, &resp.Diagnostics), r.importForm)
+	if rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		return
+	}
+	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("id"), id.String())...)
+	for i, part := range r.form.Segments {
+		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(part.Name), id.Segments[i])...)
+	}
+}
+
+// accessID is the import id of these names. It is unknown if one of them is.
+func accessID(names ...types.String) types.String {
+	var id tfutil.ImportID
+	for _, name := range names {
+		if name.IsUnknown() {
+			return types.StringUnknown()
+		}
+		id.Segments = append(id.Segments, name.ValueString())
+	}
+	return types.StringValue(id.String())
+}
+
+// planner returns the view for a plan's checks, and the name of the provider's user. The view is nil if the checks are to be
+// skipped. Apply repeats them all.
+func (r *accessResource) planner(ctx context.Context, diags *diag.Diagnostics) (view *rmqadmin.View, self string) {
+	r.Runtime.RefuseUnconfigured(diags)
+	if r.Runtime.Applying.Load() {
+		return nil, ""
+	}
+	client, err := r.Runtime.ReachableClient()
+	if err == nil {
+		self, err = client.Administrator(ctx)
+	}
+	switch {
+	case errors.Is(err, rmqadmin.ErrPermission):
+		r.Runtime.WarnReadOnly(diags, manageAccess)
+	case err != nil:
+		r.Runtime.WarnUnchecked(diags, err)
+	default:
+		return client.View(), self
+	}
+	return nil, ""
+}
+
+// writer returns the client for an apply, and the name of the provider's user.
+func (r *accessResource) writer(ctx context.Context) (admin *rmqadmin.Client, self string, err error) {
+	if admin, err = r.Runtime.Admin(); err == nil {
+		self, err = admin.Administrator(ctx)
+	}
+	return admin, self, err
+}
+
+// checkCreate refuses to create an object that exists, or that another resource creates. It also refuses to replace an object under
+// its own name: RabbitMQ would delete permissions that this plan does not restore.
+func (r *accessResource) checkCreate(key, what string, id types.String, exists bool, err error, diags *diag.Diagnostics) {
+	switch {
+	case err != nil:
+		r.Runtime.WarnUnchecked(diags, err)
+	case exists:
+		rmqchange.AddBrokerError(diags, "The object already exists", r.errExists(what, id))
+	case r.Runtime.Claims.Add(key, rmqchange.Creates)&rmqchange.Creates != 0:
+		diags.AddError("Two resources create one object", fmt.Sprintf("Two resources of this plan create %s. Merge them into one.", what))
+	}
+}
+
+// claimRemoval and claimUse refuse a plan that removes a vhost or user which another resource still names. RabbitMQ
+// would delete that resource's object too. what describes the vhost or user.
+func (r *accessResource) claimRemoval(key, what string, diags *diag.Diagnostics) {
+	if r.Runtime.Claims.Add(key, rmqchange.Destroys)&tfutil.Uses != 0 {
+		refuseRemoval(what, diags)
+	}
+}
+
+func (r *accessResource) claimUse(key, what string, diags *diag.Diagnostics) {
+	if r.Runtime.Claims.Add(key, tfutil.Uses)&rmqchange.Destroys != 0 {
+		refuseRemoval(what, diags)
+	}
+}
+
+func refuseRemoval(what string, diags *diag.Diagnostics) {
+	diags.AddError("A resource needs what this plan removes", fmt.Sprintf("This plan destroys or renames %s, but a "+
+		"permissions or policy resource still names it. Remove that resource too, or take the name from the %s "+
+		"resource.", what, strings.Fields(what)[0]))
+}
+
+// refuseDisconnect refuses a change that cuts off a user's open connections to a vhost, or to any if vhost is "".
+func (r *accessResource) refuseDisconnect(ctx context.Context, user, vhost, change string, diags *diag.Diagnostics) {
+	client, err := r.Runtime.ReachableClient()
+	if err != nil {
+		return // planner has reported it
+	}
+	counts, err := client.UserConnections(ctx, user)
+	if err != nil {
+		r.Runtime.WarnUnchecked(diags, err)
+	} else if counts[vhost] > 0 || vhost == "" && len(counts) > 0 {
+		diags.AddError(fmt.Sprintf("User %q has open connections", user), fmt.Sprintf("This plan %s, which cuts off "+
+			"the applications that are connected as %q. Add a second user with its own permissions, move the "+
+			"applications to it, and then remove the first.", change, user))
+	}
+}
+
+func (r *accessResource) errExists(what string, id types.String) error {
+	return fmt.Errorf("RabbitMQ already has %s. To manage it, import it:\n%s\n"+
+		"If only the resource's address changed, add a moved block. If it is tainted or named in -replace, update it in place instead",
+		what, tfutil.ImportBlock(r.typeName, id.ValueString()))
+}
+
+// tagsAttribute is a set of tags. The management API takes them as one comma-separated string.
+func tagsAttribute(description string) schema.Attribute {
+	return schema.SetAttribute{
+		Optional: true, Computed: true, ElementType: types.StringType, Default: setdefault.StaticValue(tfutil.StringSet(nil)),
+		Validators: []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueStringsAre(
+			stringvalidator.RegexMatches(regexp.MustCompile(`^[^,\s]([^,]*[^,\s])?$`), "must be one tag, without commas or surrounding spaces"),
+		)},
+		MarkdownDescription: description,
+	}
+}
+
+// addressableName accepts the names that the management API can address.
+func addressableName() []validator.String {
+	return []validator.String{stringvalidator.LengthAtLeast(1), stringvalidator.NoneOf(".", "..")}
+}
+
+// tagSet is the set of the broker's tags, which may repeat.
+func tagSet(tags []string) types.Set {
+	return tfutil.StringSet(slices.Compact(slices.Sorted(slices.Values(tags))))
+}
+
+// keepsState reports whether a refresh failed because the user is no administrator. An import has no state to keep.
+func (r *accessResource) keepsState(err error, imported bool, diags *diag.Diagnostics) bool {
+	keeps := !imported && errors.Is(err, rmqadmin.ErrPermission)
+	if keeps {
+		r.Runtime.WarnReadOnly(diags, manageAccess)
+	}
+	return keeps
+}
+
+const manageAccess = "manage vhosts, users and permissions"

@@ -1,0 +1,165 @@
+package rmqaccess
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+const (
+	// policyWait is how long an apply waits for other resources to complete a route or to delete a queue. A plan
+	// can see those resources without the policy depending on them.
+	policyWait = 30 * time.Second
+	// policyWriteTimeout bounds the requests of one step, which Ctrl-C does not interrupt.
+	policyWriteTimeout = 2 * time.Minute
+	// excusedKey is the private state in which the plan of a delete lists the queues that may start to lose messages.
+	excusedKey = "excused_queues"
+)
+
+func passExcused(ctx context.Context, private tfutil.PrivateState, queues []string, diags *diag.Diagnostics) {
+	text, _ := json.Marshal(queues) // strings always encode
+	diags.Append(private.SetKey(ctx, excusedKey, text)...)
+}
+
+func (r *policyResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan policyModel
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+		return
+	}
+	if err := r.apply(ctx, &plan, nil, nil); err != nil {
+		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not create the policy", err)
+		return
+	}
+	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	r.Runtime.FinishAll(ctx, plan.VHost.ValueString(), &resp.Diagnostics)
+}
+
+func (r *policyResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan, state policyModel
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+		return
+	}
+	if err := r.apply(ctx, &plan, &state, nil); err != nil {
+		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not update the policy", err)
+		return
+	}
+	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+	r.Runtime.FinishAll(ctx, plan.VHost.ValueString(), &resp.Diagnostics)
+}
+
+func (r *policyResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state policyModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	var excused []string
+	text, _ := req.Private.GetKey(ctx, excusedKey)
+	_ = json.Unmarshal(text, &excused) // without the key, no queue is excused
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not delete the policy", r.apply(ctx, nil, &state, excused))
+	r.Runtime.FinishAll(ctx, state.VHost.ValueString(), &resp.Diagnostics)
+}
+
+// riskyError is the refusal of a step. temporary: another resource of this run may still resolve it.
+type riskyError struct {
+	text      string
+	temporary bool
+}
+
+func (e *riskyError) Error() string { return e.text }
+
+// apply changes the policy from state to plan, either of which may be nil.
+func (r *policyResource) apply(ctx context.Context, plan, state *policyModel, excused []string) error {
+	client, err := r.Runtime.Admin()
+	steps := policySteps(plan, state)
+	if err != nil || len(steps) == 0 {
+		return err
+	}
+	for deadline := time.Now().Add(policyWait); ; {
+		err := r.checkAndWrite(ctx, client, plan, steps, excused)
+		var risky *riskyError
+		if !errors.As(err, &risky) || !risky.temporary || time.Now().After(deadline) ||
+			sleep.For(ctx, time.Second) != nil {
+			return err
+		}
+	}
+}
+
+// checkAndWrite repeats the plan's checks on fresh data. No other policy resource writes until it is done.
+func (r *policyResource) checkAndWrite(
+	ctx context.Context, client *rmqadmin.Client, plan *policyModel, steps []policyStep, excused []string,
+) error {
+	defer r.Runtime.Locks.Lock("policies")()
+	for _, step := range steps {
+		if err := r.checkStep(ctx, client, plan, step, excused); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), policyWriteTimeout)
+	defer cancel()
+	first, last := steps[0], steps[len(steps)-1]
+	if first.New == nil {
+		return client.DeletePolicy(ctx, first.vhost, first.Old)
+	}
+	err := client.PutPolicy(ctx, first.vhost, *first.New)
+	if err != nil || last.Old == "" || first.Old == first.New.Name {
+		return err
+	}
+	if err := client.DeletePolicy(ctx, last.vhost, last.Old); err != nil {
+		return fmt.Errorf("%s was written, but its predecessor remains: %w. Apply again to finish the rename, "+
+			"or delete the new policy by hand", plan, err)
+	}
+	return nil
+}
+
+func (r *policyResource) checkStep(
+	ctx context.Context, client *rmqadmin.Client, plan *policyModel, step policyStep, excused []string,
+) error {
+	live, err := client.Snapshot(ctx, step.vhost)
+	if err == nil && step.New != nil {
+		err = r.refuseTakenName(plan, step, live.Policies)
+	}
+	if err != nil {
+		return err
+	}
+	v := impact.VHost{Version: live.Version, Routes: live.Routes(), Policies: live.Policies}
+	for _, q := range live.Queues {
+		v.Queues = append(v.Queues, q.Topology())
+	}
+	for _, e := range live.Exchanges {
+		v.Exchanges = append(v.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type, Arguments: e.Arguments})
+	}
+	risks := slices.DeleteFunc(v.Risks(step.Change, nil), func(risk impact.Risk) bool {
+		// The plan may not have seen a queue that this apply creates. A tie lasts only until the other policy changes.
+		isNew := r.Runtime.WasCreated(tfutil.ObjectKey("queue", step.vhost, risk.Queue))
+		return !refuses(risk) || risk.Kind == impact.Tie ||
+			risk.Kind == impact.Discards && (isNew || slices.Contains(excused, risk.Queue))
+	})
+	if risks, err = withDepths(ctx, client, step.vhost, risks); err != nil || len(risks) == 0 {
+		return err
+	}
+	var texts []string
+	for _, group := range groupRisks(risks) {
+		texts = append(texts, describeRisks(step, group, plan == nil))
+	}
+	return &riskyError{
+		text:      "nothing was changed. " + strings.Join(texts, "\n"),
+		temporary: !slices.ContainsFunc(risks, func(risk impact.Risk) bool { return risk.Kind != impact.Discards }),
+	}
+}

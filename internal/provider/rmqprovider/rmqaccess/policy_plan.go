@@ -1,0 +1,251 @@
+package rmqaccess
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// policyStep is the part of a policy's change that concerns one vhost.
+type policyStep struct {
+	vhost string
+	impact.Change
+}
+
+// policySteps returns the steps from state to plan, either of which may be nil. The new policy comes first.
+func policySteps(plan, state *policyModel) []policyStep {
+	settings := cmp.Or(plan, state)
+	step := policyStep{vhost: settings.VHost.ValueString(), Change: impact.Change{
+		AcceptsDiscards: settings.AllowMessageLoss.ValueBool(), AcceptsDeletes: settings.DeleteNonEmpty.ValueBool(),
+	}}
+	if plan != nil {
+		step.New = plan.policy()
+	}
+	switch {
+	case state == nil:
+	case !state.VHost.Equal(settings.VHost):
+		removal := step
+		removal.vhost, removal.Old, removal.New = state.VHost.ValueString(), state.Name.ValueString(), nil
+		return []policyStep{step, removal}
+	case rmqchange.SamePolicy(state.policy(), step.New):
+		return nil
+	default:
+		step.Old = state.Name.ValueString()
+	}
+	return []policyStep{step}
+}
+
+func (r *policyResource) ModifyPlan(
+	ctx context.Context,
+	req resource.ModifyPlanRequest,
+	resp *resource.ModifyPlanResponse,
+) {
+	diags := &resp.Diagnostics
+	config, plan, state := tfutil.PlanModels[policyModel](ctx, req, diags)
+	if diags.HasError() {
+		return
+	}
+	if plan != nil {
+		r.Runtime.KeepsAny.Store(true)
+		if state == nil {
+			plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, diags)
+		} else {
+			plan.VHost = r.Runtime.PlannedVHost(config.VHost, &state.VHost, diags)
+		}
+		plan.ID = accessID(plan.VHost, plan.Name)
+		if diags.Append(resp.Plan.Set(ctx, plan)...); plan.policy() == nil {
+			return // the apply checks it
+		}
+	}
+	if r.Runtime.Applying.Load() || !r.claim(plan, state, diags) {
+		return
+	}
+	if plan != nil {
+		r.claimUse(rmqchange.VHostKey(plan.VHost.ValueString()), fmt.Sprintf("vhost %s", plan.VHost), diags)
+	}
+	steps := policySteps(plan, state)
+	for _, step := range steps {
+		r.Runtime.RoutingOf(step.vhost).PlanPolicy(step.Change)
+	}
+	// A destroy refreshes nothing, but an apply does not plan its deletes again.
+	if len(steps) == 0 || !r.Runtime.AsksLive(state != nil && plan != nil) {
+		return
+	}
+	client, err := r.Runtime.ReachableClient()
+	if err == nil {
+		err = r.checkWrite(ctx, client, plan, steps[0], diags)
+	}
+	for _, step := range steps {
+		if err != nil || diags.HasError() {
+			break
+		}
+		var excused []string
+		excused, err = r.checkRisks(ctx, client, step, plan == nil, diags)
+		if plan == nil {
+			passExcused(ctx, resp.Private, excused, diags)
+		}
+	}
+	if err != nil {
+		r.Runtime.WarnUnchecked(diags, err)
+	}
+}
+
+// claim refuses two resources for one policy, and -replace, which plans a resource twice.
+func (r *policyResource) claim(plan, state *policyModel, diags *diag.Diagnostics) bool {
+	var conflict *policyModel
+	if state != nil && (plan == nil || plan.key() != state.key()) && r.Runtime.Claims.Add(state.key(), rmqchange.Destroys) != 0 {
+		conflict = state
+	}
+	if plan != nil && r.Runtime.Claims.Add(plan.key(), rmqchange.Keeps) != 0 {
+		conflict = plan
+	}
+	if conflict != nil {
+		diags.AddError("Two resources manage one policy", fmt.Sprintf("This plan has %s twice. If only the address "+
+			"changed, add a moved block. If it is named in -replace, update it in place instead. Otherwise "+
+			"rename one.", conflict))
+	}
+	return conflict == nil
+}
+
+var errNeedsPolicymaker = errors.New(`the provider's user may not write policies. Add "policymaker" to its tags`)
+
+// checkWrite refuses a request that RabbitMQ would refuse, and a name that is taken.
+func (r *policyResource) checkWrite(
+	ctx context.Context, client *rmqadmin.Client, plan *policyModel, step policyStep, diags *diag.Diagnostics,
+) error {
+	name := step.Old
+	if plan != nil {
+		name = step.New.Name
+	}
+	may, err := client.MayWritePolicies(ctx)
+	readOnly := err == nil && !may
+	if readOnly && !r.Runtime.PlansReadOnly(ctx, step.vhost, name, diags) {
+		rmqchange.AddBrokerError(diags, "Policies cannot be written", errNeedsPolicymaker)
+		return nil
+	}
+	if plan == nil {
+		return nil
+	}
+	vhost := step.vhost
+	if client.VHostGone(ctx, vhost) { // this run may create it, and any vhost can validate
+		vhost = r.Runtime.DefaultVHost.ValueString()
+	} else if policies, err := client.View().Policies(ctx, vhost); err != nil {
+		return err
+	} else if err := r.refuseTakenName(plan, step, policies); err != nil {
+		rmqchange.AddBrokerError(diags, "The policy already exists", err)
+		return nil
+	} else if step.Old != step.New.Name && findPolicy(policies, step.New.Name) != nil {
+		diags.AddWarning("The policy exists and is adopted", fmt.Sprintf("RabbitMQ already has %s, exactly as "+
+			"configured. If another configuration manages it, choose another name.", plan))
+	}
+	if readOnly {
+		return nil
+	}
+	refusal, err := client.ValidatePolicy(ctx, vhost, *step.New)
+	if refusal != "" {
+		diags.AddError("RabbitMQ refuses the policy", fmt.Sprintf("RabbitMQ would refuse %s: %s. Correct definition, "+
+			"pattern or apply_to, or enable the plugin that provides the setting.", plan, refusal))
+	}
+	return err
+}
+
+// refuseTakenName refuses to overwrite another policy. An identical one is adopted, because a killed apply leaves that.
+func (r *policyResource) refuseTakenName(plan *policyModel, step policyStep, policies []rmqtopology.Policy) error {
+	live := findPolicy(policies, step.New.Name)
+	if live == nil || step.Old == step.New.Name || rmqchange.SamePolicy(live, step.New) {
+		return nil
+	}
+	return r.errExists(plan.String(), plan.ID)
+}
+
+// checkRisks reports what a step does to messages. It returns the queues whose risks do not count, because this plan
+// destroys them or everything.
+func (r *policyResource) checkRisks(
+	ctx context.Context, client *rmqadmin.Client, step policyStep, deleting bool, diags *diag.Diagnostics,
+) (excused []string, err error) {
+	var risks []impact.Risk
+	// Terraform may still plan the queue or binding that completes a route, or another policy.
+	r.Runtime.Claims.Await(ctx, func() bool {
+		excused = nil
+		risks, err = r.plannedRisks(ctx, client.View(), step, diags)
+		risks = slices.DeleteFunc(risks, func(risk impact.Risk) bool {
+			goes := r.Runtime.Claims.DestroysQueue(step.vhost, risk.Queue) ||
+				r.Runtime.Claims.Has(tfutil.ObjectKey("exchange", step.vhost, risk.Exchange), rmqchange.Destroys|rmqchange.Leaves)
+			if goes && risk.Kind == impact.Discards {
+				excused = append(excused, risk.Queue)
+			}
+			return goes && risk.Kind != impact.Deletes
+		})
+		return err != nil || r.Runtime.Applying.Load() || !slices.ContainsFunc(risks, mayResolve)
+	})
+	if err != nil || r.Runtime.Applying.Load() {
+		return nil, err
+	}
+	if deleting && !r.Runtime.Refreshed.Load() && !r.Runtime.KeepsAny.Load() {
+		// Everything is destroyed. Terraform plans a policy before the queues that it refers to, so an idle queue may
+		// go too.
+		live, err := client.Snapshot(ctx, step.vhost)
+		if err != nil {
+			return nil, err
+		}
+		busy := map[string]bool{}
+		for _, q := range live.Queues {
+			busy[q.Name] = q.Messages != nil && *q.Messages > 0 || q.Consumers != nil && *q.Consumers > 0
+		}
+		for i, risk := range risks {
+			if risk.Kind == impact.Discards && !busy[risk.Queue] {
+				risks[i].Accepted, excused = true, append(excused, risk.Queue)
+			}
+		}
+	}
+	risks, err = withDepths(ctx, client, step.vhost, risks)
+	for _, group := range groupRisks(risks) {
+		if refuses(group[0]) {
+			diags.AddError(riskSummaries[group[0].Kind], describeRisks(step, group, deleting))
+		} else {
+			diags.AddWarning(riskSummaries[group[0].Kind], describeRisks(step, group, deleting))
+		}
+	}
+	return excused, err
+}
+
+// plannedRisks compares the step with the vhost, and with what this run has planned so far.
+func (r *policyResource) plannedRisks(
+	ctx context.Context, view *rmqadmin.View, step policyStep, diags *diag.Diagnostics,
+) (risks []impact.Risk, err error) {
+	live, routesErr := view.Routes(ctx, step.vhost)
+	version, versionErr := view.Version(ctx)
+	if err := cmp.Or(routesErr, versionErr); err != nil {
+		return nil, err
+	}
+	planned := r.Runtime.RoutingOf(step.vhost)
+	r.Runtime.FollowRoutes(ctx, step.vhost, diags, func(m *routes.Map, _ routes.SettingsOf) { // planned is locked
+		queues := maps.Clone(planned.Queues)
+		for _, q := range live.Queues {
+			queues[q.Name] = q // its arguments may change only after the policy
+		}
+		v := impact.VHost{Version: version, Routes: m, Exchanges: live.Exchanges, Policies: live.Policies}
+		for _, name := range slices.Sorted(maps.Keys(queues)) {
+			v.Queues = append(v.Queues, queues[name])
+		}
+		others := slices.DeleteFunc(
+			slices.Clone(planned.Policies),
+			func(c impact.Change) bool { return c == step.Change },
+		)
+		risks = v.Risks(step.Change, others)
+	})
+	return risks, nil
+}

@@ -1,0 +1,301 @@
+package rmqaccess
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// permissionsResource is the access of one user to one vhost.
+type permissionsResource struct{ accessResource }
+
+var _ resource.ResourceWithModifyPlan = (*permissionsResource)(nil)
+
+func NewPermissionsResource() resource.Resource {
+	return &permissionsResource{accessResource{
+		typeName: tfutil.TypeName + "_rabbitmq_permissions", importForm: "VHOST/USER",
+		form: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "user", Description: "The user's name."}}},
+	}}
+}
+
+type permissionsModel struct {
+	ID        types.String `tfsdk:"id"`
+	VHost     types.String `tfsdk:"vhost"`
+	User      types.String `tfsdk:"user"`
+	Grants    types.List   `tfsdk:"grants"`
+	Configure types.String `tfsdk:"configure"`
+	Write     types.String `tfsdk:"write"`
+	Read      types.String `tfsdk:"read"`
+}
+
+type grantModel struct {
+	Manifest string                `tfsdk:"manifest"`
+	Roles    []topology.AccessRole `tfsdk:"roles"`
+}
+
+func (m *permissionsModel) String() string {
+	return fmt.Sprintf("permissions for user %q in vhost %q", m.User.ValueString(), m.VHost.ValueString())
+}
+
+func (m *permissionsModel) at() rmqadmin.UserInVHost {
+	return rmqadmin.UserInVHost{User: m.User.ValueString(), VHost: m.VHost.ValueString()}
+}
+
+func (m *permissionsModel) key() string {
+	return tfutil.ObjectKey("permissions", m.VHost.ValueString(), m.User.ValueString())
+}
+
+func (m *permissionsModel) setPatterns(configure, write, read string) {
+	m.Configure, m.Write, m.Read = types.StringValue(configure), types.StringValue(write), types.StringValue(read)
+}
+
+func (*permissionsResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	resp.Schema = schema.Schema{
+		MarkdownDescription: "The minimum permissions that a user needs for its topics in one vhost, computed from their manifests. " +
+			"RabbitMQ keeps one set per user and vhost, so list all of the user's topics in one resource." + needsAdministrator,
+		Attributes: map[string]schema.Attribute{
+			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: `VHOST/USER`, percent-encoded."},
+			"vhost": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: tfutil.VhostName(),
+				MarkdownDescription: "The virtual host of the topics. Defaults to the provider's `rabbitmq.vhost`. Changing it replaces the permissions.",
+			},
+			"user": schema.StringAttribute{
+				Required: true, Validators: addressableName(),
+				MarkdownDescription: "The user's name. It cannot be the provider's own user. Changing it replaces the permissions.",
+			},
+			"grants": schema.ListNestedAttribute{
+				Required: true, Validators: []validator.List{listvalidator.SizeAtLeast(1), listvalidator.NoNullValues()},
+				MarkdownDescription: "The user's topics and its roles on each.",
+				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+					"manifest": schema.StringAttribute{Required: true, MarkdownDescription: "The topic's `manifest`."},
+					"roles": schema.SetAttribute{
+						Required: true, ElementType: types.StringType,
+						Validators: []validator.Set{
+							setvalidator.SizeAtLeast(1), setvalidator.NoNullValues(), setvalidator.ValueStringsAre(tfutil.OneOf(topology.AccessRoles())...),
+						},
+						MarkdownDescription: "One or more of `consumer`, `confirming_consumer`, `publisher`, `delayed_publisher` " +
+							"and `operator`. See [Least privilege](../guides/least_privilege.md).",
+					},
+				}},
+			},
+			"configure": schema.StringAttribute{Computed: true, MarkdownDescription: "The pattern of what the user may declare and delete. No role needs any."},
+			"write":     schema.StringAttribute{Computed: true, MarkdownDescription: "The pattern of the exchanges that the user may publish to."},
+			"read":      schema.StringAttribute{Computed: true, MarkdownDescription: "The pattern of the queues that the user may consume from."},
+		},
+	}
+}
+
+func (r *permissionsResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	diags := &resp.Diagnostics
+	config, plan, state := tfutil.PlanModels[permissionsModel](ctx, req, diags)
+	if diags.HasError() {
+		return
+	}
+	if plan != nil {
+		r.Runtime.KeepsAny.Store(true)
+		if state == nil {
+			plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, diags)
+		} else {
+			plan.VHost = r.Runtime.PlannedVHost(config.VHost, &state.VHost, diags)
+			tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, plan.VHost}, "user": {state.User, plan.User}})
+		}
+		plan.ID = accessID(plan.VHost, plan.User)
+		plan.compute(ctx, diags)
+		diags.Append(resp.Plan.Set(ctx, plan)...)
+	}
+	view, self := r.planner(ctx, diags)
+	if view == nil {
+		return
+	}
+	if err := cmp.Or(state, plan).refuseOwn(self); err != nil {
+		rmqchange.AddBrokerError(diags, "The provider would lock itself out", err)
+		return
+	}
+	if plan == nil || plan.ID.IsUnknown() {
+		return
+	}
+	at := plan.at()
+	r.claimUse(userKey(at.User), fmt.Sprintf("user %q", at.User), diags)
+	r.claimUse(rmqchange.VHostKey(at.VHost), fmt.Sprintf("vhost %q", at.VHost), diags)
+	switch {
+	case state == nil:
+		all, err := view.Permissions(ctx)
+		_, exists := all[at]
+		r.checkCreate(plan.key(), plan.String(), plan.ID, exists, err, diags)
+		r.checkUser(ctx, view, at.User, diags.AddWarning) // another provider may create the user
+	case !state.User.Equal(plan.User):
+		r.checkUser(ctx, view, at.User, diags.AddError) // the old permissions would be gone by then
+		r.refuseDisconnect(ctx, state.User.ValueString(), state.VHost.ValueString(),
+			"removes the "+state.String(), diags)
+	}
+}
+
+// checkUser reports a user that neither exists nor is planned.
+func (r *permissionsResource) checkUser(
+	ctx context.Context, view *rmqadmin.View, name string, report func(summary, detail string),
+) {
+	users, err := view.Users(ctx)
+	if _, exists := users[name]; err == nil && !exists && !r.Runtime.Claims.Has(userKey(name), rmqchange.Creates) {
+		report(fmt.Sprintf("User %q does not exist", name),
+			"Permissions need their user. Check the name, take it from the user's resource, or create the user first.")
+	}
+}
+
+// compute sets the patterns from the grants.
+func (m *permissionsModel) compute(ctx context.Context, diags *diag.Diagnostics) {
+	m.Configure, m.Write, m.Read = types.StringUnknown(), types.StringUnknown(), types.StringUnknown()
+	if !tfutil.FullyKnown(m.Grants) {
+		return
+	}
+	var grants []grantModel
+	diags.Append(m.Grants.ElementsAs(ctx, &grants, false)...)
+	var sets []topology.PermissionSet
+	for i, grant := range grants {
+		more, err := grant.permissions(m.VHost)
+		if err != nil {
+			diags.AddAttributeError(path.Root("grants").AtListIndex(i).AtName("manifest"), "Invalid grant", tfutil.Sentence(err))
+		}
+		sets = append(sets, more...)
+	}
+	all := rmqtopology.UnitePermissions(sets)
+	m.setPatterns(all.Configure, all.Write, all.Read)
+}
+
+// permissions returns one set for each role.
+func (g grantModel) permissions(vhost types.String) ([]topology.PermissionSet, error) {
+	manifest, err := brokers.All.Decode([]byte(g.Manifest))
+	if err == nil {
+		err = brokers.All.Require(manifest, rmqtopology.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !vhost.IsUnknown() && manifest.VHost != vhost.ValueString() {
+		return nil, fmt.Errorf("topic %q is in vhost %q, but these permissions are for vhost %q. Set vhost to the topic's, and use one resource for each vhost",
+			manifest.Topic, manifest.VHost, vhost.ValueString())
+	}
+	sets := make([]topology.PermissionSet, len(g.Roles))
+	for i, role := range g.Roles {
+		if sets[i], err = rmqtopology.Permissions(manifest, role); err != nil {
+			return nil, err
+		}
+	}
+	return sets, nil
+}
+
+// refuseOwn refuses to manage the provider's own permissions: no role may configure anything.
+func (m *permissionsModel) refuseOwn(self string) error {
+	if m.User.ValueString() != self {
+		return nil
+	}
+	return fmt.Errorf("the provider logs in as user %q and needs its permissions in vhost %q to manage queues. Give the application its own user. "+
+		"If the resource is in the state, remove it with terraform state rm ADDRESS", self, m.VHost.ValueString())
+}
+
+func (r *permissionsResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan permissionsModel
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+		return
+	}
+	if err := r.write(ctx, &plan, true); err != nil {
+		r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the permissions", err)
+		return
+	}
+	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+}
+
+func (r *permissionsResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	var plan permissionsModel
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+		return
+	}
+	if err := r.write(ctx, &plan, false); err != nil {
+		r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the permissions", err)
+		return
+	}
+	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+}
+
+func (r *permissionsResource) write(ctx context.Context, plan *permissionsModel, creating bool) error {
+	admin, self, err := r.writer(ctx)
+	if err != nil {
+		return err
+	}
+	if err := plan.refuseOwn(self); err != nil {
+		return err
+	}
+	defer r.Runtime.Locks.Lock(plan.key())()
+	if creating {
+		all, err := admin.Permissions(ctx)
+		if err != nil {
+			return err
+		}
+		if _, exists := all[plan.at()]; exists {
+			return r.errExists(plan.String(), plan.ID)
+		}
+	}
+	return admin.PutPermissions(ctx, plan.at(), rmqadmin.Permissions{
+		Configure: plan.Configure.ValueString(), Write: plan.Write.ValueString(), Read: plan.Read.ValueString(),
+	})
+}
+
+func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	defer r.form.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	var state permissionsModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	view, ok := r.Runtime.Reader(&resp.Diagnostics)
+	if !ok {
+		return
+	}
+	all, err := view.Permissions(ctx)
+	if r.keepsState(err, state.Read.IsNull(), &resp.Diagnostics) {
+		return
+	}
+	if rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the permissions", err); err != nil {
+		return
+	}
+	live, found := all[state.at()]
+	if !found {
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	state.setPatterns(live.Configure, live.Write, live.Read)
+	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+}
+
+func (r *permissionsResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	var state permissionsModel
+	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+		return
+	}
+	admin, self, err := r.writer(ctx)
+	if err == nil {
+		err = state.refuseOwn(self)
+	}
+	if err == nil {
+		err = admin.DeletePermissions(ctx, state.at())
+	}
+	r.Runtime.AddFailure(&resp.Diagnostics, "Could not delete the permissions", err)
+}

@@ -1,0 +1,130 @@
+package rmqchange
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// describePause says how long a step pauses the queue's consumers. It returns "" if there are none.
+func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.Step) string {
+	client, err := rt.ReachableClient()
+	if err != nil || s.Options.Discard || s.Role == topology.RoleHold {
+		return ""
+	}
+	live, _ := client.Queue(ctx, vhost, s.From) // the checks report errors
+	consumers, err := client.ConsumerCount(ctx, vhost, s.From)
+	if consumers == 0 && (err == nil || len(live.Subscribed) == 0) {
+		return ""
+	}
+	text := "\nConsumers pause for up to 20 seconds, plus the time to finish running handlers and to move a backlog."
+	waits := "apply repeats that pause, and lets messages flow in between. After a quarter of timeouts.update " +
+		"(15 minutes by default), it pauses them until the wait ends. Stop such a consumer to finish sooner"
+	if s.Kind == journal.Move {
+		text, waits = "\nConsumers pause until they subscribe to the new queue.", "apply waits for it"
+	}
+	if !migration.ConsumersRelease(live) {
+		text += " Some consumers are other clients or older releases. While one keeps a message unacknowledged, such as " +
+			"for a retry, " + waits + "."
+	}
+	return text
+}
+
+// warnOfDefaultExchange warns if publishers may be using the name of a work queue that a step deletes.
+func (rt *Runtime) warnOfDefaultExchange(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) {
+	if s.Role != topology.RoleWork || s.Options.AllowDefaultExchangeLoss || s.Options.Discard {
+		return
+	}
+	n, _ := rt.RabbitMQ.Client.PublishedByName(ctx, vhost) // the apply watches the queue in any case
+	if n == 0 {
+		return
+	}
+	diags.AddWarning(fmt.Sprintf("Queue %q may get messages through the default exchange", s.From),
+		fmt.Sprintf("Clients have published %d %s by queue name in vhost %q in the last ten minutes. RabbitMQ does not "+
+			"say to which queues. Apply watches this queue for some seconds, and fails without deleting it if such a "+
+			"message arrives. A rarer publisher can lose a message while the queue does not exist.",
+			n, Plural(int(n), "message", "messages"), vhost)+rt.policyAdvice(ctx, vhost, s, []string{s.From}))
+}
+
+// policyAdvice prints the policy that makes a step's edit on these queues without recreating them, or returns "".
+func (rt *Runtime) policyAdvice(ctx context.Context, vhost string, s journal.Step, queues []string) string {
+	view, q := rt.RabbitMQ.Client.View(), s.Queue()
+	policies, err := view.Policies(ctx, vhost)
+	live, found, _ := view.FindQueue(ctx, vhost, s.From)
+	if err != nil || !found || s.Kind != journal.Update || s.Role == topology.RoleHold {
+		return ""
+	}
+	p := q.PolicyInstead(live.Arguments, queues, policies)
+	if p == nil {
+		return ""
+	}
+	last := ""
+	if len(rmqtopology.Dropping(topology.Redeliver, p.Over(q.Arguments))) > 0 {
+		last = "    allow_message_loss = true # the queue drops messages at this limit\n"
+	}
+	return printPolicy(vhost, "limits_"+q.Name, *p, last)
+}
+
+// AlternateAdvice prints the policy that gives an exchange its first alternate exchange. It returns "" for other edits.
+func (rt *Runtime) AlternateAdvice(ctx context.Context, want rmqadmin.LiveExchange) string {
+	const key = rmqtopology.ArgAlternateExchange
+	view, alternate := rt.RabbitMQ.Client.View(), want.Arguments[key]
+	want.Arguments = want.Arguments.Clone()
+	delete(want.Arguments, key)
+	live, err := view.Exchange(ctx, want.VHost, want.Name)
+	policies, listErr := view.Policies(ctx, want.VHost)
+	if err != nil || listErr != nil || DiffersFrom(live, want) {
+		return ""
+	}
+	p := rmqtopology.Policy{
+		Name: want.Name + "-alternate", Pattern: "^" + regexp.QuoteMeta(want.Name) + "$", ApplyTo: "exchanges",
+		Definition: topology.Arguments{},
+	}
+	if others := routes.New(routes.VHost{Policies: policies}).ExchangePolicies(want.Name); len(others) > 0 {
+		p.Definition, p.Priority = others[0].Definition.Clone(), others[0].Priority+1
+	}
+	p.Definition[key] = alternate
+	return printPolicy(want.VHost, "alternate_"+want.Name, p,
+		"    # If this configuration binds a queue to the alternate exchange, list that resource in depends_on.\n")
+}
+
+// printPolicy prints a policy's resource. last has its final lines.
+func printPolicy(vhost, label string, p rmqtopology.Policy, last string) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, `
+A policy makes this edit without recreating anything. Revert the edit, and add or update this resource:
+  resource "redeliver_rabbitmq_policy" %q {
+    vhost    = %s
+    name     = %s
+    pattern  = %s
+    apply_to = %q
+    priority = %d
+    definition = {
+`, notInLabels.ReplaceAllString(label, "_"), hclValue(vhost), hclValue(p.Name), hclValue(p.Pattern), p.ApplyTo,
+		p.Priority)
+	definition := p.Definition.Canonical()
+	for _, key := range slices.Sorted(maps.Keys(definition)) {
+		fmt.Fprintf(&text, "      %s = %s\n", hclValue(key), escapeTemplates.Replace(definition[key]))
+	}
+	return text.String() + "    }\n" + last + "  }"
+}
+
+var (
+	notInLabels = regexp.MustCompile(`[^\w-]`)
+	// escapeTemplates turns JSON into HCL.
+	escapeTemplates = strings.NewReplacer("${", "$${", "%{", "%%{")
+)
+
+func hclValue(text string) string { return escapeTemplates.Replace(topology.CanonicalJSON(text)) }

@@ -1,0 +1,174 @@
+package rmqchange
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+type Claim = tfutil.Claim
+
+const (
+	Creates  = tfutil.Creates
+	Keeps    = tfutil.Keeps
+	Destroys = tfutil.Destroys
+	Leaves   = tfutil.Leaves
+	takes    = tfutil.Takes   // a rename with adopt_existing
+	ensures  = tfutil.Ensures // an exchange of the contract, or an object with adopt_existing
+	// adoptable: the resource has adopt_existing, and the queue has no other arguments than planned.
+	adoptable = tfutil.Ensures << 1
+	// Recreates: the queue gets other arguments.
+	Recreates = adoptable << 1
+
+	// Provides: the object exists after the apply.
+	Provides = Creates | Keeps | ensures
+)
+
+// Claims are a plan's [tfutil.Claims], and the dead-letter queues that its topics name.
+type Claims struct {
+	tfutil.Claims
+	mu sync.Mutex
+	// targets are the topics, by the key of their dead-letter queue.
+	targets map[string]string
+	// LeavesAny is true once the plan removes a binding, renames an object or recreates a queue.
+	LeavesAny atomic.Bool
+}
+
+func newClaims() *Claims { return &Claims{targets: map[string]string{}} }
+
+// DestroysQueue reports whether the plan destroys or renames a queue, or the one that an object of an interrupted migration stands for.
+func (c *Claims) DestroysQueue(vhost, name string) bool {
+	return c.Has(tfutil.ObjectKey("queue", vhost, MigratedFrom(name)), Destroys|Leaves)
+}
+
+// MigratedFrom is the queue that an object of a migration stands for, or else the name itself. A destroy finishes the migration first.
+func MigratedFrom(name string) string {
+	for strings.HasSuffix(name, topology.MigratingSuffix) {
+		name = strings.TrimSuffix(name, topology.MigratingSuffix)
+	}
+	return name
+}
+
+// Object is something on the broker that one resource has.
+type Object struct{ Kind, VHost, Name string }
+
+func (o Object) Key() string { return tfutil.ObjectKey(o.Kind, o.VHost, o.Name) }
+
+// QueueObject identifies a queue.
+func QueueObject(vhost, name string) Object { return Object{"queue", vhost, name} }
+
+func QueueObjects(vhost string, names []string) []Object {
+	out := make([]Object, len(names))
+	for i, name := range names {
+		out[i] = QueueObject(vhost, name)
+	}
+	return out
+}
+
+// Claim notes what a plan makes of a resource's objects. It refuses two resources with one object: Terraform orders neither before the
+// other, so that one would be refused, or delete what the other has just made. A resource that adopts takes what it finds.
+func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagnostics) (ok bool) {
+	if rt.Applying.Load() {
+		return true
+	}
+	if len(after) > 0 {
+		rt.KeepsAny.Store(true)
+	}
+	errorsBefore := diags.ErrorsCount()
+	have := map[Object]bool{}
+	for _, o := range before {
+		have[o] = true
+	}
+	for _, o := range after {
+		switch {
+		case have[o]:
+			delete(have, o)
+			o.refuse(rt.Claims.Add(o.Key(), Keeps), Creates|Destroys, diags)
+		case adopts && len(before) > 0 && o.handover() != 0:
+			o.refuse(rt.Claims.Add(o.Key(), ensures|takes), Destroys|Leaves, diags)
+		case adopts:
+			rt.Claims.Add(o.Key(), ensures)
+		default:
+			o.refuse(rt.Claims.Add(o.Key(), Creates), Creates|Keeps|Destroys|o.handover(), diags)
+		}
+	}
+	for o := range have {
+		if len(after) > 0 {
+			rt.Claims.LeavesAny.Store(true)
+			if before := rt.Claims.Add(o.Key(), Leaves); o.handover() != 0 {
+				o.refuse(before, Creates|takes, diags)
+			}
+		} else {
+			o.refuse(rt.Claims.Add(o.Key(), Destroys), Creates|Keeps|takes, diags)
+		}
+	}
+	return diags.ErrorsCount() == errorsBefore
+}
+
+// handover is the claim that keeps another resource from creating an object. A renamed queue or exchange may outlast the
+// apply, so its name is not free.
+func (o Object) handover() Claim {
+	if o.Kind == "queue" || o.Kind == "exchange" {
+		return Leaves
+	}
+	return 0
+}
+
+// refuse refuses the second claim on an object, if there was one that contradicts it.
+func (o Object) refuse(before, contradicts Claim, diags *diag.Diagnostics) {
+	if before&contradicts == 0 {
+		return
+	}
+	diags.AddError(fmt.Sprintf("Two resources have %q", o.Name),
+		fmt.Sprintf("Two resources in this plan manage %s %q in vhost %q, so one would undo the other. %s Otherwise "+
+			"rename one of them, or free the name in an earlier apply.", o.Kind, o.Name, o.VHost, tfutil.ShiftAdvice))
+}
+
+// PlanUnbinds notes the bindings that a plan removes.
+func (rt *Runtime) PlanUnbinds(vhost string, bindings []rmqtopology.Binding, what Claim) {
+	rt.RoutingOf(vhost).Remove(bindings)
+	for _, b := range bindings {
+		rt.Claims.LeavesAny.Store(true)
+		rt.Claims.Add(tfutil.ObjectKey("binding", vhost, BindingID(vhost, b)), what)
+	}
+}
+
+// ClaimTarget notes which dead-letter queue a topic names, and refuses one that the same plan destroys.
+func (rt *Runtime) ClaimTarget(vhost, topic, queue string, diags *diag.Diagnostics) {
+	o := QueueObject(vhost, queue)
+	if queue == "" || rt.Applying.Load() {
+		return
+	}
+	rt.Claims.mu.Lock()
+	rt.Claims.targets[o.Key()] = topic
+	rt.Claims.mu.Unlock()
+	if rt.Claims.Has(o.Key(), Destroys) && !rt.Claims.Has(o.Key(), Creates) {
+		o.refuseTarget(topic, diags)
+	}
+}
+
+// RefuseClaimedTarget refuses to destroy a dead-letter queue that a topic of the same plan names.
+func (rt *Runtime) RefuseClaimedTarget(vhost, queue string, diags *diag.Diagnostics) {
+	o := QueueObject(vhost, queue)
+	rt.Claims.mu.Lock()
+	topic, named := rt.Claims.targets[o.Key()]
+	rt.Claims.mu.Unlock()
+	if named && !rt.Claims.Has(o.Key(), Creates) {
+		o.refuseTarget(topic, diags)
+	}
+}
+
+func (o Object) refuseTarget(topic string, diags *diag.Diagnostics) {
+	diags.AddError(fmt.Sprintf("Topic %q needs queue %q", topic, o.Name),
+		fmt.Sprintf("This plan destroys queue %q in vhost %q, which is the dead-letter queue of topic %q. Keep its resource, "+
+			"or give the topic another dead_letter_queue.", o.Name, o.VHost, topic))
+}
+
+func VHostKey(name string) string { return tfutil.ObjectKey("vhost", name, "") }

@@ -1,0 +1,111 @@
+package rmqchange
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// WarningRoute: dead letters are known to arrive, although their route cannot be followed.
+const WarningRoute = "dead_letter_route"
+
+// CheckRoutes refuses queues whose dead letters do not get where the convention has them go, because ignore_arguments has the
+// queues keep another route: those of the work queue to deadLetterQueue, and those of hold queues back to the topic. queues are
+// as computed, and planned are their arguments.
+func (rt *Runtime) CheckRoutes(ctx context.Context, vhost, deadLetterQueue string, queues []rmqtopology.Queue, planned map[string]map[string]string, acknowledged []string, diags *diag.Diagnostics) {
+	if rt.Applying.Load() {
+		return
+	}
+	for _, q := range queues {
+		if q.Custom || sameRoute(q, planned[q.Name]) {
+			continue
+		}
+		what, to := fmt.Sprintf("Dead letters of queue %q", q.Name), deadLetterQueue
+		if q.Role == topology.RoleHold {
+			what = fmt.Sprintf("Messages of hold queue %q", q.Name)
+			to, _ = q.Settings()[rmqtopology.ArgDeadLetterKey].(string)
+		}
+		var route routes.Route
+		var routed bool
+		var reached routes.Reached
+		rt.RoutingOf(vhost).Plan(asPlanned(q, planned[q.Name]))
+		if !rt.FollowRoutes(ctx, vhost, diags, func(m *routes.Map, settings routes.SettingsOf) {
+			if route, routed = routes.RouteOf(settings(q.Name)); routed {
+				reached = m.DeadLetters(q.Name, route)
+			}
+		}) {
+			return
+		}
+		way := "has no dead-letter exchange, by argument or by policy"
+		if routed {
+			way = fmt.Sprintf("dead-letters to %s, which routes to %s", route, reached)
+		}
+		switch {
+		case slices.Contains(reached.Certain, to):
+			continue
+		case !slices.Contains(reached.Possible, to):
+			diags.AddAttributeError(path.Root("ignore_arguments"), what+" are lost",
+				fmt.Sprintf("In vhost %q they do not reach queue %q: queue %q %s, and ignore_arguments keeps it that way. "+
+					"Remove %s and %s from ignore_arguments, or add a route with a policy or a binding (list a binding resource in depends_on). "+
+					"To accept the loss, set allow_message_loss = true.",
+					vhost, to, q.Name, way, rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey))
+		case !slices.Contains(acknowledged, WarningRoute):
+			diags.AddAttributeWarning(path.Root("ignore_arguments"), what+" may be lost",
+				fmt.Sprintf("In vhost %q they may not all reach queue %q: queue %q %s, and %s. If they do, set acknowledge_warnings = [%q].",
+					vhost, to, q.Name, way, reached.Unknown, WarningRoute))
+		}
+		return // the other queues of the resource have the same route
+	}
+}
+
+// sameRoute reports whether a queue with the planned arguments dead-letters as it is computed to. An argument comes before every
+// policy, and a queue's own policy before others. Where consumers publish dead letters there is no route to compare.
+func sameRoute(want rmqtopology.Queue, planned map[string]string) bool {
+	computed := want.Settings()
+	if _, routed := computed[rmqtopology.ArgDeadLetterExchange]; !routed || planned == nil {
+		return true
+	}
+	want.Arguments = ParseMirror(want.Name, planned).Arguments
+	settings := want.Settings()
+	return settings[rmqtopology.ArgDeadLetterExchange] == computed[rmqtopology.ArgDeadLetterExchange] && settings[rmqtopology.ArgDeadLetterKey] == computed[rmqtopology.ArgDeadLetterKey]
+}
+
+// asPlanned is a queue with the arguments that the plan shows, which include ignored ones.
+func asPlanned(q rmqtopology.Queue, planned map[string]string) routes.VHost {
+	q.Arguments = ParseMirror(q.Name, planned).Arguments
+	return routes.VHost{Queues: []rmqtopology.Queue{q}}
+}
+
+// CheckCustomRoutes refuses a custom topic whose rejected or retried messages do not reach their queues.
+func (rt *Runtime) CheckCustomRoutes(ctx context.Context, spec rmqtopology.Spec, work rmqtopology.Queue, planned map[string]string, acknowledged []string, diags *diag.Diagnostics) {
+	manifest, err := spec.Manifest()
+	if err != nil || rt.Applying.Load() {
+		return
+	}
+	rt.RoutingOf(spec.VHost).Plan(asPlanned(work, planned))
+	var breaks []routes.Break
+	rt.FollowRoutes(ctx, spec.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) { breaks = m.Breaks(manifest, settings) })
+	for _, b := range breaks {
+		problem := fmt.Sprintf("In vhost %q, %s. Route these messages to queue %q with %s in extra_arguments, a policy or bindings. "+
+			"An exchange or binding of this configuration counts only if the topic depends on it.", spec.VHost, b.Why, b.To, rmqtopology.ArgDeadLetterExchange)
+		switch {
+		case b.Unpublishable:
+			diags.AddAttributeError(path.Root("hold_queues"), fmt.Sprintf("Retries do not reach hold queue %q", b.To),
+				fmt.Sprintf("In vhost %q, %s. Take the name from the hold queue's resource, and check exchange and routing_key against its bindings.", spec.VHost, b.Why))
+		case b.Certain && b.To != spec.DeadLetterQueue: // allow_message_loss is about final failures
+			diags.AddError(fmt.Sprintf("Dead letters of queue %q are lost", b.From), problem+" Until then every retry would be dropped.")
+		case b.Certain && !spec.AllowMessageLoss:
+			diags.AddError(fmt.Sprintf("Dead letters of queue %q are lost", b.From),
+				fmt.Sprintf("%s If consumers publish their failures, set dead_letter_via = %q. To accept the loss, set allow_message_loss = true.", problem, rmqtopology.ViaPublish))
+		case !slices.Contains(acknowledged, WarningRoute):
+			diags.AddWarning(fmt.Sprintf("Dead letters of queue %q may be lost", b.From), fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, WarningRoute))
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package rmqchange
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+)
+
+// warnOfMessages warns of queues that hold messages or may hold some. The summary names a queue, because Terraform shows only
+// the first of several warnings with the same summary.
+func (*Runtime) warnOfMessages(diags *diag.Diagnostics, vhost string, depths []rmqadmin.Depth, consequence string) {
+	var holding, unknown []rmqadmin.Depth
+	for _, d := range depths {
+		if d.Known {
+			holding = append(holding, d)
+		} else {
+			unknown = append(unknown, d)
+		}
+	}
+	if len(holding) > 0 {
+		diags.AddWarning(fmt.Sprintf("Queue %q holds messages", holding[0].Queue), fmt.Sprintf("In vhost %q %s. %s", vhost, ListDepths(holding), consequence))
+	}
+	if len(unknown) > 0 {
+		diags.AddWarning(fmt.Sprintf("Queue %q may hold messages", unknown[0].Queue), fmt.Sprintf("In vhost %q %s: the queue was just created, "+
+			"or its leader's node is down. %s",
+			vhost, ListDepths(unknown), consequence))
+	}
+}
+
+func ListDepths(depths []rmqadmin.Depth) string {
+	texts := make([]string, len(depths))
+	for i, d := range depths {
+		texts[i] = d.String()
+	}
+	return strings.Join(texts, ", ")
+}
+
+// DepthReader is a method of [rmqadmin.View]. Depths is quick. Held and Backlog are exact enough for a refusal.
+type DepthReader func(view *rmqadmin.View, ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
+
+// NonEmpty returns the queues that hold messages or may hold some. It warns if the broker cannot be read.
+func (rt *Runtime) NonEmpty(ctx context.Context, read DepthReader, vhost string, queues []string, diags *diag.Diagnostics) []rmqadmin.Depth {
+	if len(queues) == 0 || rt.Applying.Load() {
+		return nil
+	}
+	view, err := rt.View()
+	var depths []rmqadmin.Depth
+	if err == nil {
+		depths, err = read(view, ctx, vhost, queues)
+	}
+	if err != nil {
+		rt.WarnUnchecked(diags, err)
+	}
+	return slices.DeleteFunc(depths, func(d rmqadmin.Depth) bool { return !d.Exists || d.Known && d.Total == 0 })
+}

@@ -1,0 +1,56 @@
+package rmqchange
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+)
+
+// AddBrokerError is [addError] for RabbitMQ, whose addresses are attributes of the provider.
+func AddBrokerError(diags *diag.Diagnostics, summary string, err error) {
+	tfutil.AddError(diags, summary, err, endpointHint(err)+deletedVHostHint(err))
+}
+
+// deletedVHostHint says how to go on where nobody can prove that a vhost was deleted.
+func deletedVHostHint(err error) string {
+	if !errors.Is(err, rmqadmin.ErrVHostUnreadable) {
+		return ""
+	}
+	return "\nIf the vhost was deleted, run Terraform once as such a user, or remove its resources from the state: terraform state rm ADDRESS."
+}
+
+// endpointHint says where to look when no broker answered.
+func endpointHint(err error) string {
+	var unreachable *rmqadmin.UnreachableError
+	if !errors.As(err, &unreachable) {
+		return ""
+	}
+	attribute := "endpoints"
+	if len(unreachable.Endpoints) > 0 && strings.HasPrefix(unreachable.Endpoints[0], "amqp") {
+		attribute = "amqp_endpoints"
+	}
+	return fmt.Sprintf("\nCheck the provider's rabbitmq.%s (or the environment variable %s).", attribute, config.EnvName(attribute))
+}
+
+// AddRefusal adds the error of a Delete, and what a refusal of it takes.
+func (rt *Runtime) AddRefusal(diags *diag.Diagnostics, summary string, err error) {
+	var notEmpty *rmqadmin.NotEmptyError
+	var pointedAt *rmqadmin.PointedAtError
+	if errors.As(err, &pointedAt) {
+		err = fmt.Errorf("%w.\nIf those queues are topics in this configuration, replace them in the same run: terraform apply -replace=%s.NAME", err, TopicTypeName)
+	}
+	if errors.As(err, &notEmpty) || errors.As(err, &pointedAt) {
+		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. Before a destroy, "+
+			"apply that setting first (terraform apply -target=ADDRESS)", err)
+	}
+	rt.AddFailure(diags, summary, err)
+}
+
+// TopicTypeName is the resource type of topics.
+const TopicTypeName = tfutil.TypeName + "_rabbitmq_topic"

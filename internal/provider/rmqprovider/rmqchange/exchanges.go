@@ -1,0 +1,140 @@
+package rmqchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// RemovesUser reports whether the plan destroys or renames what uses an exchange.
+func (rt *Runtime) RemovesUser(vhost, exchange string, user rmqadmin.ExchangeUser) bool {
+	destroyed := func(kind, name string) bool {
+		return rt.Claims.Has(tfutil.ObjectKey(kind, vhost, name), Destroys|Leaves)
+	}
+	b := user.Binding
+	if b == nil {
+		return rt.Claims.DestroysQueue(vhost, user.Queue) || destroyed("exchange", user.Exchange)
+	}
+	if MigratedFrom(b.Destination) != b.Destination && rt.Claims.DestroysQueue(vhost, b.Destination) {
+		return true // an interrupted migration has moved the binding to its switch
+	}
+	return destroyed("binding", BindingID(vhost, *b)) || b.Source != exchange && destroyed("exchange", b.Source) ||
+		(b.Source == exchange && destroyed(b.DestinationType, b.Destination))
+}
+
+// CheckExchangeRename refuses a rename for which the provider's user lacks a permission.
+func CheckExchangeRename(
+	ctx context.Context, client *rmqadmin.Client, vhost string, s journal.Step, bindings []rmqtopology.Binding,
+) error {
+	err := checkRenamePermissions(ctx, client, vhost, s)
+	for _, b := range s.Renamed(bindings) {
+		if err == nil {
+			err = client.CheckBind(ctx, vhost, s.From, b)
+		}
+	}
+	return err
+}
+
+// TakeOver copies the bindings of the resource's other exchanges to the wanted one, and adds the steps that delete them.
+// reverts is true if the wanted exchange was there before the others.
+func TakeOver(ctx context.Context, admin *rmqadmin.Client, j *journal.Journal, want rmqadmin.LiveExchange, family []string, reverts bool) error {
+	var steps []journal.Step
+	for _, name := range family {
+		step := journal.Step{Kind: journal.Rename, From: name, To: want.Name}
+		if name == want.Name || j.Has(func(s journal.Step) bool { return s.Kind == step.Kind && s.From == name && s.To == want.Name }) {
+			continue
+		}
+		bindings, err := ExchangeBindings(ctx, admin, want.VHost, name)
+		if err != nil {
+			return err
+		}
+		originals, err := ExchangeBindings(ctx, admin, want.VHost, want.Name)
+		if err != nil {
+			return err
+		}
+		steps = append(steps, step)
+		for i, b := range step.Renamed(bindings) {
+			if len(Present([]rmqtopology.Binding{b}, originals)) == 0 {
+				if j.Releases(bindings[i]) {
+					continue // no resource would remove the copy
+				}
+				if err := admin.Bind(ctx, want.VHost, b); err != nil {
+					return err
+				}
+			} else if reverts && !j.Releases(b) {
+				// Its owner still uses the original, so this is a copy that no resource would release.
+				steps = append(steps, journal.Step{Kind: journal.Unbind, Binding: &bindings[i]})
+			}
+		}
+	}
+	if j.Cancel(func(s journal.Step) bool { return s.Kind == journal.Rename && s.From == want.Name }) {
+		j.Cancel(func(s journal.Step) bool { return s.Kind == journal.Unbind && slices.Contains(s.Names(), want.Name) })
+	}
+	j.Add(steps...)
+	return nil
+}
+
+func ExchangeBindings(ctx context.Context, admin BrokerReader, vhost, name string) ([]rmqtopology.Binding, error) {
+	from, to, err := admin.ExchangeBindings(ctx, vhost, name)
+	if errors.Is(err, rmqadmin.ErrNotFound) {
+		return nil, nil
+	}
+	return slices.Concat(from, to), err
+}
+
+// RecreateExchange gives an exchange other settings under the same name. Messages are lost until it has its bindings
+// again, so it must be unused unless inUse is set.
+func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin.LiveExchange, inUse bool) error {
+	users, err := admin.FreshView().ExchangeUsers(ctx, want.VHost, want.Name)
+	if err != nil {
+		return err
+	}
+	if len(users) > 0 && !inUse {
+		return errors.New(CannotRecreate(want, users))
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout) // an interruption would lose the bindings
+	defer cancel()
+	if err := admin.DeleteExchange(ctx, want.VHost, want.Name); err != nil {
+		return err
+	}
+	created := admin.CreateExchange(ctx, want.VHost, want)
+	var lost []rmqtopology.Binding
+	for _, user := range users {
+		if user.Binding != nil && (created != nil || admin.Bind(ctx, want.VHost, *user.Binding) != nil) {
+			lost = append(lost, *user.Binding)
+		}
+	}
+	if len(lost) > 0 {
+		return errors.Join(created, fmt.Errorf("these bindings of exchange %q could not be restored. Recreate by hand any "+
+			"that no resource manages:\n%s", want.Name, ListBindings(lost)))
+	}
+	return created
+}
+
+func CannotRecreate(want rmqadmin.LiveExchange, users []rmqadmin.ExchangeUser) string {
+	return fmt.Sprintf("RabbitMQ cannot change an exchange, and exchange %q in vhost %q would drop messages while it is "+
+		"recreated. It is used by:\n%s\nChange its name too: apply then builds the new exchange beside the old one, "+
+		"and publishers must use the new name. To accept the loss instead, set delete_in_use = true",
+		want.Name, want.VHost, ListUsers(users))
+}
+
+func ListUsers(users []rmqadmin.ExchangeUser) string {
+	lines := make([]string, len(users))
+	for i, user := range users {
+		lines[i] = "  " + user.String()
+	}
+	return strings.Join(lines, "\n")
+}
+
+// DiffersFrom reports whether a live exchange must be recreated.
+func DiffersFrom(live, want rmqadmin.LiveExchange) bool {
+	return live.Type != want.Type || live.Durable != want.Durable || live.AutoDelete != want.AutoDelete ||
+		live.Internal != want.Internal || len(rmqtopology.DiffArguments(want.Arguments, live.Arguments)) > 0
+}

@@ -1,0 +1,47 @@
+package rmqchange
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+)
+
+// LeftInPlaceNote tells the reader of a plan about that.
+const LeftInPlaceNote = "If any of these remain at apply, it is left on the broker and Terraform no longer manages it. "
+
+// LeftInPlace is the detail of the warning about an object that Delete has left.
+func LeftInPlace(o Object, users string) string {
+	return fmt.Sprintf("The %s %q in vhost %q was not deleted, because it is still used by:\n  %s\nIt is deleted if this "+
+		"apply changes those. Otherwise Terraform no longer manages it: delete it by hand when nothing uses it.",
+		o.Kind, o.Name, o.VHost, users)
+}
+
+// DeleteLater retries a delete after each later update in the vhost.
+func (rt *Runtime) DeleteLater(vhost string, retry func(context.Context) (gone bool)) {
+	c := rt.changesOf(vhost)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.left = append(c.left, retry)
+}
+
+func (rt *Runtime) deleteLeft(ctx context.Context, vhost string) {
+	c := rt.changesOf(vhost)
+	c.retrying.Lock()
+	defer c.retrying.Unlock()
+	c.mu.Lock()
+	retries := c.left
+	c.left = nil
+	c.mu.Unlock()
+	for _, retry := range retries {
+		if !retry(ctx) {
+			rt.DeleteLater(vhost, retry)
+		}
+	}
+}
+
+// WarnOfLeft warns of an object that a rename has kept for its users, and whose resource is now deleted.
+func WarnOfLeft(o Object, diags *diag.Diagnostics) {
+	diags.AddWarning(fmt.Sprintf("The old %q was left in place", o.Name), fmt.Sprintf("The %s in vhost %q is still used "+
+		"under its old name. Terraform no longer manages it: delete it by hand when nothing uses it.", o.Kind, o.VHost))
+}

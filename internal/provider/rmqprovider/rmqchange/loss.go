@@ -1,0 +1,198 @@
+package rmqchange
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+)
+
+// What a plan does to queues, for its errors.
+const (
+	FateDestroy  = "destroys"
+	FateReplace  = "replaces"
+	FateRecreate = "recreates or renames"
+)
+
+// QueuePlan lists the queues of one resource, for a plan that may destroy or replace it.
+type QueuePlan struct {
+	// Before has the state's queues, and after the plan's if they are known.
+	Before, After []Object
+	// Destroyed is true if the resource is removed.
+	Destroyed bool
+	// AlsoEmpty lists other queues that must be empty before these are deleted.
+	AlsoEmpty []string
+	// Replaced is true if the resource moves to another vhost. second marks the create half of a replacement.
+	Replaced, Second bool
+	// DeleteNonEmpty and adopts are as configured.
+	DeleteNonEmpty, Adopts bool
+}
+
+// CheckQueues refuses a destroy or a replacement that apply would refuse, by when other resources are already deleted.
+func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Diagnostics) {
+	if (p.Destroyed || len(p.After) > 0) && !p.Second && !rt.Claim(p.Before, p.After, p.Adopts, diags) {
+		return
+	}
+	fate, deleted := FateDestroy, p.Before
+	switch {
+	case p.Destroyed:
+	case len(p.Before) > 0 && p.Replaced:
+		fate = FateReplace
+	case len(p.Before) > 0:
+		return
+	default: // -replace and a tainted resource are planned like a create
+		fate = FateReplace
+		deleted = slices.DeleteFunc(slices.Clone(p.After), func(o Object) bool { return !p.Second && !rt.WasSeen(o.Key()) })
+	}
+	if len(deleted) == 0 {
+		return
+	}
+	names := make([]string, len(deleted))
+	stays := slices.Equal(deleted, p.After)
+	for i, o := range deleted {
+		names[i] = o.Name
+		stays = stays && rt.Claims.Has(o.Key(), adoptable)
+	}
+	rt.RefuseLoss(ctx, diags, Loss{
+		VHost: deleted[0].VHost, Queues: slices.Concat(names, p.AlsoEmpty), Fate: fate, Accepted: p.DeleteNonEmpty, stays: stays,
+	})
+}
+
+// Loss is a plan that deletes queues.
+type Loss struct {
+	VHost  string
+	Queues []string
+	Fate   string
+	// Accepted is true with delete_non_empty.
+	Accepted bool
+	// stays is true if the replacement would adopt the queue under create_before_destroy, which a plan cannot see.
+	stays bool
+}
+
+// RefuseLoss refuses to delete queues that hold messages. A missing count is only a warning, because apply waits for it.
+func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Loss) {
+	read := (*rmqadmin.View).Held
+	switch {
+	case l.Accepted || l.stays || rt.refused.Load(): // stale counts will do, because they decide nothing
+		read = (*rmqadmin.View).Depths
+	case l.Fate == FateRecreate:
+		read = (*rmqadmin.View).Backlog
+	}
+	held := rt.NonEmpty(ctx, read, l.VHost, l.Queues, diags)
+	does := fmt.Sprintf("This plan %s %s. ", l.Fate, Plural(len(held), "it", "them"))
+	switch {
+	case l.Accepted:
+		rt.warnOfMessages(diags, l.VHost, held, does+"delete_non_empty is true, so the messages will be lost.")
+		return
+	case l.stays:
+		rt.warnOfMessages(diags, l.VHost, held, does+"With create_before_destroy the new resource adopts the queue and its messages. Without it, "+
+			"apply fails unless you drain the queue first.")
+		return
+	}
+	known := slices.DeleteFunc(slices.Clone(held), func(d rmqadmin.Depth) bool { return !d.Known })
+	if l.Fate != FateRecreate { // a migration moves whatever it finds
+		unknown := slices.DeleteFunc(held, func(d rmqadmin.Depth) bool { return d.Known })
+		rt.warnOfMessages(diags, l.VHost, unknown, does+"Apply refuses unless they are empty by then.")
+	}
+	if len(known) == 0 {
+		rt.refuseUnprovable(ctx, l.VHost, l.Queues, diags)
+		return
+	}
+	rt.refused.Store(true)
+	it := Plural(len(known), "it", "them")
+	advice := "Drain " + it + " first, or set delete_non_empty = true to lose the messages."
+	switch l.Fate {
+	case FateDestroy:
+		advice = "Drain " + it + " first. If only the resource's address changed, add a moved block instead. To lose the messages, " +
+			"apply delete_non_empty = true before the destroy."
+	case FateRecreate:
+		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = true to lose them.", OnChangeMigrate)
+	}
+	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue."
+	diags.AddError(fmt.Sprintf("Queue %q holds messages", known[0].Queue), fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, ListDepths(known), l.Fate, it, advice))
+}
+
+// refuseUnprovable refuses to delete queues that apply could not prove empty.
+func (rt *Runtime) refuseUnprovable(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) {
+	view, err := rt.View()
+	if err != nil || rt.Applying.Load() {
+		return
+	}
+	names, why, err := view.Unprovable(ctx, vhost, queues)
+	if err != nil {
+		rt.WarnUnchecked(diags, err)
+	}
+	if len(names) > 0 && !rt.PlansReadOnly(ctx, vhost, names[0], diags) {
+		diags.AddError(fmt.Sprintf("Queue %q cannot be proven empty", names[0]),
+			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting other objects. %s. "+
+				"To skip the check, set delete_non_empty = true; before a destroy, apply that setting first.", Quoted(names), vhost, why))
+	}
+}
+
+// The ways out of errors about objects whose plans this provider cannot see.
+const (
+	DestroyThemFirst = "\nIf another provider or alias of this configuration manages them, destroy them first: terraform destroy -target=ADDRESS. " +
+		"If this plan changes them, apply that change first and remove this resource in a second apply."
+	CreateItFirst = "\nIf another provider or alias creates it in this run, apply that resource first: terraform apply -target=ADDRESS."
+)
+
+// otherPlansWait is how long a destroy that is about to be refused waits for the plans of other resources.
+const otherPlansWait = 2 * time.Second
+
+// BlocksDestroy reports whether the plan destroys everything and an object is still used after that. Terraform does not tell a provider
+// which kind of plan it makes. The plan of terraform destroy refreshes nothing and keeps nothing. Other plans look the same at first:
+// Terraform may plan a removed resource before it refreshes any, and -refresh=false refreshes none. Only one resource waits, so that
+// Terraform has workers left for the others. Its error is enough to fail the plan.
+func (rt *Runtime) BlocksDestroy(ctx context.Context, used func() bool) bool {
+	if !used() || !rt.waitsForPlans.TryLock() {
+		return false
+	}
+	defer rt.waitsForPlans.Unlock()
+	for deadline := time.Now().Add(otherPlansWait); !rt.Refreshed.Load() && !rt.KeepsAny.Load() && used(); {
+		if time.Now().After(deadline) || sleep.For(ctx, otherPlansWait/50) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// CheckDeadLetterSources reports the queues that dead-letter to one that the plan destroys. In a full destroy Terraform plans
+// the resources that refer to the queue first, so any others belong to another configuration. It returns whether Delete
+// may leave the queue in place.
+func (rt *Runtime) CheckDeadLetterSources(ctx context.Context, o Object, topic string, diags *diag.Diagnostics) (leave bool) {
+	view, err := rt.View()
+	if err != nil || rt.Applying.Load() {
+		return false
+	}
+	by, err := view.PointingAt(ctx, o.VHost, o.Name)
+	if err != nil {
+		rt.WarnUnchecked(diags, err)
+		return false
+	}
+	used := func() bool {
+		by = slices.DeleteFunc(by, func(name string) bool { return rt.Claims.DestroysQueue(o.VHost, name) })
+		return slices.ContainsFunc(by, func(name string) bool { return MigratedFrom(name) != topic }) // its own topic usually goes with it
+	}
+	blocked := rt.BlocksDestroy(ctx, used)
+	// Without a refresh, only the plans of other resources tell an update of the topic from a destroy.
+	updates := func() bool { return rt.Refreshed.Load() || rt.KeepsAny.Load() }
+	rt.Claims.Await(ctx, func() bool { return blocked || updates() || used() || len(by) == 0 })
+	others := used()
+	summary, detail := fmt.Sprintf("Queue %q is still a dead-letter target", o.Name), fmt.Sprintf("In vhost %q this plan destroys queue %q, "+
+		"but these queues dead-letter to it: %s. ", o.VHost, o.Name, Quoted(by))
+	switch {
+	case blocked:
+		diags.AddError(summary, detail+"Delete or change them first. To lose their dead letters, apply delete_non_empty = true before the destroy."+DestroyThemFirst)
+	case others:
+		diags.AddWarning(summary, detail+LeftInPlaceNote+"To delete it, delete or change them first.")
+	case len(by) > 0 && !updates():
+		diags.AddWarning(summary, detail+"Apply fails unless this plan also deletes or replaces all of them (terraform apply -replace=ADDRESS), "+
+			"and topics deleted before the failure stay deleted. To lose their dead letters in the meantime, set delete_non_empty = true.")
+	}
+	return !blocked && (others || updates())
+}

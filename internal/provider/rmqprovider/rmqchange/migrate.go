@@ -1,0 +1,262 @@
+package rmqchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-log/tflog"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// recreate performs a [journal.Update]. The caller holds the queue's lock.
+func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) error {
+	admin, q := rt.RabbitMQ.Client, s.Queue()
+	queues := []rmqtopology.Queue{q}
+	if _, _, err := differingPolicies(ctx, admin, vhost, s.Options.MergePolicy, queues); err != nil {
+		return err // before any message has moved
+	}
+	writePolicy := func(ctx context.Context, empty bool) error {
+		return rt.repairPolicies(ctx, vhost, s.Options.MergePolicy, empty || s.Options.AllowOverflow, queues)
+	}
+	o := migrationOf(ctx, admin, vhost, s)
+	o.Replaced = writePolicy
+	report, err := migration.Run(ctx, o)
+	if err == nil {
+		warnOfMoved(vhost, s.From, report, diags)
+		return writePolicy(ctx, false) // a run that found the queue as wanted has not written it
+	}
+	if migration.IsRefusal(err) && !report.Resumed {
+		return fmt.Errorf("%w%s. The queue was not changed", err, overrideHint(err))
+	}
+	if _, undone := errors.AsType[*migration.UndoneError](err); undone && migration.NeedsIdle(err) {
+		return fmt.Errorf("%w%s.%s", err, overrideHint(err), rt.policyAdvice(ctx, vhost, s, []string{s.From}))
+	}
+	if !leavesQueueDetached(err) {
+		return unfinished(err, vhost, s.From, report)
+	}
+	// New messages are collecting in the temporary queue, where no consumer gets them.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
+	defer cancel()
+	o.Keep, o.Hurry, o.Discard = true, true, false
+	o.Replaced = func(ctx context.Context, _ bool) error {
+		live, err := admin.Queue(ctx, vhost, q.Name)
+		if err != nil || len(queueDifferences(q, MirrorArguments(live), s.Options.Ignore)) > 0 {
+			return err // the old queue keeps its policy
+		}
+		return writePolicy(ctx, false)
+	}
+	if _, failed := migration.Run(ctx, o); failed != nil {
+		return unfinished(err, vhost, s.From, report)
+	}
+	return fmt.Errorf("%w%s. The queue has its bindings and messages: apply again to finish the change", err, overrideHint(err))
+}
+
+// leavesQueueDetached reports whether a failed migration should be wound up at once. These errors would only recur.
+func leavesQueueDetached(err error) bool {
+	var (
+		undone     *migration.UndoneError
+		locked     *migration.LockedError
+		lost       *migration.LockLostError
+		changed    *migration.BindingsChangedError
+		full       *migration.FullError
+		leaderless *rmqadmin.NoLeaderError
+	)
+	return !errors.As(err, &leaderless) && !errors.As(err, &undone) && !errors.As(err, &locked) && !errors.As(err, &lost) && !errors.As(err, &changed) &&
+		!errors.As(err, &full) && !errors.Is(err, migration.ErrNoAMQP)
+}
+
+// move performs a [journal.Move] as far as wait allows. The caller holds the locks of all queues involved.
+func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait journal.Wait, diags *diag.Diagnostics) error {
+	admin := rt.RabbitMQ.Client
+	o := migrationOf(ctx, admin, vhost, s)
+	o.KeepOld = wait.KeepOld
+	for _, hold := range wait.Returning {
+		o.Returning = append(o.Returning, hold.From)
+	}
+	o.Drain = func(ctx context.Context, andDelete bool) (err error) {
+		for _, hold := range wait.Returning {
+			keep := !andDelete
+			if andDelete { // in a loop, the old work queue dead-letters to it by name
+				sources, failed := admin.DeadLetteringByName(ctx, vhost, hold.From)
+				keep = failed != nil || len(sources) > 0
+			}
+			err = errors.Join(err, rt.move(ctx, vhost, hold, journal.Wait{KeepOld: keep}, diags))
+		}
+		return err
+	}
+	report, err := migration.Run(ctx, o)
+	if migration.NeedsIdle(err) {
+		return fmt.Errorf("%w%s. Queue %q has the bindings now, and the old queue stays. Move those publishers to the new "+
+			"name, and apply again to move their messages and delete it", err, overrideHint(err), s.To)
+	}
+	if err != nil {
+		return unfinished(err, vhost, s.From, report)
+	}
+	warnOfMoved(vhost, s.From, report, diags)
+	if wait.KeepOld || len(ownedPolicies(ctx, admin, vhost, []string{s.From})) == 0 {
+		return nil
+	}
+	return admin.DeletePolicy(ctx, vhost, rmqtopology.OwnPolicyName(s.From))
+}
+
+func warnOfMoved(vhost, queue string, report migration.Report, diags *diag.Diagnostics) {
+	if report != (migration.Report{}) {
+		diags.AddWarning(fmt.Sprintf("Queue %q was migrated", queue), describeReport(vhost, queue, report)+".")
+	}
+}
+
+// describeReport says what a run moved, and what may be duplicated.
+func describeReport(vhost, queue string, report migration.Report) string {
+	text := fmt.Sprintf("In vhost %q %d %s moved out of queue %q", vhost, report.Out,
+		Plural(report.Out, "message was", "messages were"), queue)
+	if report.Back > 0 {
+		text += fmt.Sprintf(" and %d back into it", report.Back)
+	}
+	if report.Resumed {
+		text += ". This run resumed an earlier apply, so messages that were in flight then may be duplicated"
+	}
+	if report.ByName > 0 {
+		text += fmt.Sprintf(". %d arrived through the default exchange just before the queue was deleted, so their "+
+			"publishers may have lost others", report.ByName)
+	}
+	if report.Unconfirmed > 0 {
+		text += fmt.Sprintf(". %d of them may be duplicated, because a connection was lost", report.Unconfirmed)
+	}
+	return text
+}
+
+// unfinished adds to the error of a migration how far it came, and how to go on.
+func unfinished(err error, vhost, queue string, report migration.Report) error {
+	text := describeReport(vhost, queue, report)
+	var undone *migration.UndoneError
+	if !errors.As(err, &undone) {
+		text += fmt.Sprintf(". Any remaining messages are in that queue or in %q: apply again to resume",
+			rmqtopology.Queue{Name: queue}.Migrating().Queue.Name)
+	}
+	if full := (*migration.FullError)(nil); errors.As(err, &full) {
+		text += ". Start the queue's consumers first, or remove messages from it (redeliver dlq move)"
+		if !full.Capacity.Refuses {
+			text += ", or set delete_non_empty = true to drop its oldest messages"
+		}
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		text += ". The resource's timeouts attribute sets the time limit"
+	}
+	return fmt.Errorf("%w%s.\nProgress: %s", err, overrideHint(err), text)
+}
+
+// SafeDelete deletes a resource's queues. It first finishes interrupted changes, so that every message is counted.
+func (rt *Runtime) SafeDelete(ctx context.Context, timeout time.Duration, migrates bool, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange, diags *diag.Diagnostics) error {
+	admin, err := rt.Admin()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	vhost := request.VHost
+	if request.Queues, err = rt.finishMigrations(ctx, request, diags); err != nil {
+		return err
+	}
+	if err := rt.remove(ctx, request, exchanges); err != nil {
+		return err
+	}
+	// Another apply may have started a migration since, so that a queue was empty because its messages are elsewhere.
+	for _, queue := range request.Queues {
+		if !migrates {
+			break
+		}
+		switch migrating, err := rmqadmin.IsMigrating(ctx, admin, vhost, queue); {
+		case err != nil:
+			return fmt.Errorf("queue %q in vhost %q was deleted, but the resource stays in the state: %w", queue, vhost, err)
+		case migrating:
+			return fmt.Errorf("queue %q in vhost %q was deleted while another apply started to migrate it, so messages may "+
+				"be in queue %q. The resource stays in the state. Wait for the other apply to end, then destroy again, "+
+				"which first moves the messages back", queue, vhost, rmqtopology.Queue{Name: queue}.Migrating().Queue.Name)
+		}
+	}
+	return rt.forget(ctx, vhost, request.Queues, diags)
+}
+
+// finishMigrations finishes the interrupted migrations of queues that are about to be deleted. It returns those queues, with the
+// old and new ones that unfinished steps link to them. An old queue stays if others still dead-letter to it.
+func (rt *Runtime) finishMigrations(ctx context.Context, request rmqadmin.SafeDelete, diags *diag.Diagnostics) ([]string, error) {
+	admin, vhost, queues := rt.RabbitMQ.Client, request.VHost, request.Queues
+	if j, err := rt.Journal(ctx, vhost); err == nil {
+		queues = slices.Clone(queues)
+		for _, queue := range j.Family(queues, journal.NewQueue, journal.Move) {
+			if slices.Contains(queues, queue) {
+				continue
+			}
+			sources, err := admin.DeadLetteringByName(ctx, vhost, queue)
+			if err != nil {
+				return nil, err
+			}
+			migrating, err := rmqadmin.IsMigrating(ctx, admin, vhost, queue)
+			if err != nil {
+				return nil, err
+			}
+			if len(sources) == 0 || migrating {
+				queues = append(queues, queue)
+			} else {
+				WarnOfLeft(QueueObject(vhost, queue), diags)
+			}
+		}
+	}
+	for _, queue := range queues {
+		if migrating, err := rmqadmin.IsMigrating(ctx, admin.View(), vhost, queue); err != nil {
+			return nil, err
+		} else if !migrating {
+			continue
+		}
+		unlock := rt.Locks.Lock(tfutil.ObjectKey("queue", vhost, queue))
+		report, err := migration.Run(ctx, migration.Options{
+			Client: admin, VHost: vhost, Queue: rmqtopology.Queue{Name: queue}, Keep: true,
+			AllowOverflow: request.DeleteNonEmpty, Progress: LogProgress(ctx, queue),
+		})
+		unlock()
+		if err != nil {
+			err = fmt.Errorf("an interrupted migration must be finished before the queue is deleted: %w", err)
+			return nil, unfinished(err, vhost, queue, report)
+		}
+		warnOfMoved(vhost, queue, report, diags)
+	}
+	return queues, nil
+}
+
+// progressEvery is the least time between two log lines about one step.
+const progressEvery = 5 * time.Second
+
+// LogProgress logs the start and the end of each step, and its progress in between.
+func LogProgress(ctx context.Context, queue string) func(migration.Progress) {
+	var mu sync.Mutex
+	var last migration.Progress
+	var logged time.Time
+	skipped := false // last was not logged
+	log := func(p migration.Progress) {
+		tflog.Info(ctx, "migrating a queue: "+string(p.Step),
+			map[string]any{"queue": queue, "moved": p.Moved, "left": p.Left, "waiting": p.Waiting})
+	}
+	return func(p migration.Progress) {
+		mu.Lock()
+		defer mu.Unlock()
+		starts := p.Step != last.Step
+		if starts && skipped {
+			log(last)
+		}
+		last, skipped = p, !starts && time.Since(logged) < progressEvery
+		if !skipped {
+			logged = time.Now()
+			log(p)
+		}
+	}
+}

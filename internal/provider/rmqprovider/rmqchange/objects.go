@@ -1,0 +1,390 @@
+package rmqchange
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// RollbackTimeout bounds the cleanup after a failure. It does not end with Ctrl-C.
+const RollbackTimeout = 60 * time.Second
+
+// CreateRequest lists the objects that a resource creates.
+type CreateRequest struct {
+	VHost   string
+	Objects rmqtopology.Objects
+	// Adopt takes over existing queues that differ only in ignored arguments.
+	Adopt bool
+	// Merge copies other matching policies into the queues' own.
+	Merge  bool
+	Ignore []string
+	// ResourceType and importID are for the import block in an error.
+	ResourceType, ImportID string
+	// Diags takes warnings.
+	Diags *diag.Diagnostics
+}
+
+// create creates the missing exchanges, policies, queues and bindings, in that order. It checks all queues first. After
+// a failure it deletes what it created, and returns the queues that it had to leave because they hold messages.
+func (rt *Runtime) create(ctx context.Context, req CreateRequest) (left []string, err error) {
+	admin, err := rt.Admin()
+	if err != nil {
+		return nil, err
+	}
+	keys := QueueKeys(req.VHost, QueueNames(req.Objects.Queues))
+	defer rt.Locks.Lock(keys...)()
+
+	c := creation{CreateRequest: req, rt: rt, admin: admin}
+	for _, key := range keys {
+		c.carried = append(c.carried, rt.TakeCarried(key)...)
+	}
+	if err = c.findMissing(ctx); err == nil {
+		if err = c.declare(ctx); err != nil {
+			var rollbackErr error
+			left, rollbackErr = c.rollback(ctx)
+			err = errors.Join(err, rollbackErr)
+		}
+	}
+	if err != nil {
+		return left, err
+	}
+	for _, q := range req.Objects.Queues {
+		o := QueueObject(req.VHost, q.Name)
+		rt.Deleted.Restored(o)
+		if !slices.Contains(QueueNames(c.missing), q.Name) {
+			rt.NoteAdopted(o.Key())
+		}
+	}
+	return nil, nil
+}
+
+// creation is one create in progress.
+type creation struct {
+	CreateRequest
+	rt    *Runtime
+	admin *rmqadmin.Client
+	// missing are the queues to create. The others are adopted.
+	missing []rmqtopology.Queue
+	// carried are the bindings of the queues that -replace has deleted.
+	carried []rmqtopology.Binding
+	// made are the objects created so far.
+	made rmqtopology.Objects
+	// policies are the old values of the policies written so far.
+	policies []policyBefore
+}
+
+// findMissing finds the queues to create, and refuses an existing one unless it may be adopted. The view may be stale,
+// so the declaration checks again.
+func (c *creation) findMissing(ctx context.Context) error {
+	live := make([]*rmqadmin.LiveQueue, len(c.Objects.Queues))
+	if err := forEachParallel(c.Objects.Queues, func(i int, q rmqtopology.Queue) error {
+		if _, listed, err := c.admin.View().FindQueue(ctx, c.VHost, q.Name); err != nil || !listed {
+			return err
+		}
+		found, err := c.admin.Queue(ctx, c.VHost, q.Name)
+		switch {
+		case errors.Is(err, rmqadmin.ErrNotFound):
+			return nil
+		case err != nil:
+			return err
+		}
+		live[i] = &found
+		return nil
+	}); err != nil {
+		return err
+	}
+	for i, q := range c.Objects.Queues {
+		switch {
+		case live[i] == nil:
+			c.missing = append(c.missing, q)
+		case !c.Adopt:
+			return c.existsError(q, *live[i])
+		default:
+			if differences := queueDifferences(q, MirrorArguments(*live[i]), c.Ignore); len(differences) > 0 {
+				return fmt.Errorf("queue %q in vhost %q exists and cannot be adopted, because RabbitMQ cannot change a queue's arguments:\n%s\n"+
+					"Accept a difference with ignore_arguments, or import the queue to replace it:\n%s",
+					q.Name, c.VHost, DescribeDifferences(differences), tfutil.ImportBlock(c.ResourceType, c.ImportID))
+			}
+			if err := c.admin.RequireLeaders(ctx, c.VHost, q.Name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// declare creates the missing objects and notes them.
+func (c *creation) declare(ctx context.Context) error {
+	if err := c.declareExchanges(ctx); err != nil {
+		return err
+	}
+	// A policy comes before its queue, which would have no dead-letter route without it.
+	var err error
+	if c.policies, err = c.rt.putPolicies(ctx, c.admin, c.VHost, c.Merge, c.Objects.Queues); err != nil {
+		return err
+	}
+	made := make([]bool, len(c.missing))
+	err = forEachParallel(c.missing, func(i int, q rmqtopology.Queue) error {
+		outcome, err := c.admin.DeclareQueue(ctx, c.VHost, q)
+		if err == nil && outcome == rmqadmin.Existed || inequivalent(err) {
+			// Another client has just created it, or its node is down. A rollback must not delete it.
+			return fmt.Errorf("queue %q in vhost %q exists but was not in the broker's list: another client created it during this apply, "+
+				"or its leader's node is down. The queue was not adopted, and the objects just created were removed. Check the node, then apply again", q.Name, c.VHost)
+		}
+		made[i] = !refused(err) // the queue may exist if the response was lost
+		return err
+	})
+	for i, q := range c.missing {
+		if made[i] {
+			c.made.Queues = append(c.made.Queues, q)
+			c.rt.NoteCreated(tfutil.ObjectKey("queue", c.VHost, q.Name))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	// Another resource may have deleted an exchange as unused before the queues referred to it.
+	if err := c.declareExchanges(ctx); err != nil {
+		return err
+	}
+	bound := make([]bool, len(c.Objects.Bindings))
+	err = forEachParallel(c.Objects.Bindings, func(i int, b rmqtopology.Binding) (err error) {
+		bound[i], err = c.bind(ctx, b)
+		return err
+	})
+	for i, b := range c.Objects.Bindings {
+		if bound[i] {
+			c.made.Bindings = append(c.made.Bindings, b)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return c.restoreBindings(ctx)
+}
+
+func (c *creation) declareExchanges(ctx context.Context) error {
+	for _, e := range c.Objects.Exchanges {
+		created, err := c.rt.ensureExchange(ctx, c.admin, c.VHost, e)
+		if err != nil {
+			return err
+		}
+		if created {
+			c.made.Exchanges = append(c.made.Exchanges, e)
+		}
+	}
+	return nil
+}
+
+// bind creates a binding, and reports whether it may be new.
+func (c *creation) bind(ctx context.Context, b rmqtopology.Binding) (made bool, err error) {
+	toMade := b.DestinationType != rmqtopology.BindingToExchange && slices.ContainsFunc(c.missing, func(q rmqtopology.Queue) bool { return q.Name == b.Destination })
+	if !toMade {
+		// An adopted queue or an exchange may have the binding already.
+		have, err := DestinationBindings(ctx, c.admin, c.VHost, b)
+		if err != nil {
+			return false, err
+		}
+		if len(Present([]rmqtopology.Binding{b}, have)) > 0 {
+			return false, nil
+		}
+	}
+	return true, c.rt.bind(ctx, c.admin, c.VHost, b, c.Objects.Exchanges)
+}
+
+// restoreBindings restores the bindings of the queue that -replace has deleted.
+func (c *creation) restoreBindings(ctx context.Context) error {
+	var lost []rmqtopology.Binding
+	for len(c.carried) > 0 {
+		err := c.admin.Bind(ctx, c.VHost, c.carried[0])
+		switch {
+		case rmqadmin.IsMissingExchange(err):
+			// The exchange was deleted since, perhaps automatically with its last binding.
+			lost = append(lost, c.carried[0])
+		case err != nil:
+			return fmt.Errorf("restoring the bindings of a replaced queue: %w", err)
+		}
+		c.carried = c.carried[1:]
+	}
+	if len(lost) > 0 {
+		c.Diags.AddWarning("Bindings of a replaced queue are gone",
+			fmt.Sprintf("In vhost %q these bindings could not be restored, because their exchanges no longer exist:\n%s", c.VHost, ListBindings(lost)))
+	}
+	return nil
+}
+
+// rollback deletes what a failed create made, except queues that hold messages by now.
+func (c *creation) rollback(ctx context.Context) (left []string, err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
+	defer cancel()
+	for _, q := range slices.Backward(c.made.Queues) {
+		request := rmqadmin.SafeDelete{VHost: c.VHost, Queues: []string{q.Name}, OwnBindings: BindingsTo(c.made.Bindings, q.Name)}
+		if _, failed := c.admin.SafeDelete(ctx, request); failed != nil {
+			left = append(left, q.Name)
+			err = errors.Join(err, fmt.Errorf("the objects that this apply created could not be removed: %w", failed))
+			continue
+		}
+		c.rt.ForgetCreated(tfutil.ObjectKey("queue", c.VHost, q.Name))
+	}
+	err = errors.Join(err, restorePolicies(ctx, c.admin, c.VHost, c.policies, left))
+	for _, b := range c.made.Bindings {
+		if len(BindingsTo([]rmqtopology.Binding{b}, QueueNames(c.made.Queues)...)) == 0 {
+			err = errors.Join(err, c.admin.Unbind(ctx, c.VHost, b))
+		}
+	}
+	for _, e := range c.made.Exchanges {
+		err = errors.Join(err, c.rt.deleteExchange(ctx, c.admin, c.VHost, e))
+	}
+	return left, err
+}
+
+// inequivalent reports that the broker has another object of the name.
+func inequivalent(err error) bool {
+	var other *rmqadmin.InequivalentError
+	return errors.As(err, &other)
+}
+
+// refused reports whether the broker rejected a request, so that it created nothing.
+func refused(err error) bool {
+	var answer *rmqadmin.Error
+	return errors.As(err, &answer) && answer.Status >= 400 && answer.Status < 500
+}
+
+// remove deletes empty queues, their policies and their unused exchanges. It keeps their bindings for a -replace.
+func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange) error {
+	admin, err := rt.Admin()
+	if err != nil {
+		return err
+	}
+	if admin.VHostGone(ctx, request.VHost) {
+		return nil
+	}
+	keys := QueueKeys(request.VHost, request.Queues)
+	defer rt.Locks.Lock(keys...)()
+	adopted := func(queue string) bool { return rt.WasAdopted(tfutil.ObjectKey("queue", request.VHost, queue)) }
+	if slices.ContainsFunc(request.Queues, adopted) {
+		if request.Queues = slices.DeleteFunc(slices.Clone(request.Queues), adopted); len(request.Queues) == 0 {
+			return nil
+		}
+		request.OwnBindings = BindingsTo(request.OwnBindings, request.Queues...)
+	}
+	policies := ownedPolicies(ctx, admin, request.VHost, request.Queues)
+	if len(policies) > 0 {
+		if err := requirePolicymaker(ctx, admin); err != nil {
+			return err
+		}
+	}
+	result, err := admin.SafeDelete(ctx, request)
+	// The new resource creates its own bindings.
+	foreign := Without(result.Bindings, request.OwnBindings)
+	for _, q := range result.Deleted {
+		rt.Carry(QueueObject(request.VHost, q), BindingsTo(foreign, q))
+		if slices.Contains(policies, q) {
+			if failed := admin.DeletePolicy(ctx, request.VHost, rmqtopology.OwnPolicyName(q)); failed != nil {
+				err = errors.Join(err, fmt.Errorf("queue %q was deleted, but its policy remains and must be deleted by hand: %w", q, failed))
+			}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	for _, b := range request.OwnBindings {
+		// Bindings to queues were deleted with them.
+		if b.DestinationType != rmqtopology.BindingToExchange {
+			continue
+		}
+		if err := admin.Unbind(ctx, request.VHost, b); err != nil {
+			return err
+		}
+	}
+	for _, e := range exchanges {
+		if err := rt.deleteExchange(ctx, admin, request.VHost, e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// existsError says that a queue already exists, and how to take it over.
+func (c *creation) existsError(want rmqtopology.Queue, live rmqadmin.LiveQueue) error {
+	cause := tfutil.ExistsCause
+	if c.rt.WasCreated(tfutil.ObjectKey("queue", c.VHost, want.Name)) {
+		cause = "This apply created it for another resource with the same name. Rename or remove one of them."
+	}
+	return fmt.Errorf("queue %q in vhost %q already exists, so it was not created.\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing = true", want.Name, c.VHost, describeComparison("Its arguments", want, live, c.Ignore), cause, tfutil.ImportBlock(c.ResourceType, c.ImportID))
+}
+
+// describeComparison describes how a live queue differs from the wanted one. arguments is the subject of the sentence.
+func describeComparison(arguments string, want rmqtopology.Queue, live rmqadmin.LiveQueue, ignore []string) string {
+	differences := queueDifferences(want, MirrorArguments(live), ignore)
+	if len(differences) == 0 {
+		return arguments + " match the configuration."
+	}
+	return arguments + " differ from the configuration:\n" + DescribeDifferences(differences)
+}
+
+func QueueNames(queues []rmqtopology.Queue) []string {
+	names := make([]string, len(queues))
+	for i, q := range queues {
+		names[i] = q.Name
+	}
+	return names
+}
+
+func NamedQueues(names []string) []rmqtopology.Queue {
+	queues := make([]rmqtopology.Queue, len(names))
+	for i, name := range names {
+		queues[i].Name = name
+	}
+	return queues
+}
+
+func QueueKeys(vhost string, queues []string) []string {
+	keys := make([]string, len(queues))
+	for i, q := range queues {
+		keys[i] = tfutil.ObjectKey("queue", vhost, q)
+	}
+	return keys
+}
+
+// BindingsTo returns the bindings whose destination is one of the queues.
+func BindingsTo(bindings []rmqtopology.Binding, queues ...string) []rmqtopology.Binding {
+	var out []rmqtopology.Binding
+	for _, b := range bindings {
+		if slices.Contains(queues, b.Destination) {
+			out = append(out, b)
+		}
+	}
+	return out
+}
+
+// ListBindings describes bindings, one on each line.
+func ListBindings(bindings []rmqtopology.Binding) string {
+	lines := make([]string, len(bindings))
+	for i, b := range bindings {
+		lines[i] = fmt.Sprintf("  exchange %q to %s %q with key %q", b.Source, cmp.Or(b.DestinationType, rmqtopology.BindingToQueue), b.Destination, b.RoutingKey)
+		if len(b.Arguments) > 0 {
+			lines[i] += " and arguments " + topology.CanonicalJSON(b.Arguments)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func ExchangeNames(exchanges []rmqtopology.Exchange) []string {
+	names := make([]string, len(exchanges))
+	for i, e := range exchanges {
+		names[i] = e.Name
+	}
+	return names
+}

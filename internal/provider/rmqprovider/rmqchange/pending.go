@@ -1,0 +1,293 @@
+package rmqchange
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// vhostChanges is what the changes of one run share in a vhost.
+type vhostChanges struct {
+	// routes is held for reading while queues change, and for writing while a step relies on a snapshot of the routes.
+	routes sync.RWMutex
+
+	// retrying is held while left runs.
+	retrying sync.Mutex
+
+	mu      sync.Mutex
+	journal *journal.Journal
+	// left has a retry for each object that a Delete left in place. It reports whether the object is gone.
+	left []func(context.Context) bool
+}
+
+func (rt *Runtime) changesOf(vhost string) *vhostChanges {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.changes[vhost] == nil {
+		rt.changes[vhost] = &vhostChanges{}
+	}
+	return rt.changes[vhost]
+}
+
+func (rt *Runtime) RoutesLock(vhost string) *sync.RWMutex { return &rt.changesOf(vhost).routes }
+
+// Journal returns the pending steps of a vhost. They are read once in a run.
+func (rt *Runtime) Journal(ctx context.Context, vhost string) (*journal.Journal, error) {
+	client, err := rt.ReachableClient()
+	if err != nil {
+		return nil, err
+	}
+	c := rt.changesOf(vhost)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.journal == nil {
+		c.journal, err = journal.Load(ctx, client, vhost)
+	}
+	return c.journal, err
+}
+
+// ReadQueueProgress reports whether a change of a resource's queues is unfinished. It refuses to import a queue that a
+// killed create has left without a leader.
+func (rt *Runtime) ReadQueueProgress(ctx context.Context, vhost string, objects rmqtopology.Objects, imported bool, diags *diag.Diagnostics) (bool, error) {
+	queues := QueueNames(objects.Queues)
+	if imported {
+		if err := rt.RabbitMQ.Client.RequireLeaders(ctx, vhost, queues...); err != nil {
+			return false, err
+		}
+	}
+	j, err := rt.Journal(ctx, vhost)
+	if err == nil { // if the vhost cannot be listed, the reads below say why
+		queues = j.Family(queues, journal.NewQueue, journal.Move)
+	}
+	rt.See(QueueKeys(vhost, queues)...)
+	for _, queue := range queues {
+		if migrating, err := rmqadmin.IsMigrating(ctx, rt.RabbitMQ.Client.View(), vhost, queue); migrating || err != nil {
+			return migrating, err
+		}
+	}
+	if j == nil {
+		return false, nil
+	}
+	if j.Has(func(s journal.Step) bool {
+		return s.Kind == journal.NewQueue && slices.Contains(queues, s.To) || s.Kind != journal.Update && s.Changes(objects)
+	}) {
+		return true, nil
+	}
+	return rt.ReadSteps(ctx, j, vhost, func(s journal.Step) bool {
+		if s.Kind == journal.Unbind {
+			return s.Binding.DestinationType != rmqtopology.BindingToExchange && slices.Contains(queues, s.Binding.Destination)
+		}
+		return s.Kind != journal.Rename && s.Kind != journal.NewExchange && slices.Contains(queues, s.To)
+	}, diags)
+}
+
+// ReadSteps reports whether one of a resource's pending steps can run now. It warns of those that still wait.
+func (rt *Runtime) ReadSteps(ctx context.Context, j *journal.Journal, vhost string, own func(journal.Step) bool, diags *diag.Diagnostics) (ready bool, err error) {
+	for _, s := range j.Steps(own) {
+		wait, err := j.Wait(ctx, rt.RabbitMQ.Client.View(), s)
+		if err != nil {
+			return false, err
+		}
+		if ready = ready || wait.Ready(); wait.Why != "" {
+			diags.AddWarning(fmt.Sprintf("A change of %q is pending", s.Name()),
+				fmt.Sprintf("In vhost %q the %s stays as it is, because %s. It keeps working. The first apply after that "+
+					"has changed finishes the change.", vhost, s.Object(), wait.Why))
+		}
+	}
+	return ready, nil
+}
+
+// FinishSteps runs the pending steps that involve the named objects, as far as they no longer wait. It saves the others
+// on the broker, also after an error or an interruption.
+func (rt *Runtime) FinishSteps(ctx context.Context, vhost string, names []string, diags *diag.Diagnostics) error {
+	j, err := rt.Journal(ctx, vhost)
+	if err != nil {
+		return nil //nolint:nilerr // this run has added no step, and the next plan shows older ones
+	}
+	f := &finisher{rt: rt, j: j, vhost: vhost, names: slices.Clone(names), diags: diags}
+	for again := true; again && err == nil; again = f.progressed {
+		f.progressed = false
+		if err = f.finishQueues(ctx); err == nil {
+			err = f.finishRoutes(ctx)
+		}
+	}
+	return errors.Join(err, save(ctx, j))
+}
+
+// save saves the journal, also if the run was interrupted.
+func save(ctx context.Context, j *journal.Journal) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
+	defer cancel()
+	return j.Save(ctx)
+}
+
+// FinishUpdate is finishSteps for a resource whose new state is set. Its new objects no longer need their records.
+func (rt *Runtime) FinishUpdate(ctx context.Context, vhost string, kind journal.Kind, own, names []string, diags *diag.Diagnostics) error {
+	j, err := rt.Journal(ctx, vhost)
+	if err != nil {
+		return err
+	}
+	own = j.Family(own, kind)
+	if err = rt.FinishSteps(ctx, vhost, names, diags); err == nil {
+		rt.deleteLeft(ctx, vhost)
+	}
+	j.Cancel(func(s journal.Step) bool { return s.Kind == kind && slices.Contains(own, s.To) })
+	return errors.Join(err, save(ctx, j))
+}
+
+// FinishAll runs every step that no longer waits, after a write that can change any route.
+func (rt *Runtime) FinishAll(ctx context.Context, vhost string, diags *diag.Diagnostics) {
+	var names []string
+	if j, err := rt.Journal(ctx, vhost); err == nil {
+		for _, s := range j.Steps(func(journal.Step) bool { return true }) {
+			names = append(names, s.Name())
+		}
+	}
+	rt.FinishOrWarn(ctx, vhost, names, diags)
+	rt.deleteLeft(ctx, vhost)
+}
+
+// forget cancels the steps of deleted queues, and runs those that waited for them.
+func (rt *Runtime) forget(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) error {
+	if j, err := rt.Journal(ctx, vhost); err == nil {
+		j.Cancel(func(s journal.Step) bool {
+			return s.Kind != journal.Rename && s.Kind != journal.NewExchange && slices.Contains(queues, s.To)
+		})
+	}
+	return rt.FinishSteps(ctx, vhost, queues, diags)
+}
+
+// finisher is one call of [Runtime.FinishSteps].
+type finisher struct {
+	rt    *Runtime
+	j     *journal.Journal
+	vhost string
+	// names grows by the objects of each finished step.
+	names      []string
+	progressed bool
+	diags      *diag.Diagnostics
+}
+
+func (f *finisher) steps(kinds ...journal.Kind) []journal.Step {
+	return f.j.Steps(func(s journal.Step) bool {
+		return slices.Contains(kinds, s.Kind) && slices.ContainsFunc(s.Names(), func(name string) bool {
+			return slices.Contains(f.names, name)
+		})
+	})
+}
+
+// mayRun skips another configuration's step if this provider's user lacks the permissions. Its owner's plan shows it.
+func (f *finisher) mayRun(ctx context.Context, s journal.Step) bool {
+	return !s.Inherited || checkRecordPermissions(ctx, f.rt.RabbitMQ.Client, f.vhost, s) == nil
+}
+
+func (f *finisher) finished(ctx context.Context, s journal.Step) error {
+	f.j.Finish(s)
+	f.names, f.progressed = append(f.names, s.Names()...), true
+	return f.rt.deleteExchanges(ctx, f.vhost, s.Exchanges)
+}
+
+// finishQueues runs updates and moves. Work queues move first: their consumers use the other old queues until then.
+func (f *finisher) finishQueues(ctx context.Context) error {
+	var queues []string
+	for _, s := range f.steps(journal.Update, journal.Move) {
+		queues = append(queues, s.From, s.To)
+	}
+	if len(queues) == 0 {
+		return nil
+	}
+	lock := f.rt.RoutesLock(f.vhost)
+	lock.RLock()
+	defer lock.RUnlock()
+	defer f.rt.Locks.Lock(QueueKeys(f.vhost, queues)...)()
+	steps := slices.DeleteFunc(f.steps(journal.Update, journal.Move), func(s journal.Step) bool {
+		return !slices.Contains(queues, s.From) // another resource has added it since, and runs it
+	})
+	order := []topology.Role{topology.RoleWork, topology.RoleHold, topology.RoleDeadLetter, topology.RoleParked}
+	slices.SortStableFunc(steps, func(a, b journal.Step) int {
+		updatesFirst := cmp.Compare(b.Kind, a.Kind)
+		return cmp.Or(updatesFirst, slices.Index(order, a.Role)-slices.Index(order, b.Role))
+	})
+	view := f.rt.RabbitMQ.Client.FreshView()
+	for _, s := range steps {
+		wait, err := f.j.Wait(ctx, view, s)
+		switch {
+		case err != nil:
+			return err
+		case wait.Blocked, wait.KeepOld && s.Inherited, !f.mayRun(ctx, s):
+			continue
+		case s.Kind == journal.Update:
+			err = f.rt.recreate(ctx, f.vhost, s, f.diags)
+		default:
+			err = f.rt.move(ctx, f.vhost, s, wait, f.diags)
+		}
+		if err == nil && wait.Ready() {
+			err = f.finished(ctx, s)
+		}
+		if err != nil {
+			return err
+		}
+		view = f.rt.RabbitMQ.Client.FreshView()
+	}
+	return nil
+}
+
+// finishRoutes removes bindings and old exchanges.
+func (f *finisher) finishRoutes(ctx context.Context) error {
+	for _, s := range f.steps(journal.Unbind) { // most bindings carry no dead letters, and need no snapshot
+		mayWait, err := f.j.MayWait(ctx, *s.Binding)
+		if err == nil && !mayWait && f.mayRun(ctx, s) {
+			err = f.remove(ctx, s)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if len(f.steps(journal.Rename, journal.Unbind)) == 0 {
+		return nil
+	}
+	lock := f.rt.RoutesLock(f.vhost)
+	lock.Lock()
+	defer lock.Unlock()
+	view := f.rt.RabbitMQ.Client.FreshView()
+	for _, s := range f.steps(journal.Rename, journal.Unbind) {
+		wait, err := f.j.Wait(ctx, view, s)
+		if err == nil && wait.Ready() && f.mayRun(ctx, s) {
+			err, view = f.remove(ctx, s), f.rt.RabbitMQ.Client.FreshView()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// remove performs a [journal.Rename] or a [journal.Unbind].
+func (f *finisher) remove(ctx context.Context, s journal.Step) error {
+	admin := f.rt.RabbitMQ.Client
+	var err error
+	if s.Kind == journal.Rename {
+		err = admin.DeleteExchange(ctx, f.vhost, s.From)
+	} else {
+		unlock := f.rt.Locks.Lock(tfutil.ObjectKey("queue", f.vhost, s.Binding.Destination)) // it may be migrating
+		if err = admin.Unbind(ctx, f.vhost, *s.Binding); err == nil && s.Binding.DestinationType != rmqtopology.BindingToExchange {
+			err = admin.Unbind(ctx, f.vhost, atSwitch(*s.Binding))
+		}
+		unlock()
+	}
+	if err != nil {
+		return err
+	}
+	return f.finished(ctx, s)
+}

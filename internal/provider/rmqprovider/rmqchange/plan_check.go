@@ -1,0 +1,436 @@
+package rmqchange
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// The warnings about the live broker that acknowledge_warnings accepts.
+const (
+	// WarningPolicy: what a policy does to the queue beyond its arguments is meant.
+	WarningPolicy = "policy"
+	// WarningDefaultType: nobody declares the classic queue without its type.
+	WarningDefaultType = "default_queue_type"
+	// WarningCycle: dead letters are meant to come back.
+	WarningCycle = "dead_letter_cycle"
+	// WarningDeliveryLimit: the queue may drop messages at its delivery limit.
+	WarningDeliveryLimit = "delivery_limit"
+)
+
+// Planned is what a plan says that one part of a topic will be, to be held against the live broker.
+type Planned struct {
+	VHost      string
+	Convention topology.Convention
+	Objects    rmqtopology.Objects
+	// Spec is a topic's.
+	Spec *rmqtopology.Spec
+	// Exists: the state has the resource. replacing: this is the create of a replacement.
+	Exists, Replacing bool
+	// Adopt, ignore and acknowledged are as configured.
+	Adopt bool
+	// Extra are the arguments beyond the contract, and have what the state shows of the queues, by name.
+	Extra                topology.Arguments
+	Have                 map[string]map[string]string
+	Ignore, Acknowledged []string
+	// Merge: the queues' own policies copy others that match them.
+	Merge bool
+	// ResourceType and importID make up the import block that a diagnostic shows.
+	ResourceType, ImportID string
+}
+
+// CheckPlan holds what is planned against the live broker, and adds what is wrong: with errors what the broker cannot
+// carry, with warnings what would turn out otherwise than the configuration says. What cannot be asked is said once.
+func (rt *Runtime) CheckPlan(ctx context.Context, p Planned, diags *diag.Diagnostics) (ok bool) {
+	p.warnOfLibraryArguments(diags)
+	client, err := rt.ReachableClient()
+	if err != nil {
+		rt.WarnUnchecked(diags, err)
+		return true
+	}
+	if !p.checkArguments(ctx, client, diags) {
+		return false
+	}
+	rt.RoutingOf(p.VHost).planObjects(p.Objects)
+	for _, e := range p.Objects.Exchanges {
+		rt.Claims.Add(tfutil.ObjectKey("exchange", p.VHost, e.Name), ensures)
+	}
+	if p.Adopt && !rt.Applying.Load() {
+		p.noteAdoptable(ctx, rt, client.View())
+	}
+	if !rt.AsksLive(p.Exists) || rt.Claims.Has(VHostKey(p.VHost), Creates) {
+		return true
+	}
+	if client.VHostGone(ctx, p.VHost) {
+		rt.unchecked.Do(func() {
+			diags.AddWarning(fmt.Sprintf("Vhost %q does not exist", p.VHost), "This plan creates objects in the vhost. Create the vhost first, "+
+				"or in the same run.")
+		})
+		return true
+	}
+	view := client.View()
+	for _, check := range []func(context.Context, *Runtime, *rmqadmin.View, *diag.Diagnostics) error{
+		p.checkReplicas, p.tryQueue, p.checkExisting, p.checkExchanges, p.checkPolicyConflicts, p.checkPolicies, p.checkConsumers, p.checkCycle, p.checkDefaultType,
+		p.checkDeadLetterType, p.checkDeliveryLimit,
+	} {
+		if err := check(ctx, rt, view, diags); err != nil {
+			rt.WarnUnchecked(diags, err)
+		}
+	}
+	return !diags.HasError()
+}
+
+// noteAdoptable notes the queues that a replacement could adopt.
+func (p Planned) noteAdoptable(ctx context.Context, rt *Runtime, view *rmqadmin.View) {
+	for _, q := range p.Objects.Queues {
+		have := p.Have[q.Name]
+		if have == nil {
+			if live, found, _ := view.FindQueue(ctx, p.VHost, q.Name); found { // other checks report the error
+				have = MirrorArguments(live)
+			}
+		}
+		if len(queueDifferences(q, have, p.Ignore)) == 0 {
+			rt.Claims.Add(tfutil.ObjectKey("queue", p.VHost, q.Name), adoptable)
+		}
+	}
+}
+
+// WarnUnchecked says once what a plan could not look at, and why.
+func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
+	if errors.Is(err, errNotConfigured) || rt.Applying.Load() {
+		return // said as an error, and by whatever is written
+	}
+	rt.unchecked.Do(func() {
+		diags.AddWarning("The plan was not checked against the broker", tfutil.Sentence(err)+" This plan may not report existing objects, policies, "+
+			"hold queue consumers, dead-letter cycles, or messages in queues that it deletes. "+
+			"Apply still refuses to take over existing objects or to delete queues that hold messages.")
+	})
+}
+
+// checkArguments refuses arguments that this broker would refuse, or take and not carry out. They are extra arguments: what
+// max_priority, delivery_limit and the strategy ask for was held against the queue's type and the broker before.
+func (p Planned) checkArguments(ctx context.Context, client *rmqadmin.Client, diags *diag.Diagnostics) bool {
+	broker, err := client.Ping(ctx) // known since the provider was configured
+	if err != nil {
+		return true
+	}
+	var failed error
+	for _, q := range p.Objects.Queues {
+		if q.Custom && p.Have[q.Name] != nil && len(queueDifferences(q, p.Have[q.Name], p.Ignore)) == 0 {
+			continue // the configuration describes the queue as it is
+		}
+		if failed = q.CheckArguments(broker.Version); failed != nil {
+			break // the others of the resource have the same
+		}
+	}
+	if failed != nil {
+		diags.AddAttributeError(path.Root("extra_arguments"), "The broker does not support an argument", tfutil.Sentence(failed))
+	}
+	return failed == nil
+}
+
+// checkReplicas refuses more replicas than the cluster has nodes. Those that a policy asks for checkPolicies looks at.
+func (p Planned) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+	for _, q := range p.Objects.Queues {
+		if q.Arguments[rmqtopology.ArgQuorumGroupSize] == nil && q.Arguments[rmqtopology.ArgQuorumTargetSize] == nil {
+			continue
+		}
+		about, err := view.VHost(ctx, p.VHost)
+		if err != nil {
+			return err
+		}
+		if err := q.CheckReplicas(about.Nodes); err != nil {
+			diags.AddAttributeError(path.Root("extra_arguments"), "The cluster is too small", tfutil.Sentence(err))
+			return nil
+		}
+	}
+	return nil
+}
+
+// tryQueue refuses arguments that RabbitMQ does. It asks with a trial declaration: what a broker takes depends on its version, and
+// a replacement would find out after the old queue is deleted. Queues of one resource, and resources of one kind, are tried once.
+func (p Planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, diags *diag.Diagnostics) error {
+	at := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool {
+		return p.Have[q.Name] == nil || len(queueDifferences(q, p.Have[q.Name], p.Ignore)) > 0
+	})
+	if at < 0 || len(p.Extra) == 0 {
+		return nil
+	}
+	client, err := rt.Client()
+	if err != nil {
+		return err
+	}
+	q := p.Objects.Queues[at]
+	q.Arguments = maps.Clone(q.Arguments)
+	maps.Copy(q.Arguments, p.Extra) // also those that go into a policy, where RabbitMQ checks them alike
+	refusal, err := rt.Trials.Once(tfutil.ObjectKey(string(q.Type), p.VHost, topology.CanonicalJSON(p.Extra)), func() (string, error) { return client.TryQueue(ctx, p.VHost, q) })
+	if refusal != "" {
+		diags.AddAttributeError(path.Root("extra_arguments"), "RabbitMQ refuses an argument",
+			fmt.Sprintf("Queue %q in vhost %q cannot be created with these extra_arguments: %s. Correct the argument, or leave it out.", q.Name, p.VHost, refusal))
+	}
+	// A ladder that only gains tiers deletes nothing.
+	replaces := p.Exists && (p.Have[q.Name] != nil || len(p.Objects.Queues) <= len(p.Have))
+	rt.WarnUntried(ctx, diags, QueueObject(p.VHost, q.Name), replaces, err)
+	return nil
+}
+
+// checkExisting says what is there already of queues that are to be created.
+func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+	if p.Replacing {
+		return nil
+	}
+	var names, texts []string
+	differ := false
+	for _, q := range p.Objects.Queues {
+		if p.Have[q.Name] != nil || rt.WasSeen(tfutil.ObjectKey("queue", p.VHost, q.Name)) {
+			continue // the resource's own, or that of another address, which may be destroyed first
+		}
+		live, found, err := view.FindQueue(ctx, p.VHost, q.Name)
+		if err != nil {
+			return err
+		}
+		if found {
+			names = append(names, q.Name)
+			texts = append(texts, describeComparison(fmt.Sprintf("The arguments of queue %q", q.Name), q, live, p.Ignore))
+			differ = differ || len(queueDifferences(q, MirrorArguments(live), p.Ignore)) > 0
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	block := tfutil.ImportBlock(p.ResourceType, p.ImportID)
+	switch {
+	case !p.Adopt:
+		rt.RefuseExisting(diags, p.Exists, fmt.Sprintf("Queue %q already exists", names[0]),
+			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing = true.",
+				p.VHost, strings.Join(texts, "\n"), tfutil.ExistsCause, tfutil.ShiftAdvice, block))
+	case differ:
+		rt.RefuseExisting(diags, p.Exists, fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
+			fmt.Sprintf("The queue in vhost %q has different arguments, and RabbitMQ cannot change them.\n%s\nAccept a difference with ignore_arguments, "+
+				"or import the queue to replace it:\n%s",
+				p.VHost, strings.Join(texts, "\n"), block))
+	default:
+		diags.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", names[0]),
+			fmt.Sprintf("adopt_existing is true: apply takes over %s in vhost %q, with existing messages, bindings and consumers, "+
+				"and creates any missing objects.", Quoted(names), p.VHost))
+	}
+	return nil
+}
+
+// RefuseExisting refuses to create what is there. An apply plans its creates again, and with create_before_destroy the old object is there
+// by then: an error would keep Terraform from putting it back into the state. What tells a plan is that it has read a resource; before
+// that, as with a configuration of which nothing was applied yet, it is a warning, and the create refuses.
+func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, planning bool, summary, detail string) {
+	if planning || rt.Refreshed.Load() {
+		diags.AddError(summary, detail)
+	} else {
+		diags.AddWarning(summary, detail+"\nApply refuses to create it.")
+	}
+}
+
+// checkExchanges refuses new queues whose exchanges are there as something else. Those of queues that exist are drift.
+func (p Planned) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+	if p.Replacing || !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return p.Have[q.Name] == nil }) {
+		return nil
+	}
+	for _, e := range p.Objects.Exchanges {
+		live, err := view.Exchange(ctx, p.VHost, e.Name)
+		switch {
+		case errors.Is(err, rmqadmin.ErrNotFound) || rt.Claims.Has(tfutil.ObjectKey("exchange", p.VHost, e.Name), Leaves|Destroys):
+		case err != nil:
+			return err
+		default:
+			AddBrokerError(diags, "An exchange has the wrong type", refuseOtherExchange(p.VHost, e, live))
+		}
+	}
+	return nil
+}
+
+// checkPolicies says which policies make the queues other than their arguments say.
+func (p Planned) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+	policies, err := rt.PlannedPolicies(ctx, view, p.VHost)
+	if err != nil || len(policies) == 0 {
+		return err
+	}
+	about, err := view.VHost(ctx, p.VHost)
+	if err != nil {
+		return err
+	}
+	var texts []string
+	acknowledged := slices.Contains(p.Acknowledged, WarningPolicy)
+	for _, q := range p.Objects.Queues {
+		live, _, err := view.FindQueue(ctx, p.VHost, q.Name)
+		if err != nil {
+			return err
+		}
+		if err := q.CheckReplicasOf(policies, live.Policy, about.Nodes); err != nil {
+			texts = append(texts, fmt.Sprintf("  queue %q: %s", q.Name, err))
+		}
+		effects := q.Effects(policies, live.Policy)
+		if p.Spec != nil && q.Role == topology.RoleWork {
+			if err := p.Spec.CheckConsumerTimeout(effects); err != nil {
+				diags.AddAttributeError(path.Root("retry"), "A policy shortens the consumer timeout", tfutil.Sentence(err))
+				return nil
+			}
+		}
+		for _, e := range q.Contradictions(effects) {
+			// A policy of this configuration is intended, unless it overrides a setting that retries depend on.
+			_, isExtra := p.Extra[e.Key]
+			mayBeIntended := e.Argument == "" || isExtra
+			if !acknowledged && (!mayBeIntended || !rt.managesPolicy(ctx, p.VHost, e.Policy)) {
+				texts = append(texts, fmt.Sprintf("  queue %q: %s", q.Name, e))
+			}
+		}
+	}
+	if len(texts) > 0 && !acknowledged {
+		diags.AddWarning("A policy contradicts the configuration",
+			fmt.Sprintf("In vhost %q the effective settings differ from the configuration:\n%s\nExclude these queues from the policy, "+
+				"or set its values no lower than the configuration. If this is intended, or the policy is your host's, "+
+				"set acknowledge_warnings = [%q].", p.VHost, strings.Join(texts, "\n"), WarningPolicy))
+	}
+	return nil
+}
+
+// checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
+func (p Planned) checkDeliveryLimit(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+	q := p.Objects.Queues[0]
+	if q.Role == topology.RoleWork || q.Role == topology.RoleHold || slices.Contains(p.Acknowledged, WarningDeliveryLimit) {
+		return nil
+	}
+	version, versionErr := view.Version(ctx)
+	policies, policiesErr := rt.PlannedPolicies(ctx, view, p.VHost)
+	live, found, err := view.FindQueue(ctx, p.VHost, q.Name)
+	if err := cmp.Or(versionErr, policiesErr, err); err != nil {
+		return err
+	}
+	if found {
+		q = q.Keeping(p.Ignore, ParseMirror(q.Name, MirrorArguments(live)), version)
+	}
+	if text := (rmqtopology.Deliveries{Queue: q, Policies: policies, Policy: live.Policy}).Warning(version); text != "" {
+		diags.AddWarning("The queue drops messages at its delivery limit",
+			fmt.Sprintf("%s To accept the loss, set acknowledge_warnings = [%q].", text, WarningDeliveryLimit))
+	}
+	return nil
+}
+
+// checkConsumers says who takes messages out of hold queues.
+func (p Planned) checkConsumers(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+	if !p.Exists && !p.Adopt {
+		return nil
+	}
+	for _, q := range p.Objects.Queues {
+		if q.Role != topology.RoleHold {
+			continue
+		}
+		consumers, err := view.Consumers(ctx, p.VHost, q.Name)
+		if err != nil {
+			return err
+		}
+		if len(consumers) == 0 {
+			continue
+		}
+		texts := make([]string, len(consumers))
+		for i, c := range consumers {
+			texts[i] = c.String()
+		}
+		diags.AddWarning(fmt.Sprintf("Hold queue %q has consumers", q.Name),
+			fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s. Consumed messages skip their delay of %s, "+
+				"and acknowledged ones never return to the work queue. Consume from the work queue instead.", p.VHost, q.Name, len(consumers), Plural(len(consumers), "consumer", "consumers"), strings.Join(texts, ", "),
+				topology.FormatDuration(q.Delay)))
+	}
+	return nil
+}
+
+// checkCycle says where dead letters come back to where they came from.
+func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+	if slices.Contains(p.Acknowledged, WarningCycle) {
+		return nil
+	}
+	policies, err := rt.PlannedPolicies(ctx, view, p.VHost)
+	if err != nil {
+		return err
+	}
+	byPolicy := slices.ContainsFunc(policies, func(p rmqtopology.Policy) bool { return p.Over(nil)[rmqtopology.ArgDeadLetterExchange] != nil })
+	for _, q := range p.Objects.Queues {
+		if q.Role == topology.RoleHold {
+			continue // seen from where its messages come from
+		}
+		if !byPolicy && q.Settings()[rmqtopology.ArgDeadLetterExchange] == nil {
+			continue // there is no need to read the vhost's routes
+		}
+		var cycle []string
+		rt.FollowRoutes(ctx, p.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
+			// A retry loop is safe while only consumers send messages into it.
+			if p.Spec == nil || p.Spec.Retry.Strategy != topology.DeadLetterLoop || rmqtopology.DeadLettersUnasked(q.Type, settings(q.Name)) {
+				cycle = m.Cycle(settings, q.Name)
+			}
+		})
+		if len(cycle) == 0 || !rt.firstReportOf(p.VHost, cycle) {
+			continue
+		}
+		diags.AddWarning("Dead-lettering forms a cycle",
+			fmt.Sprintf("In vhost %q dead letters of queue %q can return to it: %s. "+
+				"RabbitMQ silently drops a message that completes the cycle without a rejection, and a rejected message can loop forever. "+
+				"Change or remove the dead-letter route of one of these queues. If the cycle is intended, set acknowledge_warnings = [%q].", p.VHost, q.Name, strings.Join(append(slices.Clone(cycle), q.Name), " -> "), WarningCycle))
+	}
+	return nil
+}
+
+// checkDefaultType says where a vhost makes another queue of what applications declare than what is planned.
+func (p Planned) checkDefaultType(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+	at := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Type == rmqtopology.Classic })
+	if at < 0 || !rmqtopology.DeclaresWithoutType(p.Convention) || slices.Contains(p.Acknowledged, WarningDefaultType) {
+		return nil
+	}
+	about, err := view.VHost(ctx, p.VHost)
+	if err != nil {
+		return err
+	}
+	if about.DefaultQueueType != "" && about.DefaultQueueType != rmqtopology.Classic {
+		diags.AddWarning("The vhost's default queue type is not classic",
+			fmt.Sprintf("Vhost %q has the default queue type %s, but queue %q is classic, because the provider sets %s. "+
+				"An application of the %s convention declares no type, so it fails with 406 PRECONDITION_FAILED, "+
+				"or creates a %s queue if it declares first. Set the vhost's default queue type to classic. If applications declare nothing, "+
+				"set acknowledge_warnings = [%q].",
+				p.VHost, about.DefaultQueueType, p.Objects.Queues[at].Name, rmqtopology.ArgQueueType, p.Convention, about.DefaultQueueType, WarningDefaultType))
+	}
+	return nil
+}
+
+// firstReportOf reports whether nobody has said of these queues that they are a circle.
+func (rt *Runtime) firstReportOf(vhost string, cycle []string) bool {
+	key := tfutil.ObjectKey("queues", vhost, strings.Join(slices.Sorted(slices.Values(cycle)), "\x00"))
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	first := !rt.reportedCycles[key]
+	rt.reportedCycles[key] = true
+	return first
+}
+
+func Quoted(names []string) string {
+	texts := make([]string, len(names))
+	for i, name := range names {
+		texts[i] = fmt.Sprintf("%q", name)
+	}
+	return strings.Join(texts, ", ")
+}
+
+func Plural(n int, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}

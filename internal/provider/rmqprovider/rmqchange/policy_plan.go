@@ -1,0 +1,136 @@
+package rmqchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
+)
+
+// PlanPolicy adds a change of a policy to what is planned.
+func (r *Routing) PlanPolicy(c impact.Change) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.Policies, r.index = append(r.Policies, c), nil
+}
+
+// withPlanned returns the policies after the changes planned so far. The caller holds the lock.
+func (r *Routing) withPlanned(policies []rmqtopology.Policy) []rmqtopology.Policy {
+	for _, c := range r.Policies {
+		policies = c.Apply(policies)
+	}
+	return policies
+}
+
+// PlannedPolicies returns a vhost's policies after the changes planned so far. During an apply they are the live ones.
+func (rt *Runtime) PlannedPolicies(
+	ctx context.Context, view *rmqadmin.View, vhost string,
+) ([]rmqtopology.Policy, error) {
+	policies, err := view.Policies(ctx, vhost)
+	if err != nil || rt.Applying.Load() {
+		return policies, err
+	}
+	r := rt.RoutingOf(vhost)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.withPlanned(policies), nil
+}
+
+// managesPolicy reports whether a resource of this run has the policy. That resource reports the policy's risks when it
+// changes. Only the first call for a policy waits for the plans of other resources.
+func (rt *Runtime) managesPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) bool {
+	key := tfutil.ObjectKey("policy", vhost, p.Name)
+	managed := func() bool { return rt.Claims.Has(key, Keeps) }
+	if p.Operator {
+		return false
+	}
+	defer rt.Locks.Lock(key)()
+	if _, awaited := rt.awaitedPolicies.LoadOrStore(key, true); awaited {
+		return managed()
+	}
+	return rt.Claims.Await(ctx, managed)
+}
+
+var ErrNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), which is needed to write policies. " +
+	"Nothing was changed. Add the tag to the user's existing tags (rabbitmqctl set_user_tags NAME management policymaker), " +
+	"or use settings_via = \"arguments\"")
+
+// ownedPolicies are the queues that have a policy of their own; none where that cannot be read, which fails the refresh of
+// who has any.
+func ownedPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, queues []string) []string {
+	policies, err := admin.View().Policies(ctx, vhost)
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(queues), func(q string) bool { return rmqtopology.OwnPolicy(q, policies) == nil })
+}
+
+// refusePolicyConflict refuses a queue's own policy beside another one: only one of them applies. Where its own one applies
+// already, what the other sets is not lost by writing it again.
+func refusePolicyConflict(q rmqtopology.Queue, policies []rmqtopology.Policy, live, vhost string, merge bool) error {
+	if q.Policy == nil || merge {
+		return nil
+	}
+	others := q.Others(policies, live)
+	if len(others) == 0 || applies(q, policies, others[0]) {
+		return nil
+	}
+	return policyConflictError(q, others[0], vhost)
+}
+
+// applies reports whether the queue's own policy is there and comes before another one, and is to do so.
+func applies(q rmqtopology.Queue, policies []rmqtopology.Policy, other rmqtopology.Policy) bool {
+	own := rmqtopology.OwnPolicy(q.Name, policies)
+	return own != nil && min(own.Priority, q.Policy.Priority) > other.Priority
+}
+
+func policyConflictError(q rmqtopology.Queue, other rmqtopology.Policy, vhost string) error {
+	what := "the queue's own policy would override the other"
+	if other.Priority >= q.Policy.Priority {
+		what = "the other policy would override the queue's own settings"
+	}
+	matches := "matches"
+	if other.MayMatch(q) {
+		matches = "has a pattern that cannot be evaluated and may match"
+	}
+	return fmt.Errorf("%s (pattern %q, priority %d, which sets %s) %s queue %q in vhost %q too. RabbitMQ applies only one policy to a queue, so %s. "+
+		"Exclude the queue from that pattern, set merge_policy = true to copy its keys, or set settings_via = %q",
+		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matches, q.Name, vhost, what, rmqtopology.ViaArguments)
+}
+
+// checkPolicyConflicts refuses queues' own policies beside others, or says where they displace them already.
+func (p Planned) checkPolicyConflicts(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+	if !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) || p.Merge {
+		return nil
+	}
+	policies, err := rt.PlannedPolicies(ctx, view, p.VHost)
+	if err != nil {
+		return err
+	}
+	for _, q := range p.Objects.Queues {
+		live, _, err := view.FindQueue(ctx, p.VHost, q.Name)
+		if err != nil {
+			return err
+		}
+		if err := refusePolicyConflict(q, policies, live.Policy, p.VHost, false); err != nil {
+			diags.AddAttributeError(path.Root("settings_via"), "Another policy matches the queue", tfutil.Sentence(err))
+			return nil
+		}
+		if others := q.Others(policies, live.Policy); q.Policy != nil && len(others) > 0 && !slices.Contains(p.Acknowledged, WarningPolicy) {
+			diags.AddAttributeWarning(path.Root("settings_via"), "Another policy is overridden",
+				fmt.Sprintf("%s The queue's own policy already exists and takes precedence. If this is intended, set acknowledge_warnings = [%q].", tfutil.Sentence(policyConflictError(q, others[0], p.VHost)), WarningPolicy))
+			return nil
+		}
+	}
+	return nil
+}

@@ -1,0 +1,153 @@
+package rmqchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// policyBefore is what a queue's own policy was before it was written; nil where there was none.
+type policyBefore struct {
+	queue string
+	was   *rmqtopology.Policy
+}
+
+// differingPolicies are the queues whose own policies are not what they are to be, and what those are. It refuses where another
+// policy would not let them apply, theirs would displace it, or the user may not write them.
+func differingPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue) (differ []rmqtopology.Queue, before []policyBefore, err error) {
+	policies, err := admin.View().Policies(ctx, vhost)
+	if err != nil {
+		if !slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) {
+			return nil, nil, nil // there is none to delete, as far as anybody knows
+		}
+		return nil, nil, err
+	}
+	for _, q := range queues {
+		if err := refusePolicyConflict(q, policies, "", vhost, merge); err != nil {
+			return nil, nil, err
+		}
+		if own := rmqtopology.OwnPolicy(q.Name, policies); !SamePolicy(own, q.Policy) {
+			differ = append(differ, q)
+			before = append(before, policyBefore{q.Name, own})
+		}
+	}
+	if len(differ) == 0 {
+		return nil, nil, nil
+	}
+	return differ, before, requirePolicymaker(ctx, admin)
+}
+
+// putPolicies writes the queues' own policies that are not what they are to be, and deletes those that are not to be. before is
+// what was changed so far.
+func (rt *Runtime) putPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue) (before []policyBefore, err error) {
+	differ, before, err := differingPolicies(ctx, admin, vhost, merge, queues)
+	if err != nil {
+		return nil, err
+	}
+	for i, q := range differ {
+		if q.Policy == nil {
+			err = admin.DeletePolicy(ctx, vhost, rmqtopology.OwnPolicyName(q.Name))
+		} else {
+			err = admin.PutPolicy(ctx, vhost, *q.Policy)
+		}
+		if err != nil {
+			return before[:i+1], err // this one, too, may be written
+		}
+	}
+	return before, nil
+}
+
+// repairPolicies is putPolicies for queues that are there, and may hold messages that a policy would drop.
+func (rt *Runtime) repairPolicies(ctx context.Context, vhost string, merge, deleteNonEmpty bool, queues []rmqtopology.Queue) error {
+	admin, err := rt.Admin()
+	if err != nil {
+		return err
+	}
+	for _, q := range queues {
+		if deleteNonEmpty {
+			break
+		}
+		switch loss, err := DroppedByPolicy(ctx, admin.View(), admin.ExactDepths, vhost, q); {
+		case err != nil:
+			return err
+		case loss != "":
+			return fmt.Errorf("policy %q was not written: in vhost %q %s. %s", rmqtopology.OwnPolicyName(q.Name), vhost, loss, CapacityAdvice)
+		}
+	}
+	_, err = rt.putPolicies(ctx, admin, vhost, merge, queues)
+	return err
+}
+
+const CapacityAdvice = "Let consumers drain the queue first, set a higher limit, or set delete_non_empty = true to lose them"
+
+// DroppedByPolicy says what the broker drops when a queue's own policy is written or deleted; "" is nothing. Messages are counted only where
+// a limit is lowered.
+func DroppedByPolicy(ctx context.Context, view *rmqadmin.View, count func(context.Context, string, []string) ([]rmqadmin.Depth, error), vhost string, q rmqtopology.Queue) (string, error) {
+	policies, err := view.Policies(ctx, vhost)
+	if q.Policy == nil && rmqtopology.OwnPolicy(q.Name, policies) == nil {
+		return "", nil // there is none to delete, as far as anybody knows
+	}
+	if err != nil {
+		return "", err
+	}
+	after := q.PlannedCapacity(policies)
+	q.Policy = nil
+	before := q.Capacity(policies)
+	// A classic queue applies a policy's new limit before its new overflow (measured on 3.10): it has to refuse already.
+	after.Refuses = after.Refuses && before.Refuses
+	if after.Refuses || !after.Below(before) {
+		return "", nil
+	}
+	depths, err := count(ctx, vhost, []string{q.Name})
+	if err != nil {
+		return "", err
+	}
+	messages := depths[0].Total
+	if messages <= after.Messages { // only a limit in bytes is left, and running messages do not count for it
+		messages -= depths[0].Unacknowledged
+	}
+	if depths[0].Exists && !depths[0].Known {
+		messages = rmqtopology.Unlimited
+	}
+	if why := after.Shortfall(before, messages); why != "" {
+		return fmt.Sprintf("%s, and %s", depths[0], why), nil
+	}
+	return "", nil
+}
+
+func SamePolicy(a, b *rmqtopology.Policy) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return maps.Equal(a.Canonical(), b.Canonical())
+}
+
+// requirePolicymaker refuses before anything is changed what the broker would refuse halfway. Who cannot be told from
+// the broker's answer is told by it.
+func requirePolicymaker(ctx context.Context, admin *rmqadmin.Client) error {
+	if may, err := admin.MayWritePolicies(ctx); err == nil && !may {
+		return ErrNoPolicymaker
+	}
+	return nil
+}
+
+// restorePolicies puts policies back as they were, but for those of queues that stay.
+func restorePolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, before []policyBefore, stay []string) (failed error) {
+	for _, b := range before {
+		var err error
+		switch {
+		case slices.Contains(stay, b.queue):
+		case b.was == nil:
+			err = admin.DeletePolicy(ctx, vhost, rmqtopology.OwnPolicyName(b.queue))
+		default:
+			err = admin.PutPolicy(ctx, vhost, *b.was)
+		}
+		failed = errors.Join(failed, err)
+	}
+	return failed
+}

@@ -1,0 +1,122 @@
+package rmqchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// ensureExchange declares an exchange of the contract. Several resources share it, so that finding it is no error.
+func (rt *Runtime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, vhost string, e rmqtopology.Exchange) (created bool, err error) {
+	defer rt.Locks.Lock(tfutil.ObjectKey("exchange", vhost, e.Name))()
+	if rt.WasCreated(ensuredKey(vhost, e)) {
+		return false, nil
+	}
+	live, err := admin.View().Exchange(ctx, vhost, e.Name)
+	if err == nil {
+		// It may have been deleted, or made anew, since the view saw it.
+		live, err = admin.Exchange(ctx, vhost, e.Name)
+	}
+	switch {
+	case errors.Is(err, rmqadmin.ErrNotFound):
+		outcome, err := admin.DeclareExchange(ctx, vhost, rmqadmin.LiveExchange{Name: e.Name, VHost: vhost, Type: e.Type, Durable: true})
+		if err == nil {
+			rt.NoteCreated(ensuredKey(vhost, e))
+		}
+		if !inequivalent(err) {
+			return outcome != rmqadmin.Existed, err
+		}
+		if live, err = admin.Exchange(ctx, vhost, e.Name); err != nil {
+			return false, err
+		}
+	case err != nil:
+		return false, err
+	}
+	return false, refuseOtherExchange(vhost, e, live)
+}
+
+// refuseOtherExchange refuses an exchange that has the name of one of the contract and is of another kind.
+func refuseOtherExchange(vhost string, e rmqtopology.Exchange, live rmqadmin.LiveExchange) error {
+	if shown := mirrorExchange(live, e.Type); shown != e.Name {
+		return fmt.Errorf("exchange %q in vhost %q exists as %s, but the topology needs a durable %s exchange. RabbitMQ cannot change an exchange. "+
+			"Delete it if nothing else uses it, or rename the topic", e.Name, vhost, shown, e.Type)
+	}
+	return nil
+}
+
+// ensuredKey is for an exchange of the contract that this run made: the other resources of its topic need not look.
+func ensuredKey(vhost string, e rmqtopology.Exchange) string {
+	return tfutil.ObjectKey(e.Type+" exchange of the contract", vhost, e.Name)
+}
+
+// bind makes a binding. Where one of the resource's own exchanges is gone again (another resource may have removed it
+// as unused at the same moment) it is declared once more.
+func (rt *Runtime) bind(ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding, own []rmqtopology.Exchange) error {
+	err := rt.bindOnce(ctx, admin, vhost, b)
+	if !rmqadmin.IsMissingExchange(err) {
+		return err
+	}
+	for _, e := range own {
+		if e.Name != b.Source {
+			continue
+		}
+		rt.ForgetCreated(ensuredKey(vhost, e))
+		if _, err := rt.ensureExchange(ctx, admin, vhost, e); err != nil {
+			return err
+		}
+		return rt.bindOnce(ctx, admin, vhost, b)
+	}
+	return err
+}
+
+func (rt *Runtime) bindOnce(ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding) error {
+	err := admin.Bind(ctx, vhost, b)
+	if err == nil && b.DestinationType != rmqtopology.BindingToExchange {
+		rt.NoteCreated(routeKey(vhost, b))
+	}
+	return err
+}
+
+// routeKey is for a binding to a queue that this run made.
+func routeKey(vhost string, b rmqtopology.Binding) string {
+	return tfutil.ObjectKey("binding", vhost, b.Key())
+}
+
+// WasRouted reports whether this run made a queue and its binding, so that a topic that needs both need not look.
+func (rt *Runtime) WasRouted(vhost string, b rmqtopology.Binding) bool {
+	return rt.WasCreated(tfutil.ObjectKey("queue", vhost, b.Destination)) && rt.WasCreated(routeKey(vhost, b))
+}
+
+// RepairRoutes declares a resource's exchanges and bindings that are missing.
+func (rt *Runtime) RepairRoutes(ctx context.Context, vhost string, objects rmqtopology.Objects) error {
+	admin, err := rt.Admin()
+	if err != nil {
+		return err
+	}
+	for _, e := range objects.Exchanges {
+		if _, err := rt.ensureExchange(ctx, admin, vhost, e); err != nil {
+			return err
+		}
+	}
+	for _, b := range objects.Bindings {
+		if err := rt.bind(ctx, admin, vhost, b, objects.Exchanges); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteExchange removes an exchange of the contract unless something still uses it, or every topic does.
+func (rt *Runtime) deleteExchange(ctx context.Context, admin *rmqadmin.Client, vhost string, e rmqtopology.Exchange) error {
+	if e.Shared {
+		return nil
+	}
+	defer rt.Locks.Lock(tfutil.ObjectKey("exchange", vhost, e.Name))()
+	rt.ForgetCreated(ensuredKey(vhost, e))
+	_, _, err := admin.DeleteExchangeIfUnused(ctx, vhost, e.Name)
+	return err
+}

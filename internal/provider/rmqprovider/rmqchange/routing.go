@@ -1,0 +1,115 @@
+package rmqchange
+
+import (
+	"context"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// Routing is where messages go in a vhost: as it is, and as this run has planned it so far.
+type Routing struct {
+	mu sync.Mutex
+	// index is nil until somebody asks, and after a binding is removed. It has the first indexed of the planned objects.
+	index   *routes.Map
+	indexed int
+	planned []routes.VHost
+	Queues  map[string]rmqtopology.Queue
+	removed []rmqtopology.Binding
+	// Policies are the planned changes of policy resources.
+	Policies []impact.Change
+}
+
+// builtInExchanges are in every vhost, also in one that this run creates.
+var builtInExchanges = []routes.Exchange{
+	{Name: "amq.direct", Type: "direct"},
+	{Name: "amq.fanout", Type: "fanout"},
+	{Name: "amq.topic", Type: "topic"},
+	{Name: "amq.headers", Type: "headers"},
+	{Name: "amq.match", Type: "headers"},
+}
+
+func (rt *Runtime) RoutingOf(vhost string) *Routing {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.routing[vhost] == nil {
+		rt.routing[vhost] = &Routing{planned: []routes.VHost{{Exchanges: builtInExchanges}}, Queues: map[string]rmqtopology.Queue{}}
+	}
+	return rt.routing[vhost]
+}
+
+// Plan adds what is about to exist.
+func (r *Routing) Plan(v routes.VHost) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.planned = append(r.planned, v)
+	for _, q := range v.Queues {
+		r.Queues[q.Name] = q
+	}
+}
+
+func (r *Routing) planObjects(objects rmqtopology.Objects) {
+	v := routes.VHost{Queues: objects.Queues, Bindings: objects.Bindings}
+	for _, e := range objects.Exchanges {
+		v.Exchanges = append(v.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type})
+	}
+	r.Plan(v)
+}
+
+// Queue returns a planned queue.
+func (r *Routing) Queue(name string) (rmqtopology.Queue, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	q, planned := r.Queues[name]
+	return q, planned
+}
+
+// Remove takes out live bindings that are about to go.
+func (r *Routing) Remove(bindings []rmqtopology.Binding) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(bindings) > 0 {
+		r.removed, r.index = append(r.removed, bindings...), nil
+	}
+}
+
+// FollowRoutes calls follow with the routes of a vhost. If the broker cannot be asked, it warns and returns false.
+func (rt *Runtime) FollowRoutes(ctx context.Context, vhost string, diags *diag.Diagnostics, follow func(*routes.Map, routes.SettingsOf)) bool {
+	view, err := rt.View()
+	r := rt.RoutingOf(vhost)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err == nil && r.index == nil {
+		var live routes.VHost
+		if live, err = view.Routes(ctx, vhost); err == nil {
+			live.Bindings = Without(live.Bindings, r.removed)
+			live.Policies = r.withPlanned(live.Policies)
+			r.index, r.indexed = routes.New(live), 0
+		}
+	}
+	if err != nil {
+		rt.WarnUnchecked(diags, err)
+		return false
+	}
+	for ; r.indexed < len(r.planned); r.indexed++ {
+		r.index.Add(r.planned[r.indexed])
+	}
+	follow(r.index, func(name string) topology.Arguments {
+		live, found, _ := view.FindQueue(ctx, vhost, name) // Routes has read the list
+		q, planned := r.Queues[name]
+		switch {
+		case planned:
+		case found:
+			q = rmqtopology.Queue{Name: name, Type: live.Type, Arguments: live.Arguments}
+		default:
+			return nil
+		}
+		return r.index.Settings(q, live.Policy)
+	})
+	return true
+}

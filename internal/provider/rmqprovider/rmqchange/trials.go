@@ -1,0 +1,46 @@
+package rmqchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+)
+
+// Trials are the trial declarations of one run. Each is carried out once, whoever asks first.
+type Trials struct {
+	mu   sync.Mutex
+	done map[string]func() (refusal string, err error)
+}
+
+func (t *Trials) Once(key string, try func() (refusal string, err error)) (refusal string, err error) {
+	t.mu.Lock()
+	if t.done == nil {
+		t.done = map[string]func() (string, error){}
+	}
+	result, ok := t.done[key]
+	if !ok {
+		result = sync.OnceValues(try)
+		t.done[key] = result
+	}
+	t.mu.Unlock()
+	return result()
+}
+
+// WarnUntried reports a trial that could not be made. A missing permission matters only if an object is recreated.
+func (rt *Runtime) WarnUntried(ctx context.Context, diags *diag.Diagnostics, o Object, replaces bool, err error) {
+	switch {
+	case err == nil:
+	case !errors.Is(err, rmqadmin.ErrUnauthorized):
+		rt.WarnUnchecked(diags, err)
+	case rt.PlansReadOnly(ctx, o.VHost, o.Name, diags):
+	case replaces:
+		diags.AddWarning(fmt.Sprintf("The replacement of %q was not tested", o.Name),
+			fmt.Sprintf("The provider's user may not declare a trial %[1]s in vhost %[2]q. If RabbitMQ refuses the new settings, apply fails. "+
+				"Give the user the configure permission on names that start with %[3]q, and plan again.", o.Kind, o.VHost, o.Name+"-trial-"))
+	}
+}

@@ -1,0 +1,137 @@
+package rmqconfig
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-log/tflog"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+)
+
+// ConfigureRabbitMQ reads the configuration and the environment. With a value that is not known yet there is no client,
+// and planning goes on without it.
+func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, getenv func(string) string, version string) diag.Diagnostics {
+	var diags diag.Diagnostics
+	settings, unknown := RabbitMQSettings(object, getenv)
+	if vhost := settings.Text("vhost"); vhost != "" {
+		rt.DefaultVHost = types.StringValue(vhost)
+	}
+	if unknown["vhost"] || object.IsUnknown() {
+		rt.DefaultVHost = types.StringUnknown()
+	}
+	delete(unknown, "vhost") // which the client does not need
+	if rt.RabbitMQ.Unknown = len(unknown) > 0 || object.IsUnknown(); rt.RabbitMQ.Unknown {
+		return diags
+	}
+	fail := func(setting string, err error) {
+		diags.AddAttributeError(path.Root("rabbitmq").AtName(setting), "Invalid RabbitMQ configuration", settings.Source(setting)+": "+err.Error()+".")
+	}
+	cfg, wrong := settings.Read()
+	for _, err := range wrong {
+		fail(err.Setting, err)
+	}
+	if len(wrong) > 0 || len(cfg.Endpoints) == 0 { // a RabbitMQ resource reports that there are no endpoints
+		return diags
+	}
+	if cfg.Anonymous() {
+		fail("username", errors.New("no username is set: set username and password, token, or token_file"))
+		return diags
+	}
+	cfg.UserAgent = "terraform-provider-redeliver/" + version
+	cfg.Logf = func(ctx context.Context, msg string, fields map[string]any) { tflog.Debug(ctx, msg, fields) }
+	client, err := rmqadmin.New(cfg)
+	var invalid *rmqadmin.SettingError
+	switch {
+	case errors.As(err, &invalid):
+		fail(invalid.Setting, invalid)
+		return diags
+	case err != nil:
+		fail("endpoints", err)
+		return diags
+	}
+	rt.RabbitMQ.Client = client
+	if object.IsNull() { // only the environment names RabbitMQ, and the configuration may not use it
+		rt.pending = &settings
+		return diags
+	}
+	rt.ping(ctx, settings, fail)
+	return diags
+}
+
+// ping asks the broker, so that a wrong configuration is reported once. If it does not answer, this very configuration
+// may be about to start it: the first resource that needs the broker reports that.
+func (rt *Runtime) ping(ctx context.Context, settings config.Settings, fail func(setting string, err error)) {
+	_, err := rt.RabbitMQ.Client.Ping(ctx)
+	var answer *rmqadmin.Error
+	switch {
+	case errors.Is(err, rmqadmin.ErrCredentials), errors.Is(err, rmqadmin.ErrPermission), errors.Is(err, rmqadmin.ErrToken):
+		fail(settings.Identity(), err)
+	case errors.As(err, &answer) && answer.Status != 0 && answer.Status != http.StatusTooManyRequests && answer.Status < http.StatusInternalServerError:
+		fail("endpoints", err)
+	default:
+		rt.RabbitMQ.Unreachable = err
+	}
+}
+
+// pingPending asks a broker that only the environment names, once a resource uses it.
+func (rt *Runtime) pingPending(ctx context.Context, diags *diag.Diagnostics) {
+	settings := rt.pending
+	if settings == nil {
+		return
+	}
+	rt.pinged.Do(func() {
+		rt.ping(ctx, *settings, func(setting string, err error) {
+			rt.RabbitMQ.Unreachable = err
+			rt.RabbitMQ.ReportOnce.Do(func() {
+				diags.AddError("Invalid RabbitMQ configuration", settings.Source(setting)+": "+err.Error()+".")
+			})
+		})
+	})
+}
+
+// RabbitMQSettings are the attributes that are set, and the names of those whose values are not known yet.
+func RabbitMQSettings(object types.Object, getenv func(string) string) (settings config.Settings, unknown map[string]bool) {
+	settings = config.Settings{Given: map[string][]string{}, Label: func(name string) string { return "rabbitmq." + name }, Getenv: getenv}
+	unknown = map[string]bool{}
+	for name, value := range object.Attributes() {
+		switch {
+		case !tfutil.FullyKnown(value):
+			unknown[name] = true
+		case !value.IsNull():
+			settings.Given[name] = settingTexts(value)
+		}
+	}
+	return settings, unknown
+}
+
+// settingTexts are a known value as it would be in the environment; a list has several.
+func settingTexts(value attr.Value) []string {
+	switch v := value.(type) {
+	case types.String:
+		return []string{v.ValueString()}
+	case types.List:
+		list := []string{}
+		for _, element := range v.Elements() {
+			list = append(list, settingTexts(element)...)
+		}
+		return list
+	case types.Map:
+		fields := map[string]string{}
+		for name, element := range v.Elements() {
+			fields[name] = strings.Join(settingTexts(element), "")
+		}
+		text, _ := json.Marshal(fields) //nolint:errchkjson // a map of strings
+		return []string{string(text)}
+	}
+	return []string{value.String()}
+}

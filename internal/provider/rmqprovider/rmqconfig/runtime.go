@@ -1,0 +1,72 @@
+package rmqconfig
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// VHostPart is the vhost in a resource's identity.
+var VHostPart = tfutil.IdentityPart{Name: "vhost", Description: "The virtual host."}
+
+// Runtime adds the provider's configuration to the state that the resources of one run share.
+type Runtime struct {
+	*rmqchange.Runtime
+	// DefaultVHost is the provider's default. It may be unknown during a plan.
+	DefaultVHost types.String
+	// pending has the settings of a broker that is not contacted until a resource uses it.
+	pending *config.Settings
+	pinged  sync.Once
+}
+
+// NewRuntime returns the runtime of a provider that is not configured yet.
+func NewRuntime(defaults *tfutil.Run) *Runtime {
+	return &Runtime{Runtime: rmqchange.NewRuntime(defaults), DefaultVHost: types.StringValue(rmqtopology.DefaultVHost)}
+}
+
+// PlannedVHost is the vhost of a resource that belongs to no topic.
+func (rt *Runtime) PlannedVHost(config types.String, state *types.String, diags *diag.Diagnostics) types.String {
+	rt.RefuseUnconfigured(diags)
+	have := types.StringUnknown()
+	if state != nil {
+		have = *state
+	}
+	return tfutil.Defaulted(config, rt.DefaultVHost, have)
+}
+
+// Base is what the framework hands every resource.
+type Base struct{ Runtime *Runtime }
+
+func (c *Base) Attach(ctx context.Context, data any, diags *diag.Diagnostics) {
+	if tfutil.RuntimeOf(data, &c.Runtime, diags); c.Runtime != nil {
+		c.Runtime.pingPending(ctx, diags)
+	}
+}
+
+// CanImport refuses an import while no broker can be read: every one of them, since it would otherwise go on with a state in
+// which nothing is, and fail for a reason that is none.
+func (c *Base) CanImport(diags *diag.Diagnostics) bool {
+	if c.Runtime == nil {
+		return true // Terraform moves states in with a provider that is not configured, and refreshes after that
+	}
+	_, err := c.Runtime.Client()
+	switch {
+	case errors.Is(err, rmqchange.ErrConfigUnknown): // the refresh says so
+		return true
+	case err != nil:
+		rmqchange.AddBrokerError(diags, "RabbitMQ is not configured", err)
+	case c.Runtime.RabbitMQ.Unreachable != nil:
+		rmqchange.AddBrokerError(diags, "RabbitMQ does not answer", c.Runtime.RabbitMQ.Unreachable)
+	default:
+		return true
+	}
+	return false
+}
