@@ -52,7 +52,7 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
-// check refuses what apply would refuse.
+// check refuses a binding that apply would refuse.
 func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
 	var before []rmqchange.Object
 	if state != nil {

@@ -54,7 +54,7 @@ func (m *sideQueueModel) known() bool {
 	return tfutil.AllKnown([]attr.Value{m.Topic, m.Name, m.QueueType}) && tfutil.FullyKnown(m.Bindings)
 }
 
-// unknown leaves the bindings open unless the configuration states them.
+// unknown marks the bindings as unknown unless the configuration states them.
 func (m *sideQueueModel) unknown() {
 	if m.Bindings.IsNull() {
 		m.Bindings = types.SetUnknown(bindingType)

@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
 )
 
-// importCustomQueue describes a queue that is being imported, and fills in what all roles have.
+// importCustomQueue describes a queue that is being imported, and fills in the attributes that all roles share.
 func importCustomQueue(ctx context.Context, rt *Runtime, part *partModel, role topology.Role, name string) (*adopt.VHost, adopt.Queue, error) {
 	vhost, err := rt.AdoptionSnapshot(ctx, part.VHost.ValueString())
 	if err != nil {
@@ -68,7 +68,8 @@ func (m *topicModel) importCustom(ctx context.Context, rt *Runtime) error {
 	return nil
 }
 
-// importedSideQueue has what an import id says. Under the custom convention the id names the queue instead of a topic.
+// importedSideQueue builds the model from an import id. Under the custom convention the id names the queue instead of a
+// topic.
 func importedSideQueue(part *partModel, subject types.String, name string) sideQueueModel {
 	m := sideQueueModel{Topic: subject, Name: tfutil.OptionalText(name), Bindings: types.SetNull(bindingType)}
 	if part.custom() && name == "" {

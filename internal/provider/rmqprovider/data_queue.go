@@ -16,7 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// queueDataSource is one queue as the broker has it, whoever made it.
+// queueDataSource reads any live queue, including queues that Terraform does not manage.
 type queueDataSource struct{ dataSource }
 
 var _ datasource.DataSourceWithConfigure = (*queueDataSource)(nil)
@@ -111,7 +111,7 @@ func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, 
 	}
 }
 
-// fill sets what the broker says of the queue.
+// fill sets the computed attributes from the live queue.
 func (m *queueDataModel) fill(ctx context.Context, view *rmqadmin.View, live rmqadmin.LiveQueue) error {
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	policies, err := view.Policies(ctx, vhost)

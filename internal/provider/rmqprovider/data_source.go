@@ -15,14 +15,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// dataSource is what the data sources have in common: they read through the view that the run shares.
+// dataSource is the common part of the data sources. They read through the view that the run shares.
 type dataSource struct{ rmqconfig.Base }
 
 func (d *dataSource) Configure(ctx context.Context, req datasource.ConfigureRequest, resp *datasource.ConfigureResponse) {
 	d.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
-// view returns the view of the broker, without which a data source has nothing to say.
+// view returns the view of the broker. It adds an error if the broker is unavailable, because a data source needs it.
 func (d *dataSource) view(diags *diag.Diagnostics) (*rmqadmin.View, bool) {
 	view, err := d.Runtime.View()
 	AddBrokerError(diags, "Could not read from RabbitMQ", err)
@@ -51,7 +51,7 @@ func messagesAttribute() schema.Attribute {
 	}
 }
 
-// messagesOf shows a depth; one that is not known is null.
+// messagesOf converts a depth to the messages attribute. An unknown depth is null.
 func messagesOf(d *rmqadmin.Depth) types.Object {
 	if d == nil || !d.Exists || !d.Known {
 		return types.ObjectNull(messagesType.AttrTypes)
@@ -62,7 +62,7 @@ func messagesOf(d *rmqadmin.Depth) types.Object {
 	})
 }
 
-// overrideType is what a policy makes of one argument.
+// overrideType describes a policy's effect on one argument.
 var overrideType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"key": types.StringType, "argument": types.StringType, "effective": types.StringType, "policy": types.StringType, "operator": types.BoolType,
 }}
@@ -92,6 +92,6 @@ func overridesOf(effects []rmqtopology.Effect) types.List {
 	return types.ListValueMust(overrideType, elements)
 }
 
-// readTimingNote says when the data sources are read, for their documentation.
+// readTimingNote documents when Terraform reads the data sources.
 const readTimingNote = "\n\nTerraform reads the data source during the plan if its arguments are known. If they, or `depends_on`, refer to pending changes, " +
 	"Terraform reads it during the apply. All data sources and resources of a run share their requests to the broker."

@@ -17,7 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// topologyDataSource is a manifest held against the live broker.
+// topologyDataSource compares a manifest with the live broker.
 type topologyDataSource struct{ dataSource }
 
 var _ datasource.DataSourceWithConfigure = (*topologyDataSource)(nil)

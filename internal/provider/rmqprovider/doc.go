@@ -1,6 +1,9 @@
-// Package rmqprovider is RabbitMQ's part of the provider: its configuration, resources, data sources, lists and action.
-// Names and arguments are computed by internal/topology/rmqtopology, and the broker is reached through the management
-// API's package, never from here.
+// Package rmqprovider has RabbitMQ's topic, queue, exchange and binding resources, and its data sources, lists and
+// action. It converts between Terraform's values and the objects that rmqtopology computes. Only the packages in
+// internal/broker talk to the broker.
+//
+// Below it, rmqchange plans and applies changes, rmqconfig reads the provider's configuration, and rmqaccess has
+// vhosts, users, permissions and policies.
 //
 // Start with service.go, then resource_topic.go.
 package rmqprovider

@@ -67,7 +67,7 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
-// check refuses what apply would refuse.
+// check refuses a binding that apply would refuse.
 func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel, args topology.Arguments, resp *resource.ModifyPlanResponse) {
 	diags, want := &resp.Diagnostics, plan.live(args)
 	var before []rmqchange.Object
@@ -130,7 +130,7 @@ func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost
 	diags.AddWarning(fmt.Sprintf("Exchange %q moves to %q", s.From, s.To), text)
 }
 
-// users returns what uses an exchange. It returns nothing during an apply, which checks again.
+// users returns the objects that use an exchange. It returns nothing during an apply, which checks again.
 func (r *exchangeResource) users(ctx context.Context, vhost, name string, diags *diag.Diagnostics) []rmqadmin.ExchangeUser {
 	view, err := r.Runtime.View()
 	if err != nil || r.Runtime.Applying.Load() {
@@ -211,9 +211,9 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rmqadmin.LiveEx
 // builtInTypes need no plugin.
 var builtInTypes = []string{"direct", "fanout", "headers", "topic"}
 
-// checkUse reports what still uses an exchange that the plan destroys. In a full destroy Terraform plans the resources
-// that refer to the exchange first, so any others belong to another configuration. It returns whether Delete may leave
-// the exchange in place.
+// checkUse reports the remaining users of an exchange that the plan destroys. In a full destroy Terraform first plans
+// the resources that refer to the exchange, so other users belong to another configuration. It returns whether Delete
+// may leave the exchange in place.
 func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags *diag.Diagnostics) (leave bool) {
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	users := r.users(ctx, vhost, name, diags)

@@ -73,7 +73,7 @@ func (r *exchangeResource) update(ctx context.Context, plan *exchangeModel, old 
 		return err
 	}
 	if old != want.Name {
-		bindings, _ := rmqchange.ExchangeBindings(ctx, admin, want.VHost, old) // takeOver reports an error
+		bindings, _ := rmqchange.ExchangeBindings(ctx, admin, want.VHost, old) // TakeOver reports an error
 		step := journal.Step{Kind: journal.Rename, From: old, To: want.Name}
 		if err := rmqchange.CheckExchangeRename(ctx, admin, want.VHost, step, bindings); err != nil {
 			return err

@@ -165,7 +165,8 @@ func (m *failureQueueModel) queuePlan(before, after *failureQueueModel) rmqchang
 	return p
 }
 
-// warn adds the queue's standing warning unless it is acknowledged. Among its settings are those of a merged policy.
+// warn warns if the queue can drop messages, unless that is acknowledged. settings includes the keys of a merged
+// policy.
 func (r *failureQueueResource) warn(ctx context.Context, m *failureQueueModel, settings topology.Arguments, diags *diag.Diagnostics) {
 	dropping := rmqtopology.Dropping(topology.Convention(m.Convention.ValueString()), settings)
 	if len(dropping) == 0 || slices.Contains(tfutil.StringsOf(ctx, m.AcknowledgeWarnings), warningBounded) {

@@ -184,8 +184,8 @@ func (r *topicResource) isBound(ctx context.Context, admin *rmqadmin.Client, vho
 	return false, err
 }
 
-// bindFailureQueues creates the missing failure routes before an update, and adds the topic's old and new ones to the
-// change. It returns the new ones.
+// bindFailureQueues creates the missing failure routes before an update, and adds the topic's old and new routes to the
+// change. It returns the new routes.
 func (r *topicResource) bindFailureQueues(ctx context.Context, manifest string, c *rmqchange.Change, resp *resource.UpdateResponse) ([]rmqtopology.Binding, error) {
 	missing, err := r.missingFailureRoutes(ctx, manifest)
 	if err != nil {

@@ -26,8 +26,8 @@ func guardImport(ctx context.Context, vhost, queue string, adopt types.Bool, req
 const importAdvice = "Change the configuration to match: set the queue's convention in the resource and the import id (such as ?convention=shove), " +
 	"extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true, or import it in a separate run first."
 
-// warnOfKeptBindings says that Update leaves the bindings which a run imports and its configuration lacks. Nobody knows whose
-// they are: a binding resource may have them, and a publisher rely on them.
+// warnOfKeptBindings warns that Update keeps imported bindings that the configuration lacks. Their owner is unknown: a
+// binding resource may manage them, and a publisher may rely on them.
 func (m *topicModel) warnOfKeptBindings(ctx context.Context, state *topicModel, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
 	if !tfutil.WasImported(ctx, req.Private) || m.Bindings.IsUnknown() {
 		return

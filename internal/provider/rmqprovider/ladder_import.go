@@ -17,8 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// importDelays fills in the tiers of a ladder whose import id says them: where the convention numbers its hold queues, one
-// that is missing leaves a gap whose delay only people know. What is missing then shows as drift, and is made in place.
+// importDelays fills in a ladder's tiers from its import id. If the convention numbers its hold queues, only the user
+// knows the delay of a missing queue. That queue then shows as drift, and an update creates it.
 func (r *holdLadderResource) importDelays(ctx context.Context, m *holdLadderModel, text string) error {
 	if text == "" || m.custom() {
 		return nil
@@ -34,7 +34,8 @@ func (r *holdLadderResource) importDelays(ctx context.Context, m *holdLadderMode
 	return err
 }
 
-// warnOfGap says which hold queues of a topic an import leaves out, because it does not know what is missing before them.
+// warnOfGap warns of hold queues that an import leaves out, because an earlier tier is missing and its delay is
+// unknown.
 func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopology.HoldRef, diags *diag.Diagnostics) {
 	id := m.identityOf(m.Topic)
 	left := id.Unrecognised(queues, refs)
@@ -59,7 +60,7 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.params()}.WithParam("delays", strings.Join(slices.Concat(delayTexts(known), []string{missingDelay}, delayTexts(behind)), ","))))
 }
 
-// missingDelay stands for a delay that only people know.
+// missingDelay is a placeholder for a delay that the user must supply.
 const missingDelay = "MISSING"
 
 func delayTexts(delays []time.Duration) []string {

@@ -45,7 +45,7 @@ func ladderArguments(m *holdLadderModel) map[string]map[string]string {
 	return argumentsByQueue(context.Background(), m.Arguments)
 }
 
-// ownedQueues are the hold queues that the state knows: those it last saw and those it computes.
+// ownedQueues returns the hold queues in the state, both the last refreshed and the computed.
 func ownedQueues(m *holdLadderModel) []string {
 	names := map[string]bool{}
 	for name := range m.Arguments.Elements() {

@@ -18,7 +18,7 @@ const leaveKey = "leave_if_used"
 // awaitKey marks a ladder that moves to another vhost. A topic that does not refer to it may be deleted after it.
 const awaitKey = "await_users"
 
-// allowLeaving gives or withdraws the permission.
+// allowLeaving sets whether Delete may leave an object that is still used.
 func allowLeaving(ctx context.Context, private tfutil.PrivateState, allowed bool, diags *diag.Diagnostics) {
 	setFlag(ctx, private, leaveKey, allowed, diags)
 }

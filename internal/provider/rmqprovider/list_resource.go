@@ -20,18 +20,18 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// listResource finds the resources of one type that a vhost has, for terraform query: by the names and arguments that a
-// convention gives them, whoever made them.
+// listResource lists a vhost's resources of one type for terraform query. It recognises them by a convention's names
+// and arguments, even if Terraform did not create them.
 type listResource struct {
 	rmqconfig.Base
 	// managed is the resource that is listed.
 	managed tfutil.ManagedResource
 	form    tfutil.IdentityForm
-	// description is the documentation's.
+	// description is the text for the documentation.
 	description string
-	// found are the import ids of what is there.
+	// found returns the import ids of the live objects.
 	found func(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error)
-	// role is that of its queues, which a convention recognises; "" if it has none.
+	// role is the role of the resource's queues, or "" if it has no queues.
 	role topology.Role
 }
 
@@ -95,7 +95,8 @@ func unlessDerived(name, derived string) string {
 	return name
 }
 
-// recognised finds those parts of topics that is says are there.
+// recognised returns a function that lists import ids. The argument selects a part of each topic, and reports whether
+// it exists.
 func recognised(is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func(context.Context, *rmqadmin.View, rmqtopology.Identity) ([]tfutil.ImportID, error) {
 	return func(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
 		queues, err := rmqchange.LiveQueues(ctx, admin, like.VHost)
@@ -182,7 +183,7 @@ func (l *listResource) List(ctx context.Context, req list.ListRequest, stream *l
 	}
 }
 
-// ids are the import ids of what is there, in order.
+// ids returns the import ids of the live objects, in order.
 func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) []tfutil.ImportID {
 	var m listModel
 	if l.role != "" {
@@ -217,7 +218,7 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 	return ids
 }
 
-// result is one resource: what identifies it and, where that is asked for, what an import of it would have in state.
+// result returns a resource's identity and, if requested, the state that an import would give it.
 func (l *listResource) result(ctx context.Context, req list.ListRequest, id tfutil.ImportID) list.ListResult {
 	result := req.NewListResult(ctx)
 	result.DisplayName = fmt.Sprintf("%s in vhost %s", id.Segments[1], id.Segments[0])

@@ -17,7 +17,7 @@ import (
 
 // The resources of the community provider for RabbitMQ (cyrilgdn/rabbitmq) that a moved block may name as the source.
 const (
-	communityProvider = "/rabbitmq" // what its address ends in, in whatever registry and namespace
+	communityProvider = "/rabbitmq" // the suffix of its address, in any registry and namespace
 	communityQueue    = "rabbitmq_queue"
 	communityExchange = "rabbitmq_exchange"
 	communityBinding  = "rabbitmq_binding"
@@ -31,7 +31,7 @@ var (
 	_ resource.ResourceWithMoveState = (*bindingResource)(nil)
 )
 
-// communityState is the state of one of its resources, as far as it says which object that is.
+// communityState has the attributes that identify an object in the community provider's state.
 type communityState struct {
 	Name            string            `json:"name"`
 	VHost           string            `json:"vhost"`
@@ -44,7 +44,7 @@ type communityState struct {
 	ArgumentsJSON   string            `json:"arguments_json"`
 }
 
-// communityArgs are arguments, whose types only the JSON keeps.
+// communityArgs has arguments in both of the community provider's forms. Only the JSON form keeps their types.
 type communityArgs struct {
 	Arguments     map[string]string `json:"arguments"`
 	ArgumentsJSON string            `json:"arguments_json"`
@@ -63,8 +63,8 @@ func (a communityArgs) arguments() (topology.Arguments, error) {
 	return args, nil
 }
 
-// mover moves the state of one of the community provider's resources. What is moved is no more than which object it is:
-// the state is that of an import, and the refresh that follows reads everything else from the broker.
+// mover moves a resource of the community provider. Like an import, it keeps only the object's identity. The refresh
+// that follows reads the rest from the broker.
 func mover(from string, target resource.ResourceWithImportState, form tfutil.IdentityForm, id func(communityState) (tfutil.ImportID, error)) []resource.StateMover {
 	return []resource.StateMover{{StateMover: func(ctx context.Context, req resource.MoveStateRequest, resp *resource.MoveStateResponse) {
 		if req.SourceTypeName != from || !strings.HasSuffix(req.SourceProviderAddress, communityProvider) {

@@ -37,8 +37,8 @@ var bindingType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"exchange": types.StringType, "routing_key": types.StringType,
 }}
 
-// partAttributes adds the attributes of [partModel] to a resource's own.
-// object says what the resource makes, for the documentation.
+// partAttributes adds the attributes of [partModel] to a resource's own. object names the resource's queues in the
+// documentation.
 func partAttributes(object, importForm string, own map[string]schema.Attribute) map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{
 		"id": schema.StringAttribute{
@@ -100,13 +100,14 @@ func argumentsAttribute(of string) schema.Attribute {
 	}
 }
 
-// resolve fills in what the configuration leaves to the provider's defaults. known is false while any of it is not known.
+// resolve fills in the provider's defaults for the vhost, convention and consumer group. known is false if any is
+// unknown.
 func (m *partModel) resolve(rt *Runtime, state *partModel) (known bool) {
 	m.VHost, m.Convention, m.ConsumerGroup = resolveIdentity(rt, m, state)
 	return tfutil.AllKnown([]attr.Value{m.VHost, m.Convention, m.ConsumerGroup})
 }
 
-// settle is resolve once everything can be known: what the plan knew is kept.
+// settle is resolve for an apply. It keeps the values that were known in the plan.
 func (m *partModel) settle(rt *Runtime) (known bool) {
 	for _, attribute := range []*types.String{&m.VHost, &m.Convention, &m.ConsumerGroup} {
 		if attribute.IsUnknown() {
@@ -124,12 +125,12 @@ func (m *partModel) identityOf(topic types.String) rmqtopology.Identity {
 	}
 }
 
-// params are the import id's parameters that tell the identity from the default.
+// params returns the import id's parameters that differ from the defaults.
 func (m *partModel) params() map[string]string {
 	return tfutil.NamesParams(m.Convention, m.ConsumerGroup)
 }
 
-// extra reads extra_arguments. known is false while they, or what is to be ignored of them, are not known.
+// extra reads extra_arguments. known is false if extra_arguments or ignore_arguments is unknown.
 func (m *partModel) extra(diags *diag.Diagnostics) (args topology.Arguments, known bool) {
 	args, known, err := tfutil.DynamicArguments(m.ExtraArguments)
 	if err != nil {
@@ -138,8 +139,8 @@ func (m *partModel) extra(diags *diag.Diagnostics) (args topology.Arguments, kno
 	return args, known && tfutil.FullyKnown(m.IgnoreArguments)
 }
 
-// recogniseExtra fills in extra_arguments of queues that are being imported: what they have beyond the contract, by
-// argument or by their own policy, but for what that copied from another one.
+// recogniseExtra fills in extra_arguments during an import. It takes the arguments and own policy settings that the
+// convention does not compute, except settings that were copied from another policy.
 func (m *partModel) recogniseExtra(queues []rmqtopology.Queue, shown map[string]map[string]string, copied topology.Arguments) {
 	extra := rmqchange.ExtraArguments(queues, shown)
 	maps.DeleteFunc(extra, func(key string, value any) bool {
@@ -190,10 +191,10 @@ func bindingSet(bindings []rmqtopology.Binding) types.Set {
 	return types.SetValueMust(bindingType, elements)
 }
 
-// queueArgumentsType is that of the arguments of one queue among several.
+// queueArgumentsType is the type of one queue's arguments in a map by queue name.
 var queueArgumentsType = types.MapType{ElemType: types.StringType}
 
-// argumentsMap shows the arguments of queues by name.
+// argumentsMap converts arguments, by queue name, to an attribute value.
 func argumentsMap(arguments map[string]map[string]string) types.Map {
 	elements := make(map[string]attr.Value, len(arguments))
 	for name, args := range arguments {
@@ -202,7 +203,7 @@ func argumentsMap(arguments map[string]map[string]string) types.Map {
 	return types.MapValueMust(queueArgumentsType, elements)
 }
 
-// argumentsByQueue reads what [argumentsMap] wrote; it is empty where there is nothing to read.
+// argumentsByQueue is the inverse of [argumentsMap]. A null or unknown value gives an empty map.
 func argumentsByQueue(ctx context.Context, arguments types.Map) map[string]map[string]string {
 	out := map[string]map[string]string{}
 	for name, element := range arguments.Elements() {
@@ -228,8 +229,8 @@ func (m *partModel) fillPlanned(ctx context.Context, p *rmqchange.Planned, ackno
 	p.ResourceType, p.ImportID = resourceType, m.ID.ValueString()
 }
 
-// resolveIdentity is what a part of a topic is identified by besides the topic, as far as it is known: what m says first, then
-// the provider's defaults. While a default is not known, what the state has is kept, or every queue would be replaced.
+// resolveIdentity returns the vhost, convention and consumer group from m, or else from the provider's defaults. If a
+// default is unknown, it keeps the state's value. Otherwise every queue would be replaced.
 func resolveIdentity(rt *Runtime, m, state *partModel) (vhost, convention, group types.String) {
 	if state == nil {
 		state = &partModel{VHost: types.StringUnknown(), Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown()}

@@ -29,7 +29,7 @@ func planIdentity(ctx context.Context, rt *Runtime, m, state *partModel, resp *r
 	return known
 }
 
-// checkCapabilities returns what the broker lacks for a topic, and the attribute that needs it.
+// checkCapabilities returns an error if the broker lacks a feature for a topic, and the attribute that needs the feature.
 func checkCapabilities(broker rmqadmin.Broker, spec rmqtopology.Spec) (at path.Path, err error) {
 	if err := spec.CheckVersion(broker.Version); err != nil {
 		return path.Root("retry").AtName("strategy"), err

@@ -22,8 +22,7 @@ import (
 
 const bindingTypeName = tfutil.TypeName + "_rabbitmq_binding"
 
-// bindingResource is one binding with typed arguments, or one whose
-// destination is no topic.
+// bindingResource manages a binding that has typed arguments, or whose destination is not a topic.
 type bindingResource struct{ rmqconfig.Base }
 
 var (

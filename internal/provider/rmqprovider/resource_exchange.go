@@ -22,8 +22,8 @@ import (
 
 const exchangeTypeName = tfutil.TypeName + "_rabbitmq_exchange"
 
-// exchangeResource is an exchange that messages are published to; those of the
-// retry topology belong to the resources that need them.
+// exchangeResource manages an exchange that messages are published to. The exchanges of the retry topology belong to
+// the resources that need them.
 type exchangeResource struct{ rmqconfig.Base }
 
 var (
@@ -213,7 +213,7 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 	return nil
 }
 
-// describeExchange writes everything in which two exchanges of one name can differ.
+// describeExchange lists every property in which two exchanges of the same name can differ.
 func describeExchange(e rmqadmin.LiveExchange) string {
 	traits := []string{e.Type, map[bool]string{true: "durable", false: "transient"}[e.Durable]}
 	if e.AutoDelete {
@@ -259,7 +259,7 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 	state.Type, state.Durable = types.StringValue(live.Type), types.BoolValue(live.Durable)
 	state.AutoDelete, state.Internal = types.BoolValue(live.AutoDelete), types.BoolValue(live.Internal)
 	if state.Arguments.IsNull() && len(live.Arguments) > 0 {
-		// It is being imported: whatever it has must have been asked for.
+		// An import assumes that every live argument was configured.
 		state.ExtraArguments = types.DynamicValue(tfutil.AttrValue(map[string]any(live.Arguments)))
 	}
 	state.Arguments = tfutil.StringMap(live.Arguments.Canonical())

@@ -52,7 +52,7 @@ type failureQueueModel struct {
 	Policy              types.Map    `tfsdk:"policy"`
 }
 
-// noun is what the queue is called in text.
+// noun returns the queue's role, as diagnostics and documentation name it.
 func (r *failureQueueResource) noun() string {
 	if r.role == topology.RoleParked {
 		return "parked queue"
@@ -101,7 +101,7 @@ func (r *failureQueueResource) Configure(ctx context.Context, req resource.Confi
 	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
-// objects computes what the resource owns.
+// objects computes the resource's queues, exchanges and bindings.
 func (r *failureQueueResource) objects(m *failureQueueModel, extra topology.Arguments) (rmqtopology.Objects, error) {
 	if m.custom() {
 		return m.customQueue(&m.partModel, r.role, extra).Build()
@@ -242,7 +242,7 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// recognise fills in what the broker tells about a queue that is being imported.
+// recognise fills in an imported queue's attributes from the broker.
 func (r *failureQueueResource) recognise(ctx context.Context, admin rmqchange.BrokerReader, state *failureQueueModel, live rmqadmin.LiveQueue) error {
 	if state.custom() {
 		_, err := state.importCustom(ctx, r.Runtime, &state.partModel, r.role)
@@ -252,7 +252,7 @@ func (r *failureQueueResource) recognise(ctx context.Context, admin rmqchange.Br
 	if err != nil {
 		return err
 	}
-	// Where the convention leaves the type open, that of the queue is what was asked for.
+	// If the convention allows several types, assume that the live type was configured.
 	if rmqtopology.NeedsWorkQueueType(topology.Convention(state.Convention.ValueString()), live.Type) {
 		state.WorkQueueType = types.StringValue(string(live.Type))
 	}

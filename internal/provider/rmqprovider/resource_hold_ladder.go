@@ -111,7 +111,7 @@ func (r *holdLadderResource) Configure(ctx context.Context, req resource.Configu
 	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
-// objects computes what the resource owns.
+// objects computes the resource's queues, exchanges and bindings.
 func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, extra topology.Arguments) (rmqtopology.Objects, error) {
 	delays, _, err := tfutil.Durations(ctx, m.Delays)
 	if err != nil {

@@ -17,11 +17,12 @@ import (
 
 // The warnings that a topic's acknowledge_warnings accepts.
 const (
-	// warningClassicInPlace: retries that start anew with every lost connection are accepted.
+	// warningClassicInPlace accepts that a lost connection resets the retry count.
 	warningClassicInPlace = "in_place_on_classic"
-	// warningUnusedHoldQueues: the hold queues are for delays that handlers ask for.
+	// warningUnusedHoldQueues confirms that the hold queues serve delays that handlers request.
 	warningUnusedHoldQueues = "unused_hold_queues"
-	// warningUnusedParkedQueue: the parked queue is for applications that publish what they park; consumers in place do not.
+	// warningUnusedParkedQueue confirms that applications publish to the parked queue. Consumers that retry in place do
+	// not.
 	warningUnusedParkedQueue = "unused_parked_queue"
 )
 
@@ -45,7 +46,7 @@ func (r *topicResource) Configure(ctx context.Context, req resource.ConfigureReq
 	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
-// ValidateConfig checks what does not depend on the provider's defaults.
+// ValidateConfig runs the checks that do not depend on the provider's defaults.
 func (r *topicResource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	var config topicModel
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &config)...); !resp.Diagnostics.HasError() {
@@ -62,7 +63,7 @@ func topicQueues(ctx context.Context, m *topicModel) []string {
 	return queues
 }
 
-// fill sets the computed attributes that follow from the configuration alone, and returns what the topic owns.
+// fill sets the computed attributes that follow from the configuration alone, and returns the topic's objects.
 func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopology.Spec, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
 	objects, err := spec.BuildWorkQueue()
 	if err != nil {
@@ -228,7 +229,8 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	if state.Manifest.IsNull() {
-		// An imported topic may lack what only its configuration says, such as its delays: then the plan computes the rest.
+		// An imported topic may lack settings that only its configuration has, such as its delays. The plan then computes the
+		// rest.
 		if spec, _ := state.spec(ctx, &resp.Diagnostics); spec.Validate() == nil {
 			r.fill(ctx, &state, spec, &resp.Diagnostics)
 		}

@@ -21,7 +21,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// settingsViaAttributes are those of every resource with queues.
+// settingsViaAttributes returns settings_via and merge_policy, which every queue resource has.
 func settingsViaAttributes(object string) map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"settings_via": schema.StringAttribute{
@@ -75,18 +75,18 @@ func (m *partModel) planVia(config, state *partModel, fallback types.String) {
 	}
 }
 
-// settleVia is planVia once everything can be known.
+// settleVia is planVia for an apply.
 func (m *partModel) settleVia(fallback types.String) {
 	if m.SettingsVia.IsUnknown() {
 		m.SettingsVia = fallback
 	}
 }
 
-// defaultVia is the default of what has no strategy.
+// defaultVia is the default of settings_via for a resource without a retry strategy.
 func defaultVia() types.String { return types.StringValue(string(rmqtopology.ViaArguments)) }
 
-// withPolicies puts the settings of queues where settings_via says, and has their policies copy what merge_policy says.
-// The policies that others made are read for that alone, once in a run.
+// withPolicies applies settings_via and merge_policy to the queues. It reads other policies only for a merge, and once
+// in a run.
 func withPolicies(ctx context.Context, rt *Runtime, m *partModel, acknowledged []string, objects rmqtopology.Objects, diags *diag.Diagnostics) (rmqtopology.Objects, error) {
 	if !m.viaPolicy() {
 		return objects, nil
@@ -124,8 +124,9 @@ func withPolicies(ctx context.Context, rt *Runtime, m *partModel, acknowledged [
 	return objects, nil
 }
 
-// mergesLater reports whether the plan is to leave the own policies open: they copy others, which somebody may change until
-// they are written, and Terraform takes nothing else than what was planned. What is the same as in the state is not written.
+// mergesLater reports whether the plan must leave the queues' own policies unknown. They copy other policies, which may
+// change before the apply, and Terraform rejects a result that differs from the plan. An unchanged resource is not
+// written, so its policies stay known.
 func (m *partModel) mergesLater(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) bool {
 	if !m.viaPolicy() || !m.MergePolicy.ValueBool() {
 		return false
@@ -133,11 +134,11 @@ func (m *partModel) mergesLater(ctx context.Context, req resource.ModifyPlanRequ
 	if req.State.Raw.IsNull() {
 		return true
 	}
-	var planned, state types.Object // whose sets have no order, unlike those of the raw values
+	var planned, state types.Object // unlike raw values, these compare sets without order
 	resp.Diagnostics.Append(resp.Plan.Get(ctx, &planned)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	for name, value := range planned.Attributes() {
-		// A number that was in a state file is not the same to the last bit: its text is.
+		// A number from a state file can differ in its last bits, so compare its text too.
 		if have := state.Attributes()[name]; !value.Equal(have) && value.String() != have.String() {
 			return true
 		}
@@ -145,7 +146,8 @@ func (m *partModel) mergesLater(ctx context.Context, req resource.ModifyPlanRequ
 	return false
 }
 
-// planPolicies plans the own policies of queues. have is what the state has of them, nil where there is nothing to compare with.
+// planPolicies plans the queues' own policies. have has the policies in the state, or is nil if there is nothing to
+// compare with.
 func planPolicies(ctx context.Context, rt *Runtime, m *partModel, queues []rmqtopology.Queue, have map[string]map[string]string, diags *diag.Diagnostics) map[string]map[string]string {
 	planned := plannedPolicies(queues)
 	var texts []string
@@ -212,7 +214,7 @@ func refuseDropped(ctx context.Context, rt *Runtime, m *partModel, q rmqtopology
 	}
 }
 
-// policyOf is how the policy of a resource's only queue shows.
+// policyOf returns the policy attribute of a resource with one queue.
 func (m *partModel) policyOf(shown map[string]map[string]string, queue string) types.Map {
 	policy, ok := shown[queue]
 	if !ok && !m.viaPolicy() {
@@ -221,7 +223,7 @@ func (m *partModel) policyOf(shown map[string]map[string]string, queue string) t
 	return tfutil.StringMap(policy)
 }
 
-// policiesOf is how the policies of several queues show.
+// policiesOf returns the policies attribute of a resource with several queues.
 func (m *partModel) policiesOf(shown map[string]map[string]string) types.Map {
 	if len(shown) == 0 && !m.viaPolicy() {
 		return types.MapNull(queueArgumentsType)
@@ -229,8 +231,8 @@ func (m *partModel) policiesOf(shown map[string]map[string]string) types.Map {
 	return argumentsMap(shown)
 }
 
-// readPolicies reads how the own policies of queues show, and fills in settings_via where the state is older. Where no
-// policy is wanted they are looked for and need not be found.
+// readPolicies reads the queues' own policies, and fills in settings_via if an old state lacks it. If the settings are
+// in arguments, it still reads the policies but ignores an error.
 func (m *partModel) readPolicies(ctx context.Context, admin rmqchange.BrokerReader, queues []string) (map[string]map[string]string, error) {
 	if m.SettingsVia.IsNull() {
 		m.SettingsVia = defaultVia()
@@ -242,7 +244,7 @@ func (m *partModel) readPolicies(ctx context.Context, admin rmqchange.BrokerRead
 	return ownPolicies(policies, queues), nil
 }
 
-// plannedPolicies are the own policies that queues are to have, as they show.
+// plannedPolicies returns the queues' wanted policies, as the state stores them.
 func plannedPolicies(queues []rmqtopology.Queue) map[string]map[string]string {
 	shown := map[string]map[string]string{}
 	for _, q := range queues {
@@ -253,7 +255,7 @@ func plannedPolicies(queues []rmqtopology.Queue) map[string]map[string]string {
 	return shown
 }
 
-// ownPolicies are those of queues, as they show.
+// ownPolicies returns the queues' own live policies, as the state stores them.
 func ownPolicies(policies []rmqtopology.Policy, queues []string) map[string]map[string]string {
 	shown := map[string]map[string]string{}
 	for _, name := range queues {
@@ -264,7 +266,7 @@ func ownPolicies(policies []rmqtopology.Policy, queues []string) map[string]map[
 	return shown
 }
 
-// warnOfLeftPolicies says which policies are left of queues that are gone.
+// warnOfLeftPolicies warns of policies whose queues no longer exist.
 func warnOfLeftPolicies(diags *diag.Diagnostics, vhost string, policies map[string]map[string]string) {
 	for _, queue := range slices.Sorted(maps.Keys(policies)) {
 		name := rmqtopology.OwnPolicyName(queue)
@@ -274,8 +276,8 @@ func warnOfLeftPolicies(diags *diag.Diagnostics, vhost string, policies map[stri
 	}
 }
 
-// recogniseVia finds out how a resource that is being imported has its settings, and adds what policies set to the
-// arguments of its queues, as if they were arguments. copied is what those policies may have from another one.
+// recogniseVia infers settings_via during an import. It returns the queues' arguments, combined with the settings of
+// their own policies. copied has the settings that may have been merged from another policy.
 func (m *partModel) recogniseVia(ctx context.Context, admin rmqchange.BrokerReader, shown map[string]map[string]string) (settings map[string]map[string]string, copied topology.Arguments, err error) {
 	policies, err := admin.Policies(ctx, m.VHost.ValueString())
 	if err != nil {
@@ -300,7 +302,8 @@ func (m *partModel) recogniseVia(ctx context.Context, admin rmqchange.BrokerRead
 	return settings, copied, nil
 }
 
-// policyUnknown is a policy that depends on what is not known yet; known to be none where settings are in arguments.
+// policyUnknown returns the value of a policy attribute that depends on unknown values. It is null if the settings are
+// in arguments.
 func (m *partModel) policyUnknown(of attr.Type) types.Map {
 	if !m.SettingsVia.IsUnknown() && !m.viaPolicy() {
 		return types.MapNull(of)

@@ -30,7 +30,7 @@ func planTargetDestroy(ctx context.Context, rt *Runtime, part *partModel, queue 
 // usersWait is how long a ladder waits for the topics that move with it. Proving a queue empty can take a minute.
 const usersWait = 90 * time.Second
 
-// deleteTarget deletes such a queue. The plan may have told it to wait, or allowed it to stay, while it is used.
+// deleteTarget deletes a queue that other queues may dead-letter to. The plan may have told it to wait, or allowed it to stay, while it is used.
 func deleteTarget(ctx context.Context, rt *Runtime, noun string, remove func(context.Context, *diag.Diagnostics) error, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	err := remove(ctx, &resp.Diagnostics)
 	var used *rmqadmin.PointedAtError

@@ -35,7 +35,8 @@ func (r *topicResource) recogniseShards(ctx context.Context, admin rmqchange.Bro
 	return nil
 }
 
-// recognise fills in what the broker tells about a topic that is being imported. shown are its work queue or its shards.
+// recognise fills in an imported topic's attributes from the broker. shown has the arguments of its work queue or
+// shards.
 func (r *topicResource) recognise(ctx context.Context, admin rmqchange.BrokerReader, state *topicModel, shown map[string]map[string]string) error {
 	if state.custom() {
 		return state.importCustom(ctx, r.Runtime)
@@ -80,7 +81,7 @@ func (r *topicResource) recognise(ctx context.Context, admin rmqchange.BrokerRea
 	if err != nil {
 		return err
 	}
-	// The resource's bindings have no arguments; one that has some belongs to a binding resource.
+	// The resource's bindings have no arguments. A binding with arguments belongs to a binding resource.
 	own := slices.DeleteFunc(rmqchange.Without(bindings, home), func(b rmqtopology.Binding) bool { return len(b.Arguments) > 0 })
 	if len(own) > 0 {
 		state.Bindings = bindingSet(own)
@@ -89,7 +90,7 @@ func (r *topicResource) recognise(ctx context.Context, admin rmqchange.BrokerRea
 	if err != nil {
 		return err
 	}
-	// Arguments that the convention does not have by itself, or has otherwise, were asked for, by the attribute that stands for them.
+	// If an argument differs from the convention's default, assume that its attribute was configured.
 	computed := objects.Queues[0].Arguments
 	if limit, ok := live.Arguments[rmqtopology.ArgDeliveryLimit].(int64); ok && computed[rmqtopology.ArgDeliveryLimit] != limit && live.Type == rmqtopology.Quorum && limit > 0 {
 		state.DeliveryLimit = types.Int64Value(limit)
@@ -106,8 +107,8 @@ func (r *topicResource) recognise(ctx context.Context, admin rmqchange.BrokerRea
 	return nil
 }
 
-// recogniseArguments fills in what only arguments tell, where the topic can have it: that it keeps an order, and that
-// the broker delays its retries.
+// recogniseArguments infers sequenced and the broker_delayed strategy, which only the arguments reveal. It skips a
+// setting that the topic cannot have.
 func (r *topicResource) recogniseArguments(ctx context.Context, state *topicModel, live topology.Arguments) {
 	try := func(change func(*topicModel)) {
 		tried := *state

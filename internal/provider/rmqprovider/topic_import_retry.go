@@ -11,12 +11,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// recogniseRetry gives a topic that is being imported a retry policy where the default one is none that it can have. The
-// broker does not know how often consumers retry: what is chosen is the first policy that fits what is there, so that the
-// configuration which the command line writes down is valid, and says what to look at.
+// recogniseRetry gives an imported topic a retry policy if the default is invalid for it. The broker does not know how
+// often consumers retry. So the first policy that fits the live queues is chosen: the generated configuration is then
+// valid, and shows the settings to review.
 func (m *topicModel) recogniseRetry(ctx context.Context) {
 	if m.DeadLetterQueue.IsNull() {
-		m.AllowMessageLoss = types.BoolValue(true) // so it is, whatever anybody allows
+		m.AllowMessageLoss = types.BoolValue(true) // the live topic already loses its failed messages
 	}
 	if !m.Retry.IsNull() {
 		return
@@ -33,7 +33,7 @@ func (m *topicModel) recogniseRetry(ctx context.Context) {
 	}{
 		{"", topology.DefaultMaxRetries},
 		{topology.Republish, topology.DefaultMaxRetries},
-		// One hold queue for each attempt, as some conventions have it.
+		// Some conventions have one hold queue for each attempt.
 		{"", tiers},
 		{topology.Republish, tiers},
 		{"", 0},
@@ -50,7 +50,7 @@ func (m *topicModel) recogniseRetry(ctx context.Context) {
 	}
 }
 
-// retryObject is the retry policy of a topic whose messages are retried so often; "" leaves the strategy to the default.
+// retryObject returns a retry attribute with a strategy and a retry limit. The strategy "" means the default.
 func retryObject(strategy topology.Strategy, maxRetries int) types.Object {
 	return types.ObjectValueMust(retryAttrTypes, map[string]attr.Value{
 		"strategy": tfutil.OptionalText(string(strategy)), "max_retries": types.Int64Value(int64(maxRetries)),
@@ -59,7 +59,8 @@ func retryObject(strategy topology.Strategy, maxRetries int) types.Object {
 	})
 }
 
-// delaysOf are the delays of the topic's hold queues as retry.delays has them; null without any, or while one is not known.
+// delaysOf returns the hold queues' delays in the form of retry.delays. It is null if there are none, or if a delay is
+// unknown.
 func (m *topicModel) delaysOf() types.List {
 	var delays []attr.Value
 	for _, ref := range m.holdRefs(context.Background()) {

@@ -68,12 +68,12 @@ type bindingModel struct {
 	RoutingKey types.String `tfsdk:"routing_key"`
 }
 
-// takeConfigured resets what is both configured and computed, the identity aside, to what the configuration says.
+// takeConfigured resets the optional computed attributes, except the identity, to their configured values.
 func (m *topicModel) takeConfigured(config *topicModel) {
 	m.QueueType, m.Park, m.Retry = config.QueueType, config.Park, config.Retry
 }
 
-// unknown sets every computed attribute that the configuration leaves out to unknown, but for those of the queues.
+// unknown marks the computed attributes that are not configured as unknown, except the queues' arguments and policies.
 func (m *topicModel) unknown(ctx context.Context) {
 	m.ID, m.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
 	if m.QueueType.IsNull() {
@@ -87,7 +87,7 @@ func (m *topicModel) unknown(ctx context.Context) {
 	m.Manifest = types.StringUnknown()
 }
 
-// retryNotComputed are the parts of retry that are what the configuration says, which may be nothing.
+// retryNotComputed lists the attributes of retry that stay null if they are not configured.
 var retryNotComputed = []string{"delay_min", "delay_max", "last_delay_repeats", "give_up_after"}
 
 // retryUnknown keeps the configured parts of retry and sets those that are computed to unknown.
@@ -105,7 +105,7 @@ func (m *topicModel) retryUnknown(ctx context.Context) types.Object {
 	return types.ObjectValueMust(retryAttrTypes, fields)
 }
 
-// retryWith is retry as configured, with what it leaves out as the manifest has it.
+// retryWith returns the configured retry attribute, with its unset values taken from the manifest.
 func (m *topicModel) retryWith(ctx context.Context, computed topology.ManifestRetry, diags *diag.Diagnostics) types.Object {
 	var r retryModel
 	if m.Retry.IsNull() || m.Retry.IsUnknown() {
@@ -134,7 +134,7 @@ func (m *topicModel) retryWith(ctx context.Context, computed topology.ManifestRe
 	return object
 }
 
-// brokerDelayed is the retry policy of a queue that delays what is given back by so many milliseconds.
+// brokerDelayed returns the retry attribute of a queue that delays requeued messages. The delays are in milliseconds.
 func brokerDelayed(shortest, longest int64) types.Object {
 	text := func(ms int64) types.String {
 		return types.StringValue(topology.FormatDuration(time.Duration(ms) * time.Millisecond))
@@ -146,7 +146,7 @@ func brokerDelayed(shortest, longest int64) types.Object {
 	})
 }
 
-// buildable reports whether the convention can have what the topic is.
+// buildable reports whether the convention supports the topic's settings.
 func (m *topicModel) buildable(ctx context.Context) bool {
 	_, err := m.routes(ctx)
 	return err == nil
@@ -160,7 +160,7 @@ func (m *topicModel) bindings() []rmqtopology.Binding {
 	return bindingsOf(m.Bindings, m.Name.ValueString(), rmqtopology.BindingToQueue)
 }
 
-// workQueues are the queues that the topic's messages come to: its shards, or the one of its own name.
+// workQueues returns the topic's shards, or else the queue that has the topic's name.
 func (m *topicModel) workQueues() []string {
 	if m.SequenceShards.ValueInt64() == 0 {
 		return []string{m.Name.ValueString()}
@@ -206,7 +206,7 @@ func (m *topicModel) shownPolicies(ctx context.Context) map[string]map[string]st
 	return map[string]map[string]string{m.Name.ValueString(): tfutil.MapOf(ctx, m.Policy)}
 }
 
-// defaultVia is settings_via where nothing says it: it follows from the strategy.
+// defaultVia returns the default of settings_via, which depends on the strategy.
 func (m *topicModel) defaultVia(ctx context.Context) types.String {
 	if m.Retry.IsUnknown() {
 		return types.StringUnknown()
@@ -221,8 +221,7 @@ func (m *topicModel) defaultVia(ctx context.Context) types.String {
 	return types.StringValue(string(rmqtopology.DefaultSettingsVia(topology.Strategy(r.Strategy.ValueString()))))
 }
 
-// spec reads the model as what is asked for. known is false while anything that names or arguments depend on is not
-// known.
+// spec converts the model to a spec. known is false if names or arguments depend on an unknown value.
 func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
 	extra, known := m.extra(diags)
 	for _, value := range []attr.Value{m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park, m.DeadLetterVia, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings} {
@@ -263,8 +262,8 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 	return spec, true
 }
 
-// queueSpec reads what the work queue's arguments depend on, and nothing else: they can be planned while a binding, say,
-// is not known yet. known is false while any of that is not known.
+// queueSpec reads only the attributes that the work queue's arguments depend on. The arguments can thus be planned
+// while a binding, for example, is unknown. known is false if one of these attributes is unknown.
 func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
 	extra, known := m.extra(diags)
 	for _, value := range []attr.Value{m.Name, m.VHost, m.Convention, m.ConsumerGroup, m.QueueType, m.DeadLetterQueue, m.Sequenced, m.SequenceShards, m.DeliveryLimit, m.MaxPriority} {
@@ -283,7 +282,7 @@ func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (sp
 	case kind == rmqtopology.Classic, m.custom():
 		policy.MaxRetries = 0 // no delivery limit follows from it
 	default:
-		policy.Delays = []time.Duration{time.Millisecond} // any will do: none is in an argument of the work queue
+		policy.Delays = []time.Duration{time.Millisecond} // the work queue's arguments do not depend on the delay
 	}
 	return rmqtopology.Spec{
 		Identity: m.identityOf(m.Name), QueueType: kind, DeadLetterQueue: m.DeadLetterQueue.ValueString(),
@@ -293,8 +292,8 @@ func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (sp
 	}, true
 }
 
-// queuePolicy is what of retry the work queue's arguments depend on: max_retries, from which the delivery limit may
-// follow, and all of broker_delayed. ok is false while any of it is not known.
+// queuePolicy reads the parts of retry that the work queue's arguments depend on: max_retries, which may set the
+// delivery limit, and the settings of broker_delayed. ok is false if any is unknown.
 func (m *topicModel) queuePolicy(ctx context.Context) (policy topology.RetryPolicy, ok bool) {
 	policy.MaxRetries = topology.DefaultMaxRetries
 	if m.Retry.IsUnknown() {
@@ -332,7 +331,7 @@ func (m *topicModel) retryDecides(ctx context.Context) bool {
 	return !tfutil.AllKnown([]attr.Value{r.Strategy, r.DelayMin, r.DelayMax}) || r.MaxRetries.IsUnknown() && m.DeliveryLimit.IsNull()
 }
 
-// policy reads retry, with the provider's defaults for what it leaves out.
+// policy reads retry, with the provider's defaults for unset attributes.
 func (m *topicModel) policy(ctx context.Context, holdDelays []time.Duration, diags *diag.Diagnostics) topology.RetryPolicy {
 	policy := topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter, Delays: holdDelays}
 	if m.Retry.IsNull() {
@@ -356,7 +355,7 @@ func (m *topicModel) policy(ctx context.Context, holdDelays []time.Duration, dia
 		name string
 		text types.String
 		into *time.Duration
-		zero string // what a duration of 0s would be
+		zero string // the meaning of a duration of 0s
 	}{
 		{"hold_from", r.HoldFrom, &policy.HoldFrom, fmt.Sprintf(": omit it for the default. To always or never use hold queues, "+
 			"use the strategy %q or %q", topology.Republish, topology.InPlace)},
@@ -388,7 +387,7 @@ func (m *topicModel) policy(ctx context.Context, holdDelays []time.Duration, dia
 	return policy
 }
 
-// home are the bindings that the convention itself needs, whether or not the configuration repeats one of them.
+// home returns the bindings that the convention itself needs, even if the configuration repeats them.
 func (m *topicModel) home() ([]rmqtopology.Binding, error) {
 	bare := *m
 	bare.Bindings = types.SetNull(bindingType)
@@ -396,8 +395,8 @@ func (m *topicModel) home() ([]rmqtopology.Binding, error) {
 	return objects.Bindings, err
 }
 
-// homeBindings shows bindings that the convention needs, each exchange and key once: if every queue that it leads to,
-// such as the shards of a topic, was found to have it.
+// homeBindings returns the home_bindings attribute. It lists an exchange and key once, and only if the binding was
+// found for every destination, such as all shards of a topic.
 func homeBindings(home, found []rmqtopology.Binding) types.Set {
 	same := func(a, b rmqtopology.Binding) bool { return a.Source == b.Source && a.RoutingKey == b.RoutingKey }
 	missing := rmqchange.Without(home, found)
@@ -407,8 +406,8 @@ func homeBindings(home, found []rmqtopology.Binding) types.Set {
 	return bindingSet(slices.CompactFunc(whole, same))
 }
 
-// routes computes what the topic owns as far as it does not depend on its retry policy: exchanges, bindings, and most
-// of the queue. What broker_delayed puts into the queue's arguments is there.
+// routes computes the topic's objects as far as they do not depend on its retry policy: exchanges, bindings, and most
+// queue arguments. It does include the arguments of broker_delayed.
 func (m *topicModel) routes(ctx context.Context) (rmqtopology.Objects, error) {
 	spec := rmqtopology.Spec{
 		Identity: m.identityOf(m.Name), QueueType: topology.QueueType(m.QueueType.ValueString()),
@@ -422,7 +421,7 @@ func (m *topicModel) routes(ctx context.Context) (rmqtopology.Objects, error) {
 	return spec.BuildWorkQueue()
 }
 
-// maxPriority is nil where the convention says it.
+// maxPriority returns nil if the convention's default applies.
 func (m *topicModel) maxPriority() *int {
 	if m.MaxPriority.IsNull() {
 		return nil

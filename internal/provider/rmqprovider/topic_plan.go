@@ -18,7 +18,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// refuseDelaysTwice refuses retry.delays that differ from the ladder's. Terraform writes equal ones for an imported topic.
+// refuseDelaysTwice refuses retry.delays that differ from the ladder's. Equal delays are allowed, because Terraform
+// generates them for an imported topic.
 func (m *topicModel) refuseDelaysTwice(ctx context.Context, diags *diag.Diagnostics) {
 	if m.HoldQueues.IsNull() || m.HoldQueues.IsUnknown() || m.Retry.IsNull() || m.Retry.IsUnknown() {
 		return

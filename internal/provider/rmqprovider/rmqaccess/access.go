@@ -24,7 +24,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// accessResource is what the vhost, user, permissions and policy resources share.
+// accessResource is the common part of the vhost, user, permissions and policy resources.
 type accessResource struct {
 	rmqconfig.Base
 	typeName string

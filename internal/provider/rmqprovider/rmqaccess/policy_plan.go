@@ -162,7 +162,8 @@ func (r *policyResource) checkWrite(
 	return err
 }
 
-// refuseTakenName refuses to overwrite another policy. An identical one is adopted, because a killed apply leaves that.
+// refuseTakenName refuses to overwrite another policy. An identical policy is adopted, because a killed apply may have
+// left it.
 func (r *policyResource) refuseTakenName(plan *policyModel, step policyStep, policies []rmqtopology.Policy) error {
 	live := findPolicy(policies, step.New.Name)
 	if live == nil || step.Old == step.New.Name || rmqchange.SamePolicy(live, step.New) {
@@ -171,8 +172,8 @@ func (r *policyResource) refuseTakenName(plan *policyModel, step policyStep, pol
 	return r.errExists(plan.String(), plan.ID)
 }
 
-// checkRisks reports what a step does to messages. It returns the queues whose risks do not count, because this plan
-// destroys them or everything.
+// checkRisks reports a step's risks to messages. It returns the queues whose risks do not count, because this plan
+// destroys them or is a full destroy.
 func (r *policyResource) checkRisks(
 	ctx context.Context, client *rmqadmin.Client, step policyStep, deleting bool, diags *diag.Diagnostics,
 ) (excused []string, err error) {
@@ -195,8 +196,8 @@ func (r *policyResource) checkRisks(
 		return nil, err
 	}
 	if deleting && !r.Runtime.Refreshed.Load() && !r.Runtime.KeepsAny.Load() {
-		// Everything is destroyed. Terraform plans a policy before the queues that it refers to, so an idle queue may
-		// go too.
+		// This is a full destroy. Terraform plans a policy before the queues that it refers to, so an idle queue may be
+		// destroyed too.
 		live, err := client.Snapshot(ctx, step.vhost)
 		if err != nil {
 			return nil, err
@@ -222,7 +223,7 @@ func (r *policyResource) checkRisks(
 	return excused, err
 }
 
-// plannedRisks compares the step with the vhost, and with what this run has planned so far.
+// plannedRisks compares the step with the vhost, and with the changes that this run has planned so far.
 func (r *policyResource) plannedRisks(
 	ctx context.Context, view *rmqadmin.View, step policyStep, diags *diag.Diagnostics,
 ) (risks []impact.Risk, err error) {

@@ -29,6 +29,7 @@ type permissionsResource struct{ accessResource }
 
 var _ resource.ResourceWithModifyPlan = (*permissionsResource)(nil)
 
+// NewPermissionsResource returns the resource redeliver_rabbitmq_permissions.
 func NewPermissionsResource() resource.Resource {
 	return &permissionsResource{accessResource{
 		typeName: tfutil.TypeName + "_rabbitmq_permissions", importForm: "VHOST/USER",

@@ -32,6 +32,7 @@ var (
 	_ resource.ResourceWithValidateConfig = (*policyResource)(nil)
 )
 
+// NewPolicyResource returns the resource redeliver_rabbitmq_policy.
 func NewPolicyResource() resource.Resource {
 	name := tfutil.IdentityPart{Name: "name", Description: "The policy's name."}
 	return &policyResource{accessResource{

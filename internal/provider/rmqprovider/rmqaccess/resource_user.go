@@ -24,6 +24,7 @@ type userResource struct{ accessResource }
 
 var _ resource.ResourceWithModifyPlan = (*userResource)(nil)
 
+// NewUserResource returns the resource redeliver_rabbitmq_user.
 func NewUserResource() resource.Resource {
 	return &userResource{accessResource{
 		typeName: tfutil.TypeName + "_rabbitmq_user", importForm: "NAME",

@@ -21,6 +21,7 @@ type vhostResource struct{ accessResource }
 
 var _ resource.ResourceWithModifyPlan = (*vhostResource)(nil)
 
+// NewVHostResource returns the resource redeliver_rabbitmq_vhost.
 func NewVHostResource() resource.Resource {
 	return &vhostResource{accessResource{
 		typeName: tfutil.TypeName + "_rabbitmq_vhost", importForm: "NAME",
@@ -117,7 +118,7 @@ func (r *vhostResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 }
 
-// write creates or updates the vhost, and fills in what the plan leaves unknown.
+// write creates or updates the vhost, and fills in the attributes that the plan left unknown.
 func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, creating bool) error {
 	admin, err := r.Runtime.Admin()
 	if err != nil {

@@ -44,7 +44,7 @@ func (rt *Runtime) ReportMissing(
 	}
 }
 
-// BindingID is what a binding is imported by.
+// BindingID returns a binding's import id.
 func BindingID(vhost string, b rmqtopology.Binding) string {
 	params := map[string]string{"routing_key": b.RoutingKey}
 	if len(b.Arguments) > 0 {
@@ -53,7 +53,7 @@ func BindingID(vhost string, b rmqtopology.Binding) string {
 	return tfutil.ImportID{Segments: []string{vhost, b.Source, b.DestinationType, b.Destination}, Params: params}.String()
 }
 
-// atSwitch returns a queue's binding as it is during a migration, also an interrupted one.
+// atSwitch returns a queue's binding as it is during a running or interrupted migration.
 func atSwitch(b rmqtopology.Binding) rmqtopology.Binding {
 	b.Destination, b.DestinationType = rmqtopology.Queue{Name: b.Destination}.Migrating().Switch, rmqtopology.BindingToExchange
 	return b

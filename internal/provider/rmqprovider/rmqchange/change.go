@@ -16,7 +16,7 @@ import (
 // VHost, because it would delete the old queue first. Plan and apply derive the same steps from a change.
 type Change struct {
 	VHost string
-	// Before has the state's objects, and after the plan's.
+	// Before has the state's objects, and After the plan's.
 	Before, After rmqtopology.Objects
 	// Have has the arguments of the resource's live queues, by name.
 	Have    map[string]map[string]string

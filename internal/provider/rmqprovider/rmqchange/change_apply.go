@@ -99,8 +99,8 @@ func (rt *Runtime) FinishOrWarn(ctx context.Context, vhost string, names []strin
 	}
 }
 
-// deleteHalfDeclared deletes the new queues whose declaration a kill has cut off, and removes them from c.have. It refuses
-// to resume a change with any other queue that has no leader.
+// deleteHalfDeclared deletes the new queues that a killed apply has left half declared, and removes them from c.Have.
+// It refuses to resume a change with any other queue that has no leader.
 func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c Change) error {
 	admin := rt.RabbitMQ.Client
 	known := QueueNames(c.Before.Queues) // publishers use these names, so such a queue may have messages
@@ -144,7 +144,7 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c Chan
 		declaring := slices.ContainsFunc(absent.missing, func(q rmqtopology.Queue) bool {
 			return q.Name == name && q.Type == rmqtopology.Quorum
 		})
-		if declaring || !slices.Contains(known, name) { // also a queue that only a step which Keep cancels links to the resource
+		if declaring || !slices.Contains(known, name) { // Keep may cancel the queue's only other link to the resource
 			step := journal.Step{Kind: journal.NewQueue, From: known[0], To: name, Exchanges: c.newExchanges()}
 			steps = append(steps, step)
 			step.Declaring = declaring
@@ -231,7 +231,7 @@ func Release(j *journal.Journal, bindings []rmqtopology.Binding, exchanges []str
 	j.Add(steps...)
 }
 
-// deleteExchanges deletes those of a convention's exchanges that nothing uses.
+// deleteExchanges deletes the named exchanges of a convention if they are unused.
 func (rt *Runtime) deleteExchanges(ctx context.Context, vhost string, names []string) (err error) {
 	for _, name := range names {
 		err = errors.Join(err, rt.deleteExchange(ctx, rt.RabbitMQ.Client, vhost, rmqtopology.Exchange{Name: name}))

@@ -69,7 +69,7 @@ func (c Change) isComputed(b rmqtopology.Binding) bool {
 	return slices.Contains(ExchangeNames(c.Before.Exchanges), b.Source)
 }
 
-// describe warns of what a step does.
+// describe adds a warning that explains a step.
 func (c Change) describe(s journal.Step, pause string, diags *diag.Diagnostics) {
 	if len(c.Have[s.From]) == 0 {
 		return // an interrupted migration has deleted it

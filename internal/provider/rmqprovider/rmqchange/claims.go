@@ -13,15 +13,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
+// Claim is a set of planned actions on an object.
 type Claim = tfutil.Claim
 
+// The actions that a plan can claim. See [tfutil.Claim].
 const (
 	Creates  = tfutil.Creates
 	Keeps    = tfutil.Keeps
 	Destroys = tfutil.Destroys
 	Leaves   = tfutil.Leaves
 	takes    = tfutil.Takes   // a rename with adopt_existing
-	ensures  = tfutil.Ensures // an exchange of the contract, or an object with adopt_existing
+	ensures  = tfutil.Ensures // a convention's exchange, or an object with adopt_existing
 	// adoptable: the resource has adopt_existing, and the queue has no other arguments than planned.
 	adoptable = tfutil.Ensures << 1
 	// Recreates: the queue gets other arguments.
@@ -43,12 +45,13 @@ type Claims struct {
 
 func newClaims() *Claims { return &Claims{targets: map[string]string{}} }
 
-// DestroysQueue reports whether the plan destroys or renames a queue, or the one that an object of an interrupted migration stands for.
+// DestroysQueue reports whether the plan destroys or renames a queue. A temporary object of an interrupted migration
+// counts as the queue that was being migrated.
 func (c *Claims) DestroysQueue(vhost, name string) bool {
 	return c.Has(tfutil.ObjectKey("queue", vhost, MigratedFrom(name)), Destroys|Leaves)
 }
 
-// MigratedFrom is the queue that an object of a migration stands for, or else the name itself. A destroy finishes the migration first.
+// MigratedFrom returns the queue that a migration's temporary object belongs to, or else the name itself. A destroy finishes the migration first.
 func MigratedFrom(name string) string {
 	for strings.HasSuffix(name, topology.MigratingSuffix) {
 		name = strings.TrimSuffix(name, topology.MigratingSuffix)
@@ -56,14 +59,16 @@ func MigratedFrom(name string) string {
 	return name
 }
 
-// Object is something on the broker that one resource has.
+// Object identifies a queue, exchange or binding that one resource manages.
 type Object struct{ Kind, VHost, Name string }
 
+// Key identifies the object in claims and locks.
 func (o Object) Key() string { return tfutil.ObjectKey(o.Kind, o.VHost, o.Name) }
 
 // QueueObject identifies a queue.
 func QueueObject(vhost, name string) Object { return Object{"queue", vhost, name} }
 
+// QueueObjects identifies the named queues.
 func QueueObjects(vhost string, names []string) []Object {
 	out := make([]Object, len(names))
 	for i, name := range names {
@@ -72,8 +77,9 @@ func QueueObjects(vhost string, names []string) []Object {
 	return out
 }
 
-// Claim notes what a plan makes of a resource's objects. It refuses two resources with one object: Terraform orders neither before the
-// other, so that one would be refused, or delete what the other has just made. A resource that adopts takes what it finds.
+// Claim records the plan's actions on a resource's objects. It refuses two resources with the same object. Terraform
+// does not order them, so the second would fail, or delete the object that the first has just created. A resource with
+// adopt_existing may take over an existing object.
 func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagnostics) (ok bool) {
 	if rt.Applying.Load() {
 		return true
@@ -121,7 +127,7 @@ func (o Object) handover() Claim {
 	return 0
 }
 
-// refuse refuses the second claim on an object, if there was one that contradicts it.
+// refuse adds an error if an earlier claim on the object contradicts the new claim.
 func (o Object) refuse(before, contradicts Claim, diags *diag.Diagnostics) {
 	if before&contradicts == 0 {
 		return
@@ -140,7 +146,7 @@ func (rt *Runtime) PlanUnbinds(vhost string, bindings []rmqtopology.Binding, wha
 	}
 }
 
-// ClaimTarget notes which dead-letter queue a topic names, and refuses one that the same plan destroys.
+// ClaimTarget records a topic's dead-letter queue, and refuses it if the same plan destroys it.
 func (rt *Runtime) ClaimTarget(vhost, topic, queue string, diags *diag.Diagnostics) {
 	o := QueueObject(vhost, queue)
 	if queue == "" || rt.Applying.Load() {
@@ -171,4 +177,5 @@ func (o Object) refuseTarget(topic string, diags *diag.Diagnostics) {
 			"or give the topic another dead_letter_queue.", o.Name, o.VHost, topic))
 }
 
+// VHostKey identifies a vhost in claims and locks.
 func VHostKey(name string) string { return tfutil.ObjectKey("vhost", name, "") }

@@ -13,12 +13,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// WarningRoute: dead letters are known to arrive, although their route cannot be followed.
+// WarningRoute accepts a dead-letter route that the provider cannot verify but the user knows to work.
 const WarningRoute = "dead_letter_route"
 
-// CheckRoutes refuses queues whose dead letters do not get where the convention has them go, because ignore_arguments has the
-// queues keep another route: those of the work queue to deadLetterQueue, and those of hold queues back to the topic. queues are
-// as computed, and planned are their arguments.
+// CheckRoutes refuses queues whose dead letters miss their target because ignore_arguments keeps another route. The
+// target is deadLetterQueue for a work queue, and the topic for a hold queue. queues has the computed queues, and
+// planned has their arguments in the plan.
 func (rt *Runtime) CheckRoutes(ctx context.Context, vhost, deadLetterQueue string, queues []rmqtopology.Queue, planned map[string]map[string]string, acknowledged []string, diags *diag.Diagnostics) {
 	if rt.Applying.Load() {
 		return
@@ -65,8 +65,9 @@ func (rt *Runtime) CheckRoutes(ctx context.Context, vhost, deadLetterQueue strin
 	}
 }
 
-// sameRoute reports whether a queue with the planned arguments dead-letters as it is computed to. An argument comes before every
-// policy, and a queue's own policy before others. Where consumers publish dead letters there is no route to compare.
+// sameRoute reports whether the planned arguments give a queue its computed dead-letter route. An argument overrides
+// every policy, and a queue's own policy overrides other policies. If consumers publish the dead letters, there is no
+// route to compare.
 func sameRoute(want rmqtopology.Queue, planned map[string]string) bool {
 	computed := want.Settings()
 	if _, routed := computed[rmqtopology.ArgDeadLetterExchange]; !routed || planned == nil {
@@ -77,7 +78,7 @@ func sameRoute(want rmqtopology.Queue, planned map[string]string) bool {
 	return settings[rmqtopology.ArgDeadLetterExchange] == computed[rmqtopology.ArgDeadLetterExchange] && settings[rmqtopology.ArgDeadLetterKey] == computed[rmqtopology.ArgDeadLetterKey]
 }
 
-// asPlanned is a queue with the arguments that the plan shows, which include ignored ones.
+// asPlanned returns a vhost that has only q, with its planned arguments. These include the ignored arguments.
 func asPlanned(q rmqtopology.Queue, planned map[string]string) routes.VHost {
 	q.Arguments = ParseMirror(q.Name, planned).Arguments
 	return routes.VHost{Queues: []rmqtopology.Queue{q}}

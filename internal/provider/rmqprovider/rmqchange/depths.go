@@ -32,6 +32,7 @@ func (*Runtime) warnOfMessages(diags *diag.Diagnostics, vhost string, depths []r
 	}
 }
 
+// ListDepths describes queue depths for a diagnostic.
 func ListDepths(depths []rmqadmin.Depth) string {
 	texts := make([]string, len(depths))
 	for i, d := range depths {

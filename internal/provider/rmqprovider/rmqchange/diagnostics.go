@@ -12,12 +12,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// AddBrokerError is [addError] for RabbitMQ, whose addresses are attributes of the provider.
+// AddBrokerError is [tfutil.AddError] with hints about the provider's endpoints and about deleted vhosts.
 func AddBrokerError(diags *diag.Diagnostics, summary string, err error) {
 	tfutil.AddError(diags, summary, err, endpointHint(err)+deletedVHostHint(err))
 }
 
-// deletedVHostHint says how to go on where nobody can prove that a vhost was deleted.
+// deletedVHostHint returns advice if the provider's user cannot verify that a vhost was deleted.
 func deletedVHostHint(err error) string {
 	if !errors.Is(err, rmqadmin.ErrVHostUnreadable) {
 		return ""
@@ -25,7 +25,7 @@ func deletedVHostHint(err error) string {
 	return "\nIf the vhost was deleted, run Terraform once as such a user, or remove its resources from the state: terraform state rm ADDRESS."
 }
 
-// endpointHint says where to look when no broker answered.
+// endpointHint names the attribute to check if no broker answered.
 func endpointHint(err error) string {
 	var unreachable *rmqadmin.UnreachableError
 	if !errors.As(err, &unreachable) {
@@ -38,7 +38,7 @@ func endpointHint(err error) string {
 	return fmt.Sprintf("\nCheck the provider's rabbitmq.%s (or the environment variable %s).", attribute, config.EnvName(attribute))
 }
 
-// AddRefusal adds the error of a Delete, and what a refusal of it takes.
+// AddRefusal adds the error of a Delete. If the delete was refused, it explains how to proceed.
 func (rt *Runtime) AddRefusal(diags *diag.Diagnostics, summary string, err error) {
 	var notEmpty *rmqadmin.NotEmptyError
 	var pointedAt *rmqadmin.PointedAtError

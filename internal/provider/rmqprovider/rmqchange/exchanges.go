@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// RemovesUser reports whether the plan destroys or renames what uses an exchange.
+// RemovesUser reports whether the plan destroys or renames an object that uses an exchange.
 func (rt *Runtime) RemovesUser(vhost, exchange string, user rmqadmin.ExchangeUser) bool {
 	destroyed := func(kind, name string) bool {
 		return rt.Claims.Has(tfutil.ObjectKey(kind, vhost, name), Destroys|Leaves)
@@ -81,6 +81,7 @@ func TakeOver(ctx context.Context, admin *rmqadmin.Client, j *journal.Journal, w
 	return nil
 }
 
+// ExchangeBindings returns the bindings from and to an exchange. A missing exchange has none.
 func ExchangeBindings(ctx context.Context, admin BrokerReader, vhost, name string) ([]rmqtopology.Binding, error) {
 	from, to, err := admin.ExchangeBindings(ctx, vhost, name)
 	if errors.Is(err, rmqadmin.ErrNotFound) {
@@ -118,6 +119,7 @@ func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin
 	return created
 }
 
+// CannotRecreate explains why an exchange that is in use cannot be changed.
 func CannotRecreate(want rmqadmin.LiveExchange, users []rmqadmin.ExchangeUser) string {
 	return fmt.Sprintf("RabbitMQ cannot change an exchange, and exchange %q in vhost %q would drop messages while it is "+
 		"recreated. It is used by:\n%s\nChange its name too: apply then builds the new exchange beside the old one, "+
@@ -125,6 +127,7 @@ func CannotRecreate(want rmqadmin.LiveExchange, users []rmqadmin.ExchangeUser) s
 		want.Name, want.VHost, ListUsers(users))
 }
 
+// ListUsers describes the users of an exchange, one on each line.
 func ListUsers(users []rmqadmin.ExchangeUser) string {
 	lines := make([]string, len(users))
 	for i, user := range users {

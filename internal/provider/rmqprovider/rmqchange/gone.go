@@ -12,8 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Deletions is what an apply has deleted and not created again: a failure says so, because Terraform deletes some resources before others
-// refuse.
+// Deletions lists the objects that an apply has deleted and not recreated. Errors include the list, because Terraform may
+// delete some resources before another resource fails.
 type Deletions struct {
 	mu      sync.Mutex
 	objects []deletedObject
@@ -24,24 +24,25 @@ const maxListedDeletions = 20
 
 type deletedObject struct {
 	Object
-	// foreign are the bindings that went with it and that its resource does not have.
+	// foreign has the bindings that were deleted with the object, except its resource's own.
 	foreign []rmqtopology.Binding
 }
 
+// Add records a deleted object, and the bindings of other owners that were deleted with it.
 func (g *Deletions) Add(o Object, foreign []rmqtopology.Binding) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.objects = append(g.objects, deletedObject{o, foreign})
 }
 
-// Restored notes that something is there again.
+// Restored records that an object was recreated.
 func (g *Deletions) Restored(o Object) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.objects = slices.DeleteFunc(g.objects, func(have deletedObject) bool { return have.Object == o })
 }
 
-// String says what is gone and how it comes back; "" if nothing is.
+// String lists the deleted objects and explains how to recreate them. It returns "" if there are none.
 func (g *Deletions) String() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -66,7 +67,7 @@ func (g *Deletions) String() string {
 	return text
 }
 
-// AddFailure adds the error of a write, and what the apply had deleted by then.
+// AddFailure adds the error of a write, with the objects that the apply has deleted so far.
 func (rt *Runtime) AddFailure(diags *diag.Diagnostics, summary string, err error) {
 	tfutil.AddError(diags, summary, err, endpointHint(err), rt.Deleted.String())
 }

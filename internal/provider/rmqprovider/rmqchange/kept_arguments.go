@@ -8,10 +8,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// A queue that replaces another one of its name, or adopts it, has its ignored arguments. The plan of the create says which they
-// are. An apply plans again, after it has deleted the other queue, whose arguments [Runtime.CarryArguments] has then.
+// A queue that replaces or adopts a queue of the same name inherits its ignored arguments. The plan of the create shows
+// them. An apply plans again after it has deleted the old queue, so [Runtime.CarryArguments] saves them.
 
-// KeepLive is for the plan of a create: the queues with the ignored arguments of those that they replace or adopt.
+// KeepLive returns the queues with the ignored arguments of the queues that they replace or adopt. The plan of a create
+// calls it.
 func (rt *Runtime) KeepLive(ctx context.Context, vhost string, queues []rmqtopology.Queue, ignore []string) []rmqtopology.Queue {
 	client, err := rt.ReachableClient()
 	if err != nil || len(ignore) == 0 {
@@ -36,8 +37,8 @@ func (rt *Runtime) KeepLive(ctx context.Context, vhost string, queues []rmqtopol
 	return kept
 }
 
-// KeepPlanned is for an apply: the queues with the ignored arguments that the plan shows, by queue. What was not known then is as
-// for a plan.
+// KeepPlanned returns the queues with the ignored arguments from the plan, for an apply. If a queue's arguments were
+// unknown in the plan, it falls back to [Runtime.KeepLive].
 func (rt *Runtime) KeepPlanned(ctx context.Context, vhost string, queues []rmqtopology.Queue, planned map[string]map[string]string, ignore []string) []rmqtopology.Queue {
 	kept := slices.Clone(queues)
 	for i, q := range queues {
@@ -50,7 +51,7 @@ func (rt *Runtime) KeepPlanned(ctx context.Context, vhost string, queues []rmqto
 	return kept
 }
 
-// CarryArguments keeps the arguments of queues that are deleted, for whatever is created under their names later in this run.
+// CarryArguments saves the arguments of deleted queues, for queues that this run creates later under the same names.
 func (rt *Runtime) CarryArguments(vhost string, shown map[string]map[string]string) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

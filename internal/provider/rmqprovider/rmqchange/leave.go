@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 )
 
-// LeftInPlaceNote tells the reader of a plan about that.
+// LeftInPlaceNote explains in a plan that Delete may leave an object that is still used.
 const LeftInPlaceNote = "If any of these remain at apply, it is left on the broker and Terraform no longer manages it. "
 
 // LeftInPlace is the detail of the warning about an object that Delete has left.

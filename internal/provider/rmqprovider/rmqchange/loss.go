@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// What a plan does to queues, for its errors.
+// The verbs that diagnostics use for a plan's action on queues.
 const (
 	FateDestroy  = "destroys"
 	FateReplace  = "replaces"
@@ -21,19 +21,19 @@ const (
 
 // QueuePlan lists the queues of one resource, for a plan that may destroy or replace it.
 type QueuePlan struct {
-	// Before has the state's queues, and after the plan's if they are known.
+	// Before has the state's queues, and After the plan's if they are known.
 	Before, After []Object
 	// Destroyed is true if the resource is removed.
 	Destroyed bool
 	// AlsoEmpty lists other queues that must be empty before these are deleted.
 	AlsoEmpty []string
-	// Replaced is true if the resource moves to another vhost. second marks the create half of a replacement.
+	// Replaced is true if the resource moves to another vhost. Second marks the create half of a replacement.
 	Replaced, Second bool
-	// DeleteNonEmpty and adopts are as configured.
+	// DeleteNonEmpty and Adopts are as configured.
 	DeleteNonEmpty, Adopts bool
 }
 
-// CheckQueues refuses a destroy or a replacement that apply would refuse, by when other resources are already deleted.
+// CheckQueues refuses a destroy or a replacement that apply would refuse only after it has deleted other resources.
 func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Diagnostics) {
 	if (p.Destroyed || len(p.After) > 0) && !p.Second && !rt.Claim(p.Before, p.After, p.Adopts, diags) {
 		return
@@ -134,7 +134,7 @@ func (rt *Runtime) refuseUnprovable(ctx context.Context, vhost string, queues []
 	}
 }
 
-// The ways out of errors about objects whose plans this provider cannot see.
+// Advice for errors about objects whose plans this provider cannot see.
 const (
 	DestroyThemFirst = "\nIf another provider or alias of this configuration manages them, destroy them first: terraform destroy -target=ADDRESS. " +
 		"If this plan changes them, apply that change first and remove this resource in a second apply."
@@ -148,6 +148,9 @@ const otherPlansWait = 2 * time.Second
 // which kind of plan it makes. The plan of terraform destroy refreshes nothing and keeps nothing. Other plans look the same at first:
 // Terraform may plan a removed resource before it refreshes any, and -refresh=false refreshes none. Only one resource waits, so that
 // Terraform has workers left for the others. Its error is enough to fail the plan.
+//
+// The result is a guess after otherPlansWait. It decides between an error and a warning for a dead-letter target, an
+// exchange or a vhost that is still used.
 func (rt *Runtime) BlocksDestroy(ctx context.Context, used func() bool) bool {
 	if !used() || !rt.waitsForPlans.TryLock() {
 		return false
@@ -161,9 +164,9 @@ func (rt *Runtime) BlocksDestroy(ctx context.Context, used func() bool) bool {
 	return false
 }
 
-// CheckDeadLetterSources reports the queues that dead-letter to one that the plan destroys. In a full destroy Terraform plans
-// the resources that refer to the queue first, so any others belong to another configuration. It returns whether Delete
-// may leave the queue in place.
+// CheckDeadLetterSources reports the queues that dead-letter to a queue that the plan destroys. In a full destroy Terraform
+// first plans the resources that refer to the queue, so other sources belong to another configuration. It returns
+// whether Delete may leave the queue in place.
 func (rt *Runtime) CheckDeadLetterSources(ctx context.Context, o Object, topic string, diags *diag.Diagnostics) (leave bool) {
 	view, err := rt.View()
 	if err != nil || rt.Applying.Load() {

@@ -115,7 +115,7 @@ func warnOfMoved(vhost, queue string, report migration.Report, diags *diag.Diagn
 	}
 }
 
-// describeReport says what a run moved, and what may be duplicated.
+// describeReport says how many messages a migration moved, and how many may be duplicated.
 func describeReport(vhost, queue string, report migration.Report) string {
 	text := fmt.Sprintf("In vhost %q %d %s moved out of queue %q", vhost, report.Out,
 		Plural(report.Out, "message was", "messages were"), queue)
@@ -135,7 +135,7 @@ func describeReport(vhost, queue string, report migration.Report) string {
 	return text
 }
 
-// unfinished adds to the error of a migration how far it came, and how to go on.
+// unfinished adds a migration's progress to its error, with advice on how to resume.
 func unfinished(err error, vhost, queue string, report migration.Report) error {
 	text := describeReport(vhost, queue, report)
 	var undone *migration.UndoneError

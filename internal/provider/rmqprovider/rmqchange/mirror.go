@@ -14,7 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// BrokerReader is where the objects of a broker are read: in the view that a run shares, or, by those who write, fresh from the client.
+// BrokerReader reads a broker's objects. Plans and refreshes use the view that a run shares. Writes use the client, for fresh
+// data.
 type BrokerReader interface {
 	Queue(ctx context.Context, vhost, name string) (rmqadmin.LiveQueue, error)
 	Queues(ctx context.Context, vhost string) ([]rmqadmin.LiveQueue, error)
@@ -29,7 +30,7 @@ var (
 	_ BrokerReader = (*rmqadmin.View)(nil)
 )
 
-// ReadArguments reads how queues show; those that are gone are left out.
+// ReadArguments returns the [MirrorArguments] of the named queues. It leaves out missing queues.
 func ReadArguments(ctx context.Context, admin BrokerReader, vhost string, names []string) (map[string]map[string]string, error) {
 	found := map[string]map[string]string{}
 	for _, name := range names {
@@ -45,8 +46,8 @@ func ReadArguments(ctx context.Context, admin BrokerReader, vhost string, names 
 	return found, nil
 }
 
-// LiveQueues are the queues of a vhost, to recognise those of a topic among them. What their own policies set is among
-// their arguments.
+// LiveQueues returns a vhost's queues, so that a topic's queues can be recognised. Each queue's arguments include the
+// settings of its own policy.
 func LiveQueues(ctx context.Context, admin BrokerReader, vhost string) ([]rmqtopology.Queue, error) {
 	all, err := admin.Queues(ctx, vhost)
 	if err != nil {
@@ -67,8 +68,9 @@ func LiveQueues(ctx context.Context, admin BrokerReader, vhost string) ([]rmqtop
 	return queues, nil
 }
 
-// MirrorArguments is how a live queue shows in state: its arguments in canonical JSON, its type among them even where
-// the broker keeps that apart, and whatever no queue of the contract is.
+// MirrorArguments returns a live queue's arguments as the state stores them, in canonical JSON. It includes the queue's
+// type, even if the broker reports that separately. It also marks a transient, auto-delete or exclusive queue, which no
+// convention declares.
 func MirrorArguments(live rmqadmin.LiveQueue) map[string]string {
 	shown := live.Arguments.Canonical()
 	if live.Type != "" {
@@ -86,7 +88,7 @@ func MirrorArguments(live rmqadmin.LiveQueue) map[string]string {
 	return shown
 }
 
-// ParseMirror reads what [MirrorArguments] wrote.
+// ParseMirror is the inverse of [MirrorArguments].
 func ParseMirror(name string, shown map[string]string) rmqtopology.LiveQueue {
 	live := rmqtopology.LiveQueue{
 		Name: name, Durable: shown[rmqtopology.KeyDurable] != "false",
@@ -106,8 +108,8 @@ func ParseMirror(name string, shown map[string]string) rmqtopology.LiveQueue {
 	return live
 }
 
-// queueDifferences are the differences between a queue that is computed and what a broker shows that only a new queue
-// can repair; none where there is no queue to compare with.
+// queueDifferences returns the differences between a computed and a live queue that require a new queue. It returns
+// none if shown is nil, which means that the queue does not exist.
 func queueDifferences(want rmqtopology.Queue, shown map[string]string, ignore []string) []topology.Difference {
 	if shown == nil {
 		return nil
@@ -120,7 +122,7 @@ func breaking(differences []topology.Difference, ignore []string) []topology.Dif
 	return slices.DeleteFunc(differences, func(d topology.Difference) bool { return !topology.Breaking([]topology.Difference{d}, ignore...) })
 }
 
-// PlannedArguments is what the plan shows: what is computed, with accepted differences left as the broker shows them.
+// PlannedArguments returns the computed arguments for the plan. An accepted difference keeps its live value.
 func PlannedArguments(want topology.Arguments, shown map[string]string, open []topology.Difference) map[string]string {
 	planned := want.Canonical()
 	if shown == nil {
@@ -151,7 +153,8 @@ func DescribeDifferences(differences []topology.Difference) string {
 	return strings.Join(lines, "\n")
 }
 
-// describeQueue is describe for a queue that may have a policy of its own: what moves there from the arguments does not go away.
+// describeQueue is [DescribeDifferences] for a queue that may have its own policy. An argument that moves to the policy is
+// described as moved instead of removed.
 func describeQueue(q rmqtopology.Queue, differences []topology.Difference) string {
 	if q.Policy == nil {
 		return DescribeDifferences(differences)
@@ -172,8 +175,8 @@ func describeQueue(q rmqtopology.Queue, differences []topology.Difference) strin
 	return strings.Join(lines, "\n")
 }
 
-// ExtraArguments are the arguments of live queues that the contract does not compute for them, where all of the queues have
-// the same ones: what extra_arguments must have been.
+// ExtraArguments infers extra_arguments: the live arguments that the convention does not compute. It returns nil if they differ
+// between the queues.
 func ExtraArguments(queues []rmqtopology.Queue, shown map[string]map[string]string) topology.Arguments {
 	var extra topology.Arguments
 	for i, q := range queues {
@@ -189,14 +192,14 @@ func ExtraArguments(queues []rmqtopology.Queue, shown map[string]map[string]stri
 		}
 		extra = own
 	}
-	// Where a leader was placed is no difference to messages, and is asked for again with the queue that replaces this one.
+	// The leader locator does not affect messages, so it is not a difference. A replacement queue should still get it.
 	if locator := commonArgument(queues, shown, rmqtopology.ArgLeaderLocator); locator != nil {
 		extra[rmqtopology.ArgLeaderLocator] = locator
 	}
 	return extra
 }
 
-// commonArgument is the value of an argument that all of the live queues have alike; nil where they do not.
+// commonArgument returns an argument's value if all live queues agree on it, and nil otherwise.
 func commonArgument(queues []rmqtopology.Queue, shown map[string]map[string]string, key string) any {
 	var same any
 	for i, q := range queues {
@@ -209,8 +212,8 @@ func commonArgument(queues []rmqtopology.Queue, shown map[string]map[string]stri
 	return same
 }
 
-// mirrorExchange is how a live exchange shows in state: its name, and whatever the exchange of the contract, which has
-// this type, is not.
+// mirrorExchange returns a live exchange as the state stores it: its name, and any differences from a convention's
+// exchange of this type.
 func mirrorExchange(live rmqadmin.LiveExchange, kind string) string {
 	var differs []string
 	if live.Type != kind {
@@ -231,8 +234,7 @@ func mirrorExchange(live rmqadmin.LiveExchange, kind string) string {
 	return fmt.Sprintf("%s (%s)", live.Name, strings.Join(differs, ", "))
 }
 
-// MirrorRoutes reads which of a resource's exchanges and bindings exist. An exchange of another kind shows as what it
-// is.
+// MirrorRoutes reads which of a resource's exchanges and bindings exist. Exchanges have the form of [mirrorExchange].
 func MirrorRoutes(ctx context.Context, admin BrokerReader, vhost string, objects rmqtopology.Objects) (exchanges []string, bindings []rmqtopology.Binding, err error) {
 	for _, e := range objects.Exchanges {
 		live, err := admin.Exchange(ctx, vhost, e.Name)
@@ -259,7 +261,7 @@ func MirrorRoutes(ctx context.Context, admin BrokerReader, vhost string, objects
 	return exchanges, bindings, nil
 }
 
-// DestinationBindings reads all bindings that lead where b leads; none where that does not exist.
+// DestinationBindings reads all bindings to b's destination. It returns none if the destination does not exist.
 func DestinationBindings(ctx context.Context, admin BrokerReader, vhost string, b rmqtopology.Binding) (found []rmqtopology.Binding, err error) {
 	if b.DestinationType == rmqtopology.BindingToExchange {
 		_, found, err = admin.ExchangeBindings(ctx, vhost, b.Destination)
@@ -272,18 +274,18 @@ func DestinationBindings(ctx context.Context, admin BrokerReader, vhost string, 
 	return found, err
 }
 
-// Present returns those of the bindings that were found.
+// Present returns the bindings that are also in found.
 func Present(bindings, found []rmqtopology.Binding) []rmqtopology.Binding {
 	return Without(bindings, Without(bindings, found))
 }
 
-// Without returns the bindings that are not among those left out.
+// Without returns the bindings that are not in out.
 func Without(bindings, out []rmqtopology.Binding) []rmqtopology.Binding {
 	kept, _ := rmqtopology.DiffBindings(bindings, out)
 	return kept
 }
 
-// PlanArguments returns the arguments that a plan shows, by queue. have has those in the state.
+// PlanArguments returns the planned arguments, by queue. have has the arguments in the state.
 func PlanArguments(queues []rmqtopology.Queue, have map[string]map[string]string, ignore []string) map[string]map[string]string {
 	planned := map[string]map[string]string{}
 	for _, q := range queues {

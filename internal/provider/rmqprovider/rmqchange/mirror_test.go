@@ -40,7 +40,7 @@ func TestPlannedArguments(t *testing.T) {
 		want   rmqtopology.Queue
 		shown  map[string]string
 		ignore []string
-		// planned is what the plan shows, repaired what it replaces the queue for.
+		// planned has the plan's arguments, and repaired has the arguments that require a new queue.
 		planned  map[string]string
 		repaired []string
 	}{

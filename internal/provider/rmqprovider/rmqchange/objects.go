@@ -29,7 +29,7 @@ type CreateRequest struct {
 	// Merge copies other matching policies into the queues' own.
 	Merge  bool
 	Ignore []string
-	// ResourceType and importID are for the import block in an error.
+	// ResourceType and ImportID are for the import block in an error.
 	ResourceType, ImportID string
 	// Diags takes warnings.
 	Diags *diag.Diagnostics
@@ -224,7 +224,7 @@ func (c *creation) restoreBindings(ctx context.Context) error {
 	return nil
 }
 
-// rollback deletes what a failed create made, except queues that hold messages by now.
+// rollback deletes the objects of a failed create, except queues that hold messages by now.
 func (c *creation) rollback(ctx context.Context) (left []string, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
@@ -249,7 +249,7 @@ func (c *creation) rollback(ctx context.Context) (left []string, err error) {
 	return left, err
 }
 
-// inequivalent reports that the broker has another object of the name.
+// inequivalent reports whether an object of the same name exists with other settings.
 func inequivalent(err error) bool {
 	var other *rmqadmin.InequivalentError
 	return errors.As(err, &other)
@@ -334,6 +334,7 @@ func describeComparison(arguments string, want rmqtopology.Queue, live rmqadmin.
 	return arguments + " differ from the configuration:\n" + DescribeDifferences(differences)
 }
 
+// QueueNames returns the names of the queues.
 func QueueNames(queues []rmqtopology.Queue) []string {
 	names := make([]string, len(queues))
 	for i, q := range queues {
@@ -342,6 +343,7 @@ func QueueNames(queues []rmqtopology.Queue) []string {
 	return names
 }
 
+// NamedQueues returns queues that have only a name.
 func NamedQueues(names []string) []rmqtopology.Queue {
 	queues := make([]rmqtopology.Queue, len(names))
 	for i, name := range names {
@@ -350,6 +352,7 @@ func NamedQueues(names []string) []rmqtopology.Queue {
 	return queues
 }
 
+// QueueKeys returns the [Object.Key] of each queue.
 func QueueKeys(vhost string, queues []string) []string {
 	keys := make([]string, len(queues))
 	for i, q := range queues {
@@ -381,6 +384,7 @@ func ListBindings(bindings []rmqtopology.Binding) string {
 	return strings.Join(lines, "\n")
 }
 
+// ExchangeNames returns the names of the exchanges.
 func ExchangeNames(exchanges []rmqtopology.Exchange) []string {
 	names := make([]string, len(exchanges))
 	for i, e := range exchanges {

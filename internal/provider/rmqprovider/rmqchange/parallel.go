@@ -4,11 +4,11 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// maxParallel is how many requests one resource sends side by side. Terraform walks ten resources at a time by itself.
+// maxParallel limits one resource's concurrent requests. Terraform itself handles ten resources at a time.
 const maxParallel = 4
 
-// forEachParallel does something with every item, some at a time, and returns the first error. The others are done all the
-// same: who stops in the middle of a request does not know what came of it.
+// forEachParallel calls do for every item, a few at a time, and returns the first error. An error does not cancel the other
+// calls, because a cancelled request has an unknown result.
 func forEachParallel[T any](items []T, do func(i int, item T) error) error {
 	var group errgroup.Group
 	group.SetLimit(maxParallel)

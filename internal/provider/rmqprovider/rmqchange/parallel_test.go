@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 )
 
-// TestForEachParallel: as many at a time as atOnce says, no fewer and no more, and each of them whatever came of the others.
+// TestForEachParallel checks that exactly maxParallel calls run at a time, and that an error stops no other call.
 func TestForEachParallel(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -29,7 +29,7 @@ func TestForEachParallel(t *testing.T) {
 			})
 		}()
 		for left := items; left > 0; left-- {
-			synctest.Wait() // until nobody can go on by themselves
+			synctest.Wait() // until every goroutine is blocked
 			if want := int64(min(left, maxParallel)); running.Load() != want {
 				t.Errorf("%d run at a time while %d are left, want %d", running.Load(), left, want)
 			}

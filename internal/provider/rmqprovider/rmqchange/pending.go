@@ -17,12 +17,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// vhostChanges is what the changes of one run share in a vhost.
+// vhostChanges is the state that one run's changes share in a vhost.
 type vhostChanges struct {
 	// routes is held for reading while queues change, and for writing while a step relies on a snapshot of the routes.
 	routes sync.RWMutex
 
-	// retrying is held while left runs.
+	// retrying is held while the retries in left run.
 	retrying sync.Mutex
 
 	mu      sync.Mutex
@@ -40,6 +40,7 @@ func (rt *Runtime) changesOf(vhost string) *vhostChanges {
 	return rt.changes[vhost]
 }
 
+// RoutesLock returns a vhost's lock. Hold it for reading to change queues, and for writing to keep the routes stable.
 func (rt *Runtime) RoutesLock(vhost string) *sync.RWMutex { return &rt.changesOf(vhost).routes }
 
 // Journal returns the pending steps of a vhost. They are read once in a run.
@@ -132,7 +133,8 @@ func save(ctx context.Context, j *journal.Journal) error {
 	return j.Save(ctx)
 }
 
-// FinishUpdate is finishSteps for a resource whose new state is set. Its new objects no longer need their records.
+// FinishUpdate is [Runtime.FinishSteps] for a resource whose new state is set. Its new objects no longer need their
+// records.
 func (rt *Runtime) FinishUpdate(ctx context.Context, vhost string, kind journal.Kind, own, names []string, diags *diag.Diagnostics) error {
 	j, err := rt.Journal(ctx, vhost)
 	if err != nil {

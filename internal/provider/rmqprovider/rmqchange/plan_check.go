@@ -21,39 +21,39 @@ import (
 
 // The warnings about the live broker that acknowledge_warnings accepts.
 const (
-	// WarningPolicy: what a policy does to the queue beyond its arguments is meant.
+	// WarningPolicy accepts that a policy changes the queue's settings.
 	WarningPolicy = "policy"
-	// WarningDefaultType: nobody declares the classic queue without its type.
+	// WarningDefaultType confirms that no application declares the classic queue without its type.
 	WarningDefaultType = "default_queue_type"
-	// WarningCycle: dead letters are meant to come back.
+	// WarningCycle accepts that dead letters return to their queue.
 	WarningCycle = "dead_letter_cycle"
-	// WarningDeliveryLimit: the queue may drop messages at its delivery limit.
+	// WarningDeliveryLimit accepts that the queue drops messages at its delivery limit.
 	WarningDeliveryLimit = "delivery_limit"
 )
 
-// Planned is what a plan says that one part of a topic will be, to be held against the live broker.
+// Planned is the planned form of one queue resource, for comparison with the live broker.
 type Planned struct {
 	VHost      string
 	Convention topology.Convention
 	Objects    rmqtopology.Objects
-	// Spec is a topic's.
+	// Spec is nil unless the resource is a topic.
 	Spec *rmqtopology.Spec
-	// Exists: the state has the resource. replacing: this is the create of a replacement.
+	// Exists is true if the state has the resource. Replacing marks the create half of a replacement.
 	Exists, Replacing bool
-	// Adopt, ignore and acknowledged are as configured.
+	// Adopt, Ignore and Acknowledged are as configured.
 	Adopt bool
-	// Extra are the arguments beyond the contract, and have what the state shows of the queues, by name.
+	// Extra has extra_arguments. Have has the arguments in the state, by queue name.
 	Extra                topology.Arguments
 	Have                 map[string]map[string]string
 	Ignore, Acknowledged []string
-	// Merge: the queues' own policies copy others that match them.
+	// Merge is true if the queues' own policies copy other matching policies.
 	Merge bool
-	// ResourceType and importID make up the import block that a diagnostic shows.
+	// ResourceType and ImportID are for the import block in a diagnostic.
 	ResourceType, ImportID string
 }
 
-// CheckPlan holds what is planned against the live broker, and adds what is wrong: with errors what the broker cannot
-// carry, with warnings what would turn out otherwise than the configuration says. What cannot be asked is said once.
+// CheckPlan compares a planned resource with the live broker. It adds errors for settings that the broker does not
+// support, and warnings for behaviour that would differ from the configuration. It warns once if a check cannot run.
 func (rt *Runtime) CheckPlan(ctx context.Context, p Planned, diags *diag.Diagnostics) (ok bool) {
 	p.warnOfLibraryArguments(diags)
 	client, err := rt.ReachableClient()
@@ -108,10 +108,10 @@ func (p Planned) noteAdoptable(ctx context.Context, rt *Runtime, view *rmqadmin.
 	}
 }
 
-// WarnUnchecked says once what a plan could not look at, and why.
+// WarnUnchecked warns once that the plan was not checked against the broker, and gives the reason.
 func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
 	if errors.Is(err, errNotConfigured) || rt.Applying.Load() {
-		return // said as an error, and by whatever is written
+		return // RefuseUnconfigured or the write reports it
 	}
 	rt.unchecked.Do(func() {
 		diags.AddWarning("The plan was not checked against the broker", tfutil.Sentence(err)+" This plan may not report existing objects, policies, "+
@@ -120,8 +120,8 @@ func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
 	})
 }
 
-// checkArguments refuses arguments that this broker would refuse, or take and not carry out. They are extra arguments: what
-// max_priority, delivery_limit and the strategy ask for was held against the queue's type and the broker before.
+// checkArguments refuses arguments that this broker would reject or silently ignore. Only extra arguments can fail
+// here: max_priority, delivery_limit and the strategy were already checked against the queue's type and the broker.
 func (p Planned) checkArguments(ctx context.Context, client *rmqadmin.Client, diags *diag.Diagnostics) bool {
 	broker, err := client.Ping(ctx) // known since the provider was configured
 	if err != nil {
@@ -133,7 +133,7 @@ func (p Planned) checkArguments(ctx context.Context, client *rmqadmin.Client, di
 			continue // the configuration describes the queue as it is
 		}
 		if failed = q.CheckArguments(broker.Version); failed != nil {
-			break // the others of the resource have the same
+			break // the resource's other queues have the same arguments
 		}
 	}
 	if failed != nil {
@@ -142,7 +142,7 @@ func (p Planned) checkArguments(ctx context.Context, client *rmqadmin.Client, di
 	return failed == nil
 }
 
-// checkReplicas refuses more replicas than the cluster has nodes. Those that a policy asks for checkPolicies looks at.
+// checkReplicas refuses more replicas than the cluster has nodes. checkPolicies checks the replicas that a policy sets.
 func (p Planned) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	for _, q := range p.Objects.Queues {
 		if q.Arguments[rmqtopology.ArgQuorumGroupSize] == nil && q.Arguments[rmqtopology.ArgQuorumTargetSize] == nil {
@@ -160,8 +160,9 @@ func (p Planned) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.V
 	return nil
 }
 
-// tryQueue refuses arguments that RabbitMQ does. It asks with a trial declaration: what a broker takes depends on its version, and
-// a replacement would find out after the old queue is deleted. Queues of one resource, and resources of one kind, are tried once.
+// tryQueue declares a trial queue, and refuses arguments that RabbitMQ rejects. The valid arguments depend on the
+// broker's version, and a replacement would fail only after the old queue is deleted. Queues with the same vhost, type
+// and extra arguments share one trial.
 func (p Planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, diags *diag.Diagnostics) error {
 	at := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool {
 		return p.Have[q.Name] == nil || len(queueDifferences(q, p.Have[q.Name], p.Ignore)) > 0
@@ -175,7 +176,7 @@ func (p Planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, di
 	}
 	q := p.Objects.Queues[at]
 	q.Arguments = maps.Clone(q.Arguments)
-	maps.Copy(q.Arguments, p.Extra) // also those that go into a policy, where RabbitMQ checks them alike
+	maps.Copy(q.Arguments, p.Extra) // including policy settings, which RabbitMQ checks the same way
 	refusal, err := rt.Trials.Once(tfutil.ObjectKey(string(q.Type), p.VHost, topology.CanonicalJSON(p.Extra)), func() (string, error) { return client.TryQueue(ctx, p.VHost, q) })
 	if refusal != "" {
 		diags.AddAttributeError(path.Root("extra_arguments"), "RabbitMQ refuses an argument",
@@ -187,7 +188,7 @@ func (p Planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, di
 	return nil
 }
 
-// checkExisting says what is there already of queues that are to be created.
+// checkExisting reports queues that the plan creates but that already exist.
 func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if p.Replacing {
 		return nil
@@ -230,9 +231,10 @@ func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 	return nil
 }
 
-// RefuseExisting refuses to create what is there. An apply plans its creates again, and with create_before_destroy the old object is there
-// by then: an error would keep Terraform from putting it back into the state. What tells a plan is that it has read a resource; before
-// that, as with a configuration of which nothing was applied yet, it is a warning, and the create refuses.
+// RefuseExisting refuses to create an object that exists. It adds an error only if this is certainly a plan, which a
+// refreshed resource proves. An apply plans its creates again, and with create_before_destroy the old object still
+// exists then. An error would keep Terraform from restoring that object to the state. So without a refresh, as in a
+// configuration's first plan, it only warns, and Create refuses.
 func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, planning bool, summary, detail string) {
 	if planning || rt.Refreshed.Load() {
 		diags.AddError(summary, detail)
@@ -241,7 +243,8 @@ func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, planning bool, summar
 	}
 }
 
-// checkExchanges refuses new queues whose exchanges are there as something else. Those of queues that exist are drift.
+// checkExchanges refuses new queues whose exchanges exist with another type or other properties. For existing queues,
+// such an exchange is drift.
 func (p Planned) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if p.Replacing || !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return p.Have[q.Name] == nil }) {
 		return nil
@@ -259,7 +262,7 @@ func (p Planned) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin
 	return nil
 }
 
-// checkPolicies says which policies make the queues other than their arguments say.
+// checkPolicies reports policies that contradict the queues' arguments.
 func (p Planned) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	policies, err := rt.PlannedPolicies(ctx, view, p.VHost)
 	if err != nil || len(policies) == 0 {
@@ -326,7 +329,7 @@ func (p Planned) checkDeliveryLimit(ctx context.Context, rt *Runtime, view *rmqa
 	return nil
 }
 
-// checkConsumers says who takes messages out of hold queues.
+// checkConsumers warns of consumers on hold queues.
 func (p Planned) checkConsumers(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if !p.Exists && !p.Adopt {
 		return nil
@@ -354,7 +357,7 @@ func (p Planned) checkConsumers(ctx context.Context, _ *Runtime, view *rmqadmin.
 	return nil
 }
 
-// checkCycle says where dead letters come back to where they came from.
+// checkCycle warns if dead letters can return to their queue.
 func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if slices.Contains(p.Acknowledged, WarningCycle) {
 		return nil
@@ -366,7 +369,7 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 	byPolicy := slices.ContainsFunc(policies, func(p rmqtopology.Policy) bool { return p.Over(nil)[rmqtopology.ArgDeadLetterExchange] != nil })
 	for _, q := range p.Objects.Queues {
 		if q.Role == topology.RoleHold {
-			continue // seen from where its messages come from
+			continue // the check of its work queue finds the cycle
 		}
 		if !byPolicy && q.Settings()[rmqtopology.ArgDeadLetterExchange] == nil {
 			continue // there is no need to read the vhost's routes
@@ -389,7 +392,8 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 	return nil
 }
 
-// checkDefaultType says where a vhost makes another queue of what applications declare than what is planned.
+// checkDefaultType warns if the vhost's default queue type makes applications declare another type than the planned
+// type.
 func (p Planned) checkDefaultType(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	at := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Type == rmqtopology.Classic })
 	if at < 0 || !rmqtopology.DeclaresWithoutType(p.Convention) || slices.Contains(p.Acknowledged, WarningDefaultType) {
@@ -410,7 +414,7 @@ func (p Planned) checkDefaultType(ctx context.Context, _ *Runtime, view *rmqadmi
 	return nil
 }
 
-// firstReportOf reports whether nobody has said of these queues that they are a circle.
+// firstReportOf records a dead-letter cycle, and reports whether it is new to this run.
 func (rt *Runtime) firstReportOf(vhost string, cycle []string) bool {
 	key := tfutil.ObjectKey("queues", vhost, strings.Join(slices.Sorted(slices.Values(cycle)), "\x00"))
 	rt.mu.Lock()
@@ -420,6 +424,7 @@ func (rt *Runtime) firstReportOf(vhost string, cycle []string) bool {
 	return first
 }
 
+// Quoted quotes names and joins them with commas.
 func Quoted(names []string) string {
 	texts := make([]string, len(names))
 	for i, name := range names {
@@ -428,6 +433,7 @@ func Quoted(names []string) string {
 	return strings.Join(texts, ", ")
 }
 
+// Plural returns the word form for the count n.
 func Plural(n int, one, many string) string {
 	if n == 1 {
 		return one

@@ -17,7 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
 )
 
-// PlanPolicy adds a change of a policy to what is planned.
+// PlanPolicy records a planned change of a policy.
 func (r *Routing) PlanPolicy(c impact.Change) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -61,12 +61,13 @@ func (rt *Runtime) managesPolicy(ctx context.Context, vhost string, p rmqtopolog
 	return rt.Claims.Await(ctx, managed)
 }
 
+// ErrNoPolicymaker means that the provider's user may not write a queue's own policy.
 var ErrNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), which is needed to write policies. " +
 	"Nothing was changed. Add the tag to the user's existing tags (rabbitmqctl set_user_tags NAME management policymaker), " +
 	"or use settings_via = \"arguments\"")
 
-// ownedPolicies are the queues that have a policy of their own; none where that cannot be read, which fails the refresh of
-// who has any.
+// ownedPolicies returns the queues that have their own policy. It returns none if policies cannot be read, because that
+// error already fails the refresh of a resource with policies.
 func ownedPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, queues []string) []string {
 	policies, err := admin.View().Policies(ctx, vhost)
 	if err != nil {
@@ -75,8 +76,8 @@ func ownedPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, qu
 	return slices.DeleteFunc(slices.Clone(queues), func(q string) bool { return rmqtopology.OwnPolicy(q, policies) == nil })
 }
 
-// refusePolicyConflict refuses a queue's own policy beside another one: only one of them applies. Where its own one applies
-// already, what the other sets is not lost by writing it again.
+// refusePolicyConflict refuses a queue's own policy if another policy matches, because RabbitMQ applies only one. If the own
+// policy already applies, rewriting it loses none of the other's settings, so that is allowed.
 func refusePolicyConflict(q rmqtopology.Queue, policies []rmqtopology.Policy, live, vhost string, merge bool) error {
 	if q.Policy == nil || merge {
 		return nil
@@ -88,7 +89,7 @@ func refusePolicyConflict(q rmqtopology.Queue, policies []rmqtopology.Policy, li
 	return policyConflictError(q, others[0], vhost)
 }
 
-// applies reports whether the queue's own policy is there and comes before another one, and is to do so.
+// applies reports whether the queue's own policy exists, and outranks other both now and as planned.
 func applies(q rmqtopology.Queue, policies []rmqtopology.Policy, other rmqtopology.Policy) bool {
 	own := rmqtopology.OwnPolicy(q.Name, policies)
 	return own != nil && min(own.Priority, q.Policy.Priority) > other.Priority
@@ -108,7 +109,7 @@ func policyConflictError(q rmqtopology.Queue, other rmqtopology.Policy, vhost st
 		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matches, q.Name, vhost, what, rmqtopology.ViaArguments)
 }
 
-// checkPolicyConflicts refuses queues' own policies beside others, or says where they displace them already.
+// checkPolicyConflicts refuses a queue's own policy if another policy matches. It only warns if the own policy already applies.
 func (p Planned) checkPolicyConflicts(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) || p.Merge {
 		return nil

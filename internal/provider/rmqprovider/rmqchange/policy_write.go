@@ -11,19 +11,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// policyBefore is what a queue's own policy was before it was written; nil where there was none.
+// policyBefore has a queue's own policy before a write. The policy is nil if the queue had none.
 type policyBefore struct {
 	queue string
 	was   *rmqtopology.Policy
 }
 
-// differingPolicies are the queues whose own policies are not what they are to be, and what those are. It refuses where another
-// policy would not let them apply, theirs would displace it, or the user may not write them.
+// differingPolicies returns the queues whose own policies must change, and their current policies. It fails if another
+// policy would override them or be overridden, or if the user may not write policies.
 func differingPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue) (differ []rmqtopology.Queue, before []policyBefore, err error) {
 	policies, err := admin.View().Policies(ctx, vhost)
 	if err != nil {
 		if !slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) {
-			return nil, nil, nil // there is none to delete, as far as anybody knows
+			return nil, nil, nil // no policy is known that needs deleting
 		}
 		return nil, nil, err
 	}
@@ -42,8 +42,8 @@ func differingPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string
 	return differ, before, requirePolicymaker(ctx, admin)
 }
 
-// putPolicies writes the queues' own policies that are not what they are to be, and deletes those that are not to be. before is
-// what was changed so far.
+// putPolicies writes the queues' own policies that differ, and deletes unwanted policies. before has the old values of
+// the policies that it has changed so far.
 func (rt *Runtime) putPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue) (before []policyBefore, err error) {
 	differ, before, err := differingPolicies(ctx, admin, vhost, merge, queues)
 	if err != nil {
@@ -56,13 +56,13 @@ func (rt *Runtime) putPolicies(ctx context.Context, admin *rmqadmin.Client, vhos
 			err = admin.PutPolicy(ctx, vhost, *q.Policy)
 		}
 		if err != nil {
-			return before[:i+1], err // this one, too, may be written
+			return before[:i+1], err // the failed write may have taken effect
 		}
 	}
 	return before, nil
 }
 
-// repairPolicies is putPolicies for queues that are there, and may hold messages that a policy would drop.
+// repairPolicies is putPolicies for existing queues, which may hold messages that a policy would drop.
 func (rt *Runtime) repairPolicies(ctx context.Context, vhost string, merge, deleteNonEmpty bool, queues []rmqtopology.Queue) error {
 	admin, err := rt.Admin()
 	if err != nil {
@@ -83,14 +83,15 @@ func (rt *Runtime) repairPolicies(ctx context.Context, vhost string, merge, dele
 	return err
 }
 
+// CapacityAdvice is the advice for a queue that would exceed its new length limit.
 const CapacityAdvice = "Let consumers drain the queue first, set a higher limit, or set delete_non_empty = true to lose them"
 
-// DroppedByPolicy says what the broker drops when a queue's own policy is written or deleted; "" is nothing. Messages are counted only where
-// a limit is lowered.
+// DroppedByPolicy describes the messages that the broker would drop if a queue's own policy were written or deleted, or
+// returns "". It counts messages only if a limit is lowered.
 func DroppedByPolicy(ctx context.Context, view *rmqadmin.View, count func(context.Context, string, []string) ([]rmqadmin.Depth, error), vhost string, q rmqtopology.Queue) (string, error) {
 	policies, err := view.Policies(ctx, vhost)
 	if q.Policy == nil && rmqtopology.OwnPolicy(q.Name, policies) == nil {
-		return "", nil // there is none to delete, as far as anybody knows
+		return "", nil // no policy is known that needs deleting
 	}
 	if err != nil {
 		return "", err
@@ -120,6 +121,7 @@ func DroppedByPolicy(ctx context.Context, view *rmqadmin.View, count func(contex
 	return "", nil
 }
 
+// SamePolicy reports whether two policies are equal. Either may be nil.
 func SamePolicy(a, b *rmqtopology.Policy) bool {
 	if a == nil || b == nil {
 		return a == b
@@ -127,8 +129,8 @@ func SamePolicy(a, b *rmqtopology.Policy) bool {
 	return maps.Equal(a.Canonical(), b.Canonical())
 }
 
-// requirePolicymaker refuses before anything is changed what the broker would refuse halfway. Who cannot be told from
-// the broker's answer is told by it.
+// requirePolicymaker fails before any change if the user may not write policies, because the broker would refuse halfway.
+// If the permission cannot be determined, the broker decides at the write.
 func requirePolicymaker(ctx context.Context, admin *rmqadmin.Client) error {
 	if may, err := admin.MayWritePolicies(ctx); err == nil && !may {
 		return ErrNoPolicymaker
@@ -136,7 +138,7 @@ func requirePolicymaker(ctx context.Context, admin *rmqadmin.Client) error {
 	return nil
 }
 
-// restorePolicies puts policies back as they were, but for those of queues that stay.
+// restorePolicies restores the old policies, except for the queues in stay.
 func restorePolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, before []policyBefore, stay []string) (failed error) {
 	for _, b := range before {
 		var err error

@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// ensureExchange declares an exchange of the contract. Several resources share it, so that finding it is no error.
+// ensureExchange declares a convention's exchange. Several resources share it, so it may already exist.
 func (rt *Runtime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, vhost string, e rmqtopology.Exchange) (created bool, err error) {
 	defer rt.Locks.Lock(tfutil.ObjectKey("exchange", vhost, e.Name))()
 	if rt.WasCreated(ensuredKey(vhost, e)) {
@@ -18,7 +18,7 @@ func (rt *Runtime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, v
 	}
 	live, err := admin.View().Exchange(ctx, vhost, e.Name)
 	if err == nil {
-		// It may have been deleted, or made anew, since the view saw it.
+		// The exchange may have been deleted or recreated since the view read it.
 		live, err = admin.Exchange(ctx, vhost, e.Name)
 	}
 	switch {
@@ -39,7 +39,8 @@ func (rt *Runtime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, v
 	return false, refuseOtherExchange(vhost, e, live)
 }
 
-// refuseOtherExchange refuses an exchange that has the name of one of the contract and is of another kind.
+// refuseOtherExchange refuses a live exchange whose type or properties differ from the convention's exchange of that
+// name.
 func refuseOtherExchange(vhost string, e rmqtopology.Exchange, live rmqadmin.LiveExchange) error {
 	if shown := mirrorExchange(live, e.Type); shown != e.Name {
 		return fmt.Errorf("exchange %q in vhost %q exists as %s, but the topology needs a durable %s exchange. RabbitMQ cannot change an exchange. "+
@@ -48,13 +49,14 @@ func refuseOtherExchange(vhost string, e rmqtopology.Exchange, live rmqadmin.Liv
 	return nil
 }
 
-// ensuredKey is for an exchange of the contract that this run made: the other resources of its topic need not look.
+// ensuredKey marks a convention's exchange that this run created, so that the topic's other resources need not check
+// it.
 func ensuredKey(vhost string, e rmqtopology.Exchange) string {
 	return tfutil.ObjectKey(e.Type+" exchange of the contract", vhost, e.Name)
 }
 
-// bind makes a binding. Where one of the resource's own exchanges is gone again (another resource may have removed it
-// as unused at the same moment) it is declared once more.
+// bind creates a binding. If its source is one of the resource's exchanges and is missing, bind declares it again.
+// Another resource may have just deleted it as unused.
 func (rt *Runtime) bind(ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding, own []rmqtopology.Exchange) error {
 	err := rt.bindOnce(ctx, admin, vhost, b)
 	if !rmqadmin.IsMissingExchange(err) {
@@ -81,12 +83,12 @@ func (rt *Runtime) bindOnce(ctx context.Context, admin *rmqadmin.Client, vhost s
 	return err
 }
 
-// routeKey is for a binding to a queue that this run made.
+// routeKey marks a queue binding that this run created.
 func routeKey(vhost string, b rmqtopology.Binding) string {
 	return tfutil.ObjectKey("binding", vhost, b.Key())
 }
 
-// WasRouted reports whether this run made a queue and its binding, so that a topic that needs both need not look.
+// WasRouted reports whether this run created a queue and its binding, so that a topic need not check them.
 func (rt *Runtime) WasRouted(vhost string, b rmqtopology.Binding) bool {
 	return rt.WasCreated(tfutil.ObjectKey("queue", vhost, b.Destination)) && rt.WasCreated(routeKey(vhost, b))
 }
@@ -110,7 +112,7 @@ func (rt *Runtime) RepairRoutes(ctx context.Context, vhost string, objects rmqto
 	return nil
 }
 
-// deleteExchange removes an exchange of the contract unless something still uses it, or every topic does.
+// deleteExchange deletes a convention's exchange, unless it is in use or all topics share it.
 func (rt *Runtime) deleteExchange(ctx context.Context, admin *rmqadmin.Client, vhost string, e rmqtopology.Exchange) error {
 	if e.Shared {
 		return nil

@@ -12,10 +12,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// Routing is where messages go in a vhost: as it is, and as this run has planned it so far.
+// Routing has a vhost's live routes, and the changes that this run has planned so far.
 type Routing struct {
 	mu sync.Mutex
-	// index is nil until somebody asks, and after a binding is removed. It has the first indexed of the planned objects.
+	// index is nil until its first use, and after a binding is removed. It includes planned[:indexed].
 	index   *routes.Map
 	indexed int
 	planned []routes.VHost
@@ -25,7 +25,7 @@ type Routing struct {
 	Policies []impact.Change
 }
 
-// builtInExchanges are in every vhost, also in one that this run creates.
+// builtInExchanges exist in every vhost, including a vhost that this run creates.
 var builtInExchanges = []routes.Exchange{
 	{Name: "amq.direct", Type: "direct"},
 	{Name: "amq.fanout", Type: "fanout"},
@@ -34,6 +34,7 @@ var builtInExchanges = []routes.Exchange{
 	{Name: "amq.match", Type: "headers"},
 }
 
+// RoutingOf returns the live and planned routes of a vhost.
 func (rt *Runtime) RoutingOf(vhost string) *Routing {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -43,7 +44,7 @@ func (rt *Runtime) RoutingOf(vhost string) *Routing {
 	return rt.routing[vhost]
 }
 
-// Plan adds what is about to exist.
+// Plan adds objects that the apply will create or keep.
 func (r *Routing) Plan(v routes.VHost) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -69,7 +70,7 @@ func (r *Routing) Queue(name string) (rmqtopology.Queue, bool) {
 	return q, planned
 }
 
-// Remove takes out live bindings that are about to go.
+// Remove hides live bindings that the apply will remove.
 func (r *Routing) Remove(bindings []rmqtopology.Binding) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

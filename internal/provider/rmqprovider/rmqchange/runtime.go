@@ -14,49 +14,50 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
 )
 
-// Runtime is what every resource of one run shares. It lives as long as the
-// provider's process, which is one plan or one apply.
+// Runtime is the state that all resources of one run share. It lives as long as the provider's process, which is
+// one plan or one apply.
 type Runtime struct {
 	*tfutil.Run
 
 	RabbitMQ struct {
-		Client *rmqadmin.Client // nil where it is not configured, or not known yet
-		// Unknown: some part of the configuration is only known after another resource was applied.
+		Client *rmqadmin.Client // nil if it is not configured, or not known yet
+		// Unknown is true if a part of the configuration depends on a resource that is not applied yet.
 		Unknown bool
-		// Unreachable is why no broker answered when the provider was configured; said is that a resource reported it.
+		// Unreachable is the error if no broker answered when the provider was configured. ReportOnce lets only one resource
+		// report it.
 		Unreachable error
 		ReportOnce  sync.Once
 	}
 
-	// unchecked: that a plan could not ask the broker was said.
+	// unchecked limits [Runtime.WarnUnchecked] to one warning.
 	unchecked sync.Once
-	// readOnly is the same for a user who may not write.
+	// readOnly limits [Runtime.WarnReadOnly] to one warning.
 	readOnly sync.Once
 	// awaitedPolicies has the keys of the policies that [Runtime.managesPolicy] has waited for.
 	awaitedPolicies sync.Map
 
 	mu sync.Mutex
-	// reportedCycles are those in which dead letters go that a plan said something about.
+	// reportedCycles has the dead-letter cycles that the plan has warned of.
 	reportedCycles map[string]bool
-	// routing is where messages go, by vhost.
+	// routing has the live and planned routes, by vhost.
 	routing map[string]*Routing
 	// changes are the pending steps and their locks, by vhost.
 	changes map[string]*vhostChanges
 	// adoption reads a vhost for imports under the custom convention, by vhost.
 	adoption map[string]func() (*adopt.VHost, error)
-	// Claims are what this run plans to do to objects.
+	// Claims has this run's planned actions on objects.
 	Claims  *Claims
 	Trials  Trials
 	Deleted Deletions
-	// KeepsAny: the plan keeps or creates an object, so it is not that of terraform destroy.
+	// KeepsAny is true once the plan keeps or creates an object, which rules out terraform destroy.
 	KeepsAny atomic.Bool
 	// waitsForPlans is held while [Runtime.BlocksDestroy] waits.
 	waitsForPlans sync.Mutex
-	// refused: a plan fails because queues hold messages.
+	// refused is true once the plan has failed because queues hold messages.
 	refused atomic.Bool
-	// carried are the bindings that went with what this run deleted, by its name: a replacement gets them back.
+	// carried has the bindings of the objects that this run deleted, by object key. A replacement restores them.
 	carried map[string][]rmqtopology.Binding
-	// arguments are those of queues that this run deleted, as they show, by name.
+	// arguments has the state's arguments of the queues that this run deleted, by object key.
 	arguments map[string]map[string]string
 }
 
@@ -72,16 +73,18 @@ func NewRuntime(defaults *tfutil.Run) *Runtime {
 var (
 	errNotConfigured = errors.New("RabbitMQ is not configured: set rabbitmq = { endpoints = [...], username, password } in the provider block, " +
 		"or the environment variables REDELIVER_RABBITMQ_ENDPOINTS, REDELIVER_RABBITMQ_USERNAME and REDELIVER_RABBITMQ_PASSWORD")
+	// ErrConfigUnknown means that the provider's configuration depends on a resource that is not applied yet.
 	ErrConfigUnknown = errors.New("the provider's RabbitMQ configuration is not known yet, because it depends on a resource that is not applied. " +
 		"Apply that resource first (terraform apply -target=...)")
 )
 
-// Admin returns the client for RabbitMQ's management API to who is about to write.
+// Admin returns the management API client for a write, and marks the run as an apply.
 func (rt *Runtime) Admin() (*rmqadmin.Client, error) {
 	rt.Applying.Store(true)
 	return rt.Client()
 }
 
+// Client returns the management API client. It fails if the configuration is missing or unknown.
 func (rt *Runtime) Client() (*rmqadmin.Client, error) {
 	switch {
 	case rt.RabbitMQ.Unknown:
@@ -92,9 +95,9 @@ func (rt *Runtime) Client() (*rmqadmin.Client, error) {
 	return rt.RabbitMQ.Client, nil
 }
 
-// Reader returns the view of the broker for a refresh. While the provider's configuration is not known the state is kept as it is,
-// and the warning says so. A broker that did not answer is an error once, not once a resource: the refresh fails as a
-// whole, and keeps every state.
+// Reader returns the view of the broker for a refresh. If the provider's configuration is unknown, it warns, and the
+// caller keeps its state. Only the first resource reports an unreachable broker: that fails the whole refresh, and
+// keeps every state.
 func (rt *Runtime) Reader(diags *diag.Diagnostics) (*rmqadmin.View, bool) {
 	rt.Refreshed.Store(true)
 	client, err := rt.Client()
@@ -112,14 +115,14 @@ func (rt *Runtime) Reader(diags *diag.Diagnostics) (*rmqadmin.View, bool) {
 	return nil, false
 }
 
-// RefuseUnconfigured says once that there is no RabbitMQ, which every resource needs.
+// RefuseUnconfigured adds one error per run if RabbitMQ is not configured. Every resource needs it.
 func (rt *Runtime) RefuseUnconfigured(diags *diag.Diagnostics) {
 	if _, err := rt.Client(); errors.Is(err, errNotConfigured) {
 		rt.RabbitMQ.ReportOnce.Do(func() { AddBrokerError(diags, "RabbitMQ is not configured", err) })
 	}
 }
 
-// ReachableClient returns the client for what a plan would like to know and can do without.
+// ReachableClient returns the client for a plan's optional checks. It fails if the broker did not answer earlier.
 func (rt *Runtime) ReachableClient() (*rmqadmin.Client, error) {
 	client, err := rt.Client()
 	if err == nil {
@@ -128,7 +131,7 @@ func (rt *Runtime) ReachableClient() (*rmqadmin.Client, error) {
 	return client, err
 }
 
-// View returns the view of the broker for what a plan would like to know and can do without.
+// View returns the shared view of the broker for a plan's optional checks.
 func (rt *Runtime) View() (*rmqadmin.View, error) {
 	client, err := rt.ReachableClient()
 	if err != nil {
@@ -137,7 +140,7 @@ func (rt *Runtime) View() (*rmqadmin.View, error) {
 	return client.View(), nil
 }
 
-// Carry keeps the bindings of something deleted for whatever is created under its name later in this run.
+// Carry saves a deleted object's bindings, for an object that this run creates later under the same name.
 func (rt *Runtime) Carry(o Object, bindings []rmqtopology.Binding) {
 	key := o.Key()
 	rt.ForgetCreated(key)
@@ -149,7 +152,7 @@ func (rt *Runtime) Carry(o Object, bindings []rmqtopology.Binding) {
 	}
 }
 
-// TakeCarried returns the bindings that something created under this name gets back.
+// TakeCarried returns and forgets the bindings that [Runtime.Carry] saved under this key.
 func (rt *Runtime) TakeCarried(key string) []rmqtopology.Binding {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -158,7 +161,7 @@ func (rt *Runtime) TakeCarried(key string) []rmqtopology.Binding {
 	return bindings
 }
 
-// AdoptionSnapshot returns a vhost with its routes followed. One run reads it once.
+// AdoptionSnapshot returns a vhost's queues and routes, for imports and lists. A run reads each vhost once.
 func (rt *Runtime) AdoptionSnapshot(ctx context.Context, vhost string) (*adopt.VHost, error) {
 	client, err := rt.Client()
 	if err != nil {

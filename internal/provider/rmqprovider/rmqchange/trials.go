@@ -11,12 +11,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 )
 
-// Trials are the trial declarations of one run. Each is carried out once, whoever asks first.
+// Trials caches one run's trial declarations.
 type Trials struct {
 	mu   sync.Mutex
 	done map[string]func() (refusal string, err error)
 }
 
+// Once runs a trial on the first call with a key. Later calls get the same result.
 func (t *Trials) Once(key string, try func() (refusal string, err error)) (refusal string, err error) {
 	t.mu.Lock()
 	if t.done == nil {

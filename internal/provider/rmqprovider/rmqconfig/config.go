@@ -18,8 +18,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// ConfigureRabbitMQ reads the configuration and the environment. With a value that is not known yet there is no client,
-// and planning goes on without it.
+// ConfigureRabbitMQ reads the configuration and the environment. If a value is not known yet, it creates no client, and
+// the plan continues without the broker.
 func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, getenv func(string) string, version string) diag.Diagnostics {
 	var diags diag.Diagnostics
 	settings, unknown := RabbitMQSettings(object, getenv)
@@ -29,7 +29,7 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 	if unknown["vhost"] || object.IsUnknown() {
 		rt.DefaultVHost = types.StringUnknown()
 	}
-	delete(unknown, "vhost") // which the client does not need
+	delete(unknown, "vhost") // the client does not need it
 	if rt.RabbitMQ.Unknown = len(unknown) > 0 || object.IsUnknown(); rt.RabbitMQ.Unknown {
 		return diags
 	}
@@ -68,8 +68,8 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 	return diags
 }
 
-// ping asks the broker, so that a wrong configuration is reported once. If it does not answer, this very configuration
-// may be about to start it: the first resource that needs the broker reports that.
+// ping contacts the broker, so that a wrong configuration is reported once. An unreachable broker is not an error yet,
+// because this configuration may be about to start it. The first resource that needs the broker reports it.
 func (rt *Runtime) ping(ctx context.Context, settings config.Settings, fail func(setting string, err error)) {
 	_, err := rt.RabbitMQ.Client.Ping(ctx)
 	var answer *rmqadmin.Error
@@ -83,7 +83,7 @@ func (rt *Runtime) ping(ctx context.Context, settings config.Settings, fail func
 	}
 }
 
-// pingPending asks a broker that only the environment names, once a resource uses it.
+// pingPending contacts a broker that only the environment configures, when the first resource uses it.
 func (rt *Runtime) pingPending(ctx context.Context, diags *diag.Diagnostics) {
 	settings := rt.pending
 	if settings == nil {
@@ -99,7 +99,7 @@ func (rt *Runtime) pingPending(ctx context.Context, diags *diag.Diagnostics) {
 	})
 }
 
-// RabbitMQSettings are the attributes that are set, and the names of those whose values are not known yet.
+// RabbitMQSettings returns the attributes that are set, and the names of the attributes that are not known yet.
 func RabbitMQSettings(object types.Object, getenv func(string) string) (settings config.Settings, unknown map[string]bool) {
 	settings = config.Settings{Given: map[string][]string{}, Label: func(name string) string { return "rabbitmq." + name }, Getenv: getenv}
 	unknown = map[string]bool{}
@@ -114,7 +114,7 @@ func RabbitMQSettings(object types.Object, getenv func(string) string) (settings
 	return settings, unknown
 }
 
-// settingTexts are a known value as it would be in the environment; a list has several.
+// settingTexts formats a known value like an environment variable. A list gives one text per element.
 func settingTexts(value attr.Value) []string {
 	switch v := value.(type) {
 	case types.String:

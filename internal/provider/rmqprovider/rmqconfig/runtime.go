@@ -42,17 +42,19 @@ func (rt *Runtime) PlannedVHost(config types.String, state *types.String, diags 
 	return tfutil.Defaulted(config, rt.DefaultVHost, have)
 }
 
-// Base is what the framework hands every resource.
+// Base is embedded in every resource, data source and action. It holds the runtime that the framework passes to
+// them.
 type Base struct{ Runtime *Runtime }
 
+// Attach takes the runtime from the provider's data, and contacts the broker if that was postponed.
 func (c *Base) Attach(ctx context.Context, data any, diags *diag.Diagnostics) {
 	if tfutil.RuntimeOf(data, &c.Runtime, diags); c.Runtime != nil {
 		c.Runtime.pingPending(ctx, diags)
 	}
 }
 
-// CanImport refuses an import while no broker can be read: every one of them, since it would otherwise go on with a state in
-// which nothing is, and fail for a reason that is none.
+// CanImport refuses an import if the broker cannot be read. Every import gets the error, because it would otherwise
+// continue with an empty state and fail with a misleading error.
 func (c *Base) CanImport(diags *diag.Diagnostics) bool {
 	if c.Runtime == nil {
 		return true // Terraform moves states in with a provider that is not configured, and refreshes after that

@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
+// Schema returns the provider's rabbitmq attribute.
 func Schema() schema.Attribute {
 	env := func(attribute, text string) string {
 		return text + " Environment variable: `" + config.EnvName(attribute) + "`."
