@@ -107,7 +107,8 @@ func (a *replayAction) Configure(ctx context.Context, req action.ConfigureReques
 
 func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, resp *action.InvokeResponse) {
 	var m replayModel
-	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Config.Get(ctx, &m)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	manifest, source, ok := m.source(&resp.Diagnostics)
@@ -115,7 +116,8 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 		return
 	}
 	queue, err := a.open(manifest, source)
-	if AddBrokerError(&resp.Diagnostics, "Could not replay", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not replay", err)
+	if err != nil {
 		return
 	}
 	tell := func(format string, args ...any) {

@@ -121,7 +121,8 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 	if r.Runtime.Claims.Has(key, rmqchange.Leaves) && !r.Runtime.Applying.Load() {
 		r.checkHandover(ctx, plan.VHost.ValueString(), b, diags)
 	}
-	if !r.Runtime.AsksLive(false) || r.Runtime.WasSeen(key) || r.Runtime.Claims.Has(key, rmqchange.Leaves|rmqchange.Destroys) {
+	if !r.Runtime.AsksLive(false) || r.Runtime.WasSeen(key) ||
+		r.Runtime.Claims.Has(key, rmqchange.Leaves|rmqchange.Destroys) {
 		return
 	}
 	found, err := rmqchange.FindBinding(ctx, view, plan.VHost.ValueString(), b)
@@ -137,7 +138,8 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 		diags.AddWarning(fmt.Sprintf("Binding from exchange %q to %q exists and is adopted", b.Source, b.Destination), text+"adopt_existing is true: apply takes it over.")
 		return
 	}
-	r.Runtime.RefuseExisting(diags, false, fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
+	r.Runtime.RefuseExisting(diags, false,
+		fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
 		text+"It may belong to a topic's bindings, or to another resource. "+tfutil.ShiftAdvice+
 			"\nTo manage it, import it:\n"+tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString())+"\n"+
 			"or set adopt_existing = true.")

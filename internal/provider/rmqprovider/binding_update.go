@@ -85,19 +85,22 @@ func (r *bindingResource) isUnfinished(ctx context.Context, view *rmqadmin.View,
 		return true
 	}
 	_, exists, err := view.FindQueue(ctx, vhost, b.Destination)
-	return b.DestinationType == rmqtopology.BindingToQueue && !exists && err == nil && !r.Runtime.RabbitMQ.Client.VHostGone(ctx, vhost)
+	return b.DestinationType == rmqtopology.BindingToQueue && !exists && err == nil &&
+		!r.Runtime.RabbitMQ.Client.VHostGone(ctx, vhost)
 }
 
 // Delete removes the binding, unless dead letters need it until a later update in this run.
 func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state bindingResourceModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	vhost := state.VHost.ValueString()
 	admin, err := r.Runtime.Admin()
 	b, _, invalid := state.binding()
-	if err = errors.Join(err, invalid); err == nil && (r.Runtime.WasAdopted(state.objects()[0].Key()) || admin.VHostGone(ctx, vhost)) {
+	if err = errors.Join(err, invalid); err == nil &&
+		(r.Runtime.WasAdopted(state.objects()[0].Key()) || admin.VHostGone(ctx, vhost)) {
 		return
 	}
 	var j *journal.Journal

@@ -13,7 +13,9 @@ import (
 )
 
 // importCustomQueue describes a queue that is being imported, and fills in the attributes that all roles share.
-func importCustomQueue(ctx context.Context, rt *Runtime, part *partModel, role topology.Role, name string) (*adopt.VHost, adopt.Queue, error) {
+func importCustomQueue(
+	ctx context.Context, rt *Runtime, part *partModel, role topology.Role, name string,
+) (*adopt.VHost, adopt.Queue, error) {
 	vhost, err := rt.AdoptionSnapshot(ctx, part.VHost.ValueString())
 	if err != nil {
 		return nil, adopt.Queue{}, err

@@ -47,7 +47,8 @@ func (*queueDataSource) Metadata(_ context.Context, _ datasource.MetadataRequest
 func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Reads any queue: its arguments, applied policies, message counts and consumer count. " +
-			"It fails if the queue does not exist. To check whether a topic's queues exist, use `redeliver_rabbitmq_topology`." + readTimingNote,
+			"It fails if the queue does not exist. To check whether a topic's queues exist, use " +
+			"`redeliver_rabbitmq_topology`." + readTimingNote,
 		Attributes: map[string]schema.Attribute{
 			"vhost": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.VhostName(),
@@ -85,7 +86,8 @@ func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, re
 
 func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	var m queueDataModel
-	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Config.Get(ctx, &m)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	view, ok := d.view(&resp.Diagnostics)
@@ -106,7 +108,8 @@ func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, 
 	if err == nil {
 		err = m.fill(ctx, view, live)
 	}
-	if AddBrokerError(&resp.Diagnostics, "Could not read the queue", err); err == nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the queue", err)
+	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
 	}
 }

@@ -93,5 +93,6 @@ func overridesOf(effects []rmqtopology.Effect) types.List {
 }
 
 // readTimingNote documents when Terraform reads the data sources.
-const readTimingNote = "\n\nTerraform reads the data source during the plan if its arguments are known. If they, or `depends_on`, refer to pending changes, " +
-	"Terraform reads it during the apply. All data sources and resources of a run share their requests to the broker."
+const readTimingNote = "\n\nTerraform reads the data source during the plan if its arguments are known. If they, or " +
+	"`depends_on`, refer to pending changes, Terraform reads it during the apply. All data sources and resources " +
+	"of a run share their requests to the broker."

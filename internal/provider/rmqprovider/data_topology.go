@@ -111,7 +111,8 @@ func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest,
 
 func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	var m topologyDataModel
-	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Config.Get(ctx, &m)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	manifest, err := brokers.All.Decode([]byte(m.Manifest.ValueString()))
@@ -127,7 +128,8 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 		return
 	}
 	report, err := rmqverify.Manifest(ctx, view, manifest)
-	if AddBrokerError(&resp.Diagnostics, "Could not compare the manifest with the broker", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not compare the manifest with the broker", err)
+	if err != nil {
 		return
 	}
 	m.VHost, m.Topic, m.InOrder = types.StringValue(report.VHost), types.StringValue(report.Topic), types.BoolValue(report.InOrder())

@@ -67,7 +67,7 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
-// check refuses a binding that apply would refuse.
+// check refuses an exchange that apply would refuse.
 func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel, args topology.Arguments, resp *resource.ModifyPlanResponse) {
 	diags, want := &resp.Diagnostics, plan.live(args)
 	var before []rmqchange.Object
@@ -78,7 +78,8 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 		return
 	}
 	same := slices.Equal(before, plan.objects())
-	if same && !rmqchange.DiffersFrom(state.live(rmqchange.ParseMirror("", tfutil.MapOf(ctx, state.Arguments)).Arguments), want) {
+	if same && !rmqchange.DiffersFrom(state.live(rmqchange.ParseMirror("", tfutil.MapOf(ctx, state.Arguments)).Arguments),
+		want) {
 		return
 	}
 	r.tryExchange(ctx, want, same || len(resp.RequiresReplace) > 0, diags)
@@ -200,7 +201,8 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rmqadmin.LiveEx
 	}
 	key := tfutil.ObjectKey("exchange", want.VHost, want.Type+topology.CanonicalJSON(want.Arguments))
 	refusal, err := r.Runtime.Trials.Once(key, func() (string, error) { return client.TryExchange(ctx, want.VHost, want) })
-	r.Runtime.WarnUntried(ctx, diags, rmqchange.Object{Kind: "exchange", VHost: want.VHost, Name: want.Name}, replaces, err)
+	r.Runtime.WarnUntried(ctx, diags, rmqchange.Object{Kind: "exchange", VHost: want.VHost, Name: want.Name}, replaces,
+		err)
 	if refusal != "" {
 		diags.AddError("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. "+
 			"Change type or extra_arguments, or enable the plugin that provides them.",
@@ -218,7 +220,9 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	users := r.users(ctx, vhost, name, diags)
 	used := func() bool {
-		users = slices.DeleteFunc(users, func(user rmqadmin.ExchangeUser) bool { return r.Runtime.RemovesUser(vhost, name, user) })
+		users = slices.DeleteFunc(users, func(user rmqadmin.ExchangeUser) bool {
+			return r.Runtime.RemovesUser(vhost, name, user)
+		})
 		return len(users) > 0
 	}
 	blocked := r.Runtime.BlocksDestroy(ctx, used)
@@ -226,12 +230,14 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 		return r.Runtime.KeepsAny.Load() // a binding that a resource gives up is removed only by that resource's update
 	}
 	summary := fmt.Sprintf("Exchange %q is still used", name)
-	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost, rmqchange.ListUsers(users))
+	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost,
+		rmqchange.ListUsers(users))
 	if blocked {
 		diags.AddError(summary, detail+"Remove these first, or apply delete_in_use = true before the destroy. "+
 			"Messages published to the exchange are then lost."+rmqchange.DestroyThemFirst)
 	} else {
-		diags.AddWarning(summary, detail+rmqchange.LeftInPlaceNote+"To delete it, remove them first or set delete_in_use = true.")
+		diags.AddWarning(summary, detail+rmqchange.LeftInPlaceNote+
+			"To delete it, remove them first or set delete_in_use = true.")
 	}
 	return !blocked
 }

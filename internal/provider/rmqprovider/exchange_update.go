@@ -114,7 +114,9 @@ func (r *exchangeResource) readProgress(ctx context.Context, vhost, name string,
 	}) {
 		return true, nil
 	}
-	return r.Runtime.ReadSteps(ctx, j, vhost, func(s journal.Step) bool { return s.Kind == journal.Rename && s.To == name }, diags)
+	return r.Runtime.ReadSteps(ctx, j, vhost, func(s journal.Step) bool {
+		return s.Kind == journal.Rename && s.To == name
+	}, diags)
 }
 
 // forget finishes the steps that keep an exchange in use or wait for it, and cancels the rest of its renames.

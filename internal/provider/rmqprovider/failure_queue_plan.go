@@ -47,7 +47,8 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		current = nil
 	}
 	if known && extraKnown && plan.known() && tfutil.AllKnown([]attr.Value{plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy}) {
-		r.planKnown(ctx, plan, current, rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: replacing}, req, resp)
+		r.planKnown(ctx, plan, current, rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: replacing}, req,
+			resp)
 	} else {
 		r.planUnknown(ctx, plan, current, req, resp)
 	}
@@ -72,10 +73,14 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 }
 
 // planKnown plans a queue whose configuration is known. state is nil if the queue is created.
-func (r *failureQueueResource) planKnown(ctx context.Context, plan, state *failureQueueModel, p rmqchange.Planned, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+func (r *failureQueueResource) planKnown(
+	ctx context.Context, plan, state *failureQueueModel, p rmqchange.Planned, req resource.ModifyPlanRequest,
+	resp *resource.ModifyPlanResponse,
+) {
 	diags := &resp.Diagnostics
 	objects, err := r.objects(plan, p.Extra)
-	if AddBrokerError(diags, "Invalid "+r.noun(), err); err != nil {
+	AddBrokerError(diags, "Invalid "+r.noun(), err)
+	if err != nil {
 		return
 	}
 	r.fill(plan, objects, diags)
@@ -118,10 +123,11 @@ func (r *failureQueueResource) planKnown(ctx context.Context, plan, state *failu
 // planUnknown plans a queue that depends on unknown values.
 func (r *failureQueueResource) planUnknown(ctx context.Context, plan, state *failureQueueModel, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if state != nil {
-		planUnknownChange(ctx, r.Runtime, r.change(ctx, plan, state, rmqtopology.Objects{}, req.Private), map[string]attr.Value{
-			"name": plan.Name, "topic": plan.Topic, "convention": plan.Convention, "work_queue_type": plan.WorkQueueType,
-			"queue_type": plan.QueueType, "extra_arguments": plan.ExtraArguments, "settings_via": plan.SettingsVia,
-		}, &resp.Diagnostics)
+		planUnknownChange(ctx, r.Runtime, r.change(ctx, plan, state, rmqtopology.Objects{}, req.Private),
+			map[string]attr.Value{
+				"name": plan.Name, "topic": plan.Topic, "convention": plan.Convention, "work_queue_type": plan.WorkQueueType,
+				"queue_type": plan.QueueType, "extra_arguments": plan.ExtraArguments, "settings_via": plan.SettingsVia,
+			}, &resp.Diagnostics)
 	}
 	if plan.Name.IsNull() {
 		plan.Name = types.StringUnknown()
@@ -138,7 +144,9 @@ func (m *failureQueueModel) shown(ctx context.Context) map[string]map[string]str
 }
 
 // change returns the change from state to the planned objects.
-func (r *failureQueueResource) change(ctx context.Context, plan, state *failureQueueModel, after rmqtopology.Objects, private tfutil.PrivateState) rmqchange.Change {
+func (r *failureQueueResource) change(
+	ctx context.Context, plan, state *failureQueueModel, after rmqtopology.Objects, private tfutil.PrivateState,
+) rmqchange.Change {
 	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, plan.migrates())
 	c.After, c.Have = after, state.shown(ctx)
 	if c.Before, _ = r.objects(state, nil); len(c.Before.Queues) == 0 { // Read reports an invalid state
@@ -155,7 +163,9 @@ func (r *failureQueueResource) change(ctx context.Context, plan, state *failureQ
 
 // queuePlan lists the queue before and after. Either is nil if there is no queue.
 func (m *failureQueueModel) queuePlan(before, after *failureQueueModel) rmqchange.QueuePlan {
-	p := rmqchange.QueuePlan{Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool()}
+	p := rmqchange.QueuePlan{
+		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),
+	}
 	if before != nil {
 		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), []string{before.Name.ValueString()})
 	}

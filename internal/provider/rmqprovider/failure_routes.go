@@ -100,7 +100,8 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 	}
 	for _, hold := range m.HoldQueues {
 		route := routeTo(m.HoldTarget(hold))
-		if !plan.custom() && r.Runtime.Claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, route)), rmqchange.Leaves) {
+		if !plan.custom() && r.Runtime.Claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, route)),
+			rmqchange.Leaves) {
 			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, hold.Name), fmt.Sprintf("This plan unbinds the "+
 				"queue from exchange %q in vhost %q, through which retries reach it. Give the topic and the hold ladder "+
 				"the same convention.", route.Source, m.VHost))
@@ -177,7 +178,8 @@ func sharedKey(vhost string, b rmqtopology.Binding) string {
 // isBound reports whether a route exists. The error is [rmqadmin.ErrNotFound] if its queue does not.
 func (r *topicResource) isBound(ctx context.Context, admin *rmqadmin.Client, vhost string, route rmqtopology.Binding) (bool, error) {
 	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, route.Destination))() // its own resource may be at work
-	if found, err := rmqchange.FindBinding(ctx, admin, vhost, route); found || err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
+	if found, err := rmqchange.FindBinding(ctx, admin, vhost, route); found ||
+		err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 		return found, err
 	}
 	_, err := admin.Queue(ctx, vhost, route.Destination)
@@ -186,7 +188,9 @@ func (r *topicResource) isBound(ctx context.Context, admin *rmqadmin.Client, vho
 
 // bindFailureQueues creates the missing failure routes before an update, and adds the topic's old and new routes to the
 // change. It returns the new routes.
-func (r *topicResource) bindFailureQueues(ctx context.Context, manifest string, c *rmqchange.Change, resp *resource.UpdateResponse) ([]rmqtopology.Binding, error) {
+func (r *topicResource) bindFailureQueues(
+	ctx context.Context, manifest string, c *rmqchange.Change, resp *resource.UpdateResponse,
+) ([]rmqtopology.Binding, error) {
 	missing, err := r.missingFailureRoutes(ctx, manifest)
 	if err != nil {
 		return nil, err
@@ -214,7 +218,9 @@ func (r *topicResource) unbindFailureQueues(ctx context.Context, state *topicMod
 }
 
 // markLostRoutes shows a missing failure route as drift of the topic's exchanges.
-func markLostRoutes(ctx context.Context, admin rmqchange.BrokerReader, vhost string, shared []rmqtopology.Binding, exchanges []string) ([]string, error) {
+func markLostRoutes(
+	ctx context.Context, admin rmqchange.BrokerReader, vhost string, shared []rmqtopology.Binding, exchanges []string,
+) ([]string, error) {
 	for _, b := range shared {
 		found, err := rmqchange.FindBinding(ctx, admin, vhost, b)
 		if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {

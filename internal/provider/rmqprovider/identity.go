@@ -10,17 +10,30 @@ import (
 )
 
 var (
-	topicForm        = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "name", Description: "The topic's name."}}, Params: tfutil.InTopic}
-	ladderForm       = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "topic", Description: "The topic's name."}}, Params: tfutil.InTopic}
+	topicForm = tfutil.IdentityForm{
+		Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "name", Description: "The topic's name."}},
+		Params:   tfutil.InTopic,
+	}
+	ladderForm = tfutil.IdentityForm{
+		Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "topic", Description: "The topic's name."}},
+		Params:   tfutil.InTopic,
+	}
 	failureQueueForm = tfutil.IdentityForm{
 		Segments: ladderForm.Segments,
 		Params: []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "name", Description: "The queue's name, " +
 			"if it differs from the name that the convention derives from the topic."}},
 	}
-	exchangeForm = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "name", Description: "The exchange's name."}}}
-	bindingForm  = tfutil.IdentityForm{
-		Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "source", Description: "The source exchange."}, {Name: "destination_type", Description: "The destination's type: " +
-			"queue or exchange."}, {Name: "destination", Description: "The destination queue or exchange."}},
+	exchangeForm = tfutil.IdentityForm{
+		Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "name", Description: "The exchange's name."}},
+	}
+	bindingForm = tfutil.IdentityForm{
+		Segments: []tfutil.IdentityPart{
+			rmqconfig.VHostPart,
+			{Name: "source", Description: "The source exchange."},
+			{Name: "destination_type", Description: "The destination's type: " +
+				"queue or exchange."},
+			{Name: "destination", Description: "The destination queue or exchange."},
+		},
 		Params: []tfutil.IdentityPart{{Name: "routing_key", Description: "The routing key. Defaults to an empty key."}, {Name: "arguments", Description: "The binding's arguments, as a JSON object. Defaults to none."}},
 	}
 )

@@ -56,7 +56,8 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 	}
 	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", left[0]),
 		fmt.Sprintf("In vhost %q topic %q has more hold queues after a gap in the ladder: %s. The delay of the missing queue is unknown. "+
-			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost, id.Topic, rmqchange.Quoted(left), missingDelay,
+			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost,
+			id.Topic, rmqchange.Quoted(left), missingDelay,
 			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.params()}.WithParam("delays", strings.Join(slices.Concat(delayTexts(known), []string{missingDelay}, delayTexts(behind)), ","))))
 }
 
@@ -72,7 +73,9 @@ func delayTexts(delays []time.Duration) []string {
 }
 
 // recogniseCustom fills in a custom hold queue that is being imported. It returns false if there is no such queue.
-func (r *holdLadderResource) recogniseCustom(ctx context.Context, admin rmqchange.BrokerReader, m *holdLadderModel) (bool, error) {
+func (r *holdLadderResource) recogniseCustom(
+	ctx context.Context, admin rmqchange.BrokerReader, m *holdLadderModel,
+) (bool, error) {
 	live, err := rmqchange.ReadArguments(ctx, admin, m.VHost.ValueString(), []string{m.Name.ValueString()})
 	if err != nil || len(live) == 0 {
 		return false, err

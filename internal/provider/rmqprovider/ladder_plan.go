@@ -48,7 +48,8 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	}
 	settings := []attr.Value{plan.JitterShards, plan.JitterFactor, plan.SequenceShards, plan.SettingsVia, plan.MergePolicy}
 	if known && extraKnown && delaysKnown && plan.known() && tfutil.AllKnown(settings) {
-		r.planKnown(ctx, plan, current, rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: replacing}, req, &resp.Diagnostics)
+		r.planKnown(ctx, plan, current, rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: replacing}, req,
+			&resp.Diagnostics)
 	} else {
 		plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
 		plan.Queues, plan.Arguments = types.ListUnknown(holdRefType), types.MapUnknown(queueArgumentsType)
@@ -72,9 +73,13 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 }
 
 // planKnown plans a ladder whose configuration is known. state is nil if the ladder is created.
-func (r *holdLadderResource) planKnown(ctx context.Context, plan, state *holdLadderModel, p rmqchange.Planned, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
+func (r *holdLadderResource) planKnown(
+	ctx context.Context, plan, state *holdLadderModel, p rmqchange.Planned, req resource.ModifyPlanRequest,
+	diags *diag.Diagnostics,
+) {
 	objects, err := r.objects(ctx, plan, p.Extra)
-	if AddBrokerError(diags, "Invalid hold ladder", err); err != nil {
+	AddBrokerError(diags, "Invalid hold ladder", err)
+	if err != nil {
 		return
 	}
 	r.fill(plan, objects, diags)
@@ -113,7 +118,9 @@ func (r *holdLadderResource) planKnown(ctx context.Context, plan, state *holdLad
 }
 
 // change returns the change from state to the planned objects.
-func (r *holdLadderResource) change(ctx context.Context, plan, state *holdLadderModel, after rmqtopology.Objects, private tfutil.PrivateState) rmqchange.Change {
+func (r *holdLadderResource) change(
+	ctx context.Context, plan, state *holdLadderModel, after rmqtopology.Objects, private tfutil.PrivateState,
+) rmqchange.Change {
 	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, true)
 	c.After, c.Have = after, ladderArguments(state)
 	c.Options.AllowMessageLoss = plan.AllowMessageLoss.ValueBool()
@@ -129,7 +136,9 @@ func (r *holdLadderResource) change(ctx context.Context, plan, state *holdLadder
 
 // queuePlan lists the hold queues before and after. Either is nil if there is no ladder.
 func (m *holdLadderModel) queuePlan(before, after *holdLadderModel) rmqchange.QueuePlan {
-	p := rmqchange.QueuePlan{Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool()}
+	p := rmqchange.QueuePlan{
+		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),
+	}
 	if before != nil {
 		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), ownedQueues(before))
 	}

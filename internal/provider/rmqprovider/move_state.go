@@ -86,7 +86,8 @@ func mover(from string, target resource.ResourceWithImportState, form tfutil.Ide
 		}
 		imported := resource.ImportStateResponse{State: tfsdk.State{Raw: resp.TargetState.Raw, Schema: resp.TargetState.Schema}}
 		target.ImportState(ctx, resource.ImportStateRequest{ID: text.String()}, &imported)
-		if resp.Diagnostics.Append(imported.Diagnostics...); resp.Diagnostics.HasError() {
+		resp.Diagnostics.Append(imported.Diagnostics...)
+		if resp.Diagnostics.HasError() {
 			return
 		}
 		resp.TargetState = imported.State

@@ -214,15 +214,20 @@ func argumentsByQueue(ctx context.Context, arguments types.Map) map[string]map[s
 	return out
 }
 
-func (m *partModel) createRequest(ctx context.Context, resourceType string, objects rmqtopology.Objects, diags *diag.Diagnostics) rmqchange.CreateRequest {
+func (m *partModel) createRequest(
+	ctx context.Context, resourceType string, objects rmqtopology.Objects, diags *diag.Diagnostics,
+) rmqchange.CreateRequest {
 	return rmqchange.CreateRequest{
 		VHost: m.VHost.ValueString(), Objects: objects, Adopt: m.AdoptExisting.ValueBool(), Merge: m.MergePolicy.ValueBool(),
-		Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), ResourceType: resourceType, ImportID: m.ID.ValueString(), Diags: diags,
+		Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), ResourceType: resourceType, ImportID: m.ID.ValueString(),
+		Diags: diags,
 	}
 }
 
 // fillPlanned fills in the settings that all queue resources share.
-func (m *partModel) fillPlanned(ctx context.Context, p *rmqchange.Planned, acknowledged types.Set, resourceType string) {
+func (m *partModel) fillPlanned(
+	ctx context.Context, p *rmqchange.Planned, acknowledged types.Set, resourceType string,
+) {
 	p.VHost, p.Convention = m.VHost.ValueString(), topology.Convention(m.Convention.ValueString())
 	p.Adopt, p.Merge = m.AdoptExisting.ValueBool(), m.MergePolicy.ValueBool()
 	p.Ignore, p.Acknowledged = tfutil.StringsOf(ctx, m.IgnoreArguments), tfutil.StringsOf(ctx, acknowledged)
@@ -233,7 +238,9 @@ func (m *partModel) fillPlanned(ctx context.Context, p *rmqchange.Planned, ackno
 // default is unknown, it keeps the state's value. Otherwise every queue would be replaced.
 func resolveIdentity(rt *Runtime, m, state *partModel) (vhost, convention, group types.String) {
 	if state == nil {
-		state = &partModel{VHost: types.StringUnknown(), Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown()}
+		state = &partModel{
+			VHost: types.StringUnknown(), Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown(),
+		}
 	}
 	vhost = tfutil.Defaulted(m.VHost, rt.DefaultVHost, state.VHost)
 	convention, group = rt.Names(m.Convention, m.ConsumerGroup, state.Convention, state.ConsumerGroup)

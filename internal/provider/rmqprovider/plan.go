@@ -19,7 +19,9 @@ import (
 )
 
 // planIdentity fills in the provider's defaults. Only another vhost replaces a resource, because no route can span two.
-func planIdentity(ctx context.Context, rt *Runtime, m, state *partModel, resp *resource.ModifyPlanResponse) (known bool) {
+func planIdentity(
+	ctx context.Context, rt *Runtime, m, state *partModel, resp *resource.ModifyPlanResponse,
+) (known bool) {
 	rt.RefuseUnconfigured(&resp.Diagnostics)
 	tfutil.PassToDelete(ctx, resp.Private, m.DeleteNonEmpty, &resp.Diagnostics)
 	known = m.resolve(rt, state)
@@ -29,7 +31,8 @@ func planIdentity(ctx context.Context, rt *Runtime, m, state *partModel, resp *r
 	return known
 }
 
-// checkCapabilities returns an error if the broker lacks a feature for a topic, and the attribute that needs the feature.
+// checkCapabilities returns an error if the broker lacks a feature for a topic, and the attribute that needs the
+// feature.
 func checkCapabilities(broker rmqadmin.Broker, spec rmqtopology.Spec) (at path.Path, err error) {
 	if err := spec.CheckVersion(broker.Version); err != nil {
 		return path.Root("retry").AtName("strategy"), err
@@ -51,7 +54,9 @@ func newChange(ctx context.Context, part *partModel, plan, state *changeModel, k
 }
 
 // planUnknownChange plans a change whose queues depend on values that are not known yet. Apply checks its steps.
-func planUnknownChange(ctx context.Context, rt *Runtime, c rmqchange.Change, depends map[string]attr.Value, diags *diag.Diagnostics) {
+func planUnknownChange(
+	ctx context.Context, rt *Runtime, c rmqchange.Change, depends map[string]attr.Value, diags *diag.Diagnostics,
+) {
 	queues := slices.Sorted(maps.Keys(c.Have))
 	for _, name := range slices.Sorted(maps.Keys(depends)) {
 		if tfutil.FullyKnown(depends[name]) || len(queues) == 0 {
@@ -61,7 +66,9 @@ func planUnknownChange(ctx context.Context, rt *Runtime, c rmqchange.Change, dep
 			fmt.Sprintf("The queue depends on %s, which is not known yet. If its name or an argument changes, apply "+
 				"migrates it. If that could lose messages, apply fails and leaves the queue as it is.", name))
 		if !c.KeepsBacklog {
-			rt.RefuseLoss(ctx, diags, rmqchange.Loss{VHost: c.VHost, Queues: queues, Fate: rmqchange.FateRecreate, Accepted: c.Options.Discard})
+			rt.RefuseLoss(ctx, diags, rmqchange.Loss{
+				VHost: c.VHost, Queues: queues, Fate: rmqchange.FateRecreate, Accepted: c.Options.Discard,
+			})
 		}
 		return
 	}

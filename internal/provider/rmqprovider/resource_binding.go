@@ -119,7 +119,8 @@ func (m *bindingResourceModel) objects() []rmqchange.Object {
 func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer bindingForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan bindingResourceModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if err := r.create(ctx, &plan); err != nil {
@@ -144,7 +145,8 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 		return err
 	}
 	plan.ID = types.StringValue(plan.importID(b.Arguments))
-	defer r.Runtime.Locks.Lock(plan.ID.ValueString(), tfutil.ObjectKey("queue", plan.VHost.ValueString(), b.Destination))() // which may be migrating
+	// which may be migrating
+	defer r.Runtime.Locks.Lock(plan.ID.ValueString(), tfutil.ObjectKey("queue", plan.VHost.ValueString(), b.Destination))()
 	found, err := rmqchange.FindBinding(ctx, admin, plan.VHost.ValueString(), b)
 	if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 		return err
@@ -181,7 +183,8 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer bindingForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state bindingResourceModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
@@ -189,7 +192,8 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 		return
 	}
 	b, _, err := state.binding()
-	if AddBrokerError(&resp.Diagnostics, "Could not read the binding", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the binding", err)
+	if err != nil {
 		return
 	}
 	r.Runtime.See(tfutil.ObjectKey("binding", state.VHost.ValueString(), state.ID.ValueString()))
@@ -214,7 +218,8 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 		return
 	}
 	id, err := tfutil.ParseImportID(bindingForm.ImportText(ctx, req, &resp.Diagnostics), "VHOST/SOURCE/DESTINATION_TYPE/DESTINATION", "routing_key", "arguments")
-	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	if err != nil {
 		return
 	}
 	m := bindingResourceModel{
@@ -225,7 +230,8 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 	}
 	if text := id.Params["arguments"]; text != "" {
 		m.Arguments, err = tfutil.DynamicOf(text)
-		if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+		AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+		if err != nil {
 			return
 		}
 	}
@@ -233,7 +239,8 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 	if err == nil && b.DestinationType != rmqtopology.BindingToQueue && b.DestinationType != rmqtopology.BindingToExchange {
 		err = fmt.Errorf("import id %q: the destination's type is %q; use %q or %q", id, b.DestinationType, rmqtopology.BindingToQueue, rmqtopology.BindingToExchange)
 	}
-	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	if err != nil {
 		return
 	}
 	m.ID = types.StringValue(m.importID(b.Arguments))

@@ -129,7 +129,8 @@ func (m *exchangeModel) live(args topology.Arguments) rmqadmin.LiveExchange {
 func (r *exchangeResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer exchangeForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan exchangeModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if err := r.create(ctx, &plan); err != nil {
@@ -231,7 +232,8 @@ func describeExchange(e rmqadmin.LiveExchange) string {
 func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer exchangeForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state exchangeModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
@@ -240,7 +242,8 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 	}
 	r.Runtime.See(state.objects()[0].Key())
 	unfinished, err := r.readProgress(ctx, state.VHost.ValueString(), state.Name.ValueString(), &resp.Diagnostics)
-	if AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err)
+	if err != nil {
 		return
 	}
 	if state.Migrating = migrating(unfinished); unfinished && !state.Arguments.IsNull() { // it may be gone already
@@ -252,7 +255,8 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	if AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err)
+	if err != nil {
 		return
 	}
 	state.ID = types.StringValue(state.importID())
@@ -268,7 +272,8 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 
 func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state exchangeModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse), hasFlag(ctx, req.Private, leaveKey), &resp.Diagnostics)
@@ -310,7 +315,8 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 	}
 	if !deleted && len(usedBy) > 0 {
 		if leave {
-			diags.AddWarning(fmt.Sprintf("Exchange %q was left in place", name), rmqchange.LeftInPlace(state.objects()[0], strings.Join(usedBy, "\n  ")))
+			diags.AddWarning(fmt.Sprintf("Exchange %q was left in place", name),
+				rmqchange.LeftInPlace(state.objects()[0], strings.Join(usedBy, "\n  ")))
 			r.Runtime.DeleteLater(vhost, func(ctx context.Context) bool {
 				deleted, _, _ := admin.DeleteExchangeIfUnused(ctx, vhost, name)
 				return deleted
@@ -331,7 +337,8 @@ func (r *exchangeResource) ImportState(ctx context.Context, req resource.ImportS
 		return
 	}
 	id, err := tfutil.ParseImportID(exchangeForm.ImportText(ctx, req, &resp.Diagnostics), "VHOST/NAME")
-	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	if err != nil {
 		return
 	}
 	m := exchangeModel{

@@ -89,9 +89,11 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 				MarkdownDescription: "The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. " +
 					"Defaults to the convention's default.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(warningBounded, rmqchange.WarningPolicy, rmqchange.WarningDefaultType, rmqchange.WarningCycle, rmqchange.WarningLibraryArguments, rmqchange.WarningDeliveryLimit),
-			"arguments":            argumentsAttribute("the queue"),
-			"policy":               policyAttribute("the queue"),
+			"acknowledge_warnings": tfutil.WarningsAttribute(warningBounded, rmqchange.WarningPolicy,
+				rmqchange.WarningDefaultType, rmqchange.WarningCycle, rmqchange.WarningLibraryArguments,
+				rmqchange.WarningDeliveryLimit),
+			"arguments": argumentsAttribute("the queue"),
+			"policy":    policyAttribute("the queue"),
 		})),
 	}
 	maps.Copy(resp.Schema.Attributes, migrateAttributes(ctx, "the queue"))
@@ -150,16 +152,20 @@ func (r *failureQueueResource) finish(ctx context.Context, plan *failureQueueMod
 	}
 	extra, _ := plan.extra(diags)
 	objects, err := r.objects(plan, extra)
-	if AddBrokerError(diags, "Invalid "+r.noun(), err); diags.HasError() {
+	AddBrokerError(diags, "Invalid "+r.noun(), err)
+	if diags.HasError() {
 		return objects, false
 	}
 	r.fill(plan, objects, diags)
-	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
-	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
+	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects,
+		diags)
+	AddBrokerError(diags, "Could not read the policies to merge", err)
+	if diags.HasError() {
 		return objects, false
 	}
 	planned := map[string]map[string]string{plan.Name.ValueString(): tfutil.MapOf(ctx, plan.Arguments)}
-	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned, tfutil.StringsOf(ctx, plan.IgnoreArguments))
+	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned,
+		tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
 		plan.Arguments = tfutil.StringMap(objects.Queues[0].Arguments.Canonical())
 	}
@@ -170,23 +176,26 @@ func (r *failureQueueResource) finish(ctx context.Context, plan *failureQueueMod
 func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan failureQueueModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
 	if !ok {
 		return
 	}
-	err := r.Runtime.CreateResource(ctx, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics), nil, func([]string) {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-	})
+	err := r.Runtime.CreateResource(ctx, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics), nil,
+		func([]string) {
+			resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		})
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the "+r.noun(), err)
 }
 
 func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer failureQueueForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state failureQueueModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
@@ -203,7 +212,8 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		owned.Queues = rmqchange.NamedQueues([]string{state.Name.ValueString()})
 		unfinished, err = r.Runtime.ReadQueueProgress(ctx, vhost, owned, state.Arguments.IsNull(), &resp.Diagnostics)
 	}
-	if AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err)
+	if err != nil {
 		return
 	}
 	// During a change the queue may be missing and its bindings elsewhere, so the state stays as it is.
@@ -220,21 +230,25 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 	}
 	if state.Arguments.IsNull() { // it is being imported
 		err := r.recognise(ctx, admin, &state, live)
-		if AddBrokerError(&resp.Diagnostics, "Could not import the "+r.noun(), err); err != nil {
+		AddBrokerError(&resp.Diagnostics, "Could not import the "+r.noun(), err)
+		if err != nil {
 			return
 		}
 	}
 	policies, err := state.readPolicies(ctx, admin, []string{live.Name})
-	if AddBrokerError(&resp.Diagnostics, "Could not read the policy of the "+r.noun(), err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the policy of the "+r.noun(), err)
+	if err != nil {
 		return
 	}
 	state.Arguments, state.Policy = tfutil.StringMap(rmqchange.MirrorArguments(live)), state.policyOf(policies, live.Name)
 	objects, err := r.objects(&state, nil)
-	if AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err)
+	if err != nil {
 		return
 	}
 	exchanges, bindings, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
-	if AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err)
+	if err != nil {
 		return
 	}
 	state.Exchanges, state.Bindings = tfutil.StringSet(exchanges), bindingSet(bindings)
@@ -243,12 +257,15 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 }
 
 // recognise fills in an imported queue's attributes from the broker.
-func (r *failureQueueResource) recognise(ctx context.Context, admin rmqchange.BrokerReader, state *failureQueueModel, live rmqadmin.LiveQueue) error {
+func (r *failureQueueResource) recognise(
+	ctx context.Context, admin rmqchange.BrokerReader, state *failureQueueModel, live rmqadmin.LiveQueue,
+) error {
 	if state.custom() {
 		_, err := state.importCustom(ctx, r.Runtime, &state.partModel, r.role)
 		return err
 	}
-	settings, copied, err := state.recogniseVia(ctx, admin, map[string]map[string]string{live.Name: rmqchange.MirrorArguments(live)})
+	settings, copied, err := state.recogniseVia(ctx, admin,
+		map[string]map[string]string{live.Name: rmqchange.MirrorArguments(live)})
 	if err != nil {
 		return err
 	}
@@ -287,11 +304,13 @@ func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRe
 
 func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state failureQueueModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	objects, err := r.objects(&state, nil)
-	if AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err)
+	if err != nil {
 		return
 	}
 	r.Runtime.CarryArguments(state.VHost.ValueString(), state.shown(ctx))
@@ -311,12 +330,14 @@ func (r *failureQueueResource) ImportState(ctx context.Context, req resource.Imp
 	}
 	m := failureQueueModel{partModel: nullPart(), migrateModel: nullMigrate(), AcknowledgeWarnings: types.SetNull(types.StringType), Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType)}
 	id, topic, err := m.importPart(failureQueueForm.ImportText(ctx, req, &resp.Diagnostics), "name")
-	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	if err != nil {
 		return
 	}
 	m.sideQueueModel = importedSideQueue(&m.partModel, topic, id.Params["name"])
 	objects, err := r.objects(&m, nil)
-	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	if err != nil {
 		return
 	}
 	m.Name = types.StringValue(objects.Queues[0].Name)

@@ -81,7 +81,8 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 				}},
 				MarkdownDescription: "The hold queues. Pass them to the topic's `hold_queues`.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(rmqchange.WarningPolicy, rmqchange.WarningDefaultType, rmqchange.WarningRoute, rmqchange.WarningLibraryArguments),
+			"acknowledge_warnings": tfutil.WarningsAttribute(rmqchange.WarningPolicy, rmqchange.WarningDefaultType,
+				rmqchange.WarningRoute, rmqchange.WarningLibraryArguments),
 			"allow_message_loss": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Allow hold queues whose messages do not return to the work queue because of `ignore_arguments`. " +
@@ -153,16 +154,20 @@ func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, 
 	}
 	extra, _ := plan.extra(diags)
 	objects, err := r.objects(ctx, plan, extra)
-	if AddBrokerError(diags, "Invalid hold ladder", err); diags.HasError() {
+	AddBrokerError(diags, "Invalid hold ladder", err)
+	if diags.HasError() {
 		return objects, false
 	}
 	r.fill(plan, objects, diags)
-	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
-	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
+	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects,
+		diags)
+	AddBrokerError(diags, "Could not read the policies to merge", err)
+	if diags.HasError() {
 		return objects, false
 	}
 	plan.Policies = plan.policiesOf(plannedPolicies(objects.Queues))
-	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, ladderArguments(plan), tfutil.StringsOf(ctx, plan.IgnoreArguments))
+	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, ladderArguments(plan),
+		tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
 		computed := map[string]map[string]string{}
 		for _, q := range objects.Queues {
@@ -176,19 +181,21 @@ func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, 
 func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer ladderForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan holdLadderModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
 	if !ok {
 		return
 	}
-	err := r.Runtime.CreateResource(ctx, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics), nil, func(left []string) {
-		if len(left) > 0 {
-			plan.keepOnly(ctx, objects, left)
-		}
-		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-	})
+	err := r.Runtime.CreateResource(ctx, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics), nil,
+		func(left []string) {
+			if len(left) > 0 {
+				plan.keepOnly(ctx, objects, left)
+			}
+			resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		})
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the hold ladder", err)
 }
 
@@ -229,7 +236,8 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer ladderForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state holdLadderModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
@@ -240,7 +248,8 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	imported := state.Arguments.IsNull()
 	if state.Delays.IsNull() {
 		found, err := r.recognise(ctx, admin, &state, &resp.Diagnostics)
-		if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+		AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
+		if err != nil {
 			return
 		}
 		if !found {
@@ -251,7 +260,8 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	owned, _ := r.objects(ctx, &state, nil) // an error is reported below
 	owned.Queues = rmqchange.NamedQueues(ownedQueues(&state))
 	unfinished, err := r.Runtime.ReadQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
-	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
+	if err != nil {
 		return
 	}
 	// During a change a queue may be missing and its bindings elsewhere, so the state stays as it is.
@@ -260,13 +270,15 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 		return
 	}
 	live, err := rmqchange.ReadArguments(ctx, admin, vhost, ownedQueues(&state))
-	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
+	if err != nil {
 		return
 	}
 	settings, copied := live, topology.Arguments(nil)
 	if imported && !state.custom() {
 		settings, copied, err = state.recogniseVia(ctx, admin, live)
-		if AddBrokerError(&resp.Diagnostics, "Could not import the hold ladder", err); err != nil {
+		AddBrokerError(&resp.Diagnostics, "Could not import the hold ladder", err)
+		if err != nil {
 			return
 		}
 	}
@@ -276,19 +288,22 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	if AddBrokerError(&resp.Diagnostics, "Could not read the policies of the hold ladder", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the policies of the hold ladder", err)
+	if err != nil {
 		return
 	}
 	state.Arguments, state.Policies = argumentsMap(live), state.policiesOf(policies)
 	objects, err := r.objects(ctx, &state, nil)
-	if AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err)
+	if err != nil {
 		return
 	}
 	if imported && !state.custom() {
 		state.recogniseExtra(objects.Queues, settings, copied)
 	}
 	exchanges, bindings, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
-	if AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
+	if err != nil {
 		return
 	}
 	state.Exchanges, state.Bindings = tfutil.StringSet(exchanges), bindingSet(bindings)
@@ -296,7 +311,9 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 }
 
 // recognise fills in the tiers of a ladder that is being imported.
-func (r *holdLadderResource) recognise(ctx context.Context, admin rmqchange.BrokerReader, state *holdLadderModel, diags *diag.Diagnostics) (bool, error) {
+func (r *holdLadderResource) recognise(
+	ctx context.Context, admin rmqchange.BrokerReader, state *holdLadderModel, diags *diag.Diagnostics,
+) (bool, error) {
 	if state.custom() {
 		return r.recogniseCustom(ctx, admin, state)
 	}
@@ -330,11 +347,13 @@ func (r *holdLadderResource) recognise(ctx context.Context, admin rmqchange.Brok
 
 func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state holdLadderModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	objects, err := r.objects(ctx, &state, nil)
-	if AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err)
+	if err != nil {
 		return
 	}
 	queues := ownedQueues(&state)
@@ -359,7 +378,8 @@ func (r *holdLadderResource) ImportState(ctx context.Context, req resource.Impor
 		changeModel: nullChange("update"),
 	}
 	id, topic, err := m.importPart(ladderForm.ImportText(ctx, req, &resp.Diagnostics), "delays")
-	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	if err != nil {
 		return
 	}
 	m.sideQueueModel = importedSideQueue(&m.partModel, topic, "")

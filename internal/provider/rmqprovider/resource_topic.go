@@ -49,7 +49,8 @@ func (r *topicResource) Configure(ctx context.Context, req resource.ConfigureReq
 // ValidateConfig runs the checks that do not depend on the provider's defaults.
 func (r *topicResource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	var config topicModel
-	if resp.Diagnostics.Append(req.Config.Get(ctx, &config)...); !resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
+	if !resp.Diagnostics.HasError() {
 		config.refuseDelaysTwice(ctx, &resp.Diagnostics)
 	}
 }
@@ -101,18 +102,22 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 	}
 	spec, _ := plan.spec(ctx, diags)
 	admin, err := r.Runtime.Admin()
-	if AddBrokerError(diags, "Could not apply the topic", err); diags.HasError() {
+	AddBrokerError(diags, "Could not apply the topic", err)
+	if diags.HasError() {
 		return rmqtopology.Objects{}, false
 	}
 	objects, ok := r.fill(ctx, plan, spec, diags)
 	if !ok || !checkSupport(ctx, admin, spec, true, diags) {
 		return objects, false
 	}
-	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects, diags)
-	if AddBrokerError(diags, "Could not read the policies to merge", err); diags.HasError() {
+	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects,
+		diags)
+	AddBrokerError(diags, "Could not read the policies to merge", err)
+	if diags.HasError() {
 		return objects, false
 	}
-	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned, tfutil.StringsOf(ctx, plan.IgnoreArguments))
+	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned,
+		tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	computed := map[string]map[string]string{}
 	for _, q := range objects.Queues {
 		computed[q.Name] = q.Arguments.Canonical()
@@ -129,7 +134,9 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 }
 
 // checkSupport refuses a topic that the broker does not support. must makes an unreachable broker an error.
-func checkSupport(ctx context.Context, admin *rmqadmin.Client, spec rmqtopology.Spec, must bool, diags *diag.Diagnostics) bool {
+func checkSupport(
+	ctx context.Context, admin *rmqadmin.Client, spec rmqtopology.Spec, must bool, diags *diag.Diagnostics,
+) bool {
 	broker, err := admin.Ping(ctx)
 	if err != nil {
 		if must {
@@ -162,17 +169,19 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 		return
 	}
 	objects = withRoutes(objects, shared)
-	err = r.Runtime.CreateResource(ctx, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics), plan.uses(ctx), func([]string) {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		setSharedRoutes(ctx, resp.Private, shared, &resp.Diagnostics)
-	})
+	err = r.Runtime.CreateResource(ctx, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics),
+		plan.uses(ctx), func([]string) {
+			resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+			setSharedRoutes(ctx, resp.Private, shared, &resp.Diagnostics)
+		})
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the topic", err)
 }
 
 func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer topicForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state topicModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
@@ -184,18 +193,21 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	tfutil.NoteImported(ctx, imported, resp)
 	if imported {
 		err := r.recogniseShards(ctx, admin, &state)
-		if AddBrokerError(&resp.Diagnostics, "Could not import the topic", err); err != nil {
+		AddBrokerError(&resp.Diagnostics, "Could not import the topic", err)
+		if err != nil {
 			return
 		}
 	}
 	shown, err := rmqchange.ReadArguments(ctx, admin, vhost, state.workQueues())
-	if AddBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the topic", err)
+	if err != nil {
 		return
 	}
 	owned, _ := state.routes(ctx) // an import may not have enough yet, and an error is reported below
 	owned.Queues = rmqchange.NamedQueues(state.workQueues())
 	unfinished, err := r.Runtime.ReadQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
-	if AddBrokerError(&resp.Diagnostics, "Could not read the topic", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the topic", err)
+	if err != nil {
 		return
 	}
 	// During a change the queue may be missing and its bindings elsewhere, so the state stays as it is.
@@ -209,23 +221,27 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	if AddBrokerError(&resp.Diagnostics, "Could not read the topic's policies", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the topic's policies", err)
+	if err != nil {
 		return
 	}
 	if imported {
 		err := r.recognise(ctx, admin, &state, shown)
-		if AddBrokerError(&resp.Diagnostics, "Could not import the topic", err); err != nil {
+		AddBrokerError(&resp.Diagnostics, "Could not import the topic", err)
+		if err != nil {
 			return
 		}
 	}
 	state.show(shown)
 	state.showPolicies(policies)
 	objects, err := state.routes(ctx)
-	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
+	if err != nil {
 		return
 	}
 	exchanges, found, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
-	if AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
+	if err != nil {
 		return
 	}
 	if state.Manifest.IsNull() {
@@ -236,11 +252,13 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		}
 	}
 	home, err := state.home()
-	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
+	if err != nil {
 		return
 	}
 	exchanges, err = markLostRoutes(ctx, admin, vhost, sharedRoutes(ctx, req.Private), exchanges)
-	if AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
+	if err != nil {
 		return
 	}
 	state.Exchanges, state.HomeBindings = tfutil.StringSet(exchanges), homeBindings(home, found)
@@ -286,7 +304,9 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 }
 
 // change returns the change from state to the planned objects.
-func (m *topicModel) change(ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState) rmqchange.Change {
+func (m *topicModel) change(
+	ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState,
+) rmqchange.Change {
 	c := newChange(ctx, &m.partModel, &m.changeModel, &state.changeModel, m.migrates())
 	c.After, c.Have, c.Uses = after, state.shown(ctx), slices.Concat(m.uses(ctx), state.uses(ctx))
 	if c.Before, _ = state.routes(ctx); len(c.Before.Queues) == 0 { // Read reports an invalid state
@@ -309,11 +329,13 @@ func (m *topicModel) uses(ctx context.Context) []string {
 
 func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state topicModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	objects, err := state.routes(ctx)
-	if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
+	if err != nil {
 		return
 	}
 	r.Runtime.CarryArguments(state.VHost.ValueString(), state.shown(ctx))

@@ -87,7 +87,10 @@ func defaultVia() types.String { return types.StringValue(string(rmqtopology.Via
 
 // withPolicies applies settings_via and merge_policy to the queues. It reads other policies only for a merge, and once
 // in a run.
-func withPolicies(ctx context.Context, rt *Runtime, m *partModel, acknowledged []string, objects rmqtopology.Objects, diags *diag.Diagnostics) (rmqtopology.Objects, error) {
+func withPolicies(
+	ctx context.Context, rt *Runtime, m *partModel, acknowledged []string, objects rmqtopology.Objects,
+	diags *diag.Diagnostics,
+) (rmqtopology.Objects, error) {
 	if !m.viaPolicy() {
 		return objects, nil
 	}
@@ -119,7 +122,8 @@ func withPolicies(ctx context.Context, rt *Runtime, m *partModel, acknowledged [
 	}
 	if len(texts) > 0 && !slices.Contains(acknowledged, rmqchange.WarningPolicy) {
 		diags.AddAttributeWarning(path.Root("merge_policy"), "A merged policy contradicts the configuration",
-			fmt.Sprintf("In vhost %q some keys of the other policy are not copied:\n%s\nIf this is intended, set acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), rmqchange.WarningPolicy))
+			fmt.Sprintf("In vhost %q some keys of the other policy are not copied:\n%s\nIf this is intended, set "+
+				"acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), rmqchange.WarningPolicy))
 	}
 	return objects, nil
 }
@@ -148,7 +152,10 @@ func (m *partModel) mergesLater(ctx context.Context, req resource.ModifyPlanRequ
 
 // planPolicies plans the queues' own policies. have has the policies in the state, or is nil if there is nothing to
 // compare with.
-func planPolicies(ctx context.Context, rt *Runtime, m *partModel, queues []rmqtopology.Queue, have map[string]map[string]string, diags *diag.Diagnostics) map[string]map[string]string {
+func planPolicies(
+	ctx context.Context, rt *Runtime, m *partModel, queues []rmqtopology.Queue, have map[string]map[string]string,
+	diags *diag.Diagnostics,
+) map[string]map[string]string {
 	planned := plannedPolicies(queues)
 	var texts []string
 	differ, fresh, delays := "", false, false
@@ -179,7 +186,8 @@ func planPolicies(ctx context.Context, rt *Runtime, m *partModel, queues []rmqto
 	if client, err := rt.ReachableClient(); err == nil && (fresh || len(texts) > 0) && !rt.Applying.Load() {
 		may, err := client.MayWritePolicies(ctx)
 		if err == nil && !may && !rt.PlansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags) {
-			diags.AddAttributeError(path.Root("settings_via"), "Policies cannot be written", tfutil.Sentence(rmqchange.ErrNoPolicymaker))
+			diags.AddAttributeError(path.Root("settings_via"), "Policies cannot be written",
+				tfutil.Sentence(rmqchange.ErrNoPolicymaker))
 		}
 	}
 	return planned
@@ -233,7 +241,9 @@ func (m *partModel) policiesOf(shown map[string]map[string]string) types.Map {
 
 // readPolicies reads the queues' own policies, and fills in settings_via if an old state lacks it. If the settings are
 // in arguments, it still reads the policies but ignores an error.
-func (m *partModel) readPolicies(ctx context.Context, admin rmqchange.BrokerReader, queues []string) (map[string]map[string]string, error) {
+func (m *partModel) readPolicies(
+	ctx context.Context, admin rmqchange.BrokerReader, queues []string,
+) (map[string]map[string]string, error) {
 	if m.SettingsVia.IsNull() {
 		m.SettingsVia = defaultVia()
 	}
@@ -278,7 +288,9 @@ func warnOfLeftPolicies(diags *diag.Diagnostics, vhost string, policies map[stri
 
 // recogniseVia infers settings_via during an import. It returns the queues' arguments, combined with the settings of
 // their own policies. copied has the settings that may have been merged from another policy.
-func (m *partModel) recogniseVia(ctx context.Context, admin rmqchange.BrokerReader, shown map[string]map[string]string) (settings map[string]map[string]string, copied topology.Arguments, err error) {
+func (m *partModel) recogniseVia(
+	ctx context.Context, admin rmqchange.BrokerReader, shown map[string]map[string]string,
+) (settings map[string]map[string]string, copied topology.Arguments, err error) {
 	policies, err := admin.Policies(ctx, m.VHost.ValueString())
 	if err != nil {
 		return nil, nil, err

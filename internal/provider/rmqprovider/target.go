@@ -18,20 +18,27 @@ import (
 )
 
 // planTargetDestroy checks the destroy of a queue that other queues may dead-letter to.
-func planTargetDestroy(ctx context.Context, rt *Runtime, part *partModel, queue *sideQueueModel, resp *resource.ModifyPlanResponse) {
+func planTargetDestroy(
+	ctx context.Context, rt *Runtime, part *partModel, queue *sideQueueModel, resp *resource.ModifyPlanResponse,
+) {
 	if part.DeleteNonEmpty.ValueBool() {
 		return
 	}
 	o := rmqchange.QueueObject(part.VHost.ValueString(), queue.Name.ValueString())
 	rt.RefuseClaimedTarget(o.VHost, o.Name, &resp.Diagnostics)
-	allowLeaving(ctx, resp.Private, rt.CheckDeadLetterSources(ctx, o, queue.Topic.ValueString(), &resp.Diagnostics), &resp.Diagnostics)
+	allowLeaving(ctx, resp.Private, rt.CheckDeadLetterSources(ctx, o, queue.Topic.ValueString(), &resp.Diagnostics),
+		&resp.Diagnostics)
 }
 
 // usersWait is how long a ladder waits for the topics that move with it. Proving a queue empty can take a minute.
 const usersWait = 90 * time.Second
 
-// deleteTarget deletes a queue that other queues may dead-letter to. The plan may have told it to wait, or allowed it to stay, while it is used.
-func deleteTarget(ctx context.Context, rt *Runtime, noun string, remove func(context.Context, *diag.Diagnostics) error, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+// deleteTarget deletes a queue that other queues may dead-letter to. The plan may have told it to wait, or allowed it
+// to stay, while it is used.
+func deleteTarget(
+	ctx context.Context, rt *Runtime, noun string, remove func(context.Context, *diag.Diagnostics) error,
+	req resource.DeleteRequest, resp *resource.DeleteResponse,
+) {
 	err := remove(ctx, &resp.Diagnostics)
 	var used *rmqadmin.PointedAtError
 	for begun := time.Now(); errors.As(err, &used) && hasFlag(ctx, req.Private, awaitKey) && time.Since(begun) < usersWait; {
@@ -76,7 +83,9 @@ func planSourcesOf(ctx context.Context, rt *Runtime, topic *topicModel, fate str
 	if err != nil {
 		rt.WarnUnchecked(diags, err)
 	}
-	if sources = slices.DeleteFunc(sources, func(source string) bool { return rt.Claims.DestroysQueue(vhost, source) }); len(sources) == 0 {
+	if sources = slices.DeleteFunc(sources, func(source string) bool {
+		return rt.Claims.DestroysQueue(vhost, source)
+	}); len(sources) == 0 {
 		return
 	}
 	if fate == rmqchange.FateDestroy {
@@ -85,15 +94,22 @@ func planSourcesOf(ctx context.Context, rt *Runtime, topic *topicModel, fate str
 	summary := fmt.Sprintf("Queue %q is still a dead-letter target", name)
 	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
 		"Their dead letters are lost while it does not exist. ", vhost, fate, name, rmqchange.Quoted(sources))
-	if holding := rt.NonEmpty(ctx, (*rmqadmin.View).Held, vhost, sources, diags); slices.ContainsFunc(holding, func(d rmqadmin.Depth) bool { return d.Known }) {
-		diags.AddError(summary, fmt.Sprintf("%sCurrently %s. Drain them first, or set delete_non_empty = true.", detail, rmqchange.ListDepths(holding)))
+	if holding := rt.NonEmpty(ctx, (*rmqadmin.View).Held, vhost, sources, diags); slices.ContainsFunc(holding,
+		func(d rmqadmin.Depth) bool {
+			return d.Known
+		}) {
+		diags.AddError(summary, fmt.Sprintf("%sCurrently %s. Drain them first, or set delete_non_empty = true.", detail,
+			rmqchange.ListDepths(holding)))
 	} else {
 		diags.AddWarning(summary, detail+"Apply refuses unless they are empty.")
 	}
 }
 
 // deleteQueues deletes a resource's queues within its delete timeout.
-func deleteQueues(ctx context.Context, rt *Runtime, m *migrateModel, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange, diags *diag.Diagnostics) error {
+func deleteQueues(
+	ctx context.Context, rt *Runtime, m *migrateModel, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange,
+	diags *diag.Diagnostics,
+) error {
 	timeout := tfutil.Timeout(m.Timeouts, "delete", defaultChangeTimeout)
 	return rt.SafeDelete(ctx, timeout, m.migrates(), request, exchanges, diags)
 }

@@ -37,7 +37,9 @@ func (r *topicResource) recogniseShards(ctx context.Context, admin rmqchange.Bro
 
 // recognise fills in an imported topic's attributes from the broker. shown has the arguments of its work queue or
 // shards.
-func (r *topicResource) recognise(ctx context.Context, admin rmqchange.BrokerReader, state *topicModel, shown map[string]map[string]string) error {
+func (r *topicResource) recognise(
+	ctx context.Context, admin rmqchange.BrokerReader, state *topicModel, shown map[string]map[string]string,
+) error {
 	if state.custom() {
 		return state.importCustom(ctx, r.Runtime)
 	}
@@ -82,7 +84,9 @@ func (r *topicResource) recognise(ctx context.Context, admin rmqchange.BrokerRea
 		return err
 	}
 	// The resource's bindings have no arguments. A binding with arguments belongs to a binding resource.
-	own := slices.DeleteFunc(rmqchange.Without(bindings, home), func(b rmqtopology.Binding) bool { return len(b.Arguments) > 0 })
+	own := slices.DeleteFunc(rmqchange.Without(bindings, home), func(b rmqtopology.Binding) bool {
+		return len(b.Arguments) > 0
+	})
 	if len(own) > 0 {
 		state.Bindings = bindingSet(own)
 	}
@@ -112,7 +116,8 @@ func (r *topicResource) recognise(ctx context.Context, admin rmqchange.BrokerRea
 func (r *topicResource) recogniseArguments(ctx context.Context, state *topicModel, live topology.Arguments) {
 	try := func(change func(*topicModel)) {
 		tried := *state
-		if change(&tried); tried.buildable(ctx) {
+		change(&tried)
+		if tried.buildable(ctx) {
 			*state = tried
 		}
 	}
@@ -139,7 +144,8 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 		HomeBindings: types.SetNull(bindingType),
 	}
 	_, topic, err := m.importPart(topicForm.ImportText(ctx, req, &resp.Diagnostics))
-	if AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	if err != nil {
 		return
 	}
 	m.Name = topic

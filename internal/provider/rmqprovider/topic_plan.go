@@ -79,7 +79,8 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	all := plan.queuePlan(ctx, state, plan)
 	all.Replaced, all.Second = replaced, queues.second
 	r.Runtime.CheckQueues(ctx, all, &resp.Diagnostics)
-	r.Runtime.ClaimTarget(plan.VHost.ValueString(), plan.Name.ValueString(), plan.DeadLetterQueue.ValueString(), &resp.Diagnostics)
+	r.Runtime.ClaimTarget(plan.VHost.ValueString(), plan.Name.ValueString(), plan.DeadLetterQueue.ValueString(),
+		&resp.Diagnostics)
 	if replaced {
 		r.planReplacement(ctx, plan, state, req, resp)
 	} else if state != nil {
@@ -117,8 +118,11 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 	plan.warn(ctx, spec, diags)
 	acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
 	objects, unmerged := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, diags)
-	live := rmqchange.Planned{Objects: objects, Spec: &spec, Exists: exists, Replacing: p.second, Extra: spec.Extra[topology.RoleWork]}
-	if plan.fillPlanned(ctx, &live, plan.AcknowledgeWarnings, TopicTypeName); p.state != nil {
+	live := rmqchange.Planned{
+		Objects: objects, Spec: &spec, Exists: exists, Replacing: p.second, Extra: spec.Extra[topology.RoleWork],
+	}
+	plan.fillPlanned(ctx, &live, plan.AcknowledgeWarnings, TopicTypeName)
+	if p.state != nil {
 		live.Have = p.state.shown(ctx)
 	}
 	if !r.Runtime.CheckPlan(ctx, live, diags) {
@@ -176,7 +180,9 @@ func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicMode
 
 // queuePlan lists the work queues before and after. Either is nil if there is no topic.
 func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) rmqchange.QueuePlan {
-	p := rmqchange.QueuePlan{Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool()}
+	p := rmqchange.QueuePlan{
+		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),
+	}
 	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Convention, after.Name, after.SequenceShards}) {
 		p.After = rmqchange.QueueObjects(after.VHost.ValueString(), after.workQueues())
 	}
@@ -226,7 +232,8 @@ func (r *topicResource) planWorkQueues(ctx context.Context, p topicPlan, objects
 func (r *topicResource) checkShards(ctx context.Context, c rmqchange.Change, state *topicModel) error {
 	old := rmqchange.QueueNames(c.Before.Queues)
 	client, err := r.Runtime.ReachableClient()
-	if err != nil || state.SequenceShards.IsNull() || slices.Equal(old, rmqchange.QueueNames(c.After.Queues)) || c.Options.Discard {
+	if err != nil || state.SequenceShards.IsNull() || slices.Equal(old, rmqchange.QueueNames(c.After.Queues)) ||
+		c.Options.Discard {
 		return nil //nolint:nilerr // the change itself reports an unreachable broker
 	}
 	for _, queue := range old {
@@ -268,7 +275,8 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 	switch {
 	case known && tfutil.AllKnown([]attr.Value{plan.SettingsVia, plan.MergePolicy}):
 		objects, err := spec.BuildWorkQueue()
-		if AddBrokerError(&resp.Diagnostics, "Invalid topic", err); err != nil {
+		AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
+		if err != nil {
 			return
 		}
 		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
@@ -286,7 +294,8 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 				depends["retry"] = types.ObjectUnknown(retryAttrTypes)
 			}
 		}
-		planUnknownChange(ctx, r.Runtime, plan.change(ctx, p.state, rmqtopology.Objects{}, p.req.Private), depends, &resp.Diagnostics)
+		planUnknownChange(ctx, r.Runtime, plan.change(ctx, p.state, rmqtopology.Objects{}, p.req.Private), depends,
+			&resp.Diagnostics)
 	}
 	plan.unknown(ctx)
 	if plan.custom() && !r.Runtime.Applying.Load() {

@@ -162,8 +162,11 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"For a binding with arguments, use `redeliver_rabbitmq_binding`. With `sequence_shards`, the destination is the hash exchange, " +
 					"and the routing key is the ordering key.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignFailureQueue, warningUnusedParkedQueue, warningUnusedHoldQueues, warningClassicInPlace, rmqchange.WarningPolicy, rmqchange.WarningDefaultType, rmqchange.WarningCycle, rmqchange.WarningRoute, rmqchange.WarningLibraryArguments, rmqchange.WarningMissingHoldQueues),
-			"arguments":            argumentsAttribute("the work queue"),
+			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignFailureQueue, warningUnusedParkedQueue,
+				warningUnusedHoldQueues, warningClassicInPlace, rmqchange.WarningPolicy, rmqchange.WarningDefaultType,
+				rmqchange.WarningCycle, rmqchange.WarningRoute, rmqchange.WarningLibraryArguments,
+				rmqchange.WarningMissingHoldQueues),
+			"arguments": argumentsAttribute("the work queue"),
 			"shard_arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,
 				MarkdownDescription: "With `sequence_shards`, the arguments of each shard, by queue and name. " +

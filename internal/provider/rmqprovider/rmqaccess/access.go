@@ -54,7 +54,8 @@ func (r *accessResource) ImportState(ctx context.Context, req resource.ImportSta
 		return
 	}
 	id, err := tfutil.ParseImportID(r.form.ImportText(ctx, req, &resp.Diagnostics), r.importForm)
-	if rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid import id", err); err != nil {
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	if err != nil {
 		return
 	}
 	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("id"), id.String())...)

@@ -38,7 +38,8 @@ func passExcused(ctx context.Context, private tfutil.PrivateState, queues []stri
 func (r *policyResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan policyModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if err := r.apply(ctx, &plan, nil, nil); err != nil {
@@ -53,7 +54,8 @@ func (r *policyResource) Update(ctx context.Context, req resource.UpdateRequest,
 	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state policyModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if err := r.apply(ctx, &plan, &state, nil); err != nil {
@@ -66,7 +68,8 @@ func (r *policyResource) Update(ctx context.Context, req resource.UpdateRequest,
 
 func (r *policyResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state policyModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	var excused []string

@@ -66,7 +66,8 @@ func (r *policyResource) ModifyPlan(
 			plan.VHost = r.Runtime.PlannedVHost(config.VHost, &state.VHost, diags)
 		}
 		plan.ID = accessID(plan.VHost, plan.Name)
-		if diags.Append(resp.Plan.Set(ctx, plan)...); plan.policy() == nil {
+		diags.Append(resp.Plan.Set(ctx, plan)...)
+		if plan.policy() == nil {
 			return // the apply checks it
 		}
 	}
@@ -106,7 +107,8 @@ func (r *policyResource) ModifyPlan(
 // claim refuses two resources for one policy, and -replace, which plans a resource twice.
 func (r *policyResource) claim(plan, state *policyModel, diags *diag.Diagnostics) bool {
 	var conflict *policyModel
-	if state != nil && (plan == nil || plan.key() != state.key()) && r.Runtime.Claims.Add(state.key(), rmqchange.Destroys) != 0 {
+	if state != nil && (plan == nil || plan.key() != state.key()) &&
+		r.Runtime.Claims.Add(state.key(), rmqchange.Destroys) != 0 {
 		conflict = state
 	}
 	if plan != nil && r.Runtime.Claims.Add(plan.key(), rmqchange.Keeps) != 0 {

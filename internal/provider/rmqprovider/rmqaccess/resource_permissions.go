@@ -33,7 +33,9 @@ var _ resource.ResourceWithModifyPlan = (*permissionsResource)(nil)
 func NewPermissionsResource() resource.Resource {
 	return &permissionsResource{accessResource{
 		typeName: tfutil.TypeName + "_rabbitmq_permissions", importForm: "VHOST/USER",
-		form: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "user", Description: "The user's name."}}},
+		form: tfutil.IdentityForm{
+			Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "user", Description: "The user's name."}},
+		},
 	}}
 }
 
@@ -214,7 +216,8 @@ func (m *permissionsModel) refuseOwn(self string) error {
 func (r *permissionsResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan permissionsModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if err := r.write(ctx, &plan, true); err != nil {
@@ -227,7 +230,8 @@ func (r *permissionsResource) Create(ctx context.Context, req resource.CreateReq
 func (r *permissionsResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan permissionsModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if err := r.write(ctx, &plan, false); err != nil {
@@ -263,7 +267,8 @@ func (r *permissionsResource) write(ctx context.Context, plan *permissionsModel,
 func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.form.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state permissionsModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	view, ok := r.Runtime.Reader(&resp.Diagnostics)
@@ -274,7 +279,8 @@ func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest
 	if r.keepsState(err, state.Read.IsNull(), &resp.Diagnostics) {
 		return
 	}
-	if rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the permissions", err); err != nil {
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the permissions", err)
+	if err != nil {
 		return
 	}
 	live, found := all[state.at()]
@@ -288,7 +294,8 @@ func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest
 
 func (r *permissionsResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state permissionsModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	admin, self, err := r.writer(ctx)

@@ -147,7 +147,8 @@ func (*policyResource) ValidateConfig(
 	resp *resource.ValidateConfigResponse,
 ) {
 	var config policyModel
-	if resp.Diagnostics.Append(req.Config.Get(ctx, &config)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if prefix := rmqtopology.OwnPolicyName(""); strings.HasPrefix(config.Name.ValueString(), prefix) {
@@ -171,7 +172,8 @@ func (*policyResource) ValidateConfig(
 func (r *policyResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.form.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state policyModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	view, ok := r.Runtime.Reader(&resp.Diagnostics)
@@ -179,7 +181,8 @@ func (r *policyResource) Read(ctx context.Context, req resource.ReadRequest, res
 		return
 	}
 	policies, err := view.Policies(ctx, state.VHost.ValueString())
-	if rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the policy", err); err != nil {
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the policy", err)
+	if err != nil {
 		return
 	}
 	live := findPolicy(policies, state.Name.ValueString())

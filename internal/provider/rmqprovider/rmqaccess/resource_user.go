@@ -150,7 +150,8 @@ func (r *userResource) Create(ctx context.Context, req resource.CreateRequest, r
 	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan userModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if err := r.write(ctx, &plan, nil, config.Password); err != nil {
@@ -165,7 +166,8 @@ func (r *userResource) Update(ctx context.Context, req resource.UpdateRequest, r
 	var config, plan, state userModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if err := r.write(ctx, &plan, &state, config.Password); err != nil {
@@ -207,7 +209,8 @@ func (r *userResource) write(ctx context.Context, plan, state *userModel, passwo
 func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.form.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state userModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	view, ok := r.Runtime.Reader(&resp.Diagnostics)
@@ -218,7 +221,8 @@ func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 	if r.keepsState(err, state.Tags.IsNull(), &resp.Diagnostics) {
 		return
 	}
-	if rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the user", err); err != nil {
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the user", err)
+	if err != nil {
 		return
 	}
 	live, found := all[state.Name.ValueString()]
@@ -232,7 +236,8 @@ func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 
 func (r *userResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state userModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	admin, self, err := r.writer(ctx)

@@ -94,7 +94,8 @@ func (r *vhostResource) Create(ctx context.Context, req resource.CreateRequest, 
 	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan vhostModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if err := r.write(ctx, &config, &plan, true); err != nil {
@@ -108,7 +109,8 @@ func (r *vhostResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan vhostModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if err := r.write(ctx, &config, &plan, false); err != nil {
@@ -159,7 +161,8 @@ func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, cre
 func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.form.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state vhostModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	view, ok := r.Runtime.Reader(&resp.Diagnostics)
@@ -170,7 +173,8 @@ func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if r.keepsState(err, state.Tags.IsNull(), &resp.Diagnostics) {
 		return
 	}
-	if rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the vhost", err); err != nil {
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the vhost", err)
+	if err != nil {
 		return
 	}
 	live, found := all[state.Name.ValueString()]
@@ -185,7 +189,8 @@ func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp
 
 func (r *vhostResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state vhostModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not delete the vhost", r.delete(ctx, &state))

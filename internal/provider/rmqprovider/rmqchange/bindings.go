@@ -27,7 +27,8 @@ func (rt *Runtime) ReportMissing(
 	var found bool
 	if needs.Kind == rmqtopology.BindingToExchange {
 		_, err = view.Exchange(ctx, needs.VHost, needs.Name)
-		found = err == nil || errors.Is(err, rmqadmin.ErrVHostGone) && strings.HasPrefix(needs.Name, "amq.") // comes with the vhost
+		// comes with the vhost
+		found = err == nil || errors.Is(err, rmqadmin.ErrVHostGone) && strings.HasPrefix(needs.Name, "amq.")
 	} else {
 		_, found, err = view.FindQueue(ctx, needs.VHost, needs.Name)
 	}
@@ -40,7 +41,8 @@ func (rt *Runtime) ReportMissing(
 			"or take it from the resource that creates the %[1]s.", needs.Kind, needs.Name, needs.VHost))
 	case !found:
 		diags.AddAttributeError(at, fmt.Sprintf("There is no %q", needs.Name),
-			fmt.Sprintf("This plan adds a binding that needs %s %q, which vhost %q does not have. Correct the name, or take it from the resource that creates the %s.", needs.Kind, needs.Name, needs.VHost, needs.Kind)+CreateItFirst)
+			fmt.Sprintf("This plan adds a binding that needs %s %q, which vhost %q does not have. Correct the name, or take "+
+				"it from the resource that creates the %s.", needs.Kind, needs.Name, needs.VHost, needs.Kind)+CreateItFirst)
 	}
 }
 
@@ -55,7 +57,8 @@ func BindingID(vhost string, b rmqtopology.Binding) string {
 
 // atSwitch returns a queue's binding as it is during a running or interrupted migration.
 func atSwitch(b rmqtopology.Binding) rmqtopology.Binding {
-	b.Destination, b.DestinationType = rmqtopology.Queue{Name: b.Destination}.Migrating().Switch, rmqtopology.BindingToExchange
+	b.Destination, b.DestinationType = rmqtopology.Queue{Name: b.Destination}.Migrating().Switch,
+		rmqtopology.BindingToExchange
 	return b
 }
 

@@ -155,7 +155,9 @@ func (c Change) newExchanges() []string { return c.exchangesOnlyIn(c.After, c.Be
 
 // exchangesOnlyIn returns the unshared exchanges that a has or an interrupted change has built, except those of b.
 func (c Change) exchangesOnlyIn(a, b rmqtopology.Objects) []string {
-	names := slices.DeleteFunc(slices.Clone(c.built), func(name string) bool { return slices.Contains(ExchangeNames(b.Exchanges), name) })
+	names := slices.DeleteFunc(slices.Clone(c.built), func(name string) bool {
+		return slices.Contains(ExchangeNames(b.Exchanges), name)
+	})
 	for _, e := range a.Exchanges {
 		if !e.Shared && !slices.Contains(b.Exchanges, e) {
 			names = append(names, e.Name)

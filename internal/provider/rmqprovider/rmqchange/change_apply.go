@@ -78,7 +78,9 @@ func (rt *Runtime) FinishChange(ctx context.Context, c Change, diags *diag.Diagn
 
 // CreateResource creates a resource's objects, and runs the steps that waited for them. It calls setState if the
 // resource exists afterwards. left lists the queues that a failed create could not remove.
-func (rt *Runtime) CreateResource(ctx context.Context, request CreateRequest, uses []string, setState func(left []string)) error {
+func (rt *Runtime) CreateResource(
+	ctx context.Context, request CreateRequest, uses []string, setState func(left []string),
+) error {
 	if j, err := rt.Journal(ctx, request.VHost); err == nil && request.Adopt {
 		j.Keep(request.Objects)
 	}
@@ -164,13 +166,16 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c Chan
 		return j.Save(ctx)
 	}
 	j.Cancel(func(s journal.Step) bool {
-		return s.Kind == journal.NewQueue && slices.Contains(QueueNames(request.Objects.Queues), s.To) && !slices.Contains(left, s.To)
+		return s.Kind == journal.NewQueue && slices.Contains(QueueNames(request.Objects.Queues), s.To) &&
+			!slices.Contains(left, s.To)
 	})
 	return errors.Join(err, save(ctx, j))
 }
 
 // updateQueues gives the existing queues their new arguments and policies. It returns the steps that have to wait.
-func (rt *Runtime) updateQueues(ctx context.Context, j *journal.Journal, c Change, diags *diag.Diagnostics) (waiting []journal.Step, err error) {
+func (rt *Runtime) updateQueues(
+	ctx context.Context, j *journal.Journal, c Change, diags *diag.Diagnostics,
+) (waiting []journal.Step, err error) {
 	admin := rt.RabbitMQ.Client
 	view := admin.FreshView()
 	for _, q := range c.After.Queues {

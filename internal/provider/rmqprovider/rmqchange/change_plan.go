@@ -103,7 +103,9 @@ func (c Change) describe(s journal.Step, pause string, diags *diag.Diagnostics) 
 }
 
 // checkSteps refuses the first step that could lose messages.
-func (rt *Runtime) checkSteps(ctx context.Context, j *journal.Journal, c Change, steps []journal.Step, diags *diag.Diagnostics) {
+func (rt *Runtime) checkSteps(
+	ctx context.Context, j *journal.Journal, c Change, steps []journal.Step, diags *diag.Diagnostics,
+) {
 	var deleted []string
 	for _, s := range steps {
 		deleted = append(deleted, s.From)
@@ -138,7 +140,8 @@ func (rt *Runtime) checkSteps(ctx context.Context, j *journal.Journal, c Change,
 		if s.Kind == journal.Move && s.Role == topology.RoleWork && !s.Options.Discard && rt.AsksLive(true) {
 			rt.refuseStranded(ctx, j, c.VHost, s, diags)
 		}
-		if bindings, err := journal.Inherited(ctx, client.View(), c.VHost, []journal.Step{s}); err == nil && len(bindings) > 0 {
+		if bindings, err := journal.Inherited(ctx, client.View(), c.VHost, []journal.Step{s}); err == nil &&
+			len(bindings) > 0 {
 			rt.RoutingOf(c.VHost).Plan(routes.VHost{Bindings: Without(bindings, c.released())})
 		}
 	}
@@ -159,7 +162,8 @@ func (rt *Runtime) refuseStranded(ctx context.Context, j *journal.Journal, vhost
 		waits := j.Has(func(pending journal.Step) bool { // an earlier apply has changed it, and it waits for this rename
 			return pending.From == source.Queue && slices.Contains(pending.Names(), s.To)
 		})
-		if !waits && !rt.Claims.DestroysQueue(vhost, source.Queue) && (!planned || route.Exchange == "" && route.Key != s.To) {
+		if !waits && !rt.Claims.DestroysQueue(vhost, source.Queue) &&
+			(!planned || route.Exchange == "" && route.Key != s.To) {
 			staying = append(staying, source.Queue)
 		}
 	}
@@ -193,7 +197,8 @@ func checkRecordPermissions(ctx context.Context, client *rmqadmin.Client, vhost 
 	return nil
 }
 
-// checkRenamePermissions refuses a move or a rename that the provider's user could not record, or whose target it could not use.
+// checkRenamePermissions refuses a move or a rename that the provider's user could not record, or whose target it could
+// not use.
 func checkRenamePermissions(ctx context.Context, client *rmqadmin.Client, vhost string, s journal.Step) error {
 	if err := client.CheckPermissions(ctx, vhost, s.To); err != nil {
 		return fmt.Errorf("the change needs the configure, write and read permissions on %q: %w", s.To, err)
@@ -215,7 +220,9 @@ func overrideHint(err error) string {
 }
 
 // WarnOfNeeded warns of bindings that apply will keep, because dead letters need them.
-func (rt *Runtime) WarnOfNeeded(ctx context.Context, j *journal.Journal, vhost string, bindings []rmqtopology.Binding, diags *diag.Diagnostics) {
+func (rt *Runtime) WarnOfNeeded(
+	ctx context.Context, j *journal.Journal, vhost string, bindings []rmqtopology.Binding, diags *diag.Diagnostics,
+) {
 	for _, b := range bindings {
 		needing, err := j.Needing(ctx, rt.RabbitMQ.Client.View(), b)
 		if err != nil {
@@ -236,9 +243,11 @@ func (rt *Runtime) CheckAddedBindings(ctx context.Context, c Change, exists, fai
 	rt.WarnOfDuplicates(ctx, c.VHost, added, QueueNames(c.Before.Queues), failures, diags)
 }
 
-// WarnOfDuplicates warns if a new binding duplicates retries or dead letters. old lists the queues that the destinations
-// succeed. failures is true if the bindings route to a dead-letter or parked queue.
-func (rt *Runtime) WarnOfDuplicates(ctx context.Context, vhost string, added []rmqtopology.Binding, old []string, failures bool, diags *diag.Diagnostics) {
+// WarnOfDuplicates warns if a new binding duplicates retries or dead letters. old lists the queues that the
+// destinations succeed. failures is true if the bindings route to a dead-letter or parked queue.
+func (rt *Runtime) WarnOfDuplicates(
+	ctx context.Context, vhost string, added []rmqtopology.Binding, old []string, failures bool, diags *diag.Diagnostics,
+) {
 	if len(added) == 0 || rt.Applying.Load() || rt.Claims.Has(VHostKey(vhost), Creates) {
 		return
 	}

@@ -51,7 +51,8 @@ func (c *Claims) DestroysQueue(vhost, name string) bool {
 	return c.Has(tfutil.ObjectKey("queue", vhost, MigratedFrom(name)), Destroys|Leaves)
 }
 
-// MigratedFrom returns the queue that a migration's temporary object belongs to, or else the name itself. A destroy finishes the migration first.
+// MigratedFrom returns the queue that a migration's temporary object belongs to, or else the name itself. A destroy
+// finishes the migration first.
 func MigratedFrom(name string) string {
 	for strings.HasSuffix(name, topology.MigratingSuffix) {
 		name = strings.TrimSuffix(name, topology.MigratingSuffix)
@@ -118,8 +119,8 @@ func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagno
 	return diags.ErrorsCount() == errorsBefore
 }
 
-// handover is the claim that keeps another resource from creating an object. A renamed queue or exchange may outlast the
-// apply, so its name is not free.
+// handover is the claim that keeps another resource from creating an object. A renamed queue or exchange may outlast
+// the apply, so its name is not free.
 func (o Object) handover() Claim {
 	if o.Kind == "queue" || o.Kind == "exchange" {
 		return Leaves
@@ -173,8 +174,8 @@ func (rt *Runtime) RefuseClaimedTarget(vhost, queue string, diags *diag.Diagnost
 
 func (o Object) refuseTarget(topic string, diags *diag.Diagnostics) {
 	diags.AddError(fmt.Sprintf("Topic %q needs queue %q", topic, o.Name),
-		fmt.Sprintf("This plan destroys queue %q in vhost %q, which is the dead-letter queue of topic %q. Keep its resource, "+
-			"or give the topic another dead_letter_queue.", o.Name, o.VHost, topic))
+		fmt.Sprintf("This plan destroys queue %q in vhost %q, which is the dead-letter queue of topic %q. Keep its "+
+			"resource, or give the topic another dead_letter_queue.", o.Name, o.VHost, topic))
 }
 
 // VHostKey identifies a vhost in claims and locks.

@@ -19,7 +19,10 @@ const WarningRoute = "dead_letter_route"
 // CheckRoutes refuses queues whose dead letters miss their target because ignore_arguments keeps another route. The
 // target is deadLetterQueue for a work queue, and the topic for a hold queue. queues has the computed queues, and
 // planned has their arguments in the plan.
-func (rt *Runtime) CheckRoutes(ctx context.Context, vhost, deadLetterQueue string, queues []rmqtopology.Queue, planned map[string]map[string]string, acknowledged []string, diags *diag.Diagnostics) {
+func (rt *Runtime) CheckRoutes(
+	ctx context.Context, vhost, deadLetterQueue string, queues []rmqtopology.Queue, planned map[string]map[string]string,
+	acknowledged []string, diags *diag.Diagnostics,
+) {
 	if rt.Applying.Load() {
 		return
 	}
@@ -85,14 +88,19 @@ func asPlanned(q rmqtopology.Queue, planned map[string]string) routes.VHost {
 }
 
 // CheckCustomRoutes refuses a custom topic whose rejected or retried messages do not reach their queues.
-func (rt *Runtime) CheckCustomRoutes(ctx context.Context, spec rmqtopology.Spec, work rmqtopology.Queue, planned map[string]string, acknowledged []string, diags *diag.Diagnostics) {
+func (rt *Runtime) CheckCustomRoutes(
+	ctx context.Context, spec rmqtopology.Spec, work rmqtopology.Queue, planned map[string]string, acknowledged []string,
+	diags *diag.Diagnostics,
+) {
 	manifest, err := spec.Manifest()
 	if err != nil || rt.Applying.Load() {
 		return
 	}
 	rt.RoutingOf(spec.VHost).Plan(asPlanned(work, planned))
 	var breaks []routes.Break
-	rt.FollowRoutes(ctx, spec.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) { breaks = m.Breaks(manifest, settings) })
+	rt.FollowRoutes(ctx, spec.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
+		breaks = m.Breaks(manifest, settings)
+	})
 	for _, b := range breaks {
 		problem := fmt.Sprintf("In vhost %q, %s. Route these messages to queue %q with %s in extra_arguments, a policy or bindings. "+
 			"An exchange or binding of this configuration counts only if the topic depends on it.", spec.VHost, b.Why, b.To, rmqtopology.ArgDeadLetterExchange)
@@ -106,7 +114,8 @@ func (rt *Runtime) CheckCustomRoutes(ctx context.Context, spec rmqtopology.Spec,
 			diags.AddError(fmt.Sprintf("Dead letters of queue %q are lost", b.From),
 				fmt.Sprintf("%s If consumers publish their failures, set dead_letter_via = %q. To accept the loss, set allow_message_loss = true.", problem, rmqtopology.ViaPublish))
 		case !slices.Contains(acknowledged, WarningRoute):
-			diags.AddWarning(fmt.Sprintf("Dead letters of queue %q may be lost", b.From), fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, WarningRoute))
+			diags.AddWarning(fmt.Sprintf("Dead letters of queue %q may be lost", b.From),
+				fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, WarningRoute))
 		}
 	}
 }

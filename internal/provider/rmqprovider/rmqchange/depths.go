@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 )
 
-// warnOfMessages warns of queues that hold messages or may hold some. The summary names a queue, because Terraform shows only
-// the first of several warnings with the same summary.
+// warnOfMessages warns of queues that hold messages or may hold some. The summary names a queue, because Terraform
+// shows only the first of several warnings with the same summary.
 func (*Runtime) warnOfMessages(diags *diag.Diagnostics, vhost string, depths []rmqadmin.Depth, consequence string) {
 	var holding, unknown []rmqadmin.Depth
 	for _, d := range depths {
@@ -23,12 +23,14 @@ func (*Runtime) warnOfMessages(diags *diag.Diagnostics, vhost string, depths []r
 		}
 	}
 	if len(holding) > 0 {
-		diags.AddWarning(fmt.Sprintf("Queue %q holds messages", holding[0].Queue), fmt.Sprintf("In vhost %q %s. %s", vhost, ListDepths(holding), consequence))
+		diags.AddWarning(fmt.Sprintf("Queue %q holds messages", holding[0].Queue),
+			fmt.Sprintf("In vhost %q %s. %s", vhost, ListDepths(holding), consequence))
 	}
 	if len(unknown) > 0 {
-		diags.AddWarning(fmt.Sprintf("Queue %q may hold messages", unknown[0].Queue), fmt.Sprintf("In vhost %q %s: the queue was just created, "+
-			"or its leader's node is down. %s",
-			vhost, ListDepths(unknown), consequence))
+		diags.AddWarning(fmt.Sprintf("Queue %q may hold messages", unknown[0].Queue),
+			fmt.Sprintf("In vhost %q %s: the queue was just created, "+
+				"or its leader's node is down. %s",
+				vhost, ListDepths(unknown), consequence))
 	}
 }
 
@@ -45,7 +47,9 @@ func ListDepths(depths []rmqadmin.Depth) string {
 type DepthReader func(view *rmqadmin.View, ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
 
 // NonEmpty returns the queues that hold messages or may hold some. It warns if the broker cannot be read.
-func (rt *Runtime) NonEmpty(ctx context.Context, read DepthReader, vhost string, queues []string, diags *diag.Diagnostics) []rmqadmin.Depth {
+func (rt *Runtime) NonEmpty(
+	ctx context.Context, read DepthReader, vhost string, queues []string, diags *diag.Diagnostics,
+) []rmqadmin.Depth {
 	if len(queues) == 0 || rt.Applying.Load() {
 		return nil
 	}

@@ -42,13 +42,18 @@ func CheckExchangeRename(
 	return err
 }
 
-// TakeOver copies the bindings of the resource's other exchanges to the wanted one, and adds the steps that delete them.
-// reverts is true if the wanted exchange was there before the others.
-func TakeOver(ctx context.Context, admin *rmqadmin.Client, j *journal.Journal, want rmqadmin.LiveExchange, family []string, reverts bool) error {
+// TakeOver copies the bindings of the resource's other exchanges to the wanted one, and adds the steps that delete
+// them. reverts is true if the wanted exchange was there before the others.
+func TakeOver(
+	ctx context.Context, admin *rmqadmin.Client, j *journal.Journal, want rmqadmin.LiveExchange, family []string,
+	reverts bool,
+) error {
 	var steps []journal.Step
 	for _, name := range family {
 		step := journal.Step{Kind: journal.Rename, From: name, To: want.Name}
-		if name == want.Name || j.Has(func(s journal.Step) bool { return s.Kind == step.Kind && s.From == name && s.To == want.Name }) {
+		if name == want.Name || j.Has(func(s journal.Step) bool {
+			return s.Kind == step.Kind && s.From == name && s.To == want.Name
+		}) {
 			continue
 		}
 		bindings, err := ExchangeBindings(ctx, admin, want.VHost, name)
@@ -100,7 +105,8 @@ func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin
 	if len(users) > 0 && !inUse {
 		return errors.New(CannotRecreate(want, users))
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout) // an interruption would lose the bindings
+	// an interruption would lose the bindings
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
 	if err := admin.DeleteExchange(ctx, want.VHost, want.Name); err != nil {
 		return err

@@ -12,8 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Deletions lists the objects that an apply has deleted and not recreated. Errors include the list, because Terraform may
-// delete some resources before another resource fails.
+// Deletions lists the objects that an apply has deleted and not recreated. Errors include the list, because Terraform
+// may delete some resources before another resource fails.
 type Deletions struct {
 	mu      sync.Mutex
 	objects []deletedObject
@@ -60,7 +60,8 @@ func (g *Deletions) String() string {
 	if more := len(g.objects) - maxListedDeletions; more > 0 {
 		texts = append(texts, fmt.Sprintf("  and %d more", more))
 	}
-	text := "\nThis apply has already deleted:\n" + strings.Join(texts, "\n") + "\nTo recreate them, apply a configuration that has them."
+	text := "\nThis apply has already deleted:\n" + strings.Join(texts, "\n") +
+		"\nTo recreate them, apply a configuration that has them."
 	if len(foreign) > 0 {
 		text += " These bindings were deleted too. Recreate by hand any that no resource manages:\n" + ListBindings(foreign)
 	}

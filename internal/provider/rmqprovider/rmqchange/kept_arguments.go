@@ -13,7 +13,9 @@ import (
 
 // KeepLive returns the queues with the ignored arguments of the queues that they replace or adopt. The plan of a create
 // calls it.
-func (rt *Runtime) KeepLive(ctx context.Context, vhost string, queues []rmqtopology.Queue, ignore []string) []rmqtopology.Queue {
+func (rt *Runtime) KeepLive(
+	ctx context.Context, vhost string, queues []rmqtopology.Queue, ignore []string,
+) []rmqtopology.Queue {
 	client, err := rt.ReachableClient()
 	if err != nil || len(ignore) == 0 {
 		return queues
@@ -39,7 +41,9 @@ func (rt *Runtime) KeepLive(ctx context.Context, vhost string, queues []rmqtopol
 
 // KeepPlanned returns the queues with the ignored arguments from the plan, for an apply. If a queue's arguments were
 // unknown in the plan, it falls back to [Runtime.KeepLive].
-func (rt *Runtime) KeepPlanned(ctx context.Context, vhost string, queues []rmqtopology.Queue, planned map[string]map[string]string, ignore []string) []rmqtopology.Queue {
+func (rt *Runtime) KeepPlanned(
+	ctx context.Context, vhost string, queues []rmqtopology.Queue, planned map[string]map[string]string, ignore []string,
+) []rmqtopology.Queue {
 	kept := slices.Clone(queues)
 	for i, q := range queues {
 		if was := planned[q.Name]; was != nil {

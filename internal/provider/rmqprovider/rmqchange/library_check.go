@@ -43,7 +43,9 @@ func (p Planned) warnOfLibraryArguments(diags *diag.Diagnostics) {
 }
 
 // checkDeadLetterType warns if the convention's library would declare the topic's dead-letter queue with another type.
-func (p Planned) checkDeadLetterType(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p Planned) checkDeadLetterType(
+	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
+) error {
 	if p.Spec == nil || p.Spec.LibraryDeadLetterType() == "" || slices.Contains(p.Acknowledged, WarningLibraryArguments) {
 		return nil
 	}

@@ -59,7 +59,8 @@ func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Dia
 		stays = stays && rt.Claims.Has(o.Key(), adoptable)
 	}
 	rt.RefuseLoss(ctx, diags, Loss{
-		VHost: deleted[0].VHost, Queues: slices.Concat(names, p.AlsoEmpty), Fate: fate, Accepted: p.DeleteNonEmpty, stays: stays,
+		VHost: deleted[0].VHost, Queues: slices.Concat(names, p.AlsoEmpty), Fate: fate, Accepted: p.DeleteNonEmpty,
+		stays: stays,
 	})
 }
 
@@ -74,7 +75,8 @@ type Loss struct {
 	stays bool
 }
 
-// RefuseLoss refuses to delete queues that hold messages. A missing count is only a warning, because apply waits for it.
+// RefuseLoss refuses to delete queues that hold messages. A missing count is only a warning, because apply waits for
+// it.
 func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Loss) {
 	read := (*rmqadmin.View).Held
 	switch {
@@ -90,8 +92,9 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Lo
 		rt.warnOfMessages(diags, l.VHost, held, does+"delete_non_empty is true, so the messages will be lost.")
 		return
 	case l.stays:
-		rt.warnOfMessages(diags, l.VHost, held, does+"With create_before_destroy the new resource adopts the queue and its messages. Without it, "+
-			"apply fails unless you drain the queue first.")
+		rt.warnOfMessages(diags, l.VHost, held,
+			does+"With create_before_destroy the new resource adopts the queue and its messages. Without it, "+
+				"apply fails unless you drain the queue first.")
 		return
 	}
 	known := slices.DeleteFunc(slices.Clone(held), func(d rmqadmin.Depth) bool { return !d.Known })
@@ -108,13 +111,15 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Lo
 	advice := "Drain " + it + " first, or set delete_non_empty = true to lose the messages."
 	switch l.Fate {
 	case FateDestroy:
-		advice = "Drain " + it + " first. If only the resource's address changed, add a moved block instead. To lose the messages, " +
-			"apply delete_non_empty = true before the destroy."
+		advice = "Drain " + it + " first. If only the resource's address changed, add a moved block instead. To lose the " +
+			"messages, apply delete_non_empty = true before the destroy."
 	case FateRecreate:
-		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = true to lose them.", OnChangeMigrate)
+		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = "+
+			"true to lose them.", OnChangeMigrate)
 	}
 	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue."
-	diags.AddError(fmt.Sprintf("Queue %q holds messages", known[0].Queue), fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, ListDepths(known), l.Fate, it, advice))
+	diags.AddError(fmt.Sprintf("Queue %q holds messages", known[0].Queue),
+		fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, ListDepths(known), l.Fate, it, advice))
 }
 
 // refuseUnprovable refuses to delete queues that apply could not prove empty.
@@ -129,25 +134,30 @@ func (rt *Runtime) refuseUnprovable(ctx context.Context, vhost string, queues []
 	}
 	if len(names) > 0 && !rt.PlansReadOnly(ctx, vhost, names[0], diags) {
 		diags.AddError(fmt.Sprintf("Queue %q cannot be proven empty", names[0]),
-			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting other objects. %s. "+
-				"To skip the check, set delete_non_empty = true; before a destroy, apply that setting first.", Quoted(names), vhost, why))
+			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting "+
+				"other objects. %s. To skip the check, set delete_non_empty = true; before a destroy, apply that "+
+				"setting first.", Quoted(names),
+				vhost, why))
 	}
 }
 
 // Advice for errors about objects whose plans this provider cannot see.
 const (
-	DestroyThemFirst = "\nIf another provider or alias of this configuration manages them, destroy them first: terraform destroy -target=ADDRESS. " +
-		"If this plan changes them, apply that change first and remove this resource in a second apply."
-	CreateItFirst = "\nIf another provider or alias creates it in this run, apply that resource first: terraform apply -target=ADDRESS."
+	DestroyThemFirst = "\nIf another provider or alias of this configuration manages them, destroy them first: " +
+		"terraform destroy -target=ADDRESS. If this plan changes them, apply that change first and remove this " +
+		"resource in a second apply."
+	CreateItFirst = "\nIf another provider or alias creates it in this run, apply that resource first: terraform apply " +
+		"-target=ADDRESS."
 )
 
 // otherPlansWait is how long a destroy that is about to be refused waits for the plans of other resources.
 const otherPlansWait = 2 * time.Second
 
-// BlocksDestroy reports whether the plan destroys everything and an object is still used after that. Terraform does not tell a provider
-// which kind of plan it makes. The plan of terraform destroy refreshes nothing and keeps nothing. Other plans look the same at first:
-// Terraform may plan a removed resource before it refreshes any, and -refresh=false refreshes none. Only one resource waits, so that
-// Terraform has workers left for the others. Its error is enough to fail the plan.
+// BlocksDestroy reports whether the plan destroys everything and an object is still used after that. Terraform does not
+// tell a provider which kind of plan it makes. The plan of terraform destroy refreshes nothing and keeps nothing. Other
+// plans look the same at first: Terraform may plan a removed resource before it refreshes any, and -refresh=false
+// refreshes none. Only one resource waits, so that Terraform has workers left for the others. Its error is enough to
+// fail the plan.
 //
 // The result is a guess after otherPlansWait. It decides between an error and a warning for a dead-letter target, an
 // exchange or a vhost that is still used.
@@ -164,10 +174,12 @@ func (rt *Runtime) BlocksDestroy(ctx context.Context, used func() bool) bool {
 	return false
 }
 
-// CheckDeadLetterSources reports the queues that dead-letter to a queue that the plan destroys. In a full destroy Terraform
-// first plans the resources that refer to the queue, so other sources belong to another configuration. It returns
-// whether Delete may leave the queue in place.
-func (rt *Runtime) CheckDeadLetterSources(ctx context.Context, o Object, topic string, diags *diag.Diagnostics) (leave bool) {
+// CheckDeadLetterSources reports the queues that dead-letter to a queue that the plan destroys. In a full destroy
+// Terraform first plans the resources that refer to the queue, so other sources belong to another configuration. It
+// returns whether Delete may leave the queue in place.
+func (rt *Runtime) CheckDeadLetterSources(
+	ctx context.Context, o Object, topic string, diags *diag.Diagnostics,
+) (leave bool) {
 	view, err := rt.View()
 	if err != nil || rt.Applying.Load() {
 		return false
@@ -179,23 +191,28 @@ func (rt *Runtime) CheckDeadLetterSources(ctx context.Context, o Object, topic s
 	}
 	used := func() bool {
 		by = slices.DeleteFunc(by, func(name string) bool { return rt.Claims.DestroysQueue(o.VHost, name) })
-		return slices.ContainsFunc(by, func(name string) bool { return MigratedFrom(name) != topic }) // its own topic usually goes with it
+		// its own topic usually goes with it
+		return slices.ContainsFunc(by, func(name string) bool { return MigratedFrom(name) != topic })
 	}
 	blocked := rt.BlocksDestroy(ctx, used)
 	// Without a refresh, only the plans of other resources tell an update of the topic from a destroy.
 	updates := func() bool { return rt.Refreshed.Load() || rt.KeepsAny.Load() }
 	rt.Claims.Await(ctx, func() bool { return blocked || updates() || used() || len(by) == 0 })
 	others := used()
-	summary, detail := fmt.Sprintf("Queue %q is still a dead-letter target", o.Name), fmt.Sprintf("In vhost %q this plan destroys queue %q, "+
-		"but these queues dead-letter to it: %s. ", o.VHost, o.Name, Quoted(by))
+	summary, detail := fmt.Sprintf("Queue %q is still a dead-letter target", o.Name),
+		fmt.Sprintf("In vhost %q this plan destroys queue %q, "+
+			"but these queues dead-letter to it: %s. ", o.VHost, o.Name, Quoted(by))
 	switch {
 	case blocked:
-		diags.AddError(summary, detail+"Delete or change them first. To lose their dead letters, apply delete_non_empty = true before the destroy."+DestroyThemFirst)
+		diags.AddError(summary, detail+"Delete or change them first. To lose their dead letters, apply delete_non_empty = "+
+			"true before the destroy."+DestroyThemFirst)
 	case others:
 		diags.AddWarning(summary, detail+LeftInPlaceNote+"To delete it, delete or change them first.")
 	case len(by) > 0 && !updates():
-		diags.AddWarning(summary, detail+"Apply fails unless this plan also deletes or replaces all of them (terraform apply -replace=ADDRESS), "+
-			"and topics deleted before the failure stay deleted. To lose their dead letters in the meantime, set delete_non_empty = true.")
+		diags.AddWarning(summary, detail+
+			"Apply fails unless this plan also deletes or replaces all of them (terraform apply -replace=ADDRESS), "+
+			"and topics deleted before the failure stay deleted. To lose their dead letters in the meantime, set "+
+			"delete_non_empty = true.")
 	}
 	return !blocked && (others || updates())
 }

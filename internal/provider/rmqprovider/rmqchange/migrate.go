@@ -58,7 +58,8 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 	if _, failed := migration.Run(ctx, o); failed != nil {
 		return unfinished(err, vhost, s.From, report)
 	}
-	return fmt.Errorf("%w%s. The queue has its bindings and messages: apply again to finish the change", err, overrideHint(err))
+	return fmt.Errorf("%w%s. The queue has its bindings and messages: apply again to finish the change", err,
+		overrideHint(err))
 }
 
 // leavesQueueDetached reports whether a failed migration should be wound up at once. These errors would only recur.
@@ -156,7 +157,10 @@ func unfinished(err error, vhost, queue string, report migration.Report) error {
 }
 
 // SafeDelete deletes a resource's queues. It first finishes interrupted changes, so that every message is counted.
-func (rt *Runtime) SafeDelete(ctx context.Context, timeout time.Duration, migrates bool, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange, diags *diag.Diagnostics) error {
+func (rt *Runtime) SafeDelete(
+	ctx context.Context, timeout time.Duration, migrates bool, request rmqadmin.SafeDelete,
+	exchanges []rmqtopology.Exchange, diags *diag.Diagnostics,
+) error {
 	admin, err := rt.Admin()
 	if err != nil {
 		return err
@@ -187,9 +191,11 @@ func (rt *Runtime) SafeDelete(ctx context.Context, timeout time.Duration, migrat
 	return rt.forget(ctx, vhost, request.Queues, diags)
 }
 
-// finishMigrations finishes the interrupted migrations of queues that are about to be deleted. It returns those queues, with the
-// old and new ones that unfinished steps link to them. An old queue stays if others still dead-letter to it.
-func (rt *Runtime) finishMigrations(ctx context.Context, request rmqadmin.SafeDelete, diags *diag.Diagnostics) ([]string, error) {
+// finishMigrations finishes the interrupted migrations of queues that are about to be deleted. It returns those queues,
+// with the old and new ones that unfinished steps link to them. An old queue stays if others still dead-letter to it.
+func (rt *Runtime) finishMigrations(
+	ctx context.Context, request rmqadmin.SafeDelete, diags *diag.Diagnostics,
+) ([]string, error) {
 	admin, vhost, queues := rt.RabbitMQ.Client, request.VHost, request.Queues
 	if j, err := rt.Journal(ctx, vhost); err == nil {
 		queues = slices.Clone(queues)

@@ -14,8 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// BrokerReader reads a broker's objects. Plans and refreshes use the view that a run shares. Writes use the client, for fresh
-// data.
+// BrokerReader reads a broker's objects. Plans and refreshes use the view that a run shares. Writes use the client, for
+// fresh data.
 type BrokerReader interface {
 	Queue(ctx context.Context, vhost, name string) (rmqadmin.LiveQueue, error)
 	Queues(ctx context.Context, vhost string) ([]rmqadmin.LiveQueue, error)
@@ -31,7 +31,9 @@ var (
 )
 
 // ReadArguments returns the [MirrorArguments] of the named queues. It leaves out missing queues.
-func ReadArguments(ctx context.Context, admin BrokerReader, vhost string, names []string) (map[string]map[string]string, error) {
+func ReadArguments(
+	ctx context.Context, admin BrokerReader, vhost string, names []string,
+) (map[string]map[string]string, error) {
 	found := map[string]map[string]string{}
 	for _, name := range names {
 		live, err := admin.Queue(ctx, vhost, name)
@@ -153,8 +155,8 @@ func DescribeDifferences(differences []topology.Difference) string {
 	return strings.Join(lines, "\n")
 }
 
-// describeQueue is [DescribeDifferences] for a queue that may have its own policy. An argument that moves to the policy is
-// described as moved instead of removed.
+// describeQueue is [DescribeDifferences] for a queue that may have its own policy. An argument that moves to the policy
+// is described as moved instead of removed.
 func describeQueue(q rmqtopology.Queue, differences []topology.Difference) string {
 	if q.Policy == nil {
 		return DescribeDifferences(differences)
@@ -175,8 +177,8 @@ func describeQueue(q rmqtopology.Queue, differences []topology.Difference) strin
 	return strings.Join(lines, "\n")
 }
 
-// ExtraArguments infers extra_arguments: the live arguments that the convention does not compute. It returns nil if they differ
-// between the queues.
+// ExtraArguments infers extra_arguments: the live arguments that the convention does not compute. It returns nil if
+// they differ between the queues.
 func ExtraArguments(queues []rmqtopology.Queue, shown map[string]map[string]string) topology.Arguments {
 	var extra topology.Arguments
 	for i, q := range queues {
@@ -235,7 +237,9 @@ func mirrorExchange(live rmqadmin.LiveExchange, kind string) string {
 }
 
 // MirrorRoutes reads which of a resource's exchanges and bindings exist. Exchanges have the form of [mirrorExchange].
-func MirrorRoutes(ctx context.Context, admin BrokerReader, vhost string, objects rmqtopology.Objects) (exchanges []string, bindings []rmqtopology.Binding, err error) {
+func MirrorRoutes(
+	ctx context.Context, admin BrokerReader, vhost string, objects rmqtopology.Objects,
+) (exchanges []string, bindings []rmqtopology.Binding, err error) {
 	for _, e := range objects.Exchanges {
 		live, err := admin.Exchange(ctx, vhost, e.Name)
 		if errors.Is(err, rmqadmin.ErrNotFound) {
@@ -262,7 +266,9 @@ func MirrorRoutes(ctx context.Context, admin BrokerReader, vhost string, objects
 }
 
 // DestinationBindings reads all bindings to b's destination. It returns none if the destination does not exist.
-func DestinationBindings(ctx context.Context, admin BrokerReader, vhost string, b rmqtopology.Binding) (found []rmqtopology.Binding, err error) {
+func DestinationBindings(
+	ctx context.Context, admin BrokerReader, vhost string, b rmqtopology.Binding,
+) (found []rmqtopology.Binding, err error) {
 	if b.DestinationType == rmqtopology.BindingToExchange {
 		_, found, err = admin.ExchangeBindings(ctx, vhost, b.Destination)
 	} else {
@@ -286,7 +292,9 @@ func Without(bindings, out []rmqtopology.Binding) []rmqtopology.Binding {
 }
 
 // PlanArguments returns the planned arguments, by queue. have has the arguments in the state.
-func PlanArguments(queues []rmqtopology.Queue, have map[string]map[string]string, ignore []string) map[string]map[string]string {
+func PlanArguments(
+	queues []rmqtopology.Queue, have map[string]map[string]string, ignore []string,
+) map[string]map[string]string {
 	planned := map[string]map[string]string{}
 	for _, q := range queues {
 		planned[q.Name] = PlannedArguments(q.Arguments, have[q.Name], queueDifferences(q, have[q.Name], ignore))

@@ -24,12 +24,16 @@ func classic(args topology.Arguments) rmqtopology.Queue {
 
 func TestMirrorShowsWhatNoQueueOfTheContractIs(t *testing.T) {
 	t.Parallel()
-	shown := MirrorArguments(rmqadmin.LiveQueue{Name: "q", Type: rmqtopology.Classic, AutoDelete: true, Exclusive: true, Arguments: topology.Arguments{"x-message-ttl": int64(5)}})
+	shown := MirrorArguments(rmqadmin.LiveQueue{
+		Name: "q", Type: rmqtopology.Classic, AutoDelete: true, Exclusive: true,
+		Arguments: topology.Arguments{"x-message-ttl": int64(5)},
+	})
 	want := map[string]string{"x-queue-type": `"classic"`, "x-message-ttl": "5", "durable": "false", "auto_delete": "true", "exclusive": "true"}
 	if !maps.Equal(shown, want) {
 		t.Errorf("shown %v, want %v", shown, want)
 	}
-	if got := ParseMirror("q", shown); got.Durable || !got.AutoDelete || !got.Exclusive || got.Type != rmqtopology.Classic || got.Arguments["x-message-ttl"] != int64(5) {
+	if got := ParseMirror("q", shown); got.Durable || !got.AutoDelete || !got.Exclusive ||
+		got.Type != rmqtopology.Classic || got.Arguments["x-message-ttl"] != int64(5) {
 		t.Errorf("read back as %+v", got)
 	}
 }

@@ -140,7 +140,8 @@ func (c *creation) declare(ctx context.Context) error {
 		if err == nil && outcome == rmqadmin.Existed || inequivalent(err) {
 			// Another client has just created it, or its node is down. A rollback must not delete it.
 			return fmt.Errorf("queue %q in vhost %q exists but was not in the broker's list: another client created it during this apply, "+
-				"or its leader's node is down. The queue was not adopted, and the objects just created were removed. Check the node, then apply again", q.Name, c.VHost)
+				"or its leader's node is down. The queue was not adopted, and the objects just created were removed. Check the "+
+				"node, then apply again", q.Name, c.VHost)
 		}
 		made[i] = !refused(err) // the queue may exist if the response was lost
 		return err
@@ -219,7 +220,8 @@ func (c *creation) restoreBindings(ctx context.Context) error {
 	}
 	if len(lost) > 0 {
 		c.Diags.AddWarning("Bindings of a replaced queue are gone",
-			fmt.Sprintf("In vhost %q these bindings could not be restored, because their exchanges no longer exist:\n%s", c.VHost, ListBindings(lost)))
+			fmt.Sprintf("In vhost %q these bindings could not be restored, because their exchanges no longer exist:\n%s",
+				c.VHost, ListBindings(lost)))
 	}
 	return nil
 }
@@ -229,7 +231,9 @@ func (c *creation) rollback(ctx context.Context) (left []string, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
 	for _, q := range slices.Backward(c.made.Queues) {
-		request := rmqadmin.SafeDelete{VHost: c.VHost, Queues: []string{q.Name}, OwnBindings: BindingsTo(c.made.Bindings, q.Name)}
+		request := rmqadmin.SafeDelete{
+			VHost: c.VHost, Queues: []string{q.Name}, OwnBindings: BindingsTo(c.made.Bindings, q.Name),
+		}
 		if _, failed := c.admin.SafeDelete(ctx, request); failed != nil {
 			left = append(left, q.Name)
 			err = errors.Join(err, fmt.Errorf("the objects that this apply created could not be removed: %w", failed))
@@ -322,7 +326,9 @@ func (c *creation) existsError(want rmqtopology.Queue, live rmqadmin.LiveQueue) 
 	if c.rt.WasCreated(tfutil.ObjectKey("queue", c.VHost, want.Name)) {
 		cause = "This apply created it for another resource with the same name. Rename or remove one of them."
 	}
-	return fmt.Errorf("queue %q in vhost %q already exists, so it was not created.\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing = true", want.Name, c.VHost, describeComparison("Its arguments", want, live, c.Ignore), cause, tfutil.ImportBlock(c.ResourceType, c.ImportID))
+	return fmt.Errorf("queue %q in vhost %q already exists, so it was not created.\n%s\n%s\nTo manage it, import "+
+		"it:\n%s\nor set adopt_existing = true", want.Name, c.VHost, describeComparison("Its arguments", want, live,
+		c.Ignore), cause, tfutil.ImportBlock(c.ResourceType, c.ImportID))
 }
 
 // describeComparison describes how a live queue differs from the wanted one. arguments is the subject of the sentence.

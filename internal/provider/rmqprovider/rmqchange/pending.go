@@ -60,7 +60,9 @@ func (rt *Runtime) Journal(ctx context.Context, vhost string) (*journal.Journal,
 
 // ReadQueueProgress reports whether a change of a resource's queues is unfinished. It refuses to import a queue that a
 // killed create has left without a leader.
-func (rt *Runtime) ReadQueueProgress(ctx context.Context, vhost string, objects rmqtopology.Objects, imported bool, diags *diag.Diagnostics) (bool, error) {
+func (rt *Runtime) ReadQueueProgress(
+	ctx context.Context, vhost string, objects rmqtopology.Objects, imported bool, diags *diag.Diagnostics,
+) (bool, error) {
 	queues := QueueNames(objects.Queues)
 	if imported {
 		if err := rt.RabbitMQ.Client.RequireLeaders(ctx, vhost, queues...); err != nil {
@@ -94,7 +96,9 @@ func (rt *Runtime) ReadQueueProgress(ctx context.Context, vhost string, objects 
 }
 
 // ReadSteps reports whether one of a resource's pending steps can run now. It warns of those that still wait.
-func (rt *Runtime) ReadSteps(ctx context.Context, j *journal.Journal, vhost string, own func(journal.Step) bool, diags *diag.Diagnostics) (ready bool, err error) {
+func (rt *Runtime) ReadSteps(
+	ctx context.Context, j *journal.Journal, vhost string, own func(journal.Step) bool, diags *diag.Diagnostics,
+) (ready bool, err error) {
 	for _, s := range j.Steps(own) {
 		wait, err := j.Wait(ctx, rt.RabbitMQ.Client.View(), s)
 		if err != nil {
@@ -135,7 +139,9 @@ func save(ctx context.Context, j *journal.Journal) error {
 
 // FinishUpdate is [Runtime.FinishSteps] for a resource whose new state is set. Its new objects no longer need their
 // records.
-func (rt *Runtime) FinishUpdate(ctx context.Context, vhost string, kind journal.Kind, own, names []string, diags *diag.Diagnostics) error {
+func (rt *Runtime) FinishUpdate(
+	ctx context.Context, vhost string, kind journal.Kind, own, names []string, diags *diag.Diagnostics,
+) error {
 	j, err := rt.Journal(ctx, vhost)
 	if err != nil {
 		return err

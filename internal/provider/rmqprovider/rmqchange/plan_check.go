@@ -76,14 +76,16 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p Planned, diags *diag.Diagnos
 	}
 	if client.VHostGone(ctx, p.VHost) {
 		rt.unchecked.Do(func() {
-			diags.AddWarning(fmt.Sprintf("Vhost %q does not exist", p.VHost), "This plan creates objects in the vhost. Create the vhost first, "+
-				"or in the same run.")
+			diags.AddWarning(fmt.Sprintf("Vhost %q does not exist", p.VHost),
+				"This plan creates objects in the vhost. Create the vhost first, "+
+					"or in the same run.")
 		})
 		return true
 	}
 	view := client.View()
 	for _, check := range []func(context.Context, *Runtime, *rmqadmin.View, *diag.Diagnostics) error{
-		p.checkReplicas, p.tryQueue, p.checkExisting, p.checkExchanges, p.checkPolicyConflicts, p.checkPolicies, p.checkConsumers, p.checkCycle, p.checkDefaultType,
+		p.checkReplicas, p.tryQueue, p.checkExisting, p.checkExchanges, p.checkPolicyConflicts, p.checkPolicies,
+		p.checkConsumers, p.checkCycle, p.checkDefaultType,
 		p.checkDeadLetterType, p.checkDeliveryLimit,
 	} {
 		if err := check(ctx, rt, view, diags); err != nil {
@@ -114,9 +116,10 @@ func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
 		return // RefuseUnconfigured or the write reports it
 	}
 	rt.unchecked.Do(func() {
-		diags.AddWarning("The plan was not checked against the broker", tfutil.Sentence(err)+" This plan may not report existing objects, policies, "+
-			"hold queue consumers, dead-letter cycles, or messages in queues that it deletes. "+
-			"Apply still refuses to take over existing objects or to delete queues that hold messages.")
+		diags.AddWarning("The plan was not checked against the broker",
+			tfutil.Sentence(err)+" This plan may not report existing objects, policies, "+
+				"hold queue consumers, dead-letter cycles, or messages in queues that it deletes. "+
+				"Apply still refuses to take over existing objects or to delete queues that hold messages.")
 	})
 }
 
@@ -137,7 +140,8 @@ func (p Planned) checkArguments(ctx context.Context, client *rmqadmin.Client, di
 		}
 	}
 	if failed != nil {
-		diags.AddAttributeError(path.Root("extra_arguments"), "The broker does not support an argument", tfutil.Sentence(failed))
+		diags.AddAttributeError(path.Root("extra_arguments"), "The broker does not support an argument",
+			tfutil.Sentence(failed))
 	}
 	return failed == nil
 }
@@ -177,10 +181,14 @@ func (p Planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, di
 	q := p.Objects.Queues[at]
 	q.Arguments = maps.Clone(q.Arguments)
 	maps.Copy(q.Arguments, p.Extra) // including policy settings, which RabbitMQ checks the same way
-	refusal, err := rt.Trials.Once(tfutil.ObjectKey(string(q.Type), p.VHost, topology.CanonicalJSON(p.Extra)), func() (string, error) { return client.TryQueue(ctx, p.VHost, q) })
+	refusal, err := rt.Trials.Once(tfutil.ObjectKey(string(q.Type), p.VHost, topology.CanonicalJSON(p.Extra)),
+		func() (string, error) {
+			return client.TryQueue(ctx, p.VHost, q)
+		})
 	if refusal != "" {
 		diags.AddAttributeError(path.Root("extra_arguments"), "RabbitMQ refuses an argument",
-			fmt.Sprintf("Queue %q in vhost %q cannot be created with these extra_arguments: %s. Correct the argument, or leave it out.", q.Name, p.VHost, refusal))
+			fmt.Sprintf("Queue %q in vhost %q cannot be created with these extra_arguments: %s. Correct the argument, or "+
+				"leave it out.", q.Name, p.VHost, refusal))
 	}
 	// A ladder that only gains tiers deletes nothing.
 	replaces := p.Exists && (p.Have[q.Name] != nil || len(p.Objects.Queues) <= len(p.Have))
@@ -216,17 +224,18 @@ func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 	switch {
 	case !p.Adopt:
 		rt.RefuseExisting(diags, p.Exists, fmt.Sprintf("Queue %q already exists", names[0]),
-			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing = true.",
+			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing "+
+				"= true.",
 				p.VHost, strings.Join(texts, "\n"), tfutil.ExistsCause, tfutil.ShiftAdvice, block))
 	case differ:
 		rt.RefuseExisting(diags, p.Exists, fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
-			fmt.Sprintf("The queue in vhost %q has different arguments, and RabbitMQ cannot change them.\n%s\nAccept a difference with ignore_arguments, "+
-				"or import the queue to replace it:\n%s",
+			fmt.Sprintf("The queue in vhost %q has different arguments, and RabbitMQ cannot change them.\n%s\nAccept a "+
+				"difference with ignore_arguments, or import the queue to replace it:\n%s",
 				p.VHost, strings.Join(texts, "\n"), block))
 	default:
 		diags.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", names[0]),
-			fmt.Sprintf("adopt_existing is true: apply takes over %s in vhost %q, with existing messages, bindings and consumers, "+
-				"and creates any missing objects.", Quoted(names), p.VHost))
+			fmt.Sprintf("adopt_existing is true: apply takes over %s in vhost %q, with existing messages, bindings and "+
+				"consumers, and creates any missing objects.", Quoted(names), p.VHost))
 	}
 	return nil
 }
@@ -246,13 +255,16 @@ func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, planning bool, summar
 // checkExchanges refuses new queues whose exchanges exist with another type or other properties. For existing queues,
 // such an exchange is drift.
 func (p Planned) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
-	if p.Replacing || !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return p.Have[q.Name] == nil }) {
+	if p.Replacing || !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool {
+		return p.Have[q.Name] == nil
+	}) {
 		return nil
 	}
 	for _, e := range p.Objects.Exchanges {
 		live, err := view.Exchange(ctx, p.VHost, e.Name)
 		switch {
-		case errors.Is(err, rmqadmin.ErrNotFound) || rt.Claims.Has(tfutil.ObjectKey("exchange", p.VHost, e.Name), Leaves|Destroys):
+		case errors.Is(err, rmqadmin.ErrNotFound) ||
+			rt.Claims.Has(tfutil.ObjectKey("exchange", p.VHost, e.Name), Leaves|Destroys):
 		case err != nil:
 			return err
 		default:
@@ -300,17 +312,20 @@ func (p Planned) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.
 	}
 	if len(texts) > 0 && !acknowledged {
 		diags.AddWarning("A policy contradicts the configuration",
-			fmt.Sprintf("In vhost %q the effective settings differ from the configuration:\n%s\nExclude these queues from the policy, "+
-				"or set its values no lower than the configuration. If this is intended, or the policy is your host's, "+
-				"set acknowledge_warnings = [%q].", p.VHost, strings.Join(texts, "\n"), WarningPolicy))
+			fmt.Sprintf("In vhost %q the effective settings differ from the configuration:\n%s\nExclude these queues from "+
+				"the policy, or set its values no lower than the configuration. If this is intended, or the policy is "+
+				"your host's, set acknowledge_warnings = [%q].", p.VHost, strings.Join(texts, "\n"), WarningPolicy))
 	}
 	return nil
 }
 
 // checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
-func (p Planned) checkDeliveryLimit(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p Planned) checkDeliveryLimit(
+	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
+) error {
 	q := p.Objects.Queues[0]
-	if q.Role == topology.RoleWork || q.Role == topology.RoleHold || slices.Contains(p.Acknowledged, WarningDeliveryLimit) {
+	if q.Role == topology.RoleWork || q.Role == topology.RoleHold ||
+		slices.Contains(p.Acknowledged, WarningDeliveryLimit) {
 		return nil
 	}
 	version, versionErr := view.Version(ctx)
@@ -351,7 +366,8 @@ func (p Planned) checkConsumers(ctx context.Context, _ *Runtime, view *rmqadmin.
 		}
 		diags.AddWarning(fmt.Sprintf("Hold queue %q has consumers", q.Name),
 			fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s. Consumed messages skip their delay of %s, "+
-				"and acknowledged ones never return to the work queue. Consume from the work queue instead.", p.VHost, q.Name, len(consumers), Plural(len(consumers), "consumer", "consumers"), strings.Join(texts, ", "),
+				"and acknowledged ones never return to the work queue. Consume from the work queue instead.", p.VHost, q.Name,
+				len(consumers), Plural(len(consumers), "consumer", "consumers"), strings.Join(texts, ", "),
 				topology.FormatDuration(q.Delay)))
 	}
 	return nil
@@ -366,7 +382,9 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 	if err != nil {
 		return err
 	}
-	byPolicy := slices.ContainsFunc(policies, func(p rmqtopology.Policy) bool { return p.Over(nil)[rmqtopology.ArgDeadLetterExchange] != nil })
+	byPolicy := slices.ContainsFunc(policies, func(p rmqtopology.Policy) bool {
+		return p.Over(nil)[rmqtopology.ArgDeadLetterExchange] != nil
+	})
 	for _, q := range p.Objects.Queues {
 		if q.Role == topology.RoleHold {
 			continue // the check of its work queue finds the cycle
@@ -377,7 +395,8 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 		var cycle []string
 		rt.FollowRoutes(ctx, p.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
 			// A retry loop is safe while only consumers send messages into it.
-			if p.Spec == nil || p.Spec.Retry.Strategy != topology.DeadLetterLoop || rmqtopology.DeadLettersUnasked(q.Type, settings(q.Name)) {
+			if p.Spec == nil || p.Spec.Retry.Strategy != topology.DeadLetterLoop ||
+				rmqtopology.DeadLettersUnasked(q.Type, settings(q.Name)) {
 				cycle = m.Cycle(settings, q.Name)
 			}
 		})
@@ -386,8 +405,10 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 		}
 		diags.AddWarning("Dead-lettering forms a cycle",
 			fmt.Sprintf("In vhost %q dead letters of queue %q can return to it: %s. "+
-				"RabbitMQ silently drops a message that completes the cycle without a rejection, and a rejected message can loop forever. "+
-				"Change or remove the dead-letter route of one of these queues. If the cycle is intended, set acknowledge_warnings = [%q].", p.VHost, q.Name, strings.Join(append(slices.Clone(cycle), q.Name), " -> "), WarningCycle))
+				"RabbitMQ silently drops a message that completes the cycle without a rejection, and a rejected message can "+
+				"loop forever. Change or remove the dead-letter route of one of these queues. If the cycle is intended, set "+
+				"acknowledge_warnings = [%q].", p.VHost, q.Name, strings.Join(append(slices.Clone(cycle), q.Name), " -> "),
+				WarningCycle))
 	}
 	return nil
 }
@@ -407,9 +428,10 @@ func (p Planned) checkDefaultType(ctx context.Context, _ *Runtime, view *rmqadmi
 		diags.AddWarning("The vhost's default queue type is not classic",
 			fmt.Sprintf("Vhost %q has the default queue type %s, but queue %q is classic, because the provider sets %s. "+
 				"An application of the %s convention declares no type, so it fails with 406 PRECONDITION_FAILED, "+
-				"or creates a %s queue if it declares first. Set the vhost's default queue type to classic. If applications declare nothing, "+
-				"set acknowledge_warnings = [%q].",
-				p.VHost, about.DefaultQueueType, p.Objects.Queues[at].Name, rmqtopology.ArgQueueType, p.Convention, about.DefaultQueueType, WarningDefaultType))
+				"or creates a %s queue if it declares first. Set the vhost's default queue type to classic. If applications "+
+				"declare nothing, set acknowledge_warnings = [%q].",
+				p.VHost, about.DefaultQueueType, p.Objects.Queues[at].Name, rmqtopology.ArgQueueType, p.Convention,
+				about.DefaultQueueType, WarningDefaultType))
 	}
 	return nil
 }

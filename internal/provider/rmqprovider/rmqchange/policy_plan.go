@@ -62,9 +62,9 @@ func (rt *Runtime) managesPolicy(ctx context.Context, vhost string, p rmqtopolog
 }
 
 // ErrNoPolicymaker means that the provider's user may not write a queue's own policy.
-var ErrNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), which is needed to write policies. " +
-	"Nothing was changed. Add the tag to the user's existing tags (rabbitmqctl set_user_tags NAME management policymaker), " +
-	"or use settings_via = \"arguments\"")
+var ErrNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), which " +
+	"is needed to write policies. Nothing was changed. Add the tag to the user's existing tags (rabbitmqctl " +
+	"set_user_tags NAME management policymaker), or use settings_via = \"arguments\"")
 
 // ownedPolicies returns the queues that have their own policy. It returns none if policies cannot be read, because that
 // error already fails the refresh of a resource with policies.
@@ -73,11 +73,13 @@ func ownedPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, qu
 	if err != nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(queues), func(q string) bool { return rmqtopology.OwnPolicy(q, policies) == nil })
+	return slices.DeleteFunc(slices.Clone(queues), func(q string) bool {
+		return rmqtopology.OwnPolicy(q, policies) == nil
+	})
 }
 
-// refusePolicyConflict refuses a queue's own policy if another policy matches, because RabbitMQ applies only one. If the own
-// policy already applies, rewriting it loses none of the other's settings, so that is allowed.
+// refusePolicyConflict refuses a queue's own policy if another policy matches, because RabbitMQ applies only one. If
+// the own policy already applies, rewriting it loses none of the other's settings, so that is allowed.
 func refusePolicyConflict(q rmqtopology.Queue, policies []rmqtopology.Policy, live, vhost string, merge bool) error {
 	if q.Policy == nil || merge {
 		return nil
@@ -104,13 +106,18 @@ func policyConflictError(q rmqtopology.Queue, other rmqtopology.Policy, vhost st
 	if other.MayMatch(q) {
 		matches = "has a pattern that cannot be evaluated and may match"
 	}
-	return fmt.Errorf("%s (pattern %q, priority %d, which sets %s) %s queue %q in vhost %q too. RabbitMQ applies only one policy to a queue, so %s. "+
-		"Exclude the queue from that pattern, set merge_policy = true to copy its keys, or set settings_via = %q",
-		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matches, q.Name, vhost, what, rmqtopology.ViaArguments)
+	return fmt.Errorf("%s (pattern %q, priority %d, which sets %s) %s queue %q in vhost %q too. RabbitMQ applies only "+
+		"one policy to a queue, so %s. Exclude the queue from that pattern, set merge_policy = true to copy its keys, "+
+		"or set settings_via = %q",
+		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matches,
+		q.Name, vhost, what, rmqtopology.ViaArguments)
 }
 
-// checkPolicyConflicts refuses a queue's own policy if another policy matches. It only warns if the own policy already applies.
-func (p Planned) checkPolicyConflicts(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+// checkPolicyConflicts refuses a queue's own policy if another policy matches. It only warns if the own policy already
+// applies.
+func (p Planned) checkPolicyConflicts(
+	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
+) error {
 	if !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) || p.Merge {
 		return nil
 	}
@@ -127,9 +134,11 @@ func (p Planned) checkPolicyConflicts(ctx context.Context, rt *Runtime, view *rm
 			diags.AddAttributeError(path.Root("settings_via"), "Another policy matches the queue", tfutil.Sentence(err))
 			return nil
 		}
-		if others := q.Others(policies, live.Policy); q.Policy != nil && len(others) > 0 && !slices.Contains(p.Acknowledged, WarningPolicy) {
+		if others := q.Others(policies, live.Policy); q.Policy != nil && len(others) > 0 &&
+			!slices.Contains(p.Acknowledged, WarningPolicy) {
 			diags.AddAttributeWarning(path.Root("settings_via"), "Another policy is overridden",
-				fmt.Sprintf("%s The queue's own policy already exists and takes precedence. If this is intended, set acknowledge_warnings = [%q].", tfutil.Sentence(policyConflictError(q, others[0], p.VHost)), WarningPolicy))
+				fmt.Sprintf("%s The queue's own policy already exists and takes precedence. If this is intended, set "+
+					"acknowledge_warnings = [%q].", tfutil.Sentence(policyConflictError(q, others[0], p.VHost)), WarningPolicy))
 			return nil
 		}
 	}

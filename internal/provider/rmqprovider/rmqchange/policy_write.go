@@ -76,7 +76,8 @@ func (rt *Runtime) repairPolicies(ctx context.Context, vhost string, merge, dele
 		case err != nil:
 			return err
 		case loss != "":
-			return fmt.Errorf("policy %q was not written: in vhost %q %s. %s", rmqtopology.OwnPolicyName(q.Name), vhost, loss, CapacityAdvice)
+			return fmt.Errorf("policy %q was not written: in vhost %q %s. %s", rmqtopology.OwnPolicyName(q.Name), vhost, loss,
+				CapacityAdvice)
 		}
 	}
 	_, err = rt.putPolicies(ctx, admin, vhost, merge, queues)
@@ -84,11 +85,15 @@ func (rt *Runtime) repairPolicies(ctx context.Context, vhost string, merge, dele
 }
 
 // CapacityAdvice is the advice for a queue that would exceed its new length limit.
-const CapacityAdvice = "Let consumers drain the queue first, set a higher limit, or set delete_non_empty = true to lose them"
+const CapacityAdvice = "Let consumers drain the queue first, set a higher limit, or set delete_non_empty = true to " +
+	"lose them"
 
 // DroppedByPolicy describes the messages that the broker would drop if a queue's own policy were written or deleted, or
 // returns "". It counts messages only if a limit is lowered.
-func DroppedByPolicy(ctx context.Context, view *rmqadmin.View, count func(context.Context, string, []string) ([]rmqadmin.Depth, error), vhost string, q rmqtopology.Queue) (string, error) {
+func DroppedByPolicy(
+	ctx context.Context, view *rmqadmin.View, count func(context.Context, string, []string) ([]rmqadmin.Depth, error),
+	vhost string, q rmqtopology.Queue,
+) (string, error) {
 	policies, err := view.Policies(ctx, vhost)
 	if q.Policy == nil && rmqtopology.OwnPolicy(q.Name, policies) == nil {
 		return "", nil // no policy is known that needs deleting
@@ -129,8 +134,8 @@ func SamePolicy(a, b *rmqtopology.Policy) bool {
 	return maps.Equal(a.Canonical(), b.Canonical())
 }
 
-// requirePolicymaker fails before any change if the user may not write policies, because the broker would refuse halfway.
-// If the permission cannot be determined, the broker decides at the write.
+// requirePolicymaker fails before any change if the user may not write policies, because the broker would refuse
+// halfway. If the permission cannot be determined, the broker decides at the write.
 func requirePolicymaker(ctx context.Context, admin *rmqadmin.Client) error {
 	if may, err := admin.MayWritePolicies(ctx); err == nil && !may {
 		return ErrNoPolicymaker

@@ -39,7 +39,9 @@ func (rt *Runtime) RoutingOf(vhost string) *Routing {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if rt.routing[vhost] == nil {
-		rt.routing[vhost] = &Routing{planned: []routes.VHost{{Exchanges: builtInExchanges}}, Queues: map[string]rmqtopology.Queue{}}
+		rt.routing[vhost] = &Routing{
+			planned: []routes.VHost{{Exchanges: builtInExchanges}}, Queues: map[string]rmqtopology.Queue{},
+		}
 	}
 	return rt.routing[vhost]
 }
@@ -80,7 +82,9 @@ func (r *Routing) Remove(bindings []rmqtopology.Binding) {
 }
 
 // FollowRoutes calls follow with the routes of a vhost. If the broker cannot be asked, it warns and returns false.
-func (rt *Runtime) FollowRoutes(ctx context.Context, vhost string, diags *diag.Diagnostics, follow func(*routes.Map, routes.SettingsOf)) bool {
+func (rt *Runtime) FollowRoutes(
+	ctx context.Context, vhost string, diags *diag.Diagnostics, follow func(*routes.Map, routes.SettingsOf),
+) bool {
 	view, err := rt.View()
 	r := rt.RoutingOf(vhost)
 	r.mu.Lock()

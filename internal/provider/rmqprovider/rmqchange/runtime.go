@@ -65,17 +65,19 @@ type Runtime struct {
 func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
 		Run:    defaults,
-		Claims: newClaims(), reportedCycles: map[string]bool{}, routing: map[string]*Routing{}, carried: map[string][]rmqtopology.Binding{}, arguments: map[string]map[string]string{},
+		Claims: newClaims(), reportedCycles: map[string]bool{}, routing: map[string]*Routing{},
+		carried: map[string][]rmqtopology.Binding{}, arguments: map[string]map[string]string{},
 		changes: map[string]*vhostChanges{}, adoption: map[string]func() (*adopt.VHost, error){},
 	}
 }
 
 var (
-	errNotConfigured = errors.New("RabbitMQ is not configured: set rabbitmq = { endpoints = [...], username, password } in the provider block, " +
-		"or the environment variables REDELIVER_RABBITMQ_ENDPOINTS, REDELIVER_RABBITMQ_USERNAME and REDELIVER_RABBITMQ_PASSWORD")
+	errNotConfigured = errors.New("RabbitMQ is not configured: set rabbitmq = { endpoints = [...], username, password " +
+		"} in the provider block, or the environment variables REDELIVER_RABBITMQ_ENDPOINTS, " +
+		"REDELIVER_RABBITMQ_USERNAME and REDELIVER_RABBITMQ_PASSWORD")
 	// ErrConfigUnknown means that the provider's configuration depends on a resource that is not applied yet.
-	ErrConfigUnknown = errors.New("the provider's RabbitMQ configuration is not known yet, because it depends on a resource that is not applied. " +
-		"Apply that resource first (terraform apply -target=...)")
+	ErrConfigUnknown = errors.New("the provider's RabbitMQ configuration is not known yet, because it depends on a " +
+		"resource that is not applied. Apply that resource first (terraform apply -target=...)")
 )
 
 // Admin returns the management API client for a write, and marks the run as an apply.

@@ -42,6 +42,7 @@ func (rt *Runtime) WarnUntried(ctx context.Context, diags *diag.Diagnostics, o O
 	case replaces:
 		diags.AddWarning(fmt.Sprintf("The replacement of %q was not tested", o.Name),
 			fmt.Sprintf("The provider's user may not declare a trial %[1]s in vhost %[2]q. If RabbitMQ refuses the new settings, apply fails. "+
-				"Give the user the configure permission on names that start with %[3]q, and plan again.", o.Kind, o.VHost, o.Name+"-trial-"))
+				"Give the user the configure permission on names that start with %[3]q, and plan again.", o.Kind, o.VHost,
+				o.Name+"-trial-"))
 	}
 }

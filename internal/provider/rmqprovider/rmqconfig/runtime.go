@@ -48,7 +48,8 @@ type Base struct{ Runtime *Runtime }
 
 // Attach takes the runtime from the provider's data, and contacts the broker if that was postponed.
 func (c *Base) Attach(ctx context.Context, data any, diags *diag.Diagnostics) {
-	if tfutil.RuntimeOf(data, &c.Runtime, diags); c.Runtime != nil {
+	tfutil.RuntimeOf(data, &c.Runtime, diags)
+	if c.Runtime != nil {
 		c.Runtime.pingPending(ctx, diags)
 	}
 }
