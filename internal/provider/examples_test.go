@@ -1,4 +1,4 @@
-package provider
+package provider_test
 
 import (
 	"io/fs"
@@ -18,6 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 const examplesDir = "../../examples"
@@ -32,6 +33,11 @@ var (
 	onRedis     = regexp.MustCompile(`(?m)^resource "redeliver_redis_`)
 	onKafka     = regexp.MustCompile(`(?m)^resource "redeliver_kafka_`)
 )
+
+func TestMain(m *testing.M) {
+	rmqtest.AtOnce(6) // the tests mostly wait for the broker
+	tftest.Main(m)
+}
 
 // TestExamplesAreApplied applies every example of the documentation just as it is written, with the real command line:
 // it is applied, planned again without a change, and destroyed. Endpoints, credentials and the vhost come from the
@@ -54,9 +60,9 @@ func TestExamplesAreApplied(t *testing.T) {
 	for _, path := range testtier.Sample(t, 8, files) {
 		t.Run(strings.TrimPrefix(path, examplesDir+"/"), func(t *testing.T) {
 			c := exampleLine(t, path)
-			c.apply()
-			c.must("plan", "-no-color", "-input=false", "-detailed-exitcode")
-			c.apply("-destroy")
+			c.Apply()
+			c.Must("plan", "-no-color", "-input=false", "-detailed-exitcode")
+			c.Apply("-destroy")
 		})
 	}
 }
@@ -80,23 +86,24 @@ func TestExamplesAreImported(t *testing.T) {
 				t.Fatalf("there is no line like terraform import ADDRESS '%%2F/...', or ADDRESS QUEUE, in\n%s", script)
 			}
 			c := exampleLine(t, filepath.Join(filepath.Dir(path), "resource.tf"))
-			c.apply()
-			c.must("state", "rm", string(command[1]))
-			id := tfutil.EncodeSegment(c.b.vhost) + "/" + string(command[2])
+			c.Apply()
+			c.Must("state", "rm", string(command[1]))
+			vhost := c.Getenv(config.EnvName("vhost"))
+			id := tfutil.EncodeSegment(vhost) + "/" + string(command[2])
 			if len(command[3]) > 0 {
 				id = string(command[3])
 			}
-			c.must("import", "-no-color", "-input=false", string(command[1]), strings.Replace(id, "payments", c.b.payments(), 1))
+			c.Must("import", "-no-color", "-input=false", string(command[1]), strings.Replace(id, "payments", vhost+"-pay", 1))
 			// A topic's retry policy is in no queue: it is filled in, and nothing is changed on the broker.
-			expect(t, c.apply(), "0 added,", "0 destroyed")
-			c.must("plan", "-no-color", "-input=false", "-detailed-exitcode")
-			c.apply("-destroy")
+			tftest.Expect(t, c.Apply(), "0 added,", "0 destroyed")
+			c.Must("plan", "-no-color", "-input=false", "-detailed-exitcode")
+			c.Apply("-destroy")
 		})
 	}
 }
 
 // exampleLine is a working directory with an example in it, and a broker that it can be applied to.
-func exampleLine(t *testing.T, path string) *commandLine {
+func exampleLine(t *testing.T, path string) *tftest.CLI {
 	t.Helper()
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -115,42 +122,59 @@ func exampleLine(t *testing.T, path string) *commandLine {
 	if onKafka.MatchString(text) {
 		return kafkaExampleLine(t, text)
 	}
-	b := setup(t)
-	if needs := needsBroker.FindStringSubmatch(text); needs != nil {
-		b.broker = rmqtest.AtLeast(t, needs[1])
-		b.vhost = rmqtest.VHost(t, b.broker)
+	return rabbitMQExampleLine(t, text)
+}
+
+const anExchange = `
+resource "redeliver_rabbitmq_exchange" "shop" {
+  name = "shop"
+  type = "topic"
+}
+`
+
+// rabbitMQExampleLine is a working directory with an example for RabbitMQ in it, and a vhost of its own.
+func rabbitMQExampleLine(t *testing.T, text string) *tftest.CLI {
+	t.Helper()
+	t.Parallel()
+	broker := rmqtest.Shared(t)
+	if os.Getenv("TF_ACC") == "" {
+		t.Skip("no TF_ACC: run make test")
 	}
-	c := b.commandLine("")
+	if needs := needsBroker.FindStringSubmatch(text); needs != nil {
+		broker = rmqtest.AtLeast(t, needs[1])
+	}
+	vhost, amqpEndpoint := rmqtest.VHost(t, broker), "amqp://"+broker.Address()
+	c := tftest.NewCLI(t, "")
 	if strings.Contains(text, `"payments`) {
-		text = c.withOwnAccess(text)
+		text = c.WithOwnAccess(broker, vhost+"-pay", text)
 	}
 	if actionBlock.MatchString(text) {
-		c.newer()
+		c.Newer()
 	}
 	// The addresses of the example's broker are the only thing that is not taken as it is written.
 	text = strings.NewReplacer(
-		`"https://rabbit.example.com:15671"`, `"`+b.broker.ManagementURL()+`"`, `"amqps://rabbit.example.com:5671"`, `"`+b.amqpEndpoint()+`"`,
-		`= "terraform"`, `= "`+b.broker.Username()+`"`, `vhost          = "shop"`, `vhost = "`+b.vhost+`"`,
+		`"https://rabbit.example.com:15671"`, `"`+broker.ManagementURL()+`"`, `"amqps://rabbit.example.com:5671"`, `"`+amqpEndpoint+`"`,
+		`= "terraform"`, `= "`+broker.Username()+`"`, `vhost          = "shop"`, `vhost = "`+vhost+`"`,
 	).Replace(text)
 	if strings.Contains(text, "required_providers") {
-		c.write("main.tf", text)
+		c.Write("main.tf", text)
 	} else {
-		c.configure(text)
+		c.Configure(text)
 	}
 	if !strings.Contains(text, "\nresource ") && strings.Contains(text, "\nprovider ") {
-		c.write("used.tf", shop) // a provider that nothing uses is not configured
+		c.Write("used.tf", anExchange) // a provider that nothing uses is not configured
 	}
 	for name, value := range map[string]string{
-		"endpoints": b.broker.ManagementURL(), "amqp_endpoints": b.amqpEndpoint(), "username": b.broker.Username(), "password": b.broker.Password(), "vhost": b.vhost,
+		"endpoints": broker.ManagementURL(), "amqp_endpoints": amqpEndpoint, "username": broker.Username(), "password": broker.Password(), "vhost": vhost,
 	} {
-		c.env = append(c.env, config.EnvName(name)+"="+value)
+		c.Env = append(c.Env, config.EnvName(name)+"="+value)
 	}
-	c.env = append(c.env, "TF_VAR_vhost="+b.vhost, "TF_VAR_rabbitmq_password="+b.broker.Password())
+	c.Env = append(c.Env, "TF_VAR_vhost="+vhost, "TF_VAR_rabbitmq_password="+broker.Password())
 	return c
 }
 
 // natsExampleLine is a working directory with an example for NATS in it, and a server that has the stream EVENTS.
-func natsExampleLine(t *testing.T, text string) *commandLine {
+func natsExampleLine(t *testing.T, text string) *tftest.CLI {
 	t.Helper()
 	t.Parallel()
 	server := natstest.New(t, natstest.Options{})
@@ -158,46 +182,46 @@ func natsExampleLine(t *testing.T, text string) *commandLine {
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "EVENTS", Subjects: []string{"events.>"}}); err != nil {
 		t.Fatal(err)
 	}
-	c := (&bundle{t: t}).commandLine(text)
+	c := tftest.NewCLI(t, text)
 	if strings.Contains(text, "required_providers") {
-		c.write("main.tf", text)
+		c.Write("main.tf", text)
 	}
-	c.env = append(c.env, "REDELIVER_NATS_URL="+server.URL())
+	c.Env = append(c.Env, "REDELIVER_NATS_URL="+server.URL())
 	return c
 }
 
 // redisExampleLine is a working directory with an example for Redis in it, and a server that has the stream events.
-func redisExampleLine(t *testing.T, text string) *commandLine {
+func redisExampleLine(t *testing.T, text string) *tftest.CLI {
 	t.Helper()
 	t.Parallel()
 	server := redistest.New(t, redistest.Options{})
 	if err := server.Connect(t).XGroupCreateMkStream(t.Context(), "events", "others", "0").Err(); err != nil {
 		t.Fatal(err)
 	}
-	c := (&bundle{t: t}).commandLine(text)
+	c := tftest.NewCLI(t, text)
 	if strings.Contains(text, "required_providers") {
-		c.write("main.tf", text)
+		c.Write("main.tf", text)
 	}
-	c.env = append(c.env, "REDELIVER_REDIS_URL="+server.URL())
+	c.Env = append(c.Env, "REDELIVER_REDIS_URL="+server.URL())
 	return c
 }
 
 // kafkaExampleLine is a working directory with an example for Kafka in it, and a cluster that has the topic events.
-func kafkaExampleLine(t *testing.T, text string) *commandLine {
+func kafkaExampleLine(t *testing.T, text string) *tftest.CLI {
 	t.Helper()
 	t.Parallel()
 	cluster := kafkatest.New(t, kafkatest.Options{})
 	cluster.CreateTopic(t, "events", 1, nil)
-	c := (&bundle{t: t}).commandLine(text)
+	c := tftest.NewCLI(t, text)
 	if strings.Contains(text, "required_providers") {
-		c.write("main.tf", text)
+		c.Write("main.tf", text)
 	}
-	c.env = append(c.env, "REDELIVER_KAFKA_BROKERS="+cluster.Address())
+	c.Env = append(c.Env, "REDELIVER_KAFKA_BROKERS="+cluster.Address())
 	return c
 }
 
 // sqsExampleLine is a working directory with an example for SQS in it, and an emulator of its own: examples share names.
-func sqsExampleLine(t *testing.T, text string) *commandLine {
+func sqsExampleLine(t *testing.T, text string) *tftest.CLI {
 	t.Helper()
 	t.Parallel()
 	if os.Getenv("TF_ACC") == "" {
@@ -211,11 +235,12 @@ func sqsExampleLine(t *testing.T, text string) *commandLine {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = service.Stop() })
-	c := (&bundle{t: t}).commandLine(text)
+	c := tftest.NewCLI(t, text)
 	if strings.Contains(text, "required_providers") {
-		c.write("main.tf", text)
+		c.Write("main.tf", text)
 	}
 	key, secret := service.Credentials()
-	c.setenv("AWS_REGION="+service.Region(), "AWS_ENDPOINT_URL_SQS="+service.Endpoint(), "AWS_ACCESS_KEY_ID="+key, "AWS_SECRET_ACCESS_KEY="+secret, "AWS_ACCOUNT_ID="+service.Account())
+	c.Setenv("AWS_REGION="+service.Region(), "AWS_ENDPOINT_URL_SQS="+service.Endpoint(), "AWS_ACCESS_KEY_ID="+key, "AWS_SECRET_ACCESS_KEY="+secret, "AWS_ACCOUNT_ID="+service.Account())
+	c.Setenv("AWS_ENDPOINT_URL_STS="+service.Endpoint(), "AWS_EC2_METADATA_DISABLED=true")
 	return c
 }

@@ -24,7 +24,7 @@ func TestTroubleshootingHasEveryMessage(t *testing.T) {
 		guide = append(guide, text...)
 	}
 	var files []string
-	for _, dir := range []string{".", "tfutil", "rabbitmq", "sqs", "streams", "nats", "redis", "kafka"} {
+	for _, dir := range []string{".", "*", "*/*"} {
 		sources, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		if err != nil {
 			t.Fatal(err)

@@ -36,7 +36,12 @@ var (
 
 // New returns the provider's constructor for a release of the given version.
 func New(version string) func() provider.Provider {
-	return func() provider.Provider { return &redeliverProvider{version: version, getenv: os.Getenv} }
+	return func() provider.Provider { return NewWithEnv(version, os.Getenv) }
+}
+
+// NewWithEnv returns a provider that reads its environment variables with getenv.
+func NewWithEnv(version string, getenv func(string) string) provider.Provider {
+	return &redeliverProvider{version: version, getenv: getenv}
 }
 
 type redeliverProvider struct {

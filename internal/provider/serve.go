@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/providerserver"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6/tf6server"
@@ -20,7 +21,7 @@ const gcPercent = 300
 // Serve serves the provider to Terraform until Terraform ends it. With debug it waits for a debugger, and prints how Terraform
 // attaches to this process.
 func Serve(version string, debug bool) error {
-	if err := quietLogs(); err != nil {
+	if err := QuietLogs(); err != nil {
 		return err
 	}
 	if os.Getenv("GOGC") == "" {
@@ -37,9 +38,9 @@ func Serve(version string, debug bool) error {
 	return tf6server.Serve(Address, func() tfprotov6.ProviderServer { return inner }, options...)
 }
 
-// quietLogs turns logs off that nobody reads: unless it is told otherwise a provider writes its SDK's whole trace to Terraform,
+// QuietLogs turns off logs that nobody reads. By default a provider writes its SDK's whole trace to Terraform,
 // which drops it. That is a quarter of the CPU time of a plan.
-func quietLogs() error {
+func QuietLogs() error {
 	for _, name := range []string{"TF_LOG", "TF_LOG_PROVIDER"} {
 		if os.Getenv(name) != "" {
 			return nil
@@ -63,7 +64,12 @@ func quietLogs() error {
 
 // NewServer makes the server that answers Terraform.
 func NewServer(version string) (tfprotov6.ProviderServer, error) {
-	inner, ok := providerserver.NewProtocol6(New(version)())().(frameworkServer)
+	return NewServerOf(New(version)())
+}
+
+// NewServerOf makes the server for a given provider.
+func NewServerOf(p provider.Provider) (tfprotov6.ProviderServer, error) {
+	inner, ok := providerserver.NewProtocol6(p)().(frameworkServer)
 	if !ok {
 		return nil, fmt.Errorf("the plugin framework does not support lists or actions: this provider was built with an incompatible version of it")
 	}

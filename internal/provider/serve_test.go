@@ -100,7 +100,7 @@ func TestQuietLogs(t *testing.T) {
 			for i, variable := range names {
 				t.Setenv(variable, c.given[i])
 			}
-			if err := quietLogs(); err != nil {
+			if err := QuietLogs(); err != nil {
 				t.Fatal(err)
 			}
 			for i, variable := range names {

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"encoding/json"
@@ -9,25 +9,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/terraform-plugin-framework/providerserver"
-	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
-	"github.com/hashicorp/terraform-plugin-testing/plancheck"
 	"github.com/hashicorp/terraform-plugin-testing/terraform"
-	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(6) // most of their time they wait for the broker's statistics
-	if err := quietLogs(); err != nil {
-		panic(err) // outside of a test
-	}
-	code := m.Run()
-	removeBuilt()
-	os.Exit(code)
+	rmqtest.AtOnce(6) // the tests mostly wait for the broker
+	tftest.Main(m)
 }
 
 // bundle is what one acceptance test works with: a vhost of its own on the
@@ -51,6 +43,18 @@ func setup(t *testing.T) *bundle {
 	bundle := &bundle{t: t, broker: b, vhost: rmqtest.VHost(t, b)}
 	bundle.provider = bundle.block("amqp_endpoints = [" + fmt.Sprintf("%q", bundle.amqpEndpoint()) + "]")
 	return bundle
+}
+
+// commandLine is a working directory for the test's vhost.
+type commandLine struct {
+	*tftest.CLI
+	b *bundle
+}
+
+// commandLine makes a working directory with this configuration.
+func (b *bundle) commandLine(config string) *commandLine {
+	b.t.Helper()
+	return &commandLine{CLI: tftest.NewCLI(b.t, config), b: b}
 }
 
 func (b *bundle) amqpEndpoint() string {
@@ -81,17 +85,6 @@ provider "redeliver" {
 `, endpoint, user, password, b.vhost, more)
 }
 
-// factories serve the provider in this process. It does not see the environment: what a test's provider is configured
-// with is in the test.
-func factories() map[string]func() (tfprotov6.ProviderServer, error) {
-	return factoriesWith(nil)
-}
-
-func factoriesWith(env map[string]string) map[string]func() (tfprotov6.ProviderServer, error) {
-	served := &redeliverProvider{version: "test", getenv: func(name string) string { return env[name] }}
-	return map[string]func() (tfprotov6.ProviderServer, error){"redeliver": providerserver.NewProtocol6WithError(served)}
-}
-
 // run applies steps to a working directory of their own, and destroys everything at the end.
 func (b *bundle) run(steps ...resource.TestStep) {
 	b.t.Helper()
@@ -100,15 +93,7 @@ func (b *bundle) run(steps ...resource.TestStep) {
 
 func (b *bundle) runWith(env map[string]string, steps ...resource.TestStep) {
 	b.t.Helper()
-	resource.Test(b.t, resource.TestCase{ProtoV6ProviderFactories: factoriesWith(env), Steps: steps})
-}
-
-// unchanged is a step in which the same configuration plans nothing.
-func unchanged(config string) resource.TestStep {
-	return resource.TestStep{
-		Config:           config,
-		ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{plancheck.ExpectEmptyPlan()}},
-	}
+	resource.Test(b.t, resource.TestCase{ProtoV6ProviderFactories: tftest.Factories(env), Steps: steps})
 }
 
 // path fills the vhost into a path below /api: "queues/%s/orders".
@@ -218,19 +203,6 @@ func (b *bundle) waitCounted(queue string, n int) {
 	})
 }
 
-// says matches a text that has every one of the texts in it, in this order, however the CLI broke its lines.
-func says(texts ...string) *regexp.Regexp {
-	parts := make([]string, len(texts))
-	for i, text := range texts {
-		words := strings.Fields(text)
-		for j, word := range words {
-			words[j] = regexp.QuoteMeta(word)
-		}
-		parts[i] = strings.Join(words, `[\s│]+`)
-	}
-	return regexp.MustCompile(`(?s)` + strings.Join(parts, `.*`))
-}
-
 // orders is a topic with everything that belongs to it; more goes into the topic.
 func orders(more string) string {
 	return `
@@ -261,16 +233,23 @@ func losing(config string) string {
 	return deletion.ReplaceAllString(config, "$1\n  delete_non_empty = true")
 }
 
-// jsonPath reads "a.b.c" as the path of nested fields.
-func jsonPath(text string) tfjsonpath.Path {
-	first, rest, _ := strings.Cut(text, ".")
-	path := tfjsonpath.New(first)
-	for rest != "" {
-		first, rest, _ = strings.Cut(rest, ".")
-		path = path.AtMapKey(first)
-	}
-	return path
+// protocol serves a provider that is configured for the test's vhost.
+func (b *bundle) protocol() *tftest.Protocol {
+	b.t.Helper()
+	return b.protocolAs(b.broker.Username(), b.broker.Password(), []any{b.amqpEndpoint()})
 }
+
+func (b *bundle) protocolAs(user, password string, amqpEndpoints any) *tftest.Protocol {
+	b.t.Helper()
+	p := tftest.NewProtocol(b.t)
+	p.Configure(map[string]any{"rabbitmq": map[string]any{
+		"endpoints": []any{b.broker.ManagementURL()}, "amqp_endpoints": amqpEndpoints, "username": user, "password": password, "vhost": b.vhost,
+	}})
+	return p
+}
+
+// idIn is an import id in the test's vhost.
+func (b *bundle) idIn(rest string) string { return url.PathEscape(b.vhost) + "/" + rest }
 
 // contains is an error unless a text has all of the parts in it.
 func contains(text string, parts ...string) error {

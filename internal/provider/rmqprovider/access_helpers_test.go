@@ -1,20 +1,12 @@
-package provider
+package rmqprovider_test
 
 import (
 	"encoding/json"
 	"errors"
-	"os"
-	"path/filepath"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/rabbitmq/amqp091-go"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
-
-const servicePassword = "first-s3cret"
 
 // payments is this test's name for the vhost "payments" of the examples, and the prefix of its users.
 func (b *bundle) payments() string { return b.vhost + "-pay" }
@@ -22,49 +14,12 @@ func (b *bundle) payments() string { return b.vhost + "-pay" }
 // service is this test's name for the user "payments-service" of the examples.
 func (b *bundle) service() string { return b.payments() + "-service" }
 
-var beforeWriteOnly = regexp.MustCompile(`^\w+ v1\.(8|9|10)\.`)
-
-// withOwnAccess renames the vhost and the user in a configuration, sets the password, and deletes both when the test ends.
-func (c *commandLine) withOwnAccess(config string) string {
-	b := c.b
-	b.t.Helper()
-	if strings.Contains(config, "password_wo") && beforeWriteOnly.MatchString(c.must("version")) {
-		b.t.Skip("write-only attributes need Terraform or OpenTofu 1.11")
-	}
-	b.t.Cleanup(func() {
-		rmqtest.Request(b.t, b.broker, "DELETE", "/api/vhosts/"+b.payments(), nil)
-		rmqtest.Request(b.t, b.broker, "DELETE", "/api/users/"+b.service(), nil)
-	})
-	c.env = append(c.env, "TF_VAR_service_password="+servicePassword)
-	const label = `"payments" {` // of a resource, which keeps its address
-	return strings.NewReplacer(label, label, `"payments`, `"`+b.payments()).Replace(config)
-}
-
 // accessLine is a working directory with a configuration that uses the names of the examples.
 func (b *bundle) accessLine(config string) *commandLine {
 	b.t.Helper()
 	c := b.commandLine("")
-	c.configure(b.provider + c.withOwnAccess(config))
+	c.Configure(b.provider + c.WithOwnAccess(b.broker, b.payments(), config))
 	return c
-}
-
-// edit replaces a text in the configuration.
-func (c *commandLine) edit(from, to string) {
-	c.b.t.Helper()
-	text := c.read("main.tf")
-	if !strings.Contains(text, from) {
-		c.b.t.Fatalf("%q is not in\n%s", from, text)
-	}
-	c.write("main.tf", strings.Replace(text, from, to, 1))
-}
-
-func (c *commandLine) read(name string) string {
-	c.b.t.Helper()
-	text, err := os.ReadFile(filepath.Join(c.dir, name))
-	if err != nil {
-		c.b.t.Fatal(err)
-	}
-	return string(text)
 }
 
 // mustLogIn checks whether the service's user can connect to a vhost with a password.

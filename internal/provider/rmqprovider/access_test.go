@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"crypto/sha512"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 const (
@@ -68,32 +69,32 @@ func TestVHostIsImportedAndRepaired(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.accessLine(vhostConfig)
-	c.plan("-out=stale.tfplan")
+	c.Plan("-out=stale.tfplan")
 	b.request("PUT", paymentsVHost, map[string]string{"description": "by hand", "default_queue_type": "quorum"})
 	protects := rmqtest.HasVersion(b.broker, "4.1")
 	if protects {
 		b.request("POST", paymentsVHost+"/deletion/protection", struct{}{})
 	}
 	before := b.access(paymentsVHost)
-	expect(t, c.applyFails("stale.tfplan"), "RabbitMQ already has vhost", "import {")
-	expect(t, c.planFails(), "RabbitMQ already has vhost", "import {")
+	tftest.Expect(t, c.ApplyFails("stale.tfplan"), "RabbitMQ already has vhost", "import {")
+	tftest.Expect(t, c.PlanFails(), "RabbitMQ already has vhost", "import {")
 	mustEqual(t, "the description after a refusal", b.access(paymentsVHost).Description, "by hand")
 
-	c.write("import.tf", importing("redeliver_rabbitmq_vhost.payments", b.payments()))
-	expect(t, c.apply(), `"by hand" -> "first"`, "1 imported, 0 added, 1 changed")
-	c.write("import.tf", "")
+	c.Write("import.tf", importing("redeliver_rabbitmq_vhost.payments", b.payments()))
+	tftest.Expect(t, c.Apply(), `"by hand" -> "first"`, "1 imported, 0 added, 1 changed")
+	c.Write("import.tf", "")
 	after := b.access(paymentsVHost)
 	mustEqual(t, "description and tags", fmt.Sprint(after.Description, after.Tags), "first[a b]")
 	mustEqual(t, "the default queue type", after.DefaultQueueType, before.DefaultQueueType)
 	mustEqual(t, "deletion protection", after.Protected, protects)
-	c.plan("-detailed-exitcode")
-	expect(t, c.planFails("-replace=redeliver_rabbitmq_vhost.payments"), "RabbitMQ already has vhost")
+	c.Plan("-detailed-exitcode")
+	tftest.Expect(t, c.PlanFails("-replace=redeliver_rabbitmq_vhost.payments"), "RabbitMQ already has vhost")
 
 	if protects {
 		b.request("DELETE", paymentsVHost+"/deletion/protection", nil)
 	}
 	b.request("DELETE", paymentsVHost, nil)
-	expect(t, c.apply(), "1 added")
+	tftest.Expect(t, c.Apply(), "1 added")
 	b.mustExist(paymentsVHost)
 }
 
@@ -107,21 +108,21 @@ resource "redeliver_rabbitmq_dead_letter_queue" "own" {
 }
 `
 	c := b.accessLine(vhostConfig + own)
-	c.apply()
+	c.Apply()
 	const foreign = "queues/%s-pay/foreign"
 	b.request("PUT", foreign, map[string]bool{"durable": true})
 	b.request("POST", "exchanges/%s-pay/amq.default/publish", json.RawMessage(
 		`{"routing_key": "foreign", "properties": {}, "payload": "kept", "payload_encoding": "string"}`))
-	expect(t, c.applyFails("-destroy"), "This plan destroys vhost", `still has the queue "foreign"`)
-	c.edit(b.payments(), b.payments()+"-2")
-	expect(t, c.planFails(), "This plan replaces vhost", `"foreign"`)
+	tftest.Expect(t, c.ApplyFails("-destroy"), "This plan destroys vhost", `still has the queue "foreign"`)
+	c.Edit(b.payments(), b.payments()+"-2")
+	tftest.Expect(t, c.PlanFails(), "This plan replaces vhost", `"foreign"`)
 	b.mustExist(foreign, "queues/%s-pay/own-dlq")
 
-	c.configure(b.provider)
-	expect(t, c.applyFails(), "Could not delete the vhost", `still has the queue "foreign"`)
+	c.Configure(b.provider)
+	tftest.Expect(t, c.ApplyFails(), "Could not delete the vhost", `still has the queue "foreign"`)
 	b.mustExist(foreign)
 	b.request("DELETE", foreign, nil)
-	c.apply()
+	c.Apply()
 	b.mustBeGone(paymentsVHost)
 }
 
@@ -132,11 +133,11 @@ func TestVHostIsKeptWhileANodeIsDown(t *testing.T) {
 	b.broker = nodes[0]
 	b.provider = b.block("")
 	c := b.accessLine(vhostConfig)
-	c.apply()
+	c.Apply()
 	if err := nodes[2].Halt(); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, c.applyFails("-destroy"), "is not running on node")
+	tftest.Expect(t, c.ApplyFails("-destroy"), "is not running on node")
 	b.mustExist(paymentsVHost)
 }
 
@@ -144,80 +145,80 @@ func TestUserPassword(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.accessLine(userConfig)
-	c.setenv("TF_LOG_PROVIDER=trace", "TF_LOG_PATH="+filepath.Join(c.dir, "log"))
-	c.plan("-out=saved.tfplan")
-	expectNot(t, c.must("show", "-json", "saved.tfplan"), servicePassword)
-	c.apply("saved.tfplan")
+	c.Setenv("TF_LOG_PROVIDER=trace", "TF_LOG_PATH="+filepath.Join(c.Dir, "log"))
+	c.Plan("-out=saved.tfplan")
+	tftest.ExpectNot(t, c.Must("show", "-json", "saved.tfplan"), tftest.ServicePassword)
+	c.Apply("saved.tfplan")
 	b.request("PUT", servicePermissions, allowAll)
-	b.mustLogIn(b.vhost, servicePassword, true)
+	b.mustLogIn(b.vhost, tftest.ServicePassword, true)
 
 	// Neither a new value nor new tags change the password.
 	const second = "second-s3cret"
-	c.env = append(c.env, "TF_VAR_service_password="+second)
-	c.edit(`["management"]`, `["monitoring"]`)
-	c.apply()
+	c.Env = append(c.Env, "TF_VAR_service_password="+second)
+	c.Edit(`["management"]`, `["monitoring"]`)
+	c.Apply()
 	mustEqual(t, "tags", fmt.Sprint(b.access(serviceUser).Tags), "[monitoring]")
-	b.mustLogIn(b.vhost, servicePassword, true)
+	b.mustLogIn(b.vhost, tftest.ServicePassword, true)
 
-	c.edit("password_wo_version = 1", "password_wo_version = 2")
-	c.apply()
+	c.Edit("password_wo_version = 1", "password_wo_version = 2")
+	c.Apply()
 	b.mustLogIn(b.vhost, second, true)
-	b.mustLogIn(b.vhost, servicePassword, false)
+	b.mustLogIn(b.vhost, tftest.ServicePassword, false)
 
 	b.request("PUT", serviceUser, map[string]string{"tags": "administrator"}) // also clears the password
-	expect(t, c.apply(), "has_password = false -> true", `- "administrator"`)
+	tftest.Expect(t, c.Apply(), "has_password = false -> true", `- "administrator"`)
 	b.mustLogIn(b.vhost, second, true)
-	c.plan("-detailed-exitcode")
-	expect(t, c.planFails("-replace=redeliver_rabbitmq_user.service"), "RabbitMQ already has user")
+	c.Plan("-detailed-exitcode")
+	tftest.Expect(t, c.PlanFails("-replace=redeliver_rabbitmq_user.service"), "RabbitMQ already has user")
 
-	expect(t, c.read("log"), "/api/users/")
-	expectNot(t, c.read("log")+c.read("terraform.tfstate"), servicePassword, second)
+	tftest.Expect(t, c.Read("log"), "/api/users/")
+	tftest.ExpectNot(t, c.Read("log")+c.Read("terraform.tfstate"), tftest.ServicePassword, second)
 }
 
 func TestUserIsImportedWithItsPassword(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.accessLine(strings.Replace(userConfig, "password_wo_version = 1", "", 1))
-	c.plan("-out=stale.tfplan")
+	c.Plan("-out=stale.tfplan")
 	const salt, password = "salt", "set by hand"
 	hash := sha512.Sum512([]byte(salt + password))
 	b.request("PUT", serviceUser, map[string]string{
 		"tags": "", "hashing_algorithm": "rabbit_password_hashing_sha512", "password_hash": base64.StdEncoding.EncodeToString(append([]byte(salt), hash[:]...)),
 	})
 	b.request("PUT", servicePermissions, allowAll)
-	expect(t, c.applyFails("stale.tfplan"), "RabbitMQ already has user", "import {")
-	expect(t, c.planFails(), "RabbitMQ already has user", "import {")
+	tftest.Expect(t, c.ApplyFails("stale.tfplan"), "RabbitMQ already has user", "import {")
+	tftest.Expect(t, c.PlanFails(), "RabbitMQ already has user", "import {")
 
-	c.write("import.tf", importing("redeliver_rabbitmq_user.service", b.service()))
-	expect(t, c.apply(), "1 imported, 0 added, 1 changed")
+	c.Write("import.tf", importing("redeliver_rabbitmq_user.service", b.service()))
+	tftest.Expect(t, c.Apply(), "1 imported, 0 added, 1 changed")
 	mustEqual(t, "tags", fmt.Sprint(b.access(serviceUser).Tags), "[management]")
 	b.mustLogIn(b.vhost, password, true)
-	c.plan("-detailed-exitcode")
+	c.Plan("-detailed-exitcode")
 }
 
 func TestProviderKeepsItsOwnAccess(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
-	b.request("PUT", serviceUser, map[string]string{"tags": "management", "password": servicePassword})
+	b.request("PUT", serviceUser, map[string]string{"tags": "management", "password": tftest.ServicePassword})
 	b.request("PUT", servicePermissions, allowAll)
-	b.provider = b.blockAt(b.broker.ManagementURL(), b.service(), servicePassword, "")
+	b.provider = b.blockAt(b.broker.ManagementURL(), b.service(), tftest.ServicePassword, "")
 	c := b.accessLine(userConfig)
-	expect(t, c.plan(), "Parts of the plan were not checked")
-	expect(t, c.applyFails(), "is not an administrator", `give it the tag "administrator"`)
+	tftest.Expect(t, c.Plan(), "Parts of the plan were not checked")
+	tftest.Expect(t, c.ApplyFails(), "is not an administrator", `give it the tag "administrator"`)
 
-	b.request("PUT", serviceUser, map[string]string{"tags": "administrator", "password": servicePassword})
-	c.must("import", "redeliver_rabbitmq_user.service", b.service())
-	expect(t, c.planFails(), "lock itself out", "cannot change its password")
-	c.edit("password_wo_version = 1", "")
-	expect(t, c.planFails(), "lock itself out", `needs the tag "administrator"`)
-	c.edit(`["management"]`, `["administrator", "ci"]`)
-	expect(t, c.apply(), "1 changed")
-	expect(t, c.planFails("-destroy"), "lock itself out", "cannot delete it")
-	c.must("state", "rm", "redeliver_rabbitmq_user.service")
-	c.configure(b.provider + permissionsConfig)
-	c.edit("redeliver_rabbitmq_user.service.name", strconv.Quote(b.service()))
-	expect(t, c.planFails(), "lock itself out", "needs its permissions")
-	b.mustLogIn(b.vhost, servicePassword, true)
+	b.request("PUT", serviceUser, map[string]string{"tags": "administrator", "password": tftest.ServicePassword})
+	c.Must("import", "redeliver_rabbitmq_user.service", b.service())
+	tftest.Expect(t, c.PlanFails(), "lock itself out", "cannot change its password")
+	c.Edit("password_wo_version = 1", "")
+	tftest.Expect(t, c.PlanFails(), "lock itself out", `needs the tag "administrator"`)
+	c.Edit(`["management"]`, `["administrator", "ci"]`)
+	tftest.Expect(t, c.Apply(), "1 changed")
+	tftest.Expect(t, c.PlanFails("-destroy"), "lock itself out", "cannot delete it")
+	c.Must("state", "rm", "redeliver_rabbitmq_user.service")
+	c.Configure(b.provider + permissionsConfig)
+	c.Edit("redeliver_rabbitmq_user.service.name", strconv.Quote(b.service()))
+	tftest.Expect(t, c.PlanFails(), "lock itself out", "needs its permissions")
+	b.mustLogIn(b.vhost, tftest.ServicePassword, true)
 }
 
 func TestPermissionsOfSeveralTopics(t *testing.T) {
@@ -229,28 +230,28 @@ func TestPermissionsOfSeveralTopics(t *testing.T) {
 		live := b.access(servicePermissions)
 		mustEqual(t, "patterns", [3]string{live.Configure, live.Write, live.Read}, [3]string{`^$`, `^amq\.topic$`, `^a\.1$|^b$`})
 	}
-	expect(t, c.apply(), "read = (known after apply)")
+	tftest.Expect(t, c.Apply(), "read = (known after apply)")
 	mustBeLeast()
 	b.mustLogIn(b.vhost, "", false)
 
 	b.request("PUT", servicePermissions, allowAll)
-	expect(t, c.apply(), `configure = ".*" -> "^$"`, "0 added, 1 changed")
+	tftest.Expect(t, c.Apply(), `configure = ".*" -> "^$"`, "0 added, 1 changed")
 	mustBeLeast()
 	b.request("DELETE", serviceUser, nil)
-	expect(t, c.apply(), "2 added")
+	tftest.Expect(t, c.Apply(), "2 added")
 	mustBeLeast()
 
 	const address = "redeliver_rabbitmq_permissions.service"
-	c.must("state", "rm", address)
-	expect(t, c.planFails(), "RabbitMQ already has permissions", "import {")
-	c.must("import", address, b.vhost+"/"+b.service())
-	c.apply()
-	c.plan("-detailed-exitcode")
+	c.Must("state", "rm", address)
+	tftest.Expect(t, c.PlanFails(), "RabbitMQ already has permissions", "import {")
+	c.Must("import", address, b.vhost+"/"+b.service())
+	c.Apply()
+	c.Plan("-detailed-exitcode")
 
-	c.edit("  grants = [", "  vhost = \"other\"\n  grants = [")
-	expect(t, c.planFails(), "Invalid grant", `but these permissions are for vhost "other"`)
-	c.edit(`vhost = "other"`, "")
-	c.apply("-destroy", "-target="+address)
+	c.Edit("  grants = [", "  vhost = \"other\"\n  grants = [")
+	tftest.Expect(t, c.PlanFails(), "Invalid grant", `but these permissions are for vhost "other"`)
+	c.Edit(`vhost = "other"`, "")
+	c.Apply("-destroy", "-target="+address)
 	b.mustBeGone(servicePermissions)
 	b.mustExist(serviceUser)
 }
@@ -263,5 +264,5 @@ resource "redeliver_rabbitmq_user" "twice" {
   name  = "payments-service"
 }
 `)
-	expect(t, c.planFails(), "Two resources of this plan create user")
+	tftest.Expect(t, c.PlanFails(), "Two resources of this plan create user")
 }

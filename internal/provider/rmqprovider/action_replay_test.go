@@ -1,55 +1,21 @@
-package provider
+package rmqprovider_test
 
 import (
 	"maps"
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
-// invoke carries an action out as terraform apply does, and returns what it told on the way.
-func (p *protocol) invoke(name string, config map[string]any) (progress []string, diagnostics []*tfprotov6.Diagnostic) {
-	p.t.Helper()
-	server, ok := p.server.(tfprotov6.ActionServer)
-	if !ok {
-		p.t.Fatal("the server has no actions")
-	}
-	value := p.value(p.schemas.ActionSchemas[name].Schema.ValueType(), config)
-	valid, err := server.ValidateActionConfig(p.t.Context(), &tfprotov6.ValidateActionConfigRequest{ActionType: name, Config: value})
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	p.noErrors(valid.Diagnostics)
-	planned, err := server.PlanAction(p.t.Context(), &tfprotov6.PlanActionRequest{ActionType: name, Config: value})
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	p.noErrors(planned.Diagnostics)
-	stream, err := server.InvokeAction(p.t.Context(), &tfprotov6.InvokeActionRequest{ActionType: name, Config: value})
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	for event := range stream.Events {
-		switch e := event.Type.(type) {
-		case tfprotov6.ProgressInvokeActionEventType:
-			progress = append(progress, e.Message)
-		case tfprotov6.CompletedInvokeActionEventType:
-			diagnostics = append(diagnostics, e.Diagnostics...)
-		}
-	}
-	return progress, diagnostics
-}
-
 func TestReplayAction(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(orders(`park = "publish"`)) + `output "manifest" { value = redeliver_rabbitmq_topic.orders.manifest }`)
-	c.apply()
-	manifest := c.must("output", "-raw", "manifest")
+	c.Apply()
+	manifest := c.Must("output", "-raw", "manifest")
 	dead := func(n int) {
 		messages := make([]amqp091.Publishing, n)
 		for i := range messages {
@@ -63,15 +29,15 @@ func TestReplayAction(t *testing.T) {
 	dead(5)
 	const action = "redeliver_rabbitmq_replay"
 	p := b.protocol()
-	progress, diagnostics := p.invoke(action, map[string]any{"manifest": manifest, "dry_run": true})
-	p.noErrors(diagnostics)
+	progress, diagnostics := p.Invoke(action, map[string]any{"manifest": manifest, "dry_run": true})
+	p.NoErrors(diagnostics)
 	if last := progress[len(progress)-1]; !strings.Contains(last, "5 found, 5 moved") || !strings.Contains(progress[0], "dry run") {
 		t.Errorf("a dry run told %q", progress)
 	}
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 5)
 
-	progress, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "limit": 2})
-	p.noErrors(diagnostics)
+	progress, diagnostics = p.Invoke(action, map[string]any{"manifest": manifest, "limit": 2})
+	p.NoErrors(diagnostics)
 	if last := progress[len(progress)-1]; !strings.Contains(last, `queue "orders-dlq"`) || !strings.Contains(last, "2 moved") {
 		t.Errorf("a limited replay told %q", progress)
 	}
@@ -81,8 +47,8 @@ func TestReplayAction(t *testing.T) {
 			t.Errorf("a replayed message has the headers %v", m.Headers)
 		}
 	}
-	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "keep_count": true, "rate": 1000.0})
-	p.noErrors(diagnostics)
+	_, diagnostics = p.Invoke(action, map[string]any{"manifest": manifest, "keep_count": true, "rate": 1000.0})
+	p.NoErrors(diagnostics)
 	for _, m := range rmqtest.Drain(t, b.broker, b.vhost, "orders") {
 		if m.Headers["x-redeliver-retry-count"] != int32(10) {
 			t.Errorf("a message that keeps its count has the headers %v", m.Headers)
@@ -91,17 +57,17 @@ func TestReplayAction(t *testing.T) {
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 0)
 
 	rmqtest.Publish(t, b.broker, b.vhost, "", "orders-parked", amqp091.Publishing{Body: []byte("odd")})
-	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue"})
-	p.noErrors(diagnostics)
+	_, diagnostics = p.Invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue"})
+	p.NoErrors(diagnostics)
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 1)
 
 	// Without AMQP, and with a user who may not publish.
-	_, diagnostics = b.protocolAs(b.broker.Username(), b.broker.Password(), nil).invoke(action, map[string]any{"manifest": manifest})
-	p.fails(diagnostics, "Could not replay", "amqp_endpoints")
+	_, diagnostics = b.protocolAs(b.broker.Username(), b.broker.Password(), nil).Invoke(action, map[string]any{"manifest": manifest})
+	p.Fails(diagnostics, "Could not replay", "amqp_endpoints")
 	dead(1)
 	user, password := rmqtest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management")
-	_, diagnostics = b.protocolAs(user, password, []any{b.amqpEndpoint()}).invoke(action, map[string]any{"manifest": manifest})
-	p.fails(diagnostics, "The replay ended early", "grant the user write permission", "Nothing is lost")
+	_, diagnostics = b.protocolAs(user, password, []any{b.amqpEndpoint()}).Invoke(action, map[string]any{"manifest": manifest})
+	p.Fails(diagnostics, "The replay ended early", "grant the user write permission", "Nothing is lost")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 
 	// A work queue that is being migrated.
@@ -110,8 +76,8 @@ func TestReplayAction(t *testing.T) {
 	if err := channel.ExchangeDeclare("orders-migrating", "fanout", true, false, false, false, switchArguments); err != nil {
 		t.Fatal(err)
 	}
-	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest})
-	p.fails(diagnostics, "Could not replay", "is not finished", "accept_loss")
+	_, diagnostics = p.Invoke(action, map[string]any{"manifest": manifest})
+	p.Fails(diagnostics, "Could not replay", "is not finished", "accept_loss")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 	if err := channel.ExchangeDelete("orders-migrating", false, false); err != nil {
 		t.Fatal(err)
@@ -126,12 +92,12 @@ func TestReplayAction(t *testing.T) {
 	}
 	rmqtest.Publish(t, b.broker, b.vhost, "", "orders-parked", amqp091.Publishing{})
 	p = b.protocol()
-	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue", "dry_run": true})
-	p.fails(diagnostics, "Could not replay", "may lose messages", "accept_loss")
-	_, diagnostics = p.invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue", "accept_loss": true})
-	p.noErrors(diagnostics)
+	_, diagnostics = p.Invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue", "dry_run": true})
+	p.Fails(diagnostics, "Could not replay", "may lose messages", "accept_loss")
+	_, diagnostics = p.Invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue", "accept_loss": true})
+	p.NoErrors(diagnostics)
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
-	c.apply("-destroy")
+	c.Apply("-destroy")
 }
 
 // TestReplayActionOfShards: messages of a topic that is sequenced over shards go back to the exchange that spreads them, by
@@ -153,8 +119,8 @@ resource "redeliver_rabbitmq_topic" "ledger" {
   retry             = { delays = ["1s"], max_retries = 1 }
 }
 `) + `output "manifest" { value = redeliver_rabbitmq_topic.ledger.manifest }`)
-	c.apply()
-	manifest := c.must("output", "-raw", "manifest")
+	c.Apply()
+	manifest := c.Must("output", "-raw", "manifest")
 	channel := rmqtest.Channel(t, b.broker, b.vhost)
 	for _, key := range []string{"a", "b", "c", "d"} {
 		rmqtest.Publish(t, b.broker, b.vhost, "ledger-seq-hash", key, amqp091.Publishing{DeliveryMode: amqp091.Persistent, Body: []byte(key)})
@@ -178,8 +144,8 @@ resource "redeliver_rabbitmq_topic" "ledger" {
 	}
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "ledger-dlq", 4)
 	p := b.protocol()
-	_, diagnostics := p.invoke("redeliver_rabbitmq_replay", map[string]any{"manifest": manifest})
-	p.noErrors(diagnostics)
+	_, diagnostics := p.Invoke("redeliver_rabbitmq_replay", map[string]any{"manifest": manifest})
+	p.NoErrors(diagnostics)
 	is := map[string]string{}
 	for _, shard := range shards {
 		for _, d := range rmqtest.Drain(t, b.broker, b.vhost, shard) {
@@ -189,5 +155,5 @@ resource "redeliver_rabbitmq_topic" "ledger" {
 	if !maps.Equal(is, was) {
 		t.Errorf("messages are back in %v, and were in %v", is, was)
 	}
-	c.apply("-destroy")
+	c.Apply("-destroy")
 }

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"crypto/tls"
@@ -17,6 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestAuthenticationThatCannotWorkNamesTheAttribute(t *testing.T) {
@@ -79,9 +80,9 @@ provider "redeliver" {
   }
 }
 `, broker.ManagementURL(), b.amqpEndpoint(), name, b.vhost) + orders("bindings = [{ exchange = \"amq.topic\", routing_key = \"order.*\" }]"))
-	c.apply()
+	c.Apply()
 	b.mustExist("queues/%s/orders", "queues/%s/orders-dlq")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	write := func(token string) {
 		if err := os.WriteFile(name, []byte(token), 0o600); err != nil {
@@ -93,10 +94,10 @@ provider "redeliver" {
 		t.Fatal(err)
 	}
 	write(issuer.Token("terraform", time.Now().Add(-time.Minute), scopes...))
-	out := c.planFails()
-	expect(t, out, "Invalid RabbitMQ configuration", "rabbitmq.token_file", "the access token expired at")
+	out := c.PlanFails()
+	tftest.Expect(t, out, "Invalid RabbitMQ configuration", "rabbitmq.token_file", "the access token expired at")
 	write(string(valid))
-	c.apply("-destroy")
+	c.Apply("-destroy")
 	b.mustBeGone("queues/%s/orders", "queues/%s/orders-dlq")
 }
 
@@ -170,17 +171,17 @@ func TestSecretsAreNowhere(t *testing.T) {
 					used = append(used, "AMQP_ENDPOINTS")
 				}
 				c := b.commandLine(shop)
-				log := filepath.Join(c.dir, "log")
-				c.setenv("TF_LOG=TRACE", "TF_LOG_PATH="+log)
+				log := filepath.Join(c.Dir, "log")
+				c.Setenv("TF_LOG=TRACE", "TF_LOG_PATH="+log)
 				written := "provider \"redeliver\" {}\n"
 				if from == "environment" {
 					for _, variable := range used {
-						c.env = append(c.env, config.EnvName(variable)+"="+values[variable])
+						c.Env = append(c.Env, config.EnvName(variable)+"="+values[variable])
 					}
 				} else {
 					written = "provider \"redeliver\" {\n  rabbitmq = {\n"
 					for _, variable := range used {
-						c.env = append(c.env, "TF_VAR_"+strings.ToLower(variable)+"="+values[variable])
+						c.Env = append(c.Env, "TF_VAR_"+strings.ToLower(variable)+"="+values[variable])
 						value := "var." + strings.ToLower(variable)
 						switch variable {
 						case "ENDPOINTS", "AMQP_ENDPOINTS":
@@ -195,15 +196,15 @@ func TestSecretsAreNowhere(t *testing.T) {
 						written += fmt.Sprintf("variable %q { type = string }\n", strings.ToLower(variable))
 					}
 				}
-				c.configure(written + losing(`resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`))
-				out := c.apply()
-				out += c.plan("-out=plan")
+				c.Configure(written + losing(`resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`))
+				out := c.Apply()
+				out += c.Plan("-out=plan")
 				if from == "environment" { // a saved plan has the values of variables in it
-					out += c.must("show", "-json", "plan")
+					out += c.Must("show", "-json", "plan")
 				}
-				out += c.must("show", "-json")
-				out += c.apply("-destroy")
-				for _, name := range []string{log, filepath.Join(c.dir, "terraform.tfstate.backup")} {
+				out += c.Must("show", "-json")
+				out += c.Apply("-destroy")
+				for _, name := range []string{log, filepath.Join(c.Dir, "terraform.tfstate.backup")} {
 					content, err := os.ReadFile(name)
 					if err != nil {
 						t.Fatal(err)

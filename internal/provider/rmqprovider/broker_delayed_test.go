@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -28,21 +29,21 @@ func TestBrokerDelayed(t *testing.T) {
 	c := b.commandLine(config("1s", "1m"))
 	if !rmqtest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
 		// An older broker would take the arguments and do nothing.
-		expect(t, c.planFails(), "Error: The broker does not support the topic", "redeliver_rabbitmq_topic.orders",
+		tftest.Expect(t, c.PlanFails(), "Error: The broker does not support the topic", "redeliver_rabbitmq_topic.orders",
 			`Retry strategy "broker_delayed" of topic "orders" needs RabbitMQ 4.3 or later, but this broker is `+b.broker.Version(), `use "in_place"`, `"republish" or "hybrid" with hold queues`)
 		b.mustHave()
 		return
 	}
-	expectNot(t, c.plan(), "known after apply")
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	tftest.ExpectNot(t, c.Plan(), "known after apply")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	want := map[string]any{"x-delayed-retry-type": "all", "x-delayed-retry-min": 1000.0, "x-delayed-retry-max": 60000.0}
 	for key, value := range want {
 		if got := b.argumentsOf("orders")[key]; got != value {
 			t.Errorf("%s is %v, want %v", key, got, value)
 		}
 	}
-	manifest, err := brokers.All.Decode([]byte(fmt.Sprint(c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
+	manifest, err := brokers.All.Decode([]byte(fmt.Sprint(c.State()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
 	if err != nil || manifest.Retry.Strategy != topology.BrokerDelayed || manifest.Retry.DelayMin.String() != "1s" || manifest.Retry.DelayMax.String() != "1m" {
 		t.Errorf("the manifest's retry policy is %+v, %v", manifest.Retry, err)
 	}
@@ -52,16 +53,16 @@ func TestBrokerDelayed(t *testing.T) {
 	arguments := b.argumentsOf("orders")
 	arguments["x-delayed-retry-min"], arguments["x-delayed-retry-type"] = "soon", "disabled"
 	b.remake("orders", arguments)
-	out := c.apply()
-	expect(t, out, `~ "x-delayed-retry-min" = "\"soon\"" -> "1000"`, `~ "x-delayed-retry-type" = "\"disabled\"" -> "\"all\""`,
+	out := c.Apply()
+	tftest.Expect(t, out, `~ "x-delayed-retry-min" = "\"soon\"" -> "1000"`, `~ "x-delayed-retry-type" = "\"disabled\"" -> "\"all\""`,
 		"0 added, 1 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
-	c.configure(config("2s", "1m"))
-	expect(t, c.apply(), `~ "x-delayed-retry-min" = "1000" -> "2000"`, `~ delay_min = "1s" -> "2s"`, "0 added, 1 changed, 0 destroyed")
-	c.configure(b.provider + losing(pair(viaArguments)))
-	expect(t, c.apply(), `- "x-delayed-retry-max" = "60000" -> null`, "0 added, 1 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	c.Configure(config("2s", "1m"))
+	tftest.Expect(t, c.Apply(), `~ "x-delayed-retry-min" = "1000" -> "2000"`, `~ delay_min = "1s" -> "2s"`, "0 added, 1 changed, 0 destroyed")
+	c.Configure(b.provider + losing(pair(viaArguments)))
+	tftest.Expect(t, c.Apply(), `- "x-delayed-retry-max" = "60000" -> null`, "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 // A broker that a plan could not ask is asked before anything is made.
@@ -77,12 +78,12 @@ resource "redeliver_rabbitmq_topic" "first" {
 }
 `)
 	if rmqtest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
-		c.apply()
+		c.Apply()
 		b.mustExist("queues/%s/orders", "queues/%s/first")
 		return
 	}
-	out := c.applyFails()
-	expect(t, out, "Plan: 4 to add", "Error: The broker does not support the topic", "needs RabbitMQ 4.3 or later")
+	out := c.ApplyFails()
+	tftest.Expect(t, out, "Plan: 4 to add", "Error: The broker does not support the topic", "needs RabbitMQ 4.3 or later")
 	b.mustBeGone("queues/%s/orders", "queues/%s/first")
 }
 
@@ -93,11 +94,11 @@ func TestBrokerDelayedViaPolicy(t *testing.T) {
 	config := func(shortest, longest string) string { return b.provider + delayed(shortest, longest, "") }
 	c := b.commandLine(config("400ms", "2s"))
 	if !rmqtest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
-		expect(t, c.planFails(), "needs RabbitMQ 4.3 or later")
+		tftest.Expect(t, c.PlanFails(), "needs RabbitMQ 4.3 or later")
 		return
 	}
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once",`+
 		`"delayed-retry-max":2000,"delayed-retry-min":400,"delayed-retry-type":"all","delivery-limit":50,"overflow":"reject-publish"}`)
 	c.mustImport(config("400ms", "2s"))
@@ -122,14 +123,14 @@ func TestBrokerDelayedViaPolicy(t *testing.T) {
 		t.Errorf("it was away for %s and not for 400ms", away)
 	}
 	// Changed under a queue with a message in it.
-	c.configure(config("1600ms", "1600ms"))
-	expect(t, c.apply(), `~ "delayed-retry-max" = "2000" -> "1600"`, `~ "delayed-retry-min" = "400" -> "1600"`, "0 added, 1 changed, 0 destroyed")
+	c.Configure(config("1600ms", "1600ms"))
+	tftest.Expect(t, c.Apply(), `~ "delayed-retry-max" = "2000" -> "1600"`, `~ "delayed-retry-min" = "400" -> "1600"`, "0 added, 1 changed, 0 destroyed")
 	if away := comesBack(); away < 1500*time.Millisecond || away > 5*time.Second {
 		t.Errorf("it was away for %s and not for 1.6s", away)
 	}
 	// Another strategy is a change in place as well.
-	c.configure(b.provider + pair(""))
-	expect(t, c.apply(), `- "delayed-retry-max" = "1600" -> null`, "0 added, 1 changed, 0 destroyed")
+	c.Configure(b.provider + pair(""))
+	tftest.Expect(t, c.Apply(), `- "delayed-retry-max" = "1600" -> null`, "0 added, 1 changed, 0 destroyed")
 	if away := comesBack(); away > time.Second {
 		t.Errorf("without a delay it was away for %s", away)
 	}
@@ -139,8 +140,8 @@ func TestBrokerDelayedViaPolicy(t *testing.T) {
 	if err := ch.Close(); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, c.plan(), "No changes")
-	c.must("destroy", "-auto-approve")
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Must("destroy", "-auto-approve")
 	if left := b.policies(); len(left) > 0 {
 		t.Errorf("policies are left: %v", left)
 	}
@@ -156,25 +157,25 @@ func TestBrokerDelayedThatIsNotKnownYet(t *testing.T) {
 	}
 	c := b.commandLine(config("1s", viaArguments))
 	if !rmqtest.HasVersion(b.broker, rmqtopology.BrokerDelayedSince) {
-		expect(t, c.applyFails(), "needs RabbitMQ 4.3 or later")
+		tftest.Expect(t, c.ApplyFails(), "needs RabbitMQ 4.3 or later")
 		b.mustBeGone("queues/%s/orders")
 		return
 	}
-	c.apply()
-	expect(t, c.plan(), "No changes")
-	c.configure(config("2s", viaArguments))
-	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Configure(config("2s", viaArguments))
+	tftest.Expect(t, c.Apply(), "1 added, 1 changed, 1 destroyed")
 	if got := b.argumentsOf("orders")["x-delayed-retry-min"]; got != 2000.0 {
 		t.Errorf("x-delayed-retry-min is %v", got)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
-	c.configure(config("2s", `settings_via = "policy"`))
-	c.apply()
-	c.configure(config("3s", `settings_via = "policy"`))
-	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
+	c.Configure(config("2s", `settings_via = "policy"`))
+	c.Apply()
+	c.Configure(config("3s", `settings_via = "policy"`))
+	tftest.Expect(t, c.Apply(), "1 added, 1 changed, 1 destroyed")
 	if got := b.policies()[rmqtopology.OwnPolicyName("orders")].Definition["delayed-retry-min"]; got != 3000.0 {
 		t.Errorf("delayed-retry-min is %v", got)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }

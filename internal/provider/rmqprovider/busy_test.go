@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -43,8 +44,8 @@ type busyTopic struct {
 func newBusyTopic(b *bundle, exchange, key string) *busyTopic {
 	t := b.t
 	x := &busyTopic{bundle: b, c: b.commandLine(b.provider + slowRetries("")), calls: map[string]int{}}
-	x.c.apply()
-	text, _ := x.c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"].(string)
+	x.c.Apply()
+	text, _ := x.c.State()["redeliver_rabbitmq_topic.orders"].Values["manifest"].(string)
 	manifest, err := redeliver.ParseManifest([]byte(text))
 	if err != nil {
 		t.Fatal(err)
@@ -109,11 +110,11 @@ func (x *busyTopic) handlesEachOnce() {
 func (b *bundle) followPolicyAdvice(c *commandLine, out, config string) {
 	b.t.Helper()
 	policy := regexp.MustCompile(`(?s)resource "redeliver_rabbitmq_policy".*?\n  }`).FindString(out)
-	expect(b.t, policy, `"max-length" = 100000`)
-	c.configure(b.provider + config + policy)
-	c.apply()
+	tftest.Expect(b.t, policy, `"max-length" = 100000`)
+	c.Configure(b.provider + config + policy)
+	c.Apply()
 	b.mustExist("policies/%s/orders-limits")
-	expectNot(b.t, c.plan("-detailed-exitcode"), "Warning")
+	tftest.ExpectNot(b.t, c.Plan("-detailed-exitcode"), "Warning")
 }
 
 // addHostPolicy adds the default policy of Amazon MQ.
@@ -126,12 +127,12 @@ func TestTopicIsEditedWhileARetryWaits(t *testing.T) {
 	b := setup(t)
 	b.addHostPolicy()
 	x := newBusyTopic(b, "amq.topic", "order.made")
-	expectNot(t, x.c.plan(), "Warning")
+	tftest.ExpectNot(t, x.c.Plan(), "Warning")
 
-	x.c.configure(b.provider + slowRetries(lengthLimit+"\n"+`timeouts = { update = "4m" }`))
-	out := x.c.apply()
-	expect(t, out, "Consumers pause for up to 20 seconds")
-	expectNot(t, out, "default exchange")
+	x.c.Configure(b.provider + slowRetries(lengthLimit+"\n"+`timeouts = { update = "4m" }`))
+	out := x.c.Apply()
+	tftest.Expect(t, out, "Consumers pause for up to 20 seconds")
+	tftest.ExpectNot(t, out, "default exchange")
 	x.awaitCalls("fails", 2)
 	x.handlesEachOnce()
 }
@@ -140,13 +141,13 @@ func TestTopicWithPublishersByName(t *testing.T) {
 	b := setup(t)
 	b.addHostPolicy()
 	x := newBusyTopic(b, "", "orders")
-	x.c.configure(b.provider + slowRetries(lengthLimit))
+	x.c.Configure(b.provider + slowRetries(lengthLimit))
 	rmqtest.WaitFor(t, func() (bool, string) {
-		out := x.c.plan()
-		return says(`Warning: Queue "orders" may get messages through the default exchange`).MatchString(out), out
+		out := x.c.Plan()
+		return tftest.Says(`Warning: Queue "orders" may get messages through the default exchange`).MatchString(out), out
 	})
-	_, out, _ := strings.Cut(x.c.applyFails(), "Error:")
-	expect(t, out, "through the default exchange", "rolled back", "allow_default_exchange_loss")
+	_, out, _ := strings.Cut(x.c.ApplyFails(), "Error:")
+	tftest.Expect(t, out, "through the default exchange", "rolled back", "allow_default_exchange_loss")
 	b.mustBeGone(migratingQueue, migratingSwitch)
 	b.followPolicyAdvice(x.c, out, slowRetries(""))
 	x.handlesEachOnce()
@@ -156,10 +157,10 @@ func TestSequencedTopicGetsAdviceThatWorks(t *testing.T) {
 	b := setup(t)
 	const sequenced = "sequenced = true\n"
 	c := b.commandLine(b.provider + pair(sequenced))
-	c.apply()
+	c.Apply()
 	b.subscribeToOrders()
-	c.configure(b.provider + pair(sequenced+lengthLimit))
-	b.followPolicyAdvice(c, c.planFails(), pair(sequenced))
+	c.Configure(b.provider + pair(sequenced+lengthLimit))
+	b.followPolicyAdvice(c, c.PlanFails(), pair(sequenced))
 }
 
 func (b *bundle) subscribeToOrders() {

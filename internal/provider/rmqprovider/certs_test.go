@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"crypto/ecdsa"

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -41,38 +42,38 @@ resource "redeliver_rabbitmq_topic" "mails" {
   retry             = { max_retries = 0 }
 }
 `)
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	before := b.objects()
 	b.reject("mails")
 	b.holdsEach("orders-dlq", 1)
 
 	b.request("DELETE", "bindings/%s/e/mails-retry/q/orders-dlq/orders-dlq", nil)
-	expect(t, c.apply(), "redeliver_rabbitmq_topic.mails will be updated in-place",
+	tftest.Expect(t, c.Apply(), "redeliver_rabbitmq_topic.mails will be updated in-place",
 		"mails-retry (not bound to orders-dlq)", "0 added, 1 changed, 0 destroyed")
 	b.mustHave(before...)
 
-	c.apply("-destroy")
+	c.Apply("-destroy")
 	b.mustHave()
 }
 
 func TestRenamedExchangeStaysForAnotherTeamsBinding(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + shop)
-	c.apply()
+	c.Apply()
 	b.request("PUT", "queues/%s/foreign", map[string]any{"durable": true})
 	b.request("POST", "bindings/%s/e/shop/q/foreign", map[string]any{"routing_key": "theirs"})
-	c.configure(b.provider + strings.Replace(shop, `name = "shop"`, `name = "store"`, 1))
-	expect(t, c.apply(), `Warning: Exchange "shop" moves to "store"`, "0 added, 1 changed, 0 destroyed")
+	c.Configure(b.provider + strings.Replace(shop, `name = "shop"`, `name = "store"`, 1))
+	tftest.Expect(t, c.Apply(), `Warning: Exchange "shop" moves to "store"`, "0 added, 1 changed, 0 destroyed")
 	b.sendTo("shop", "theirs", 0, 1)
 	b.sendTo("store", "theirs", 1, 2)
 	b.holdsEach("foreign", 2)
-	expect(t, c.plan("-detailed-exitcode"), `Warning: A change of "shop" is pending`, `"foreign"`)
+	tftest.Expect(t, c.Plan("-detailed-exitcode"), `Warning: A change of "shop" is pending`, `"foreign"`)
 
 	b.request("DELETE", "bindings/%s/e/shop/q/foreign/theirs", nil)
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	b.mustHave("exchange store", "queue foreign", "binding store -> foreign (theirs)")
-	expectNot(t, c.plan("-detailed-exitcode"), "Warning")
+	tftest.ExpectNot(t, c.Plan("-detailed-exitcode"), "Warning")
 }
 
 // Under shove the work queue dead-letters by name, so the old queue must outlast the topic's update.
@@ -83,12 +84,12 @@ func TestRenamedDeadLetterQueueKeepsItsMessages(t *testing.T) {
 		return b.provider + strings.Replace(shovePair(""), `topic      = "orders"`, more, 1)
 	}
 	c := b.commandLine(config("dead"))
-	c.apply()
+	c.Apply()
 	b.sendTo("", "dead", 1, 20)
-	c.configure(config("failed"))
-	expect(t, c.apply(), `Warning: Queue "dead" moves to "failed"`, "0 added, 2 changed, 0 destroyed")
+	c.Configure(config("failed"))
+	tftest.Expect(t, c.Apply(), `Warning: Queue "dead" moves to "failed"`, "0 added, 2 changed, 0 destroyed")
 	b.mustHave("queue orders", "queue failed")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.reject("orders")
 	b.holdsEach("failed", 20)
 }
@@ -98,14 +99,14 @@ func TestSwappedDeadLetterQueueIsDeleted(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
-	c.apply()
-	c.configure(b.provider + strings.NewReplacer(
+	c.Apply()
+	c.Configure(b.provider + strings.NewReplacer(
 		`queue" "orders" { topic = "orders" }`, "queue\" \"new\" {\n topic = \"orders\"\n name = \"failed\"\n}",
 		"queue.orders.", "queue.new.",
 	).Replace(pair("")))
-	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
+	tftest.Expect(t, c.Apply(), "1 added, 1 changed, 1 destroyed")
 	b.mustHave("queue orders", "queue failed", "exchange orders-retry", "binding orders-retry -> failed (failed)")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.reject("orders")
 	b.holdsEach("failed", 1)
 }
@@ -117,14 +118,14 @@ func TestPlanRefusesAUserWithoutPermissionsOnMigratingNames(t *testing.T) {
 	provider := b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint()))
 	config := provider + shop + shovePair("")
 	c := b.commandLine(config)
-	c.apply()
+	c.Apply()
 	for _, edit := range []struct{ old, new, summary string }{
 		{`name = "shop"`, `name = "store"`, `Exchange "shop" cannot be renamed`},
 		{`topic      = "orders"`, "topic = \"orders\"\n name = \"failed\"", `Queue "orders-dlq" cannot be migrated`},
 		{`retry     `, "max_priority = 5\n retry", `Queue "orders" cannot be migrated`},
 	} {
-		c.configure(strings.Replace(config, edit.old, edit.new, 1))
-		expect(t, c.planFails(), "Error: "+edit.summary, "configure, write and read permissions", `-migrating"`)
+		c.Configure(strings.Replace(config, edit.old, edit.new, 1))
+		tftest.Expect(t, c.PlanFails(), "Error: "+edit.summary, "configure, write and read permissions", `-migrating"`)
 	}
 }
 
@@ -135,7 +136,7 @@ func TestPlanRefusesAUserWhoCannotRebind(t *testing.T) {
 	provider := b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint()))
 	config := provider + shop + shovePair("")
 	c := b.commandLine(config)
-	c.apply()
+	c.Apply()
 	for _, path := range []string{"/e/amq.topic/q/orders", "/e/shop/e/amq.topic"} { // another team's bindings
 		rmqtest.Request(t, b.broker, http.MethodPost, "/api/bindings/"+url.PathEscape(b.vhost)+path, struct{}{})
 	}
@@ -145,8 +146,8 @@ func TestPlanRefusesAUserWhoCannotRebind(t *testing.T) {
 		{`topic      = "orders"`, "topic = \"orders\"\n name = \"failed\"", `permissions on "failed"`},
 		{`retry     `, "max_priority = 5\n retry", `rebinds "amq.topic" to "orders"`},
 	} {
-		c.configure(strings.Replace(config, edit.old, edit.new, 1))
-		expect(t, c.planFails(), edit.detail)
+		c.Configure(strings.Replace(config, edit.old, edit.new, 1))
+		tftest.Expect(t, c.PlanFails(), edit.detail)
 	}
 }
 
@@ -162,12 +163,12 @@ resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
 `
 	rmqtest.HalfDeclare(t, b.broker, b.vhost, "failed", `{"x-queue-type": "quorum"}`)
 	c := b.commandLine(b.provider + fmt.Sprintf(queue, "adopt_existing = true"))
-	expect(t, c.applyFails(), "has no leader")
-	expect(t, c.mustNot("import", "redeliver_rabbitmq_dead_letter_queue.failed", b.idIn("failed?convention=custom")),
+	tftest.Expect(t, c.ApplyFails(), "has no leader")
+	tftest.Expect(t, c.MustNot("import", "redeliver_rabbitmq_dead_letter_queue.failed", b.idIn("failed?convention=custom")),
 		"has no leader")
 
 	b.request("DELETE", "queues/%s/failed", nil)
-	c.apply()
+	c.Apply()
 	b.sendTo("", "failed", 0, 1)
 	b.holdsEach("failed", 1)
 }
@@ -184,15 +185,15 @@ resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
   allow_default_exchange_loss = true
 }
 `)
-	c.apply()
+	c.Apply()
 	b.sendTo("", "failed", 0, 5)
 	step := `{"kind":"new_queue","from":"failed","to":"errors","declaring":true}`
 	record, arguments := rmqtopology.StepRecord("failed", step)
 	b.request("PUT", "exchanges/%s/"+record, map[string]any{"type": "fanout", "internal": true, "arguments": arguments})
 	rmqtest.HalfDeclare(t, b.broker, b.vhost, "errors", `{"x-queue-type": "quorum"}`)
 
-	c.edit(`name               = "failed"`, `name               = "errors"`)
-	c.apply()
+	c.Edit(`name               = "failed"`, `name               = "errors"`)
+	c.Apply()
 	b.holdsEach("errors", 5)
 	b.mustBeGone("queues/%s/failed", "exchanges/%s/"+record)
 }

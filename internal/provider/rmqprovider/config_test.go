@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
@@ -215,7 +216,7 @@ func TestEndpointsThatAreWrong(t *testing.T) {
 // that its description names.
 func TestEveryAttributeNamesItsVariable(t *testing.T) {
 	t.Parallel()
-	served := &redeliverProvider{version: "test", getenv: func(string) string { return "" }}
+	served := provider.New("test")()
 	server, err := providerserver.NewProtocol6WithError(served)()
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // objects are everything in the vhost that RabbitMQ did not make itself, in order.
@@ -52,14 +53,14 @@ var addressable = regexp.MustCompile(`(?m)^resource "(redeliver_\w+)" "(\w+)"`)
 func (c *commandLine) mustImport(config string) {
 	c.b.t.Helper()
 	imports, n := "", 0
-	state := c.state()
+	state := c.State()
 	for _, found := range addressable.FindAllStringSubmatch(config, -1) {
 		address := found[1] + "." + found[2]
 		imports += fmt.Sprintf("import {\n  to = %s\n  id = %q\n}\n", address, state[address].Values["id"])
 		n++
 	}
 	other := c.b.commandLine(config + imports)
-	expect(c.b.t, other.plan(), fmt.Sprintf("Plan: %d to import, 0 to add, 0 to change, 0 to destroy", n))
+	tftest.Expect(c.b.t, other.Plan(), fmt.Sprintf("Plan: %d to import, 0 to add, 0 to change, 0 to destroy", n))
 }
 
 // TestEveryConvention provisions everything a convention has, and looks at it on the broker.
@@ -202,15 +203,15 @@ resource "redeliver_rabbitmq_topic" "orders" {
 			b := setup(t)
 			config := b.provider + losing(test.config)
 			c := b.commandLine(config)
-			expectNot(t, c.plan(), "known after apply")
-			c.apply()
+			tftest.ExpectNot(t, c.Plan(), "known after apply")
+			c.Apply()
 			b.mustHave(test.objects...)
-			expect(t, c.plan(), "No changes")
+			tftest.Expect(t, c.Plan(), "No changes")
 			// What an import cannot tell is what only the configuration says: then it is an update in place.
 			if !strings.Contains(config, "retry  ") {
 				c.mustImport(b.provider + test.config)
 			}
-			c.apply("-destroy")
+			c.Apply("-destroy")
 			b.mustHave(test.left...)
 		})
 	}
@@ -227,13 +228,13 @@ resource "redeliver_rabbitmq_dead_letter_queue" "b" {
 }
 `)
 	c := b.commandLine(config)
-	c.apply()
+	c.Apply()
 	b.mustExist("queues/%s/a-eu-dlq", "queues/%s/b.dlq")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	// Another default is another object.
-	c.configure(strings.Replace(config, `convention = "shove"`, `convention = "redeliver"`, 1))
-	out := c.apply()
-	expect(t, out, `- consumer_group = "eu" -> null`, `~ convention = "shove" -> "redeliver"`, "0 added, 1 changed, 0 destroyed")
+	c.Configure(strings.Replace(config, `convention = "shove"`, `convention = "redeliver"`, 1))
+	out := c.Apply()
+	tftest.Expect(t, out, `- consumer_group = "eu" -> null`, `~ convention = "shove" -> "redeliver"`, "0 added, 1 changed, 0 destroyed")
 	b.mustExist("queues/%s/a-dlq")
 	b.mustBeGone("queues/%s/a-eu-dlq")
 }
@@ -270,14 +271,14 @@ resource "redeliver_rabbitmq_topic" "mails" {
 }
 `
 	c := b.commandLine(config)
-	out := c.plan()
-	expect(t, out, "library declares another queue type", `"orders.dlq" is a quorum queue`, `work_queue_type = "classic"`)
-	expect(t, out, "library uses more hold queues", `ends before "orders.retry.3"`, `Repeat "30s"`, "until there are 4")
-	expect(t, out, "library declares other arguments", `"mails" has x-max-priority, which shove does not declare`)
+	out := c.Plan()
+	tftest.Expect(t, out, "library declares another queue type", `"orders.dlq" is a quorum queue`, `work_queue_type = "classic"`)
+	tftest.Expect(t, out, "library uses more hold queues", `ends before "orders.retry.3"`, `Repeat "30s"`, "until there are 4")
+	tftest.Expect(t, out, "library declares other arguments", `"mails" has x-max-priority, which shove does not declare`)
 
-	c.configure(strings.NewReplacer("# type", `work_queue_type = "classic"`, `"30s"`, `"30s", "30s", "30s"`,
+	c.Configure(strings.NewReplacer("# type", `work_queue_type = "classic"`, `"30s"`, `"30s", "30s", "30s"`,
 		"# acknowledge", `acknowledge_warnings = ["library_arguments"]`).Replace(config))
-	expectNot(t, c.apply(), "Warning: The convention's library")
+	tftest.ExpectNot(t, c.Apply(), "Warning: The convention's library")
 	b.mustHave("queue mails", "queue orders", "queue orders.dlq",
 		"queue orders.retry.1", "queue orders.retry.2", "queue orders.retry.3", "queue orders.retry.4")
 }

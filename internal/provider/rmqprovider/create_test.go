@@ -1,15 +1,15 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestCreateOverWhatExistsIsRefused(t *testing.T) {
@@ -32,22 +32,22 @@ resource "redeliver_rabbitmq_binding" "orders" {
   routing_key = "a"
 }
 `)
-	out := c.applyFails()
+	out := c.ApplyFails()
 	// Equal: the import command, and what may have caused it.
-	expect(t, out, "Could not create the topic", `Queue "orders" in vhost`, "already exists, so it was not created", "Its arguments match the configuration",
+	tftest.Expect(t, out, "Could not create the topic", `Queue "orders" in vhost`, "already exists, so it was not created", "Its arguments match the configuration",
 		"An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy, or inherits it", "import { to = redeliver_rabbitmq_topic.NAME",
 		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true")
 	// Different: what differs as well, and no tier is made.
-	expect(t, out, "Could not create the hold ladder", `Queue "orders-hold-30s"`, "already exists", "Its arguments differ from the configuration",
+	tftest.Expect(t, out, "Could not create the hold ladder", `Queue "orders-hold-30s"`, "already exists", "Its arguments differ from the configuration",
 		"x-dead-letter-routing-key: want \"orders\", live absent", "x-message-ttl: want 30000, live 31000", "import { to = redeliver_rabbitmq_hold_ladder.NAME")
 	b.mustBeGone("queues/%s/orders-hold-5s")
-	expect(t, out, "Could not create the exchange", `Exchange "shop"`, "already exists as direct, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
-	expect(t, out, "Could not create the binding", "already exists", "import { to = redeliver_rabbitmq_binding.NAME",
+	tftest.Expect(t, out, "Could not create the exchange", `Exchange "shop"`, "already exists as direct, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
+	tftest.Expect(t, out, "Could not create the binding", "already exists", "import { to = redeliver_rabbitmq_binding.NAME",
 		fmt.Sprintf(`id = "%s/amq.topic/queue/orders?routing_key=a"`, b.vhost))
-	if state := c.state(); len(state) != 1 {
+	if state := c.State(); len(state) != 1 {
 		t.Errorf("the state has %v, want the dead-letter queue alone", state)
 	}
-	expectNot(t, out, "This apply created it")
+	tftest.ExpectNot(t, out, "This apply created it")
 }
 
 func TestTwoResourcesWithOneNameInOneApply(t *testing.T) {
@@ -56,8 +56,8 @@ func TestTwoResourcesWithOneNameInOneApply(t *testing.T) {
 resource "redeliver_rabbitmq_dead_letter_queue" "one" { topic = "orders" }
 resource "redeliver_rabbitmq_dead_letter_queue" "two" { topic = "orders" }
 `)
-	out := c.applyFails()
-	expect(t, out, `Error: Two resources have "orders-dlq"`, "rename one of them")
+	out := c.ApplyFails()
+	tftest.Expect(t, out, `Error: Two resources have "orders-dlq"`, "rename one of them")
 	if n := strings.Count(out, "Error:"); n != 1 {
 		t.Errorf("%d errors, want one:\n%s", n, out)
 	}
@@ -68,18 +68,18 @@ func TestReplaceUnderAnInheritedCreateBeforeDestroy(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair("lifecycle { create_before_destroy = true }"))
-	c.apply()
+	c.Apply()
 	// The dead-letter queue inherits it from the topic that depends on it.
-	out := c.applyFails("-replace=redeliver_rabbitmq_dead_letter_queue.orders")
-	expect(t, out, "+/- create replacement and then destroy", `Queue "orders-dlq"`, "already exists, so it was not created",
+	out := c.ApplyFails("-replace=redeliver_rabbitmq_dead_letter_queue.orders")
+	tftest.Expect(t, out, "+/- create replacement and then destroy", `Queue "orders-dlq"`, "already exists, so it was not created",
 		"create_before_destroy, or inherits it from a dependent resource")
 	b.mustHave("queue orders", "queue orders-dlq")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	// Not inherited, the queue is replaced.
-	c.configure(b.provider + shovePair(""))
-	c.apply()
-	out = c.apply("-replace=redeliver_rabbitmq_topic.orders")
-	expect(t, out, "1 added, 0 changed, 1 destroyed")
+	c.Configure(b.provider + shovePair(""))
+	c.Apply()
+	out = c.Apply("-replace=redeliver_rabbitmq_topic.orders")
+	tftest.Expect(t, out, "1 added, 0 changed, 1 destroyed")
 }
 
 func TestAdoptExistingTakesOverWhatIsEqual(t *testing.T) {
@@ -113,13 +113,13 @@ resource "redeliver_rabbitmq_binding" "shop" {
 `
 	}
 	c := b.commandLine(config(""))
-	out := c.applyFails()
-	expect(t, out, `Queue "orders-hold-30s"`, "exists and cannot be adopted", "x-made-up: want absent, live 1", "Accept a difference with ignore_arguments")
-	expectNot(t, out, "x-queue-mode")
+	out := c.ApplyFails()
+	tftest.Expect(t, out, `Queue "orders-hold-30s"`, "exists and cannot be adopted", "x-made-up: want absent, live 1", "Accept a difference with ignore_arguments")
+	tftest.ExpectNot(t, out, "x-queue-mode")
 	b.mustBeGone("queues/%s/orders-hold-5s")
-	c.configure(config(`ignore_arguments = ["x-made-up"]`))
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Configure(config(`ignore_arguments = ["x-made-up"]`))
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders-hold-30s"); n != 1 {
 		t.Errorf("the adopted queue holds %d messages, want 1", n)
 	}
@@ -138,7 +138,7 @@ resource "redeliver_rabbitmq_exchange" "shop" {
   adopt_existing  = true
 }
 `)
-	expect(t, c.applyFails(), `it is topic, durable, auto-delete, with {"a":"1"} and the configuration says topic, durable, internal, with {"a":1}`)
+	tftest.Expect(t, c.ApplyFails(), `it is topic, durable, auto-delete, with {"a":"1"} and the configuration says topic, durable, internal, with {"a":1}`)
 }
 
 // TestCreateThatFailsRemovesWhatItMade fails on a binding, the last thing that is made.
@@ -157,18 +157,18 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `
 	}
 	c := b.commandLine(config(""))
-	out := c.applyFails()
-	expect(t, out, "Could not create the topic", `no exchange 'nowhere'`)
-	expectNot(t, out, "could not be removed")
+	out := c.ApplyFails()
+	tftest.Expect(t, out, "Could not create the topic", `no exchange 'nowhere'`)
+	tftest.ExpectNot(t, out, "could not be removed")
 	// An exchange that other topics share stays.
 	b.mustHave("exchange acemq.retry")
-	if state := c.state(); len(state) > 0 {
+	if state := c.State(); len(state) > 0 {
 		t.Errorf("the state has %v", state)
 	}
 	// Once the exchange is there the same apply goes through.
 	b.request("PUT", "exchanges/%s/nowhere", map[string]any{"type": "topic", "durable": true})
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestCreateThatFailsKeepsWhatHoldsMessages(t *testing.T) {
@@ -200,23 +200,23 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
   adopt_existing = true
 }
 `)
-	out := c.applyFails()
-	expect(t, out, "Could not create the hold ladder", "lacks a permission", "the objects that this apply created could not be removed", `queue "orders-hold-600s" holds 1 message`)
+	out := c.ApplyFails()
+	tftest.Expect(t, out, "Could not create the hold ladder", "lacks a permission", "the objects that this apply created could not be removed", `queue "orders-hold-600s" holds 1 message`)
 	b.mustHave("queue orders-hold-300s", "queue orders-hold-600s")
-	if r, ok := c.state()["redeliver_rabbitmq_hold_ladder.orders"]; !ok || !r.Tainted {
-		t.Errorf("the ladder is not in state, or not tainted: %v", c.state())
+	if r, ok := c.State()["redeliver_rabbitmq_hold_ladder.orders"]; !ok || !r.Tainted {
+		t.Errorf("the ladder is not in state, or not tainted: %v", c.State())
 	}
 	p.answerNoMore()
 	// It is replaced as soon as nothing is lost, and not before.
 	c.refuses(nil, `Error: Queue "orders-hold-600s" holds messages`, "this plan replaces it")
 	rmqtest.Drain(t, b.broker, b.vhost, "orders-hold-600s")
-	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
+	tftest.Expect(t, c.Apply(), "1 added, 0 changed, 1 destroyed")
 	b.mustHave("queue orders-hold-300s", "queue orders-hold-600s", "queue orders-hold-900s")
 	// The queue that was adopted was never touched.
 	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders-hold-300s"); n != 1 {
 		t.Errorf("the adopted queue holds %d messages, want 1", n)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestCreateWhoseAnswerIsLostLeavesNothing(t *testing.T) {
@@ -236,9 +236,9 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
   delays     = ["5s", "30s"]
 }
 `)
-	expect(t, c.applyFails(), "Could not create the hold ladder", `Cannot create queue "orders-hold-30s"`, "no endpoint answers", "rabbitmq.endpoints")
+	tftest.Expect(t, c.ApplyFails(), "Could not create the hold ladder", `Cannot create queue "orders-hold-30s"`, "no endpoint answers", "rabbitmq.endpoints")
 	b.mustHave()
-	if state := c.state(); len(state) > 0 {
+	if state := c.State(); len(state) > 0 {
 		t.Errorf("the state has %v", state)
 	}
 }
@@ -247,12 +247,12 @@ func TestTaintedResourceIsReplacedWithDeleteNonEmptyOfTheSameApply(t *testing.T)
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
-	c.apply()
+	c.Apply()
 	b.publish("orders", 2)
-	c.must("taint", "redeliver_rabbitmq_topic.orders")
-	expect(t, c.applyFails(), `queue "orders" holds 2 messages`)
-	c.configure(b.provider + shovePair("delete_non_empty = true"))
-	c.apply()
+	c.Must("taint", "redeliver_rabbitmq_topic.orders")
+	tftest.Expect(t, c.ApplyFails(), `queue "orders" holds 2 messages`)
+	c.Configure(b.provider + shovePair("delete_non_empty = true"))
+	c.Apply()
 	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders"); n != 0 {
 		t.Errorf("the new queue holds %d messages", n)
 	}
@@ -273,7 +273,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   adopt_existing     = true
 }
 `)
-	expect(t, c.applyFails(), `no exchange 'nowhere'`)
+	tftest.Expect(t, c.ApplyFails(), `no exchange 'nowhere'`)
 	b.mustHave("queue orders", "binding amq.topic -> orders (mine)")
 }
 
@@ -289,27 +289,27 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 }
 `
 	c := b.commandLine(b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + ladder)
-	out := c.applyFails()
-	expect(t, out, `Cannot create queue "orders-hold-120s"`, fmt.Sprintf("user %q lacks a permission", user), "creating a queue needs configure permission on it")
+	out := c.ApplyFails()
+	tftest.Expect(t, out, `Cannot create queue "orders-hold-120s"`, fmt.Sprintf("user %q lacks a permission", user), "creating a queue needs configure permission on it")
 	b.mustHave()
-	if state := c.state(); len(state) > 0 {
+	if state := c.State(); len(state) > 0 {
 		t.Errorf("the state has %v", state)
 	}
-	c.configure(b.provider + losing(ladder))
-	c.apply()
+	c.Configure(b.provider + losing(ladder))
+	c.Apply()
 	b.mustExist("queues/%s/orders-hold-5s", "queues/%s/orders-hold-30s", "queues/%s/orders-hold-120s")
 }
 
 func TestDeletingWhatIsGoneSucceeds(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + everything)
-	c.apply()
+	c.Apply()
 	for _, queue := range []string{"orders", "orders-dlq", "orders-parked", "orders-hold-5s", "orders-hold-60s"} {
 		b.request("DELETE", "queues/%s/"+queue, nil)
 	}
 	b.request("DELETE", "exchanges/%s/shop", nil)
 	b.request("DELETE", "exchanges/%s/orders-retry", nil)
-	expect(t, c.apply("-destroy", "-refresh=false"), "0 added, 0 changed, 6 destroyed")
+	tftest.Expect(t, c.Apply("-destroy", "-refresh=false"), "0 added, 0 changed, 6 destroyed")
 }
 
 func TestTopicWhoseFailureQueueDoesNotExistIsRefused(t *testing.T) {
@@ -322,31 +322,17 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry             = { delays = ["5s"] }
 }
 `)
-	expect(t, c.applyFails(), `Queue "all-failures" does not exist`, "would not reach it")
+	tftest.Expect(t, c.ApplyFails(), `Queue "all-failures" does not exist`, "would not reach it")
 	b.mustHave()
 	b.request("PUT", "queues/%s/all-failures", map[string]any{"durable": true})
-	expect(t, c.apply(), "1 added, 0 changed, 0 destroyed")
+	tftest.Expect(t, c.Apply(), "1 added, 0 changed, 0 destroyed")
 	b.reject("orders")
 	b.holdsEach("all-failures", 1)
 }
 
-// replacesByAdoption replaces every resource by one that is created first, and so adopts what its predecessor is to destroy.
-func (b *bundle) replacesByAdoption(config string) {
-	b.t.Helper()
-	resources := regexp.MustCompile(`(?m)^resource .*\{$`)
-	c := b.commandLine(resources.ReplaceAllString(config, "$0\n  adopt_existing = true\n  lifecycle { create_before_destroy = true }"))
-	c.apply()
-	var replace []string
-	for address := range c.state() {
-		replace = append(replace, "-replace="+address)
-	}
-	expect(b.t, c.apply(replace...), "+/- create replacement and then destroy")
-	c.plan("-detailed-exitcode")
-}
-
 func TestWhatIsAdoptedIsNotDestroyed(t *testing.T) {
 	b := setup(t)
-	b.replacesByAdoption(b.provider + losing(orders("")) + `
+	tftest.ReplacesByAdoption(t, b.provider+losing(orders(""))+`
 resource "redeliver_rabbitmq_exchange" "shop" {
   name = "shop"
   type = "fanout"
@@ -356,9 +342,4 @@ resource "redeliver_rabbitmq_binding" "shop" {
   destination = redeliver_rabbitmq_topic.orders.name
 }
 `)
-}
-
-func TestSQSWhatIsAdoptedIsNotDestroyed(t *testing.T) {
-	b := setupSQS(t)
-	b.replacesByAdoption(b.config(sqsOrders("")))
 }

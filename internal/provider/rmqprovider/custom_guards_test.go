@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -25,14 +26,14 @@ func TestNeededBindingIsLeftInPlace(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + fmt.Sprintf(boundGraveyard, `["needed", "unused"]`))
-	c.apply()
+	c.Apply()
 	b.request("PUT", "queues/%s/foreign", map[string]any{"durable": true, "arguments": map[string]any{
 		"x-dead-letter-exchange": "amq.direct", "x-dead-letter-routing-key": "needed", "x-message-ttl": 0,
 	}})
-	c.configure(b.provider + fmt.Sprintf(boundGraveyard, `["new"]`))
-	expect(t, c.apply(), `Dead letters need a binding of "graveyard"`, `"foreign"`)
-	expect(t, c.plan(), "No changes", `A change of "graveyard" is pending`, `"foreign"`)
-	expectNot(t, string(b.request("GET", "queues/%s/graveyard/bindings", nil)), "unused")
+	c.Configure(b.provider + fmt.Sprintf(boundGraveyard, `["new"]`))
+	tftest.Expect(t, c.Apply(), `Dead letters need a binding of "graveyard"`, `"foreign"`)
+	tftest.Expect(t, c.Plan(), "No changes", `A change of "graveyard" is pending`, `"foreign"`)
+	tftest.ExpectNot(t, string(b.request("GET", "queues/%s/graveyard/bindings", nil)), "unused")
 	b.publish("foreign", 3)
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "graveyard", 3)
 }
@@ -42,13 +43,13 @@ func TestCustomTopicIsKeptForItsSources(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + customEstate)
-	c.apply()
+	c.Apply()
 	b.request("PUT", "queues/%s/scheduled", map[string]any{"durable": true, "arguments": map[string]any{
 		"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "copies", "x-message-ttl": 3_600_000,
 	}})
 	b.publish("scheduled", 2)
 	b.waitCounted("scheduled", 2)
-	expect(t, c.planFails("-destroy"), `Queue "copies" is still a dead-letter target`, `"scheduled"`)
+	tftest.Expect(t, c.PlanFails("-destroy"), `Queue "copies" is still a dead-letter target`, `"scheduled"`)
 }
 
 // TestLoopConsumerNeedsItsHoldQueue: without that queue, the broker would drop every retry.
@@ -56,8 +57,8 @@ func TestLoopConsumerNeedsItsHoldQueue(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + customEstate)
-	c.apply()
-	manifest, err := redeliver.ParseManifest(fmt.Append(nil, c.state()["redeliver_rabbitmq_topic.loop"].Values["manifest"]))
+	c.Apply()
+	manifest, err := redeliver.ParseManifest(fmt.Append(nil, c.State()["redeliver_rabbitmq_topic.loop"].Values["manifest"]))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,5 +70,5 @@ func TestLoopConsumerNeedsItsHoldQueue(t *testing.T) {
 	if err == nil {
 		t.Fatalf("the consumer opened; Close: %v", consumer.Close())
 	}
-	expect(t, err.Error(), "wait")
+	tftest.Expect(t, err.Error(), "wait")
 }

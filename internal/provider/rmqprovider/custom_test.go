@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -88,16 +89,16 @@ resource "redeliver_rabbitmq_topic" "copies" {
 func TestTopicCustom(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + customEstate)
-	expectNot(t, c.apply(), "Warning")
-	state := c.state()
+	tftest.ExpectNot(t, c.Apply(), "Warning")
+	state := c.State()
 	for _, topic := range []string{"plain", "loop", "copies"} {
 		b.consumeCustom(fmt.Sprint(state["redeliver_rabbitmq_topic."+topic].Values["manifest"]))
 	}
 
 	// A deleted binding is drift, and the plan that repairs it finds the routes whole.
 	b.request("DELETE", "bindings/%s/e/DLX/q/wait/loop", nil)
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
-	c.apply("-destroy")
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
+	c.Apply("-destroy")
 	b.mustHave()
 }
 
@@ -163,7 +164,7 @@ func TestCustomRefusals(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + customEstate)
-	c.apply()
+	c.Apply()
 	for _, test := range []struct {
 		old, new string
 		says     []string
@@ -177,16 +178,16 @@ func TestCustomRefusals(t *testing.T) {
 		{`convention           = "custom"`, `topic = "plain"`, []string{"computes the bindings"}},
 		{`convention           = "custom"`, ``, []string{"Missing topic"}},
 	} {
-		c.configure(b.provider + strings.Replace(customEstate, test.old, test.new, 1))
-		expect(t, c.planFails(), test.says...)
+		c.Configure(b.provider + strings.Replace(customEstate, test.old, test.new, 1))
+		tftest.Expect(t, c.PlanFails(), test.says...)
 	}
-	c.configure(b.provider + strings.Replace(customEstate, `["20ms"]`, `["1s"]`, 1)) // a loop's delay may change
-	expect(t, c.apply(), `Queue "wait" differs from the configuration`, "0 added, 2 changed, 0 destroyed")
+	c.Configure(b.provider + strings.Replace(customEstate, `["20ms"]`, `["1s"]`, 1)) // a loop's delay may change
+	tftest.Expect(t, c.Apply(), `Queue "wait" differs from the configuration`, "0 added, 2 changed, 0 destroyed")
 	b.reject("loop")
 	b.holdsEach("loop", 1)
 	b.publish("graveyard", 1)
 	b.waitCounted("graveyard", 1)
-	expect(t, c.planFails("-destroy"), "graveyard")
+	tftest.Expect(t, c.PlanFails("-destroy"), "graveyard")
 }
 
 // TestCustomMigrates changes the arguments of a queue in a dead-letter loop, with its messages.
@@ -198,10 +199,10 @@ func TestCustomMigrates(t *testing.T) {
   allow_default_exchange_loss = true
   bindings           = [{ exchange = "amq.topic", routing_key = "#" }]`, 1)
 	c := b.commandLine(b.provider + config)
-	c.apply()
+	c.Apply()
 	b.publish("loop", 20)
-	c.configure(b.provider + strings.Replace(config, `"x-dead-letter-routing-key" = "loop"`, `"x-dead-letter-routing-key" = "loop", "x-max-priority" = 5`, 1))
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	c.Configure(b.provider + strings.Replace(config, `"x-dead-letter-routing-key" = "loop"`, `"x-dead-letter-routing-key" = "loop", "x-max-priority" = 5`, 1))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "loop", 20)
 	if b.argumentsOf("loop")["x-max-priority"] == nil {
 		t.Error("the queue lacks the new argument")
@@ -226,10 +227,10 @@ resource "redeliver_rabbitmq_topic" "jobs" {
   %[2]s
 }`
 	c := b.commandLine(b.provider + fmt.Sprintf(config, "shove", ""))
-	c.apply()
+	c.Apply()
 	b.publish("jobs", 3)
-	c.configure(b.provider + fmt.Sprintf(config, "custom", `extra_arguments = { "x-dead-letter-exchange" = "", "x-dead-letter-routing-key" = "jobs-dlq" }`))
-	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	c.Configure(b.provider + fmt.Sprintf(config, "custom", `extra_arguments = { "x-dead-letter-exchange" = "", "x-dead-letter-routing-key" = "jobs-dlq" }`))
+	tftest.Expect(t, c.Apply(), "0 added, 2 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs", 3)
 }

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -6,34 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
-
-// data reads a data source through the protocol.
-func (p *protocol) data(name string, config map[string]any) (map[string]any, []*tfprotov6.Diagnostic) {
-	p.t.Helper()
-	of := p.schemas.DataSourceSchemas[name].ValueType()
-	got, err := p.server.ReadDataSource(p.t.Context(), &tfprotov6.ReadDataSourceRequest{TypeName: name, Config: p.value(of, config)})
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	if got.State == nil {
-		return nil, got.Diagnostics
-	}
-	fields, _ := p.decoded(of, got.State).(map[string]any)
-	return fields, got.Diagnostics
-}
-
-// mustData is data without errors.
-func (p *protocol) mustData(name string, config map[string]any) map[string]any {
-	p.t.Helper()
-	fields, diagnostics := p.data(name, config)
-	p.noErrors(diagnostics)
-	return fields
-}
 
 func TestQueueDataSource(t *testing.T) {
 	b := setup(t)
@@ -45,7 +21,7 @@ func TestQueueDataSource(t *testing.T) {
 	b.waitCounted("jobs", 3)
 	var got map[string]any
 	rmqtest.WaitFor(t, func() (bool, string) { // the policy and the consumer are in the broker's statistics some seconds later
-		got = b.protocol().mustData("redeliver_rabbitmq_queue", map[string]any{"name": "jobs"})
+		got = b.protocol().MustData("redeliver_rabbitmq_queue", map[string]any{"name": "jobs"})
 		return got["consumers"] == 1.0 && got["state"] == "running", fmt.Sprint(got)
 	})
 	want := map[string]any{
@@ -63,14 +39,14 @@ func TestQueueDataSource(t *testing.T) {
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("the queue shows as\n%v, want\n%v", got, want)
 	}
-	_, diagnostics := b.protocol().data("redeliver_rabbitmq_queue", map[string]any{"name": "nobody"})
-	b.protocol().fails(diagnostics, "There is no such queue", `has no queue "nobody"`, "redeliver_rabbitmq_topology")
-	_, diagnostics = b.protocol().data("redeliver_rabbitmq_queue", map[string]any{"name": "jobs", "vhost": "nowhere"})
-	b.protocol().fails(diagnostics, "Could not read the queue", "nowhere")
-	p := newProtocol(t)
-	p.configure(map[string]any{})
-	_, diagnostics = p.data("redeliver_rabbitmq_queue", map[string]any{"name": "x"})
-	p.fails(diagnostics, "Could not read from RabbitMQ", "RabbitMQ is not configured: set rabbitmq")
+	_, diagnostics := b.protocol().Data("redeliver_rabbitmq_queue", map[string]any{"name": "nobody"})
+	b.protocol().Fails(diagnostics, "There is no such queue", `has no queue "nobody"`, "redeliver_rabbitmq_topology")
+	_, diagnostics = b.protocol().Data("redeliver_rabbitmq_queue", map[string]any{"name": "jobs", "vhost": "nowhere"})
+	b.protocol().Fails(diagnostics, "Could not read the queue", "nowhere")
+	p := tftest.NewProtocol(t)
+	p.Configure(map[string]any{})
+	_, diagnostics = p.Data("redeliver_rabbitmq_queue", map[string]any{"name": "x"})
+	p.Fails(diagnostics, "Could not read from RabbitMQ", "RabbitMQ is not configured: set rabbitmq")
 }
 
 // TestTopologyDataSource verifies a manifest in the configuration that owns the topic and, from a file, in one that does not.
@@ -88,25 +64,25 @@ check "orders" {
 	owner := b.commandLine(b.provider + losing(orders(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)) + fmt.Sprintf(check, "redeliver_rabbitmq_topic.orders.manifest") +
 		`output "manifest" { value = redeliver_rabbitmq_topic.orders.manifest }`)
 	// The manifest is known while planning, and the topic is still to be created: the check waits.
-	expectNot(t, owner.apply(), "not in order")
-	expectNot(t, owner.plan(), "not in order")
-	manifest := owner.must("output", "-raw", "manifest")
+	tftest.ExpectNot(t, owner.Apply(), "not in order")
+	tftest.ExpectNot(t, owner.Plan(), "not in order")
+	manifest := owner.Must("output", "-raw", "manifest")
 
 	user, password := rmqtest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management")
 	reader := b.commandLine(b.blockAt(b.broker.ManagementURL(), user, password, "") + fmt.Sprintf(check, `file("manifest.json")`))
-	reader.write("manifest.json", manifest)
-	expectNot(t, reader.plan(), "not in order")
+	reader.Write("manifest.json", manifest)
+	tftest.ExpectNot(t, reader.Plan(), "not in order")
 
 	b.request("DELETE", "queues/%s/orders-parked", nil)
 	b.remake("orders-hold-5s", map[string]any{"x-queue-type": "quorum", "x-message-ttl": 4000})
 	b.request("DELETE", "bindings/%s/e/amq.topic/q/orders/order.%%2A", nil)
 	b.request("PUT", "policies/%s/short", map[string]any{"pattern": "^orders-dlq$", "apply-to": "queues", "definition": map[string]any{"message-ttl": 1000}})
 	b.hold("orders-hold-30s", 0)
-	expect(t, reader.plan(), "Check block assertion failed", "queue orders-parked is missing", "queue orders-hold-5s is drifted", "binding amq.topic -> orders (order.*) is missing")
+	tftest.Expect(t, reader.Plan(), "Check block assertion failed", "queue orders-parked is missing", "queue orders-hold-5s is drifted", "binding amq.topic -> orders (order.*) is missing")
 
 	var got map[string]any
 	statuses := func() map[string]any {
-		got = b.protocolAs(user, password, nil).mustData("redeliver_rabbitmq_topology", map[string]any{"manifest": manifest})
+		got = b.protocolAs(user, password, nil).MustData("redeliver_rabbitmq_topology", map[string]any{"manifest": manifest})
 		out := map[string]any{}
 		for _, object := range got["objects"].([]any) {
 			o := object.(map[string]any)
@@ -141,9 +117,9 @@ check "orders" {
 			t.Errorf("%q is not in %s", part, text)
 		}
 	}
-	owner.apply()
+	owner.Apply()
 	b.request("DELETE", "policies/%s/short", nil)
-	owner.apply("-destroy")
+	owner.Apply("-destroy")
 }
 
 func TestTopologyDataSourceSaysWhatItCannotSee(t *testing.T) {
@@ -156,7 +132,7 @@ func TestTopologyDataSourceSaysWhatItCannotSee(t *testing.T) {
 	config := map[string]any{"manifest": string(m.Encode())}
 	other := rmqtest.VHost(t, b.broker)
 	user, password := rmqtest.User(t, b.broker, other, ".*", ".*", ".*", "management")
-	got := b.protocolAs(user, password, nil).mustData("redeliver_rabbitmq_topology", config)
+	got := b.protocolAs(user, password, nil).MustData("redeliver_rabbitmq_topology", config)
 	for _, object := range got["objects"].([]any) {
 		if o := object.(map[string]any); o["status"] != "unknown" || o["messages"] != nil || o["consumers"] != nil {
 			t.Errorf("%v is not unknown", o)
@@ -166,6 +142,6 @@ func TestTopologyDataSourceSaysWhatItCannotSee(t *testing.T) {
 	if got["in_order"] != false || !strings.Contains(unseen, "queues: cannot read") || !strings.Contains(unseen, b.vhost) {
 		t.Errorf("in_order %v, unseen %s", got["in_order"], unseen)
 	}
-	_, diagnostics := b.protocol().data("redeliver_rabbitmq_topology", map[string]any{"manifest": strings.Replace(string(m.Encode()), "orders-dlq", "other-dlq", 1)})
-	b.protocol().fails(diagnostics, "Invalid manifest", "fingerprint")
+	_, diagnostics := b.protocol().Data("redeliver_rabbitmq_topology", map[string]any{"manifest": strings.Replace(string(m.Encode()), "orders-dlq", "other-dlq", 1)})
+	b.protocol().Fails(diagnostics, "Invalid manifest", "fingerprint")
 }

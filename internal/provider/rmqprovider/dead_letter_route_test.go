@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // jobs moves in a queue whose route to its dead-letter queue is accepted as it is; more goes into the topic.
@@ -59,26 +60,26 @@ func TestDeadLettersThatReachNoQueueAreRefused(t *testing.T) {
 		b.request("PUT", "queues/%s/"+queue, map[string]any{"durable": true, "arguments": quorum})
 	}
 	c := b.commandLine(b.provider + jobs(b.vhost, ""))
-	expect(t, c.planFails(), `Error: Dead letters of queue "jobs" are lost`, `do not reach queue "jobs_error"`, "has no dead-letter exchange", "ignore_arguments", "allow_message_loss = true")
-	c.configure(b.provider + jobs(b.vhost, "allow_message_loss = true"))
-	expect(t, c.plan(), "2 to import, 0 to add")
+	tftest.Expect(t, c.PlanFails(), `Error: Dead letters of queue "jobs" are lost`, `do not reach queue "jobs_error"`, "has no dead-letter exchange", "ignore_arguments", "allow_message_loss = true")
+	c.Configure(b.provider + jobs(b.vhost, "allow_message_loss = true"))
+	tftest.Expect(t, c.Plan(), "2 to import, 0 to add")
 
 	// A policy can lead them there, and nowhere.
-	c.configure(b.provider + jobs(b.vhost, ""))
+	c.Configure(b.provider + jobs(b.vhost, ""))
 	definition := map[string]any{"dead-letter-exchange": "dead", "dead-letter-routing-key": "gone"}
 	policy := func() {
 		b.request("PUT", "policies/%s/jobs", map[string]any{"pattern": "^jobs$", "apply-to": "queues", "definition": definition})
 	}
 	policy()
-	expect(t, c.planFails(), "are lost", `exchange "dead" with the routing key "gone"`, "routes to no queue")
+	tftest.Expect(t, c.PlanFails(), "are lost", `exchange "dead" with the routing key "gone"`, "routes to no queue")
 	b.request("PUT", "exchanges/%s/dead", map[string]any{"type": "x-consistent-hash", "durable": true})
 	b.request("POST", "bindings/%s/e/dead/q/jobs_error", map[string]any{"routing_key": "1"})
-	expect(t, c.plan(), `Warning: Dead letters of queue "jobs" may be lost`, `exchange "dead" is of type "x-consistent-hash"`, `"dead_letter_route"`)
+	tftest.Expect(t, c.Plan(), `Warning: Dead letters of queue "jobs" may be lost`, `exchange "dead" is of type "x-consistent-hash"`, `"dead_letter_route"`)
 	definition["dead-letter-exchange"], definition["dead-letter-routing-key"] = "", "jobs_error"
 	policy()
-	expectNot(t, c.plan(), "be lost")
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	tftest.ExpectNot(t, c.Plan(), "be lost")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.rejectOne("jobs")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs_error", 1)
 }
@@ -90,7 +91,7 @@ func TestDeadLettersThroughAFanoutExchange(t *testing.T) {
 	b.request("PUT", "queues/%s/jobs", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "quorum", "x-dead-letter-exchange": "dead"}})
 	b.request("PUT", "queues/%s/jobs_error", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "quorum"}})
 	c := b.commandLine(b.provider + jobs(b.vhost, ""))
-	expect(t, c.planFails(), "are lost", `exchange "dead" with the messages' original routing keys`, "routes to no queue")
+	tftest.Expect(t, c.PlanFails(), "are lost", `exchange "dead" with the messages' original routing keys`, "routes to no queue")
 	// A binding that this very run makes counts as soon as it is planned first.
 	binding := `
 resource "redeliver_rabbitmq_binding" "dead" {
@@ -98,9 +99,9 @@ resource "redeliver_rabbitmq_binding" "dead" {
   destination = redeliver_rabbitmq_dead_letter_queue.jobs.name
 }
 `
-	c.configure(b.provider + jobs(b.vhost, "depends_on = [redeliver_rabbitmq_binding.dead]") + binding)
-	expect(t, c.apply(), "2 imported, 1 added")
-	expect(t, c.plan(), "No changes")
+	c.Configure(b.provider + jobs(b.vhost, "depends_on = [redeliver_rabbitmq_binding.dead]") + binding)
+	tftest.Expect(t, c.Apply(), "2 imported, 1 added")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.rejectOne("jobs")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs_error", 1)
 }
@@ -118,12 +119,12 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 `)
 	}
 	c := b.commandLine(ladder(""))
-	c.apply()
+	c.Apply()
 	b.remake("orders-hold-5s", map[string]any{"x-queue-type": "quorum", "x-message-ttl": 5000, "x-overflow": "reject-publish"})
 	b.request("POST", "bindings/%s/e/orders-retry/q/orders-hold-5s", map[string]any{"routing_key": "orders-hold-5s"})
 	ignore := `ignore_arguments = ["x-dead-letter-exchange", "x-dead-letter-routing-key", "x-dead-letter-strategy"]`
-	c.configure(ladder(ignore))
-	expect(t, c.planFails(), `Error: Messages of hold queue "orders-hold-5s" are lost`, `do not reach queue "orders"`, "allow_message_loss = true")
-	c.configure(ladder(ignore + "\n  allow_message_loss = true"))
-	expect(t, c.plan(), "0 to add, 1 to change, 0 to destroy")
+	c.Configure(ladder(ignore))
+	tftest.Expect(t, c.PlanFails(), `Error: Messages of hold queue "orders-hold-5s" are lost`, `do not reach queue "orders"`, "allow_message_loss = true")
+	c.Configure(ladder(ignore + "\n  allow_message_loss = true"))
+	tftest.Expect(t, c.Plan(), "0 to add, 1 to change, 0 to destroy")
 }

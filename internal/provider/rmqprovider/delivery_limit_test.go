@@ -1,9 +1,10 @@
-package provider
+package rmqprovider_test
 
 import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // TestLowDeliveryLimit uses the broker's default limit if it has one, and a policy otherwise.
@@ -22,7 +23,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 }
 `)
 	const summary = "Warning: The queue drops messages at its delivery limit"
-	expect(t, c.plan(), summary, `"orders.dlq" has a delivery limit of 20`, `{"delivery-limit":1000000}`, `["delivery_limit"]`)
+	tftest.Expect(t, c.Plan(), summary, `"orders.dlq" has a delivery limit of 20`, `{"delivery-limit":1000000}`, `["delivery_limit"]`)
 	setLimit(1_000_000)
-	expectNot(t, c.plan(), "Warning: The queue drops", "Warning: A policy contradicts")
+	tftest.ExpectNot(t, c.Plan(), "Warning: The queue drops", "Warning: A policy contradicts")
 }

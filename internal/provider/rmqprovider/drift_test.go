@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // pair is a topic with its dead-letter queue; more goes into the topic.
@@ -44,14 +45,14 @@ resource "redeliver_rabbitmq_topic" "orders" {
 func TestDriftOfAWorkQueueShowsEveryArgumentAndIsRepaired(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(pair(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)))
-	c.apply()
+	c.Apply()
 	want := b.argumentsOf("orders")
 	b.remake("orders", map[string]any{
 		"x-queue-type": "quorum", "x-delivery-limit": 20, "x-dead-letter-exchange": "orders-retry", "x-dead-letter-routing-key": "elsewhere",
 		"x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish", "x-made-up": "1",
 	})
-	out := c.plan()
-	expect(t, out, "redeliver_rabbitmq_topic.orders will be updated in-place",
+	out := c.Plan()
+	tftest.Expect(t, out, "redeliver_rabbitmq_topic.orders will be updated in-place",
 		`~ "x-dead-letter-routing-key" = "\"elsewhere\"" -> "\"orders-dlq\""`,
 		`~ "x-delivery-limit" = "20" -> "50"`,
 		`- "x-made-up" = "\"1\"" -> null`,
@@ -59,25 +60,25 @@ func TestDriftOfAWorkQueueShowsEveryArgumentAndIsRepaired(t *testing.T) {
 		"Plan: 0 to add, 1 to change, 0 to destroy",
 		`Warning: Queue "orders" differs from the configuration`, "RabbitMQ cannot change a queue's arguments",
 		`x-delivery-limit: want 50, live 20: the broker dead-letters or drops a message after 20 redeliveries instead of 50`)
-	c.apply()
+	c.Apply()
 	if got := b.argumentsOf("orders"); !reflect.DeepEqual(got, want) {
 		t.Errorf("repaired to %v, want %v", got, want)
 	}
 	b.mustExist("bindings/%s/e/amq.topic/q/orders")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestDriftOfADeadLetterQueueIsRepaired(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + `resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`)
-	c.apply()
+	c.Apply()
 	b.remake("orders-dlq", map[string]any{"x-queue-type": "quorum", "x-message-ttl": 60000})
-	out := c.apply()
-	expect(t, out, `+ "x-delivery-limit" = "1000000"`, `- "x-message-ttl" = "60000" -> null`,
+	out := c.Apply()
+	tftest.Expect(t, out, `+ "x-delivery-limit" = "1000000"`, `- "x-message-ttl" = "60000" -> null`,
 		`+ exchange = "orders-retry"`, "messages expire after 1m: they are dead-lettered, or dropped")
 	b.mustExist("bindings/%s/e/orders-retry/q/orders-dlq")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 // The topic dead-letters through an exchange, so the queue can be recreated under it. -replace would leave a gap.
@@ -85,18 +86,18 @@ func TestDeadLetterQueueThatIsPointedAtIsRepairedButNotReplaced(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
-	c.apply()
+	c.Apply()
 	before, want := b.objects(), b.argumentsOf("orders-dlq")
 	b.remake("orders-dlq", map[string]any{"x-queue-type": "quorum"})
 	b.request("POST", "bindings/%s/e/orders-retry/q/orders-dlq", map[string]any{"routing_key": "orders-dlq"})
-	out := c.apply()
-	expectNot(t, out, "still a dead-letter target")
-	expect(t, out, "0 added, 1 changed, 0 destroyed")
+	out := c.Apply()
+	tftest.ExpectNot(t, out, "still a dead-letter target")
+	tftest.Expect(t, out, "0 added, 1 changed, 0 destroyed")
 	if got := b.argumentsOf("orders-dlq"); !reflect.DeepEqual(got, want) {
 		t.Errorf("repaired to %v, want %v", got, want)
 	}
-	expect(t, c.plan(), "No changes")
-	expect(t, c.applyFails("-replace=redeliver_rabbitmq_dead_letter_queue.orders"),
+	tftest.Expect(t, c.Plan(), "No changes")
+	tftest.Expect(t, c.ApplyFails("-replace=redeliver_rabbitmq_dead_letter_queue.orders"),
 		"Could not delete the dead-letter queue", `Refusing to delete queue "orders-dlq"`, `"orders" dead-letters to it`)
 	b.mustHave(before...)
 	b.reject("orders")
@@ -112,28 +113,28 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 }
 `
 	c := b.commandLine(b.provider + ladder)
-	c.apply()
+	c.Apply()
 	b.publish("orders-hold-3600s", 1)
 	b.remake("orders-hold-5s", map[string]any{
 		"x-queue-type": "quorum", "x-message-ttl": 9000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders",
 		"x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish",
 	})
 	b.remake("orders-hold-600s", map[string]any{"x-queue-type": "classic"})
-	out := c.plan()
-	expect(t, out, "redeliver_rabbitmq_hold_ladder.orders will be updated in-place", `~ "x-message-ttl" = "9000" -> "5000"`, `~ "x-queue-type" = "\"classic\"" -> "\"quorum\""`,
+	out := c.Plan()
+	tftest.Expect(t, out, "redeliver_rabbitmq_hold_ladder.orders will be updated in-place", `~ "x-message-ttl" = "9000" -> "5000"`, `~ "x-queue-type" = "\"classic\"" -> "\"quorum\""`,
 		"Plan: 0 to add, 1 to change, 0 to destroy")
-	expect(t, out, `Warning: Queue "orders-hold-5s" differs from the configuration`,
+	tftest.Expect(t, out, `Warning: Queue "orders-hold-5s" differs from the configuration`,
 		"leave this queue after 9s instead of 5s", "Its stored messages are moved")
-	expect(t, out, `Warning: Queue "orders-hold-600s" differs from the configuration`,
+	tftest.Expect(t, out, `Warning: Queue "orders-hold-600s" differs from the configuration`,
 		"this is a classic queue instead of a quorum queue")
-	c.apply()
+	c.Apply()
 	if got := b.argumentsOf("orders-hold-5s")["x-message-ttl"]; got != 5000.0 {
 		t.Errorf("repaired to a delay of %v", got)
 	}
 	b.mustExist("bindings/%s/e/orders-retry/q/orders-hold-5s", "bindings/%s/e/orders-retry/q/orders-hold-600s")
 	// The tier that did not differ kept its message.
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-hold-3600s", 1)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestTierThatIsMissingIsMadeAgain(t *testing.T) {
@@ -145,23 +146,23 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
   delays = ["5s", "10m"]
 }
 `))
-	c.apply()
+	c.Apply()
 	b.request("DELETE", "queues/%s/orders-hold-5s", nil)
-	expect(t, c.plan(), `+ "orders-hold-5s" = {`, `+ "x-message-ttl" = "5000"`, "Plan: 0 to add, 1 to change, 0 to destroy")
-	c.apply()
+	tftest.Expect(t, c.Plan(), `+ "orders-hold-5s" = {`, `+ "x-message-ttl" = "5000"`, "Plan: 0 to add, 1 to change, 0 to destroy")
+	c.Apply()
 	b.mustExist("queues/%s/orders-hold-5s", "bindings/%s/e/orders-retry/q/orders-hold-5s")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	// All of them: the ladder is gone.
 	b.request("DELETE", "queues/%s/orders-hold-5s", nil)
 	b.request("DELETE", "queues/%s/orders-hold-600s", nil)
-	expect(t, c.plan(), "Plan: 1 to add, 0 to change, 0 to destroy")
+	tftest.Expect(t, c.Plan(), "Plan: 1 to add, 0 to change, 0 to destroy")
 }
 
 func TestMissingRoutesAreShownAndRepaired(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(orders(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)))
-	c.apply()
+	c.Apply()
 	unbind := func(exchange, queue, key string) {
 		t.Helper()
 		b.request("DELETE", fmt.Sprintf("bindings/%%s/e/%s/q/%s/%s", exchange, queue, key), nil)
@@ -170,22 +171,22 @@ func TestMissingRoutesAreShownAndRepaired(t *testing.T) {
 	unbind("orders-retry", "orders-dlq", "orders-dlq")
 	unbind("orders-retry", "orders-parked", "orders-parked")
 	unbind("orders-retry", "orders-hold-30s", "orders-hold-30s")
-	out := c.plan()
-	expect(t, out, "Plan: 0 to add, 4 to change, 0 to destroy")
+	out := c.Plan()
+	tftest.Expect(t, out, "Plan: 0 to add, 4 to change, 0 to destroy")
 	for _, key := range []string{"order.*", "orders-dlq", "orders-parked", "orders-hold-30s"} {
-		expect(t, out, fmt.Sprintf("+ routing_key = %q", key))
+		tftest.Expect(t, out, fmt.Sprintf("+ routing_key = %q", key))
 	}
-	c.apply()
+	c.Apply()
 	b.mustExist("bindings/%s/e/amq.topic/q/orders", "bindings/%s/e/orders-retry/q/orders-dlq", "bindings/%s/e/orders-retry/q/orders-parked",
 		"bindings/%s/e/orders-retry/q/orders-hold-30s")
 
 	b.request("DELETE", "exchanges/%s/orders-retry", nil)
-	out = c.plan()
-	expect(t, out, "redeliver_rabbitmq_topic.orders will be updated in-place", `~ exchanges = [ + "orders-retry", ]`)
-	expect(t, out, "Plan: 0 to add, 4 to change, 0 to destroy")
-	c.apply()
+	out = c.Plan()
+	tftest.Expect(t, out, "redeliver_rabbitmq_topic.orders will be updated in-place", `~ exchanges = [ + "orders-retry", ]`)
+	tftest.Expect(t, out, "Plan: 0 to add, 4 to change, 0 to destroy")
+	c.Apply()
 	b.mustExist("exchanges/%s/orders-retry", "bindings/%s/e/orders-retry/q/orders-dlq", "bindings/%s/e/orders-retry/q/orders-hold-120s")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestMissingWayHomeIsShownAndRepaired(t *testing.T) {
@@ -201,66 +202,66 @@ resource "redeliver_rabbitmq_topic" "orders" {
   bindings           = [{ exchange = "acemq.retry", routing_key = "orders" }]
 }
 `))
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.request("DELETE", "bindings/%s/e/acemq.retry/q/orders/orders", nil)
-	expect(t, c.apply(), `~ home_bindings = [ + { + exchange = "acemq.retry" + routing_key = "orders" }`, "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Apply(), `~ home_bindings = [ + { + exchange = "acemq.retry" + routing_key = "orders" }`, "0 added, 1 changed, 0 destroyed")
 	b.mustExist("bindings/%s/e/acemq.retry/q/orders")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestExchangeOfAnotherKindIsShown(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(`resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`))
-	c.apply()
+	c.Apply()
 	b.request("DELETE", "exchanges/%s/orders-retry", nil)
 	b.request("PUT", "exchanges/%s/orders-retry", map[string]any{"type": "fanout", "durable": true})
-	expect(t, c.plan(), `~ exchanges = [ - "orders-retry (fanout)", + "orders-retry", ]`)
-	expect(t, c.applyFails(), `exists as orders-retry (fanout), but the topology needs a durable direct exchange`, "Delete it if nothing else uses it")
+	tftest.Expect(t, c.Plan(), `~ exchanges = [ - "orders-retry (fanout)", + "orders-retry", ]`)
+	tftest.Expect(t, c.ApplyFails(), `exists as orders-retry (fanout), but the topology needs a durable direct exchange`, "Delete it if nothing else uses it")
 	b.request("DELETE", "exchanges/%s/orders-retry", nil)
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestQueueThatIsDeletedByHandIsPlannedAgain(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(pair("")))
-	c.apply()
+	c.Apply()
 	b.request("DELETE", "queues/%s/orders", nil)
 	b.request("DELETE", "queues/%s/orders-dlq", nil)
-	expect(t, c.apply(), "Plan: 2 to add, 0 to change, 0 to destroy", "2 added")
+	tftest.Expect(t, c.Apply(), "Plan: 2 to add, 0 to change, 0 to destroy", "2 added")
 	b.mustExist("queues/%s/orders", "queues/%s/orders-dlq")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestIgnoredArgumentsAreLeftAsTheyAre(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(shovePair("")))
-	c.apply()
+	c.Apply()
 	b.remake("orders", map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq", "x-max-priority": 5, "x-made-up": true})
-	expect(t, c.plan(), `- "x-made-up" = "true" -> null`, `- "x-max-priority" = "5" -> null`)
-	c.configure(b.provider + losing(shovePair(`ignore_arguments = ["x-made-up", "x-max-priority"]`)))
-	expect(t, c.apply(), "+ ignore_arguments", "0 added, 1 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), `- "x-made-up" = "true" -> null`, `- "x-max-priority" = "5" -> null`)
+	c.Configure(b.provider + losing(shovePair(`ignore_arguments = ["x-made-up", "x-max-priority"]`)))
+	tftest.Expect(t, c.Apply(), "+ ignore_arguments", "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 	if got := b.argumentsOf("orders")["x-max-priority"]; got != 5.0 {
 		t.Errorf("the queue was touched: x-max-priority is %v", got)
 	}
 	// Without it they are drift again.
-	c.configure(b.provider + losing(shovePair(`ignore_arguments = ["x-made-up"]`)))
-	expect(t, c.apply(), `- "x-max-priority" = "5" -> null`, "0 added, 1 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	c.Configure(b.provider + losing(shovePair(`ignore_arguments = ["x-made-up"]`)))
+	tftest.Expect(t, c.Apply(), `- "x-max-priority" = "5" -> null`, "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestClassicQueueWithoutItsTypeWrittenOutIsNoDrift(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(shovePair("")))
-	c.apply()
+	c.Apply()
 	b.remake("orders", map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"})
 	b.remake("orders-dlq", map[string]any{"x-queue-mode": "lazy"})
-	expect(t, c.plan("-detailed-exitcode"), "No changes")
+	tftest.Expect(t, c.Plan("-detailed-exitcode"), "No changes")
 }
 
 func TestClassicQueueStaysClassicWhereTheVHostsDefaultIsQuorum(t *testing.T) {
@@ -268,8 +269,8 @@ func TestClassicQueueStaysClassicWhereTheVHostsDefaultIsQuorum(t *testing.T) {
 	b := setup(t)
 	b.request("PUT", "vhosts/%s", map[string]any{"default_queue_type": "quorum"})
 	c := b.commandLine(b.provider + losing(shovePair("")))
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	if got := b.argumentsOf("orders")["x-queue-type"]; got != "classic" {
 		t.Errorf("x-queue-type is %v", got)
 	}
@@ -278,7 +279,7 @@ func TestClassicQueueStaysClassicWhereTheVHostsDefaultIsQuorum(t *testing.T) {
 		return
 	}
 	b.remake("orders", map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"})
-	expect(t, c.plan(), `~ "x-queue-type" = "\"quorum\"" -> "\"classic\""`)
+	tftest.Expect(t, c.Plan(), `~ "x-queue-type" = "\"quorum\"" -> "\"classic\""`)
 }
 
 func TestExtraArgumentsKeepTheirTypes(t *testing.T) {
@@ -297,8 +298,8 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 `, length))
 	}
 	c := b.commandLine(config("5000"))
-	expectNot(t, c.plan(), "known after apply")
-	c.apply()
+	tftest.ExpectNot(t, c.Plan(), "known after apply")
+	c.Apply()
 	want := map[string]any{
 		"x-queue-type": "classic", "number": 5000.0, "text": "5000", "yes": true, "no": false, "fraction": 1.5,
 		"list": []any{1.0, "1", []any{true}}, "map": map[string]any{"a": map[string]any{"b": 2.0}}, "tolist": []any{"x"}, "tomap": map[string]any{"y": 1.0},
@@ -306,22 +307,22 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	if got := b.argumentsOf("orders-dlq"); !reflect.DeepEqual(got, want) {
 		t.Errorf("arguments %v, want %v", got, want)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	// The text is not the number.
-	c.configure(config(`"5000"`))
-	expect(t, c.apply(), `~ "number" = "5000" -> "\"5000\""`)
+	c.Configure(config(`"5000"`))
+	tftest.Expect(t, c.Apply(), `~ "number" = "5000" -> "\"5000\""`)
 	if got := b.argumentsOf("orders-dlq")["number"]; got != "5000" {
 		t.Errorf("number is %v (%T)", got, got)
 	}
 	// Removing it unsets it.
-	c.configure(b.provider + losing(`
+	c.Configure(b.provider + losing(`
 resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
   topic      = "orders"
   convention = "shove"
 }
 `))
-	expect(t, c.apply(), `- "text" = "\"5000\"" -> null`)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Apply(), `- "text" = "\"5000\"" -> null`)
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestDriftOfAnExchange(t *testing.T) {
@@ -333,14 +334,14 @@ resource "redeliver_rabbitmq_exchange" "shop" {
   extra_arguments = { "alternate-exchange" = "amq.fanout" }
 }
 `)
-	c.apply()
+	c.Apply()
 	b.request("DELETE", "exchanges/%s/shop", nil)
 	b.request("PUT", "exchanges/%s/shop", map[string]any{"type": "direct", "durable": false, "arguments": map[string]any{"x-made-up": 1}})
-	expect(t, c.apply(), `+ "alternate-exchange" = "\"amq.fanout\""`, `- "x-made-up" = "1" -> null`,
+	tftest.Expect(t, c.Apply(), `+ "alternate-exchange" = "\"amq.fanout\""`, `- "x-made-up" = "1" -> null`,
 		`~ durable = false -> true`, `~ type = "direct" -> "topic"`, "0 added, 1 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.request("DELETE", "exchanges/%s/shop", nil)
-	expect(t, c.plan(), "Plan: 1 to add, 0 to change, 0 to destroy")
+	tftest.Expect(t, c.Plan(), "Plan: 1 to add, 0 to change, 0 to destroy")
 }
 
 func TestBindingThatIsRemovedByHandIsPlannedAgain(t *testing.T) {
@@ -354,16 +355,16 @@ resource "redeliver_rabbitmq_binding" "shop" {
   arguments        = { n = 5000 }
 }
 `)
-	c.apply()
+	c.Apply()
 	b.request("DELETE", "bindings/%s/e/shop/e/amq.headers/a~"+b.hashOf("shop", "amq.headers"), nil)
-	expect(t, c.apply(), "redeliver_rabbitmq_binding.shop will be created", "1 added, 0 changed, 0 destroyed")
+	tftest.Expect(t, c.Apply(), "redeliver_rabbitmq_binding.shop will be created", "1 added, 0 changed, 0 destroyed")
 	// One with an argument that only looks the same is another one.
 	b.request("DELETE", "bindings/%s/e/shop/e/amq.headers/a~"+b.hashOf("shop", "amq.headers"), nil)
 	b.request("POST", "bindings/%s/e/shop/e/amq.headers", map[string]any{"routing_key": "a", "arguments": map[string]any{"n": "5000"}})
-	expect(t, c.plan(), "redeliver_rabbitmq_binding.shop will be created")
+	tftest.Expect(t, c.Plan(), "redeliver_rabbitmq_binding.shop will be created")
 	// With its exchange it is gone too.
 	b.request("DELETE", "exchanges/%s/shop", nil)
-	expect(t, c.plan(), "Plan: 2 to add")
+	tftest.Expect(t, c.Plan(), "Plan: 2 to add")
 }
 
 // hashOf is the part of a binding's address that stands for its arguments.

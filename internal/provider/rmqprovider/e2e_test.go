@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -82,13 +83,13 @@ output "consumer" { value = [local.consumer.configure, local.consumer.write, loc
 output "publisher" { value = [local.publisher.configure, local.publisher.write, local.publisher.read] }
 `, park)
 			resource.Test(t, resource.TestCase{
-				ProtoV6ProviderFactories: factories(),
+				ProtoV6ProviderFactories: tftest.Factories(nil),
 				Steps: []resource.TestStep{
 					{Config: config, Check: func(s *terraform.State) error {
 						b.consumeEverything(s.RootModule().Outputs, parkedIn)
 						return nil
 					}},
-					unchanged(config),
+					tftest.Unchanged(config),
 				},
 				CheckDestroy: func(*terraform.State) error {
 					b.mustHave()

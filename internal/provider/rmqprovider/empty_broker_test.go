@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -22,14 +23,14 @@ import (
 func emptyBrokerLine(t *testing.T) *commandLine {
 	t.Helper()
 	b := setup(t)
-	guide, err := os.ReadFile("../../templates/guides/empty_broker.md")
+	guide, err := os.ReadFile("../../../templates/guides/empty_broker.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := b.accessLine(regexp.MustCompile("(?s)```terraform\n(.*?)```").FindStringSubmatch(string(guide))[1])
-	c.edit(`["5s", "30s"]`, `["5ms", "30ms"]`)
-	c.copyModule("rabbitmq-topic", "modules/rabbitmq-topic")
-	c.must("get")
+	c.Edit(`["5s", "30s"]`, `["5ms", "30ms"]`)
+	c.Copy("../../../modules/rabbitmq-topic", "modules/rabbitmq-topic")
+	c.Must("get")
 	return c
 }
 
@@ -37,12 +38,12 @@ func emptyBrokerLine(t *testing.T) *commandLine {
 // destroys everything in one apply.
 func TestEndToEndFromAnEmptyBroker(t *testing.T) {
 	c := emptyBrokerLine(t)
-	out := c.apply()
-	expect(t, out, `read = "^charges$"`, `write = "^$"`, "5 added")
-	expectNot(t, out, "Warning", servicePassword)
-	expectNot(t, c.read("terraform.tfstate"), servicePassword, "password_hash")
+	out := c.Apply()
+	tftest.Expect(t, out, `read = "^charges$"`, `write = "^$"`, "5 added")
+	tftest.ExpectNot(t, out, "Warning", tftest.ServicePassword)
+	tftest.ExpectNot(t, c.Read("terraform.tfstate"), tftest.ServicePassword, "password_hash")
 	c.failsIntoTheDeadLetterQueue()
-	expectNot(t, c.apply("-destroy"), "has queues")
+	tftest.ExpectNot(t, c.Apply("-destroy"), "has queues")
 	c.b.mustBeGone(paymentsVHost, serviceUser)
 }
 
@@ -50,16 +51,16 @@ func TestEndToEndFromAnEmptyBroker(t *testing.T) {
 func TestPermissionsFollowTheStrategy(t *testing.T) {
 	testtier.Full(t)
 	c := emptyBrokerLine(t)
-	c.apply()
-	c.plan("-detailed-exitcode")
-	c.edit("max_retries = 3", `strategy = "republish", max_retries = 3`)
-	expect(t, c.apply(), `write = "^$" -> "^charges-retry$"`, "1 added, 2 changed, 0 destroyed")
+	c.Apply()
+	c.Plan("-detailed-exitcode")
+	c.Edit("max_retries = 3", `strategy = "republish", max_retries = 3`)
+	tftest.Expect(t, c.Apply(), `write = "^$" -> "^charges-retry$"`, "1 added, 2 changed, 0 destroyed")
 	c.failsIntoTheDeadLetterQueue()
-	c.plan("-detailed-exitcode")
-	c.edit(`strategy = "republish", `, "")
-	expect(t, c.apply(), "0 added, 2 changed, 1 destroyed")
+	c.Plan("-detailed-exitcode")
+	c.Edit(`strategy = "republish", `, "")
+	tftest.Expect(t, c.Apply(), "0 added, 2 changed, 1 destroyed")
 	c.failsIntoTheDeadLetterQueue()
-	c.apply("-destroy")
+	c.Apply("-destroy")
 	c.b.mustBeGone(paymentsVHost, serviceUser)
 }
 
@@ -67,13 +68,13 @@ func TestPermissionsFollowTheStrategy(t *testing.T) {
 func (c *commandLine) failsIntoTheDeadLetterQueue() {
 	b, t, vhost := c.b, c.b.t, c.b.payments()
 	t.Helper()
-	manifest, err := redeliver.ParseManifest([]byte(strings.TrimSpace(c.must("output", "-raw", "manifest"))))
+	manifest, err := redeliver.ParseManifest([]byte(strings.TrimSpace(c.Must("output", "-raw", "manifest"))))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var calls atomic.Int64
 	consumer, err := rabbitmq.Open(t.Context(), rabbitmq.Config{
-		URL: b.broker.AMQPURLAs(vhost, b.service(), servicePassword), Manifest: manifest,
+		URL: b.broker.AMQPURLAs(vhost, b.service(), tftest.ServicePassword), Manifest: manifest,
 		Handler: redeliver.JSON(func(context.Context, struct{}, *redeliver.Message) redeliver.Outcome {
 			calls.Add(1)
 			return redeliver.Retry(errors.New("declined"))

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // everything has one resource of each kind.
@@ -52,9 +53,9 @@ func TestNotFoundOfSomebodyElseEmptiesNoState(t *testing.T) {
 	user, password := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
 	provider := b.blockAt(p.URL, user, password, "max_retries = 0")
 	c := b.commandLine(provider + everything)
-	c.apply()
-	c.configure(provider + independent)
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	c.Configure(provider + independent)
+	tftest.Expect(t, c.Plan(), "No changes")
 	const resources = 6
 	brokersWords := func(reason string) func(http.ResponseWriter, *http.Request) bool {
 		return func(w http.ResponseWriter, r *http.Request) bool {
@@ -88,13 +89,13 @@ func TestNotFoundOfSomebodyElseEmptiesNoState(t *testing.T) {
 		}, resources, "the answer"},
 	} {
 		p.answer(step.answer)
-		out := c.planFails()
-		expect(t, out, step.says)
-		expectNot(t, out, "will be created")
+		out := c.PlanFails()
+		tftest.Expect(t, out, step.says)
+		tftest.ExpectNot(t, out, "will be created")
 		if n := strings.Count(out, "Error:"); n != step.errors {
 			t.Errorf("%s: %d errors, want %d:\n%s", name, n, step.errors, out)
 		}
-		if got := len(c.state()); got != resources {
+		if got := len(c.State()); got != resources {
 			t.Errorf("%s: %d resources are left in state, want %d", name, got, resources)
 		}
 	}
@@ -103,16 +104,16 @@ func TestNotFoundOfSomebodyElseEmptiesNoState(t *testing.T) {
 	// The user may not see the vhost any more. What RabbitMQ says then depends on its version.
 	permissions := "permissions/%s/" + url.PathEscape(user)
 	b.request("DELETE", permissions, nil)
-	out := c.planFails()
-	expect(t, out, fmt.Sprintf("user %q has no permissions in", user))
-	if out, err := c.try("apply", "-refresh-only", "-auto-approve", "-no-color"); err == nil {
+	out := c.PlanFails()
+	tftest.Expect(t, out, fmt.Sprintf("user %q has no permissions in", user))
+	if out, err := c.Try("apply", "-refresh-only", "-auto-approve", "-no-color"); err == nil {
 		t.Errorf("a refresh succeeded:\n%s", out)
 	}
-	if got := len(c.state()); got != resources {
+	if got := len(c.State()); got != resources {
 		t.Errorf("without permissions: %d resources are left in state, want %d", got, resources)
 	}
 	b.request("PUT", permissions, map[string]string{"configure": ".*", "write": ".*", "read": ".*"})
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	// And what RabbitMQ itself says to be gone is gone.
 	for _, queue := range []string{"orders", "orders-dlq", "orders-parked", "orders-hold-5s", "orders-hold-60s"} {
@@ -120,9 +121,9 @@ func TestNotFoundOfSomebodyElseEmptiesNoState(t *testing.T) {
 	}
 	b.request("DELETE", "exchanges/%s/shop", nil)
 	// A binding whose queue is gone is repaired by an update, because a rename may have moved it.
-	expect(t, c.plan(), "redeliver_rabbitmq_binding.orders will be updated", "Plan: 5 to add, 1 to change, 0 to destroy")
+	tftest.Expect(t, c.Plan(), "redeliver_rabbitmq_binding.orders will be updated", "Plan: 5 to add, 1 to change, 0 to destroy")
 	// A destroy of what is gone succeeds, refreshed or not.
-	expect(t, c.apply("-destroy", "-refresh=false"), "Resources: 0 added, 0 changed, 6 destroyed")
+	tftest.Expect(t, c.Apply("-destroy", "-refresh=false"), "Resources: 0 added, 0 changed, 6 destroyed")
 }
 
 // TestVHostThatIsGone: with a vhost goes everything that is in it, if the user may see that it is gone.
@@ -131,12 +132,12 @@ func TestVHostThatIsGone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			c := b.commandLine(b.provider + everything)
-			c.apply()
+			c.Apply()
 			b.request("DELETE", "vhosts/%s", nil)
-			expect(t, c.plan(), "Plan: 6 to add, 0 to change, 0 to destroy", fmt.Sprintf("Warning: Vhost %q does not exist", b.vhost))
-			expect(t, c.applyFails(), fmt.Sprintf("vhost %q does not exist", b.vhost))
-			c.apply(append(destroy, "-destroy")...)
-			if got := len(c.state()); got != 0 {
+			tftest.Expect(t, c.Plan(), "Plan: 6 to add, 0 to change, 0 to destroy", fmt.Sprintf("Warning: Vhost %q does not exist", b.vhost))
+			tftest.Expect(t, c.ApplyFails(), fmt.Sprintf("vhost %q does not exist", b.vhost))
+			c.Apply(append(destroy, "-destroy")...)
+			if got := len(c.State()); got != 0 {
 				t.Errorf("%d resources are left in state", got)
 			}
 		})
@@ -147,16 +148,16 @@ func TestVHostThatMayBeGoneKeepsTheState(t *testing.T) {
 	b := setup(t)
 	user, password := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
 	c := b.commandLine(b.blockAt(b.broker.ManagementURL(), user, password, "") + losing(pair("")))
-	c.apply()
+	c.Apply()
 	b.request("DELETE", "vhosts/%s", nil)
 	for _, command := range []string{"plan", "destroy"} {
-		out := c.mustNot(command, "-no-color", "-input=false")
-		expect(t, out, "does not exist, or user", "Its objects may still exist", `the tag "monitoring" or "administrator"`, "terraform state rm ADDRESS")
+		out := c.MustNot(command, "-no-color", "-input=false")
+		tftest.Expect(t, out, "does not exist, or user", "Its objects may still exist", `the tag "monitoring" or "administrator"`, "terraform state rm ADDRESS")
 	}
-	if got := len(c.state()); got != 2 {
+	if got := len(c.State()); got != 2 {
 		t.Errorf("%d resources are left in state, want 2", got)
 	}
 	// Somebody who may see all vhosts goes on.
-	c.configure(b.provider + losing(pair("")))
-	expect(t, c.plan("-destroy"), "No changes")
+	c.Configure(b.provider + losing(pair("")))
+	tftest.Expect(t, c.Plan("-destroy"), "No changes")
 }

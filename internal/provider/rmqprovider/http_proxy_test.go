@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"encoding/base64"
@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // forwardProxy is an HTTP proxy as companies have them: it takes absolute URLs and CONNECT, and leads to one address
@@ -130,15 +131,15 @@ func TestHTTPProxyToTLS(t *testing.T) {
 	if _, ok := rt.Reader(&diags); ok || len(diags) != 1 {
 		t.Fatalf("with a wrong password: %v", diags)
 	}
-	expect(t, diags[0].Detail(), "the HTTP proxy requires credentials")
-	expectNot(t, diags[0].Detail(), "wr0ng-secret")
+	tftest.Expect(t, diags[0].Detail(), "the HTTP proxy requires credentials")
+	tftest.ExpectNot(t, diags[0].Detail(), "wr0ng-secret")
 	forward.Close()
 	rt, diags = configuredWith(t, nil, env("wr0ng-secret"))
 	if _, ok := rt.Reader(&diags); ok || len(diags) != 1 {
 		t.Fatalf("without the proxy: %v", diags)
 	}
-	expect(t, diags[0].Detail(), "the HTTP proxy is unreachable")
-	expectNot(t, diags[0].Detail(), "wr0ng-secret")
+	tftest.Expect(t, diags[0].Detail(), "the HTTP proxy is unreachable")
+	tftest.ExpectNot(t, diags[0].Detail(), "wr0ng-secret")
 }
 
 // TestHTTPProxyOfTheEnvironment runs the command line, because a process reads these variables once.
@@ -146,15 +147,15 @@ func TestHTTPProxyOfTheEnvironment(t *testing.T) {
 	b := setup(t)
 	forward := newForwardProxy(t, b.managementAddress(), "", "")
 	c := b.commandLine(b.blockAt("http://rabbit.invalid:15672", b.broker.Username(), b.broker.Password(), "max_retries = 0") + shop)
-	c.setenv("HTTP_PROXY=" + forward.url("", ""))
-	c.apply()
+	c.Setenv("HTTP_PROXY=" + forward.url("", ""))
+	c.Apply()
 	b.mustExist("exchanges/%s/shop")
 	through := forward.requests.Load()
 	if through == 0 {
 		t.Error("no request came through the proxy")
 	}
-	c.setenv("NO_PROXY=.invalid")
-	expect(t, c.planFails(), "RabbitMQ does not answer", "the host name does not resolve")
+	c.Setenv("NO_PROXY=.invalid")
+	tftest.Expect(t, c.PlanFails(), "RabbitMQ does not answer", "the host name does not resolve")
 	if again := forward.requests.Load(); again != through {
 		t.Errorf("%d requests came through the proxy that were not to", again-through)
 	}

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"reflect"
@@ -35,8 +35,8 @@ resource "redeliver_rabbitmq_binding" "typed" {
 }
 `
 	c := b.commandLine(config)
-	c.apply()
-	state := c.state()
+	c.Apply()
+	state := c.State()
 	p := b.protocol()
 	topic := map[string]any{"vhost": b.vhost, "topic": "orders", "convention": "redeliver", "consumer_group": nil}
 	with := func(base map[string]any, more map[string]any) map[string]any {
@@ -64,46 +64,46 @@ resource "redeliver_rabbitmq_binding" "typed" {
 	} {
 		name := address[:len(address)-len(resourceName(address))-1]
 		id, _ := state[address].Values["id"].(string)
-		byID := p.importResource(name, id, nil)
-		if !reflect.DeepEqual(byID.identity, want) {
-			t.Errorf("the identity of %s is %v, want %v", address, byID.identity, want)
+		byID := p.ImportResource(name, id, nil)
+		if !reflect.DeepEqual(byID.Identity, want) {
+			t.Errorf("the identity of %s is %v, want %v", address, byID.Identity, want)
 		}
-		byIdentity := p.importResource(name, "", want)
-		if a, z := p.plainJSON(byIdentity), p.plainJSON(byID); a != z {
+		byIdentity := p.ImportResource(name, "", want)
+		if a, z := p.PlainJSON(byIdentity), p.PlainJSON(byID); a != z {
 			t.Errorf("%s by identity is\n%s, by id\n%s", address, a, z)
 		}
-		if byID.state["id"] != id {
-			t.Errorf("%s is imported with the id %v, want %s", address, byID.state["id"], id)
+		if byID.State["id"] != id {
+			t.Errorf("%s is imported with the id %v, want %s", address, byID.State["id"], id)
 		}
-		if again := p.read(name, byID.raw, byID.rawIdentity, nil); !reflect.DeepEqual(again.identity, want) {
-			t.Errorf("after a refresh the identity of %s is %v", address, again.identity)
+		if again := p.Read(name, byID.Raw, byID.RawIdentity, nil); !reflect.DeepEqual(again.Identity, want) {
+			t.Errorf("after a refresh the identity of %s is %v", address, again.Identity)
 		}
 		// A state of before there were identities gets one.
-		if again := p.read(name, byID.raw, nil, nil); !reflect.DeepEqual(again.identity, want) {
-			t.Errorf("the identity that a refresh gives %s is %v", address, again.identity)
+		if again := p.Read(name, byID.Raw, nil, nil); !reflect.DeepEqual(again.Identity, want) {
+			t.Errorf("the identity that a refresh gives %s is %v", address, again.Identity)
 		}
 	}
 	// What defaults to redeliver need not be said.
-	short := p.importResource("redeliver_rabbitmq_topic", "", map[string]any{"vhost": b.vhost, "name": "orders"})
-	if short.identity["convention"] != "redeliver" {
-		t.Errorf("the identity is %v", short.identity)
+	short := p.ImportResource("redeliver_rabbitmq_topic", "", map[string]any{"vhost": b.vhost, "name": "orders"})
+	if short.Identity["convention"] != "redeliver" {
+		t.Errorf("the identity is %v", short.Identity)
 	}
-	got, err := p.server.ImportResourceState(t.Context(), &tfprotov6.ImportResourceStateRequest{
+	got, err := p.Server.ImportResourceState(t.Context(), &tfprotov6.ImportResourceStateRequest{
 		TypeName: "redeliver_rabbitmq_topic",
-		Identity: &tfprotov6.ResourceIdentityData{IdentityData: p.value(p.identities["redeliver_rabbitmq_topic"], map[string]any{"vhost": b.vhost, "name": "orders", "convention": "nope"})},
+		Identity: &tfprotov6.ResourceIdentityData{IdentityData: p.Value(p.Identities["redeliver_rabbitmq_topic"], map[string]any{"vhost": b.vhost, "name": "orders", "convention": "nope"})},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.fails(got.Diagnostics, "Invalid import id", `Convention "nope" is not known`)
+	p.Fails(got.Diagnostics, "Invalid import id", `Convention "nope" is not known`)
 	// What is gone is identified too, in a state that has no identity yet.
-	dead := p.importResource("redeliver_rabbitmq_parked_queue", b.idIn("orders"), nil)
-	c.apply("-destroy")
-	gone, err := b.protocol().server.ReadResource(t.Context(), &tfprotov6.ReadResourceRequest{TypeName: "redeliver_rabbitmq_parked_queue", CurrentState: dead.raw})
+	dead := p.ImportResource("redeliver_rabbitmq_parked_queue", b.idIn("orders"), nil)
+	c.Apply("-destroy")
+	gone, err := b.protocol().Server.ReadResource(t.Context(), &tfprotov6.ReadResourceRequest{TypeName: "redeliver_rabbitmq_parked_queue", CurrentState: dead.Raw})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.noErrors(gone.Diagnostics)
+	p.NoErrors(gone.Diagnostics)
 }
 
 func resourceName(address string) string {

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // declared is what an application declares over AMQP when it starts.
@@ -150,14 +151,14 @@ func TestImportWritesAConfiguration(t *testing.T) {
 			}
 			c := b.commandLine(config)
 			out := c.generate()
-			expect(t, out, fmt.Sprintf("Plan: %d to import, 0 to add, 0 to change, 0 to destroy", n))
-			generated, err := os.ReadFile(filepath.Join(c.dir, "generated.tf"))
+			tftest.Expect(t, out, fmt.Sprintf("Plan: %d to import, 0 to add, 0 to change, 0 to destroy", n))
+			generated, err := os.ReadFile(filepath.Join(c.Dir, "generated.tf"))
 			if err != nil {
 				t.Fatal(err)
 			}
-			expect(t, string(generated), test.says...)
-			c.apply()
-			expect(t, c.plan("-detailed-exitcode"), "No changes")
+			tftest.Expect(t, string(generated), test.says...)
+			c.Apply()
+			tftest.Expect(t, c.Plan("-detailed-exitcode"), "No changes")
 			b.mustHave(before...)
 		})
 	}
@@ -166,9 +167,9 @@ func TestImportWritesAConfiguration(t *testing.T) {
 // generate plans with the command line writing a configuration for what is imported.
 func (c *commandLine) generate() string {
 	c.b.t.Helper()
-	out, err := c.try("plan", "-no-color", "-input=false", "-generate-config-out=generated.tf")
+	out, err := c.Try("plan", "-no-color", "-input=false", "-generate-config-out=generated.tf")
 	if err != nil {
-		generated, _ := os.ReadFile(filepath.Join(c.dir, "generated.tf"))
+		generated, _ := os.ReadFile(filepath.Join(c.Dir, "generated.tf"))
 		c.b.t.Fatalf("%v\n%s\n%s", err, out, generated)
 	}
 	return out
@@ -188,12 +189,12 @@ func TestImportOfALadderWithAGap(t *testing.T) {
 	}
 	id := b.idIn("orders?convention=rabbitkit")
 	c := b.commandLine(imports(id))
-	expect(t, c.generate(), "1 to import, 0 to add, 0 to change", `Warning: Hold queue "orders.retry.3" is not imported`, "&delays=1s,MISSING,30s")
+	tftest.Expect(t, c.generate(), "1 to import, 0 to add, 0 to change", `Warning: Hold queue "orders.retry.3" is not imported`, "&delays=1s,MISSING,30s")
 
 	c = b.commandLine(imports(id + "&delays=1s,5s,30s"))
-	expect(t, c.generate(), `+ "orders.retry.2"`, "Plan: 1 to import, 0 to add, 1 to change, 0 to destroy")
-	c.apply()
+	tftest.Expect(t, c.generate(), `+ "orders.retry.2"`, "Plan: 1 to import, 0 to add, 1 to change, 0 to destroy")
+	c.Apply()
 	b.mustHave("queue orders.retry.1", "queue orders.retry.2", "queue orders.retry.3")
-	expect(t, c.plan("-detailed-exitcode"), "No changes")
-	expect(t, b.commandLine(imports(id+"&delays=often")).planFails("-generate-config-out=x.tf"), "Invalid import id", `Duration "often"`)
+	tftest.Expect(t, c.Plan("-detailed-exitcode"), "No changes")
+	tftest.Expect(t, b.commandLine(imports(id+"&delays=often")).PlanFails("-generate-config-out=x.tf"), "Invalid import id", `Duration "often"`)
 }

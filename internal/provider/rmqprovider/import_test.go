@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // odd are names that a path, a query, a regular expression or HCL may get wrong.
@@ -31,9 +32,9 @@ func TestOddNames(t *testing.T) {
 
 	quoted := make([]string, len(odd))
 	for i, name := range odd {
-		quoted[i] = hcl(strings.ReplaceAll(name, "$${", "${"))
+		quoted[i] = tftest.Quote(strings.ReplaceAll(name, "$${", "${"))
 	}
-	provider := strings.Replace(b.block(""), fmt.Sprintf("%q", b.vhost), hcl(b.vhost), 1)
+	provider := strings.Replace(b.block(""), fmt.Sprintf("%q", b.vhost), tftest.Quote(b.vhost), 1)
 	config := provider + `
 locals { names = toset([` + strings.Join(quoted, ", ") + `]) }
 resource "redeliver_rabbitmq_exchange" "odd" {
@@ -82,15 +83,15 @@ output "ids" {
 }
 `
 	c := b.commandLine(config)
-	c.apply()
+	c.Apply()
 	for _, name := range odd {
 		name = url.PathEscape(strings.ReplaceAll(name, "$${", "${"))
 		b.mustExist("queues/%s/"+escaped(name), "queues/%s/dead%%20"+escaped(name), "queues/%s/"+escaped(name)+".retry.1", "exchanges/%s/x%%20"+escaped(name))
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
-	ids := c.must("output", "-json", "ids")
-	imports := fmt.Sprintf("locals { ids = jsondecode(%s) }\n", hcl(ids))
+	ids := c.Must("output", "-json", "ids")
+	imports := fmt.Sprintf("locals { ids = jsondecode(%s) }\n", tftest.Quote(ids))
 	for i, kind := range []string{"exchange", "dead_letter_queue", "hold_ladder", "binding"} {
 		imports += fmt.Sprintf("import {\n  for_each = local.ids[%d]\n  to       = redeliver_rabbitmq_%s.odd[each.key]\n  id       = each.value\n}\n", i, kind)
 	}
@@ -100,15 +101,9 @@ output "ids" {
 	other := b.commandLine(config + imports)
 	// All that is left to change is what no broker knows: delete_non_empty, and the retry policy.
 	n := len(odd)
-	expect(t, other.plan(), fmt.Sprintf("Plan: %d to import, 0 to add, %d to change, 0 to destroy", 5*n, 3*n))
-	c.apply("-destroy")
+	tftest.Expect(t, other.Plan(), fmt.Sprintf("Plan: %d to import, 0 to add, %d to change, 0 to destroy", 5*n, 3*n))
+	c.Apply("-destroy")
 	b.mustHave()
-}
-
-// hcl quotes a text for a configuration.
-func hcl(text string) string {
-	quoted := strings.NewReplacer("\\", "\\\\", "\"", "\\\"", "\n", "\\n", "${", "$${", "%{", "%%{").Replace(text)
-	return `"` + quoted + `"`
 }
 
 // escaped makes a text safe for a format.
@@ -134,14 +129,14 @@ resource "redeliver_rabbitmq_binding" "shop" {
 		{"redeliver_rabbitmq_binding.shop", "v/amq.topic/topic/shop", `the destination's type is "topic"; use "queue" or "exchange"`},
 		{"redeliver_rabbitmq_binding.shop", "v/amq.topic/queue/shop?arguments=5", "not a JSON object"},
 	} {
-		expect(t, c.mustNot("import", "-no-color", test.address, test.id), "Invalid import id", test.says)
+		tftest.Expect(t, c.MustNot("import", "-no-color", test.address, test.id), "Invalid import id", test.says)
 	}
 	// What is not there is not imported.
 	for address, id := range map[string]string{
 		"redeliver_rabbitmq_topic.orders": "orders", "redeliver_rabbitmq_hold_ladder.orders": "orders", "redeliver_rabbitmq_parked_queue.orders": "orders",
 		"redeliver_rabbitmq_exchange.shop": "shop", "redeliver_rabbitmq_binding.shop": "amq.topic/queue/shop",
 	} {
-		expect(t, c.mustNot("import", "-no-color", address, b.vhost+"/"+id), "Cannot import non-existent remote object")
+		tftest.Expect(t, c.MustNot("import", "-no-color", address, b.vhost+"/"+id), "Cannot import non-existent remote object")
 	}
 }
 
@@ -173,18 +168,18 @@ import {
 `, b.vhost, more)
 	}
 	c := b.commandLine(config(""))
-	out := c.planFails()
-	expect(t, out, "x-message-ttl: want absent, live 1000")
-	expect(t, out, "x-delivery-limit: want 1000000, live 5")
+	out := c.PlanFails()
+	tftest.Expect(t, out, "x-message-ttl: want absent, live 1000")
+	tftest.Expect(t, out, "x-delivery-limit: want 1000000, live 5")
 	// What a run imports it does not delete, empty or not.
 	c.refuses(nil, `Error: Queue "orders" is imported and would be replaced`, "?convention=shove")
 	c.refuses(nil, `Error: Queue "orders-dlq" is imported and would be replaced`, "?convention=shove")
 	if q := b.request("GET", "queues/%s/orders", nil); !strings.Contains(string(q), `"x-message-ttl":1000`) {
 		t.Errorf("the queue was replaced: %s", q)
 	}
-	c.configure(strings.Replace(config("adopt_existing = true"), `"orders-dlq"`, "redeliver_rabbitmq_dead_letter_queue.orders.name", 1))
-	expect(t, c.apply(), "2 imported, 0 added, 2 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	c.Configure(strings.Replace(config("adopt_existing = true"), `"orders-dlq"`, "redeliver_rabbitmq_dead_letter_queue.orders.name", 1))
+	tftest.Expect(t, c.Apply(), "2 imported, 0 added, 2 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 // TestImportKeepsBindings imports a topic whose bindings belong to a resource of their own, or to nobody: they stay.
@@ -198,10 +193,10 @@ resource "redeliver_rabbitmq_binding" "shop" {
 }
 `
 	c := b.commandLine(config)
-	c.apply()
+	c.Apply()
 	b.request("POST", "bindings/%s/e/amq.topic/q/orders", map[string]any{"routing_key": "by.hand"})
-	c.must("state", "rm", "redeliver_rabbitmq_topic.orders", "redeliver_rabbitmq_binding.shop")
-	c.configure(config + fmt.Sprintf(`
+	c.Must("state", "rm", "redeliver_rabbitmq_topic.orders", "redeliver_rabbitmq_binding.shop")
+	c.Configure(config + fmt.Sprintf(`
 import {
   to = redeliver_rabbitmq_topic.orders
   id = "%[1]s/orders"
@@ -211,14 +206,14 @@ import {
   id = "%[1]s/amq.topic/queue/orders?routing_key=order.%%2A"
 }
 `, b.vhost))
-	expect(t, c.plan(), `Topic "orders" has unmanaged bindings`)
-	c.apply()
+	tftest.Expect(t, c.Plan(), `Topic "orders" has unmanaged bindings`)
+	c.Apply()
 	for _, key := range []string{"order.*", "by.hand"} {
 		if all := b.request("GET", "queues/%s/orders/bindings", nil); !strings.Contains(string(all), `"`+key+`"`) {
 			t.Errorf("the binding with key %q is gone: %s", key, all)
 		}
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 // TestImportWhileTheBrokerIsAway: every import fails for the reason that is one.
@@ -234,7 +229,7 @@ import {
 }
 `, topic)
 	}
-	out := b.commandLine(config).planFails()
+	out := b.commandLine(config).PlanFails()
 	if all, say := strings.Count(out, "Error: "), strings.Count(out, "Error: RabbitMQ does not answer"); all != 2 || say != 2 {
 		t.Errorf("want an error that the broker does not answer for each import, and no other:\n%s", out)
 	}

@@ -1,10 +1,11 @@
-package provider
+package rmqprovider_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // TestReplacementKeepsIgnoredArguments: what ignore_arguments accepts on a queue the queue that replaces it has too.
@@ -32,7 +33,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `)
 	}
 	c := b.commandLine(config(""))
-	c.apply()
+	c.Apply()
 	queues := []string{"orders", "orders-dlq", "orders-hold-5s"}
 	change := func() {
 		for i, queue := range queues {
@@ -49,11 +50,11 @@ resource "redeliver_rabbitmq_topic" "orders" {
 				t.Errorf("%s: queue %q has %v", how, queue, arguments)
 			}
 		}
-		expect(t, c.plan(), "No changes")
+		tftest.Expect(t, c.Plan(), "No changes")
 	}
 	change()
-	out := c.apply()
-	expect(t, out, `- "x-made-up"`, "0 added, 3 changed, 0 destroyed")
+	out := c.Apply()
+	tftest.Expect(t, out, `- "x-made-up"`, "0 added, 3 changed, 0 destroyed")
 	if strings.Contains(out, `- "x-max-length"`) {
 		t.Errorf("the plan takes x-max-length away:\n%s", out)
 	}
@@ -61,10 +62,10 @@ resource "redeliver_rabbitmq_topic" "orders" {
 
 	// The same while something else of the queue is not known yet.
 	change()
-	c.configure(config("delivery_limit = terraform_data.limit.output") + pending("limit", "100"))
-	c.apply()
+	c.Configure(config("delivery_limit = terraform_data.limit.output") + pending("limit", "100"))
+	c.Apply()
 	kept("recreated with unknown arguments")
 
-	c.apply("-replace=redeliver_rabbitmq_topic.orders")
+	c.Apply("-replace=redeliver_rabbitmq_topic.orders")
 	kept("replaced on request")
 }

@@ -1,9 +1,10 @@
-package provider
+package rmqprovider_test
 
 import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -23,17 +24,17 @@ func TestPolicyToMergeChangesAfterThePlan(t *testing.T) {
 		}
 	}
 	others(5000)
-	c.plan("-out=saved")
+	c.Plan("-out=saved")
 	others(6000)
-	c.must("apply", "saved")
+	c.Must("apply", "saved")
 	merged(6000)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	// An update copies what is there by then, too, whether or not it is about the policy.
 	others(7000)
-	expect(t, c.plan("-out=saved"), "max-length: want 7000, live 6000")
+	tftest.Expect(t, c.Plan("-out=saved"), "max-length: want 7000, live 6000")
 	others(8000)
-	c.must("apply", "saved")
+	c.Must("apply", "saved")
 	merged(8000)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }

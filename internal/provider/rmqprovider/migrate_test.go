@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -65,16 +66,16 @@ func TestQueueIsMigratedWhileMessagesArePublished(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("delivery_limit = 100"))
-	c.apply()
+	c.Apply()
 	before := b.objects()
 	b.send(0, 1000)
 	b.waitCounted("orders", 1000)
-	c.configure(b.provider + migratingOrders("delivery_limit = 200"))
-	out := c.plan()
-	expect(t, out, "will be updated in-place", `"x-delivery-limit" = "100" -> "200"`)
-	expect(t, out, `Warning: Queue "orders" will be migrated`, "RabbitMQ cannot change a queue's arguments", "x-delivery-limit: want 200, live 100",
+	c.Configure(b.provider + migratingOrders("delivery_limit = 200"))
+	out := c.Plan()
+	tftest.Expect(t, out, "will be updated in-place", `"x-delivery-limit" = "100" -> "200"`)
+	tftest.Expect(t, out, `Warning: Queue "orders" will be migrated`, "RabbitMQ cannot change a queue's arguments", "x-delivery-limit: want 200, live 100",
 		"resets their delivery counts", `wait in queue "orders-migrating"`)
-	expectNot(t, out, "must be replaced")
+	tftest.ExpectNot(t, out, "must be replaced")
 
 	sent, end, ended := 1000, make(chan struct{}), make(chan struct{})
 	go func() {
@@ -91,18 +92,18 @@ func TestQueueIsMigratedWhileMessagesArePublished(t *testing.T) {
 			}
 		}
 	}()
-	out = c.apply()
+	out = c.Apply()
 	close(end)
 	<-ended
-	expect(t, out, `Warning: Queue "orders" was migrated`, "messages were moved out of queue", "and", "back into it")
+	tftest.Expect(t, out, `Warning: Queue "orders" was migrated`, "messages were moved out of queue", "and", "back into it")
 	if got := b.argumentsOf("orders")["x-delivery-limit"]; got != float64(200) {
 		t.Errorf("the delivery limit is %v", got)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.mustHave(before...)
 	t.Logf("%d messages were published, %d of them after the first thousand", sent, sent-1000)
 	b.holdsEach("orders", sent)
-	c.apply("-destroy")
+	c.Apply("-destroy")
 	b.mustHave()
 }
 
@@ -172,12 +173,12 @@ func interrupt(t *testing.T, kind interruptible) *interrupted {
 	i.p = newProxy(t, i.broker, "")
 	i.c = i.commandLine("")
 	i.configure(1000, migrateIt)
-	i.c.apply()
+	i.c.Apply()
 	i.before = i.objects()
 	i.sendTo(i.exchange, i.key, 0, 500)
 	i.p.madeAgain(i.queue, func() bool { return true })
 	i.configure(2000, migrateIt)
-	expect(t, i.c.applyFails(), "Could not update the "+i.noun, fmt.Sprintf("Migrating queue %q", i.queue), "503", "500 messages were moved out of queue",
+	tftest.Expect(t, i.c.ApplyFails(), "Could not update the "+i.noun, fmt.Sprintf("Migrating queue %q", i.queue), "503", "500 messages were moved out of queue",
 		fmt.Sprintf("Any remaining messages are in that queue or in %q", i.migrating()), "apply again to resume")
 	i.p.answerNoMore()
 	i.mustExist("queues/%s/"+i.migrating(), "exchanges/%s/"+i.migrating())
@@ -189,7 +190,7 @@ func (i *interrupted) migrating() string { return i.queue + "-migrating" }
 
 func (i *interrupted) configure(n int, more string) {
 	i.t.Helper()
-	i.c.configure(i.throughProxy(i.p) + i.config(n, more))
+	i.c.Configure(i.throughProxy(i.p) + i.config(n, more))
 }
 
 func (i *interrupted) is(n int) {
@@ -204,7 +205,7 @@ func (i *interrupted) finished(n int) {
 	i.t.Helper()
 	i.mustBeGone("queues/%s/"+i.migrating(), "exchanges/%s/"+i.migrating())
 	i.mustHave(i.before...)
-	expect(i.t, i.c.plan(), "No changes")
+	tftest.Expect(i.t, i.c.Plan(), "No changes")
 	i.holdsEach(i.queue, n)
 }
 
@@ -212,29 +213,29 @@ func TestInterruptedMigrationIsFinished(t *testing.T) {
 	for _, kind := range testtier.Sample(t, 1, interruptibles()) {
 		ways := map[string]func(i *interrupted){
 			"by the same configuration": func(i *interrupted) {
-				expect(i.t, i.c.apply(), fmt.Sprintf("Warning: Queue %q was migrated", i.queue), "This run resumed an earlier apply")
+				tftest.Expect(i.t, i.c.Apply(), fmt.Sprintf("Warning: Queue %q was migrated", i.queue), "This run resumed an earlier apply")
 				i.is(2000)
 			},
 			"by one that was taken back": func(i *interrupted) {
 				i.configure(1000, "")
-				out := i.c.plan()
-				expect(i.t, out, `migrating`, `true -> null`)
-				expect(i.t, i.c.apply(), fmt.Sprintf("Warning: Queue %q was migrated", i.queue))
+				out := i.c.Plan()
+				tftest.Expect(i.t, out, `migrating`, `true -> null`)
+				tftest.Expect(i.t, i.c.Apply(), fmt.Sprintf("Warning: Queue %q was migrated", i.queue))
 				i.is(1000)
 			},
 			"before a destroy, which is refused": func(i *interrupted) {
-				expect(i.t, i.c.applyFails("-destroy"), "Could not delete the "+i.noun, fmt.Sprintf("queue %q holds 600 messages", i.queue))
+				tftest.Expect(i.t, i.c.ApplyFails("-destroy"), "Could not delete the "+i.noun, fmt.Sprintf("queue %q holds 600 messages", i.queue))
 				i.is(1000) // as it was: nobody said that it is to be another one
-				i.c.apply()
+				i.c.Apply()
 				i.is(2000)
 			},
 		}
 		for _, name := range testtier.Sample(t, 1, slices.Sorted(maps.Keys(ways))) {
 			t.Run(kind.noun+"/"+name, func(t *testing.T) {
 				i := interrupt(t, kind)
-				out := i.c.plan()
-				expect(t, out, fmt.Sprintf("An interrupted change of %q will be finished", i.queue))
-				expectNot(t, out, "will be created")
+				out := i.c.Plan()
+				tftest.Expect(t, out, fmt.Sprintf("An interrupted change of %q will be finished", i.queue))
+				tftest.ExpectNot(t, out, "will be created")
 				i.sendTo(i.exchange, i.key, 500, 600) // a queue takes it whatever is interrupted
 				ways[name](i)
 				i.finished(600)
@@ -259,14 +260,14 @@ func TestUnreadableMigration(t *testing.T) {
 				return unreadable
 			})
 			says := []string{fmt.Sprintf("check whether a migration of queue %q was interrupted", i.queue), i.migrating(), "503", "Nothing was changed"}
-			known := len(i.c.state())
-			expect(t, i.c.planFails(), append([]string{"Could not read the " + i.noun}, says...)...)
-			expect(t, i.c.applyFails("-destroy", "-refresh=false"), append([]string{"Could not delete the " + i.noun}, says...)...)
-			if got := len(i.c.state()); got != known {
+			known := len(i.c.State())
+			tftest.Expect(t, i.c.PlanFails(), append([]string{"Could not read the " + i.noun}, says...)...)
+			tftest.Expect(t, i.c.ApplyFails("-destroy", "-refresh=false"), append([]string{"Could not delete the " + i.noun}, says...)...)
+			if got := len(i.c.State()); got != known {
 				t.Errorf("%d resources are left in state, want %d", got, known)
 			}
 			i.p.answerNoMore()
-			i.c.apply()
+			i.c.Apply()
 			i.is(2000)
 			i.finished(500)
 		})
@@ -279,7 +280,7 @@ func TestMigrationThatBeginsDuringADelete(t *testing.T) {
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	c := b.commandLine(b.throughProxy(p) + migratingOrders("delivery_limit = 100"))
-	c.apply()
+	c.Apply()
 	names := rmqtopology.Queue{Name: "orders"}.Migrating()
 	arguments := names.SwitchArguments(topology.Arguments{"x-queue-type": "quorum", "x-delivery-limit": 100}, "")
 	var began atomic.Bool
@@ -289,12 +290,12 @@ func TestMigrationThatBeginsDuringADelete(t *testing.T) {
 		}
 		return false
 	})
-	expect(t, c.applyFails("-destroy"), "Could not delete the topic", `Queue "orders" in vhost`, "while another apply started to migrate it", `queue "orders-migrating"`, "destroy again")
-	if _, kept := c.state()["redeliver_rabbitmq_topic.orders"]; !kept {
+	tftest.Expect(t, c.ApplyFails("-destroy"), "Could not delete the topic", `Queue "orders" in vhost`, "while another apply started to migrate it", `queue "orders-migrating"`, "destroy again")
+	if _, kept := c.State()["redeliver_rabbitmq_topic.orders"]; !kept {
 		t.Error("the topic is not in the state any more")
 	}
 	b.mustBeGone("queues/%s/orders")
-	c.apply("-destroy")
+	c.Apply("-destroy")
 	b.mustHave()
 }
 
@@ -307,7 +308,7 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 		return b.throughProxy(p) + migratingOrders(fmt.Sprintf("delivery_limit = %d\n timeouts = { update = \"60s\", delete = \"20s\" }", limit))
 	}
 	c := b.commandLine(config(100))
-	c.apply()
+	c.Apply()
 	before := b.objects()
 	b.send(0, 100)
 	ch := rmqtest.Channel(t, b.broker, b.vhost)
@@ -320,14 +321,14 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 		held = d
 		return false
 	})
-	c.configure(config(200))
-	expect(t, c.applyFails(), "Could not update the topic", `queue "orders-migrating" holds 1 message (0 ready, 1 unacknowledged)`, "its consumers must settle their unacknowledged messages",
+	c.Configure(config(200))
+	tftest.Expect(t, c.ApplyFails(), "Could not update the topic", `queue "orders-migrating" holds 1 message (0 ready, 1 unacknowledged)`, "its consumers must settle their unacknowledged messages",
 		`100 messages were moved out of queue "orders" and 99 back into it`, `Any remaining messages are in that queue or in "orders-migrating"`, "apply again to resume", "timeouts attribute")
 	p.answerNoMore()
 	b.mustExist(migratingQueue, migratingSwitch, "queues/%s/orders")
-	expect(t, c.applyFails("-destroy"), `Error: Queue "orders" holds messages`, "holds 99 messages")
+	tftest.Expect(t, c.ApplyFails("-destroy"), `Error: Queue "orders" holds messages`, "holds 99 messages")
 	drained := rmqtest.Drain(t, b.broker, b.vhost, "orders")
-	expect(t, c.applyFails("-destroy"), "Could not delete the topic", "An interrupted migration must be finished before the queue is deleted", "holds 1 message", "timeouts attribute")
+	tftest.Expect(t, c.ApplyFails("-destroy"), "Could not delete the topic", "An interrupted migration must be finished before the queue is deleted", "holds 1 message", "timeouts attribute")
 	for _, d := range drained {
 		rmqtest.Publish(t, b.broker, b.vhost, "", "orders", amqp091.Publishing{MessageId: d.MessageId, Body: d.Body})
 	}
@@ -335,7 +336,7 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 	if err := ch.Reject(held.DeliveryTag, true); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, c.apply(), `Warning: Queue "orders" was migrated`, "0 messages were moved out", "1 back into it")
+	tftest.Expect(t, c.Apply(), `Warning: Queue "orders" was migrated`, "0 messages were moved out", "1 back into it")
 	b.limited(200)
 	b.mustHave(before...)
 	b.holdsEach("orders", 100)
@@ -404,13 +405,13 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `, identity, test.on)
 			}
 			c := b.commandLine(config(`name = "orders"`))
-			c.apply()
+			c.Apply()
 			b.send(0, 1)
-			c.configure(config(strings.Replace(test.identity, "OTHER", rmqtest.VHost(t, b.broker), 1)))
+			c.Configure(config(strings.Replace(test.identity, "OTHER", rmqtest.VHost(t, b.broker), 1)))
 			c.refuses(nil, `Error: Queue "orders" holds messages`, "holds 1 message", test.refusal)
 			b.send(1, 2) // its bindings are as they were
 			b.holdsEach("orders", 2)
-			expect(t, c.apply(), test.applied)
+			tftest.Expect(t, c.Apply(), test.applied)
 		})
 	}
 }
@@ -426,14 +427,14 @@ func TestDriftIsRepairedByMigration(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("delivery_limit = 100"))
-	c.apply()
+	c.Apply()
 	b.remake("orders", map[string]any{"x-queue-type": "classic", "x-max-length": 100000})
 	b.request("POST", "bindings/%s/e/amq.topic/q/orders", map[string]any{"routing_key": "order.*"})
 	b.send(0, 300)
-	expect(t, c.plan(), `Warning: Queue "orders" will be migrated`, "x-queue-type")
-	c.apply()
+	tftest.Expect(t, c.Plan(), `Warning: Queue "orders" will be migrated`, "x-queue-type")
+	c.Apply()
 	b.limited(100)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.holdsEach("orders", 300)
 }
 
@@ -456,16 +457,16 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `
 	}
 	c := b.commandLine(config(""))
-	c.apply()
+	c.Apply()
 	before := b.objects()
 	rmqtest.Publish(t, b.broker, b.vhost, "orders-retry", "orders-dlq", amqp091.Publishing{MessageId: "0"}, amqp091.Publishing{MessageId: "1"})
-	c.configure(config(`extra_arguments = { "x-max-length" = 100000, "x-overflow" = "reject-publish" }`))
-	expect(t, c.apply(), `Queue "orders-dlq" was migrated`)
+	c.Configure(config(`extra_arguments = { "x-max-length" = 100000, "x-overflow" = "reject-publish" }`))
+	tftest.Expect(t, c.Apply(), `Queue "orders-dlq" was migrated`)
 	if got := b.argumentsOf("orders-dlq")["x-max-length"]; got != float64(100000) {
 		t.Errorf("x-max-length is %v", got)
 	}
 	b.mustHave(before...)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.holdsEach("orders-dlq", 2)
 }
 
@@ -473,15 +474,15 @@ func TestSettingsMoveIntoAPolicyByMigration(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("delivery_limit = 100"))
-	c.apply()
+	c.Apply()
 	b.send(0, 100)
 	for _, via := range []string{"policy", "arguments"} {
-		c.configure(b.provider + migratingOrders("delivery_limit = 100\n settings_via = \""+via+"\""))
-		expect(t, c.apply(), `Queue "orders" was migrated`)
+		c.Configure(b.provider + migratingOrders("delivery_limit = 100\n settings_via = \""+via+"\""))
+		tftest.Expect(t, c.Apply(), `Queue "orders" was migrated`)
 		if _, has := b.argumentsOf("orders")["x-delivery-limit"]; has != (via == "arguments") {
 			t.Errorf("settings_via = %q: the arguments are %v", via, b.argumentsOf("orders"))
 		}
-		expect(t, c.plan(), "No changes")
+		tftest.Expect(t, c.Plan(), "No changes")
 	}
 	b.holdsEach("orders", 100)
 }
@@ -511,10 +512,10 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `
 	}
 	c := b.commandLine(b.provider + shove(""))
-	c.apply()
+	c.Apply()
 	longer := `extra_arguments = { "x-max-length" = 100000 }`
-	c.configure(b.provider + shove(longer))
-	expect(t, c.plan(), `Queue "orders" will be migrated`) // no message flows
+	c.Configure(b.provider + shove(longer))
+	tftest.Expect(t, c.Plan(), `Queue "orders" will be migrated`) // no message flows
 	b.sendTo("", "orders", 0, 3)
 	consumer := b.hold("orders", 3)
 	c.refuses(nil, `Queue "orders" cannot be migrated`, `"orders" receives messages through the default exchange`,
@@ -522,15 +523,15 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	if err := consumer.Close(); err != nil {
 		t.Fatal(err)
 	}
-	c.configure(b.withoutAMQP() + shove(longer+"\n allow_default_exchange_loss = true"))
-	out := c.planFails()
-	expect(t, out, `Queue "orders" cannot be migrated`, "moving messages needs AMQP", "amqp_endpoints")
-	expectNot(t, out, "set allow_default_exchange_loss = true")
-	c.configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true"))
-	expect(t, c.apply(), `Queue "orders" was migrated`)
-	expect(t, c.plan(), "No changes")
-	c.configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true\n settings_via = \"policy\""))
-	expect(t, c.plan(), `x-dead-letter-routing-key: "orders-dlq" moves to policy "`, `x-max-length: 100000 moves to policy "`)
+	c.Configure(b.withoutAMQP() + shove(longer+"\n allow_default_exchange_loss = true"))
+	out := c.PlanFails()
+	tftest.Expect(t, out, `Queue "orders" cannot be migrated`, "moving messages needs AMQP", "amqp_endpoints")
+	tftest.ExpectNot(t, out, "set allow_default_exchange_loss = true")
+	c.Configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true"))
+	tftest.Expect(t, c.Apply(), `Queue "orders" was migrated`)
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true\n settings_via = \"policy\""))
+	tftest.Expect(t, c.Plan(), `x-dead-letter-routing-key: "orders-dlq" moves to policy "`, `x-max-length: 100000 moves to policy "`)
 	b.holdsEach("orders", 3)
 }
 
@@ -538,9 +539,9 @@ func TestSequencedTopicInUseIsNotMigrated(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("sequenced = true"))
-	c.apply()
+	c.Apply()
 	b.send(0, 3)
-	c.configure(b.provider + migratingOrders("sequenced = true\n delivery_limit = 200"))
+	c.Configure(b.provider + migratingOrders("sequenced = true\n delivery_limit = 200"))
 	c.refuses(nil, `Queue "orders" cannot be migrated`, "holds 3 messages", "would break its message order")
 	b.waitCounted("orders", 3)
 }
@@ -565,7 +566,7 @@ resource "redeliver_rabbitmq_binding" %q {
 		return text
 	}
 	c := b.commandLine(config(100, "stays", "goes"))
-	c.apply()
+	c.Apply()
 	p.answer(func(w http.ResponseWriter, r *http.Request) bool {
 		cut := r.Method == http.MethodPut && isOfQueue(r, "orders")
 		if cut {
@@ -573,25 +574,25 @@ resource "redeliver_rabbitmq_binding" %q {
 		}
 		return cut
 	})
-	c.configure(config(200, "stays", "goes"))
-	c.applyFails()
+	c.Configure(config(200, "stays", "goes"))
+	c.ApplyFails()
 	p.answerNoMore()
 	b.mustExist(migratingSwitch)
-	c.configure(config(200, "stays"))
-	expect(t, c.plan(), "0 to add, 1 to change, 1 to destroy")
-	c.apply()
+	c.Configure(config(200, "stays"))
+	tftest.Expect(t, c.Plan(), "0 to add, 1 to change, 1 to destroy")
+	c.Apply()
 	b.limited(200)
 	b.mustHave("queue orders", "queue orders-dlq", "exchange orders-retry", "binding orders-retry -> orders-dlq (orders-dlq)",
 		"binding amq.topic -> orders (order.*)", "binding amq.direct -> orders (stays)")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 // TestRefusedMigrationWritesNoPolicy: the queue has outgrown, since the plan, the limit that its policy was to set.
 func TestRefusedMigrationWritesNoPolicy(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
-	c.apply()
-	c.configure(b.provider + shovePair(`on_argument_change = "migrate"
+	c.Apply()
+	c.Configure(b.provider + shovePair(`on_argument_change = "migrate"
   allow_default_exchange_loss = true
   settings_via    = "policy"
   extra_arguments = { "x-max-length" = 2 }
@@ -600,9 +601,9 @@ resource "redeliver_rabbitmq_exchange" "first" { # after its first write an appl
   name = "first"
   type = "fanout"
 }`)
-	c.plan("-out=saved")
+	c.Plan("-out=saved")
 	b.sendTo("", "orders", 0, 5)
-	expect(t, c.applyFails("saved"), "Could not update", "would drop the oldest")
+	tftest.Expect(t, c.ApplyFails("saved"), "Could not update", "would drop the oldest")
 	if policies := b.policies(); len(policies) > 0 {
 		t.Errorf("there are the policies %v", policies)
 	}
@@ -613,23 +614,23 @@ func TestPlanOfAMigration(t *testing.T) {
 	b := setup(t)
 	bounded := `extra_arguments = { "x-max-length-bytes" = 16 }` + "\n"
 	c := b.commandLine(b.provider + shovePair(bounded))
-	c.apply()
+	c.Apply()
 	b.publish("orders", 1)
 	bounded += "max_priority = 5\n"
-	c.configure(b.provider + shovePair(bounded+`on_argument_change = "migrate"`))
-	expect(t, c.planFails(), "x-max-length-bytes = 16 the queue drops its oldest",
+	c.Configure(b.provider + shovePair(bounded+`on_argument_change = "migrate"`))
+	tftest.Expect(t, c.PlanFails(), "x-max-length-bytes = 16 the queue drops its oldest",
 		"To accept an overflow, set delete_non_empty = true")
 	overflowing := bounded + migrateIt + "\n delete_non_empty = true"
-	c.configure(b.provider + shovePair(overflowing))
-	expect(t, c.planFails(), "it has no bindings for publishers", "set allow_default_exchange_loss = true")
-	c.configure(b.provider + shovePair(overflowing+"\n allow_default_exchange_loss = true"))
-	expect(t, c.plan(), "will be migrated")
+	c.Configure(b.provider + shovePair(overflowing))
+	tftest.Expect(t, c.PlanFails(), "it has no bindings for publishers", "set allow_default_exchange_loss = true")
+	c.Configure(b.provider + shovePair(overflowing+"\n allow_default_exchange_loss = true"))
+	tftest.Expect(t, c.Plan(), "will be migrated")
 
-	c.configure(b.provider + shovePair(bounded+"on_argument_change = terraform_data.how.output") + `resource "terraform_data" "how" { input = "migrate" }`)
-	expect(t, c.planFails(), `Error: Queue "orders" holds messages`) // it may turn out to be "replace"
+	c.Configure(b.provider + shovePair(bounded+"on_argument_change = terraform_data.how.output") + `resource "terraform_data" "how" { input = "migrate" }`)
+	tftest.Expect(t, c.PlanFails(), `Error: Queue "orders" holds messages`) // it may turn out to be "replace"
 
-	c.configure(b.provider + shovePair(`timeouts = { update = "0s" }`))
-	expect(t, c.planFails(), "A timeout of 0s is too short")
+	c.Configure(b.provider + shovePair(`timeouts = { update = "0s" }`))
+	tftest.Expect(t, c.PlanFails(), "A timeout of 0s is too short")
 }
 
 func TestPlansOfMigrationsShareTheirReads(t *testing.T) {
@@ -650,10 +651,10 @@ resource "redeliver_rabbitmq_dead_letter_queue" "many" {
 }`, topics, limit)
 	}
 	c := b.commandLine(config(1000))
-	c.apply()
-	c.configure(config(500))
+	c.Apply()
+	c.Configure(config(500))
 	requests.take()
-	expect(t, c.plan(), fmt.Sprintf("%d to change", topics), "will be migrated")
+	tftest.Expect(t, c.Plan(), fmt.Sprintf("%d to change", topics), "will be migrated")
 	// What any plan reads, and two requests for each of the first six counts and one for all others.
 	if seen := requests.take(); len(seen) > 20+13 {
 		t.Errorf("%d requests to plan %d migrations:\n%s", len(seen), topics, strings.Join(seen, "\n"))

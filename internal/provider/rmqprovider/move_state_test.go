@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"encoding/json"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -30,14 +31,14 @@ resource "redeliver_rabbitmq_binding" "typed" {
   arguments   = { "x-match" = "all", n = 5 }
 }
 `)
-	c.apply()
+	c.Apply()
 	p := b.protocol()
 	move := func(address, from, to string, state map[string]any) (*tfprotov6.MoveResourceStateResponse, error) {
 		text, err := json.Marshal(state)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return p.server.MoveResourceState(t.Context(), &tfprotov6.MoveResourceStateRequest{
+		return p.Server.MoveResourceState(t.Context(), &tfprotov6.MoveResourceStateRequest{
 			SourceProviderAddress: address, SourceTypeName: from, SourceState: &tfprotov6.RawState{JSON: text}, TargetTypeName: to,
 		})
 	}
@@ -70,13 +71,13 @@ resource "redeliver_rabbitmq_binding" "typed" {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.noErrors(got.Diagnostics)
-		moved := p.read(test.to, got.TargetState, got.TargetIdentity, got.TargetPrivate)
-		if moved.state["id"] != test.id {
-			t.Errorf("%s: the moved state has the id %v, want %s", name, moved.state["id"], test.id)
+		p.NoErrors(got.Diagnostics)
+		moved := p.Read(test.to, got.TargetState, got.TargetIdentity, got.TargetPrivate)
+		if moved.State["id"] != test.id {
+			t.Errorf("%s: the moved state has the id %v, want %s", name, moved.State["id"], test.id)
 		}
-		imported := p.importResource(test.to, test.id, nil)
-		if a, z := p.plainJSON(moved), p.plainJSON(imported); a != z {
+		imported := p.ImportResource(test.to, test.id, nil)
+		if a, z := p.PlainJSON(moved), p.PlainJSON(imported); a != z {
 			t.Errorf("%s: moved it is\n%s, imported\n%s", name, a, z)
 		}
 	}
@@ -85,17 +86,8 @@ resource "redeliver_rabbitmq_binding" "typed" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.fails(got.Diagnostics, "Unable to Move Resource State")
-	c.apply("-destroy")
-}
-
-func (p *protocol) plainJSON(i imported) string {
-	p.t.Helper()
-	text, err := json.Marshal([]any{i.state, i.identity})
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	return string(text)
+	p.Fails(got.Diagnostics, "Unable to Move Resource State")
+	c.Apply("-destroy")
 }
 
 // TestMovedWithAnyNames has Terraform move queues whose names say nothing, or something else than the configuration.
@@ -137,14 +129,15 @@ resource "redeliver_rabbitmq_topic" "jobs" {
   %s
 }`, test.dlq, test.deadLetterQueue, test.topic))
 			// Terraform starts the source provider and asks it nothing about these resources, so any provider can stand in.
-			c.setenv()
-			if err := os.Symlink(filepath.Join(built.dir, "terraform-provider-redeliver"), filepath.Join(c.dir, "terraform-provider-rabbitmq")); err != nil {
+			c.Setenv()
+			binary := tftest.ProviderBinary(t)
+			if err := os.Symlink(binary, filepath.Join(c.Dir, "terraform-provider-rabbitmq")); err != nil {
 				t.Fatal(err)
 			}
-			c.write("cli.tfrc", fmt.Sprintf("provider_installation {\n  dev_overrides {\n    \"redeliver/redeliver\" = %q\n    \"example.com/cyrilgdn/rabbitmq\" = %q\n  }\n}\n", built.dir, c.dir))
-			c.write("terraform.tfstate", `{"version": 4, "serial": 1, "lineage": "moved", "resources": [`+strings.Join(resources, ",")+`]}`)
-			expect(t, c.apply(), "0 added", "0 destroyed")
-			expect(t, c.plan(), "No changes")
+			c.Write("cli.tfrc", fmt.Sprintf("provider_installation {\n  dev_overrides {\n    \"redeliver/redeliver\" = %q\n    \"example.com/cyrilgdn/rabbitmq\" = %q\n  }\n}\n", filepath.Dir(binary), c.Dir))
+			c.Write("terraform.tfstate", `{"version": 4, "serial": 1, "lineage": "moved", "resources": [`+strings.Join(resources, ",")+`]}`)
+			tftest.Expect(t, c.Apply(), "0 added", "0 destroyed")
+			tftest.Expect(t, c.Plan(), "No changes")
 			rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs", 1)
 			rmqtest.WaitDepth(t, b.broker, b.vhost, test.dlq, 1)
 		})

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -26,7 +27,7 @@ resource "redeliver_rabbitmq_exchange" "events" {
 `, b.vhost)
 	config := slowRetries("") + others
 	c := b.commandLine(b.provider + config)
-	c.apply()
+	c.Apply()
 	b.subscribeToOrders()
 	before := b.objects()
 	user, password := rmqtest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "monitoring")
@@ -42,16 +43,16 @@ resource "redeliver_rabbitmq_policy" "limit" {
   definition = { "max-length" = 1000 }
 }`,
 	} {
-		c.configure(reader + edited)
-		out := c.plan("-out=plan")
+		c.Configure(reader + edited)
+		out := c.Plan("-out=plan")
 		if n := strings.Count(out, "not checked") + strings.Count(out, "not tested"); n != 1 {
 			t.Errorf("%s: got %d warnings about missing checks, want 1:\n%s", name, n, out)
 		}
-		c.mustNot("apply", "-no-color", "plan")
+		c.MustNot("apply", "-no-color", "plan")
 		b.mustHave(before...)
 	}
-	c.configure(b.provider + slowRetries(""))
-	c.apply()
+	c.Configure(b.provider + slowRetries(""))
+	c.Apply()
 }
 
 func TestHarmlessSettingsPlanQuietly(t *testing.T) {
@@ -70,9 +71,9 @@ resource "redeliver_rabbitmq_policy" "retention" {
   definition         = { "message-ttl" = 1209600000 }
   allow_message_loss = true
 }`)
-	c.apply()
-	expectNot(t, c.plan("-detailed-exitcode"), "Warning")
-	text, _ := c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"].(string)
+	c.Apply()
+	tftest.ExpectNot(t, c.Plan("-detailed-exitcode"), "Warning")
+	text, _ := c.State()["redeliver_rabbitmq_topic.orders"].Values["manifest"].(string)
 	if _, err := redeliver.ParseManifest([]byte(text)); err != nil {
 		t.Error(err)
 	}
@@ -81,16 +82,16 @@ resource "redeliver_rabbitmq_policy" "retention" {
 func TestPlanWarnsOfLikelyMistakes(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(`bindings = [{ exchange = "amq.topik", routing_key = "#" }]`))
-	expect(t, c.plan(), `Warning: There is no "amq.topik"`)
-	c.configure(b.provider + slowRetries(""))
-	expectNot(t, c.apply(), "Warning")
-	c.configure(b.provider + slowRetries(`extra_arguments = { "x-message-ttl" = 3600000 }`))
-	expectNot(t, c.plan(), "hold queue")
+	tftest.Expect(t, c.Plan(), `Warning: There is no "amq.topik"`)
+	c.Configure(b.provider + slowRetries(""))
+	tftest.ExpectNot(t, c.Apply(), "Warning")
+	c.Configure(b.provider + slowRetries(`extra_arguments = { "x-message-ttl" = 3600000 }`))
+	tftest.ExpectNot(t, c.Plan(), "hold queue")
 
-	c.configure(b.provider)
-	expectNot(t, c.plan(), "is in use")
+	c.Configure(b.provider)
+	tftest.ExpectNot(t, c.Plan(), "is in use")
 	b.subscribeToOrders()
-	expect(t, c.plan(), `Warning: Topic "orders" is in use`, "1 consumer")
+	tftest.Expect(t, c.Plan(), `Warning: Topic "orders" is in use`, "1 consumer")
 }
 
 func TestPreviewVHostIsDestroyed(t *testing.T) {
@@ -102,23 +103,23 @@ func TestPreviewVHostIsDestroyed(t *testing.T) {
 	}
 	c := b.commandLine(config(""))
 	create := func() {
-		c.apply()
+		c.Apply()
 		preview.request(http.MethodPut, "queues/%s/orders", map[string]bool{"durable": true})
 	}
 	create()
-	expect(t, c.apply("-destroy"), `and with it the queue "orders"`)
+	tftest.Expect(t, c.Apply("-destroy"), `and with it the queue "orders"`)
 	preview.mustBeGone("vhosts/%s")
 
 	create()
-	c.plan("-destroy", "-out=plan")
+	c.Plan("-destroy", "-out=plan")
 	preview.publish("orders", 1)
-	expect(t, c.mustNot("apply", "-no-color", "plan"), `the queue "orders" in use`)
+	tftest.Expect(t, c.MustNot("apply", "-no-color", "plan"), `the queue "orders" in use`)
 	rmqtest.Drain(t, b.broker, preview.vhost, "orders")
 	preview.subscribeToOrders()
-	expect(t, c.planFails("-destroy"), `the queue "orders" in use`, "delete_non_empty = true")
-	c.configure(config("delete_non_empty = true"))
-	c.apply()
-	c.apply("-destroy")
+	tftest.Expect(t, c.PlanFails("-destroy"), `the queue "orders" in use`, "delete_non_empty = true")
+	c.Configure(config("delete_non_empty = true"))
+	c.Apply()
+	c.Apply("-destroy")
 	preview.mustBeGone("vhosts/%s")
 }
 
@@ -136,11 +137,11 @@ resource "redeliver_rabbitmq_exchange" "events" {
     { exchange = "amq.fanout", routing_key = "" },
   ]`)
 	c := b.commandLine(config + fmt.Sprintf(exchange, ""))
-	c.apply()
-	c.configure(config + fmt.Sprintf(exchange, `extra_arguments = { "alternate-exchange" = "amq.fanout" }`))
-	policy := regexp.MustCompile(`(?s)resource "redeliver_rabbitmq_policy".*?\n  }`).FindString(c.planFails())
-	expect(t, policy, `"alternate-exchange" = "amq.fanout"`)
-	c.configure(config + fmt.Sprintf(exchange, "") + policy)
-	expectNot(t, c.apply(), "Warning")
+	c.Apply()
+	c.Configure(config + fmt.Sprintf(exchange, `extra_arguments = { "alternate-exchange" = "amq.fanout" }`))
+	policy := regexp.MustCompile(`(?s)resource "redeliver_rabbitmq_policy".*?\n  }`).FindString(c.PlanFails())
+	tftest.Expect(t, policy, `"alternate-exchange" = "amq.fanout"`)
+	c.Configure(config + fmt.Sprintf(exchange, "") + policy)
+	tftest.ExpectNot(t, c.Apply(), "Warning")
 	b.mustExist("policies/%s/events-alternate")
 }

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -15,6 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // policy makes a policy or, with kind "operator-policies", an operator policy for all queues whose names match.
@@ -59,22 +60,22 @@ resource "redeliver_rabbitmq_binding" "orders" {
 `, adopt)
 	}
 	c := b.commandLine(config("false"))
-	out := c.plan()
-	expect(t, out, `Warning: Queue "orders-dlq" already exists`, "This plan creates it in vhost", `The arguments of queue "orders-dlq" match the configuration`,
+	out := c.Plan()
+	tftest.Expect(t, out, `Warning: Queue "orders-dlq" already exists`, "This plan creates it in vhost", `The arguments of queue "orders-dlq" match the configuration`,
 		"An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy", "import { to = redeliver_rabbitmq_dead_letter_queue.NAME",
 		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true")
-	expect(t, out, `Warning: Queue "orders-hold-5s" already exists`, `The arguments of queue "orders-hold-5s" match the configuration`,
+	tftest.Expect(t, out, `Warning: Queue "orders-hold-5s" already exists`, `The arguments of queue "orders-hold-5s" match the configuration`,
 		`The arguments of queue "orders-hold-30s" differ from the configuration`, `x-dead-letter-routing-key: want "orders", live absent`, "x-message-ttl: want 30000, live 31000",
 		"import { to = redeliver_rabbitmq_hold_ladder.NAME")
-	expect(t, out, `Warning: Exchange "shop" already exists`, "it is direct, durable, and the configuration says topic, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
-	expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders-dlq" already exists`, "import { to = redeliver_rabbitmq_binding.NAME", "routing_key=a")
+	tftest.Expect(t, out, `Warning: Exchange "shop" already exists`, "it is direct, durable, and the configuration says topic, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
+	tftest.Expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders-dlq" already exists`, "import { to = redeliver_rabbitmq_binding.NAME", "routing_key=a")
 
-	c.configure(config("true"))
-	out = c.plan()
-	expect(t, out, `Warning: Queue "orders-dlq" exists and is adopted`, `apply takes over "orders-dlq" in vhost`)
-	expect(t, out, `Warning: Queue "orders-hold-5s" exists and cannot be adopted`, "has different arguments, and RabbitMQ cannot change them", "x-message-ttl: want 30000, live 31000", "Accept a difference with ignore_arguments")
-	expect(t, out, `Warning: Exchange "shop" exists and cannot be adopted`, "it is direct, durable, but the configuration says topic, durable")
-	expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders-dlq" exists and is adopted`)
+	c.Configure(config("true"))
+	out = c.Plan()
+	tftest.Expect(t, out, `Warning: Queue "orders-dlq" exists and is adopted`, `apply takes over "orders-dlq" in vhost`)
+	tftest.Expect(t, out, `Warning: Queue "orders-hold-5s" exists and cannot be adopted`, "has different arguments, and RabbitMQ cannot change them", "x-message-ttl: want 30000, live 31000", "Accept a difference with ignore_arguments")
+	tftest.Expect(t, out, `Warning: Exchange "shop" exists and cannot be adopted`, "it is direct, durable, but the configuration says topic, durable")
+	tftest.Expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders-dlq" exists and is adopted`)
 }
 
 // TestPlanOfAReplacementSaysNothingOfWhatItReplaces: the old queue is there, and goes first.
@@ -89,46 +90,46 @@ resource "redeliver_rabbitmq_binding" "more" {
 }
 `
 	c := b.commandLine(b.provider + losing(orders("")) + more)
-	expectNot(t, c.apply(), "already exists")
-	expectNot(t, c.plan("-replace=redeliver_rabbitmq_topic.orders", "-replace=redeliver_rabbitmq_hold_ladder.orders"), "already exists")
-	expectNot(t, c.plan("-refresh=false", "-replace=redeliver_rabbitmq_topic.orders", "-replace=redeliver_rabbitmq_binding.more"), "already exists")
+	tftest.ExpectNot(t, c.Apply(), "already exists")
+	tftest.ExpectNot(t, c.Plan("-replace=redeliver_rabbitmq_topic.orders", "-replace=redeliver_rabbitmq_hold_ladder.orders"), "already exists")
+	tftest.ExpectNot(t, c.Plan("-refresh=false", "-replace=redeliver_rabbitmq_topic.orders", "-replace=redeliver_rabbitmq_binding.more"), "already exists")
 	// What is added to it is another matter.
 	b.request("PUT", "queues/%s/orders-hold-60s", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic"}})
-	c.configure(b.provider + losing(strings.Replace(orders(""), `"2m"`, `"1m", "2m"`, 1)))
-	expect(t, c.planFails(), `Error: Queue "orders-hold-60s" already exists`, `The arguments of queue "orders-hold-60s" differ from the configuration`)
-	c.configure(b.provider + losing(orders("")) + more)
-	c.must("taint", "redeliver_rabbitmq_topic.orders")
-	out := c.apply()
-	expectNot(t, out, "already exists")
-	expect(t, out, "1 added, 0 changed, 1 destroyed")
+	c.Configure(b.provider + losing(strings.Replace(orders(""), `"2m"`, `"1m", "2m"`, 1)))
+	tftest.Expect(t, c.PlanFails(), `Error: Queue "orders-hold-60s" already exists`, `The arguments of queue "orders-hold-60s" differ from the configuration`)
+	c.Configure(b.provider + losing(orders("")) + more)
+	c.Must("taint", "redeliver_rabbitmq_topic.orders")
+	out := c.Apply()
+	tftest.ExpectNot(t, out, "already exists")
+	tftest.Expect(t, out, "1 added, 0 changed, 1 destroyed")
 }
 
 func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + orders(""))
-	expectNot(t, c.plan(), "A policy contradicts")
+	tftest.ExpectNot(t, c.Plan(), "A policy contradicts")
 	b.policy("policies", "short-holds", "^orders-hold-", map[string]any{"message-ttl": 1000})
-	out := c.plan()
-	expect(t, out, "Warning: A policy contradicts the configuration", fmt.Sprintf("In vhost %q the effective settings differ from the configuration", b.vhost),
+	out := c.Plan()
+	tftest.Expect(t, out, "Warning: A policy contradicts the configuration", fmt.Sprintf("In vhost %q the effective settings differ from the configuration", b.vhost),
 		`queue "orders-hold-5s": policy "short-holds" sets message-ttl: the queue's argument is 5000, but 1000 applies: messages leave this queue after 1s instead of 5s`,
 		`queue "orders-hold-30s"`, `queue "orders-hold-120s"`, `acknowledge_warnings = ["policy"]`)
 	b.request("DELETE", "policies/%s/short-holds", nil)
 
 	b.policy("policies", "mean", "^orders$", map[string]any{"overflow": "drop-head", "delivery-limit": 5, "dead-letter-exchange": "another-dlx"})
 	b.policy("operator-policies", "cap", "^orders$", map[string]any{"max-length": 10})
-	out = c.apply()
-	expect(t, out, `queue "orders": policy "mean" sets delivery-limit: the queue's argument is 50, but 5 applies`,
+	out = c.Apply()
+	tftest.Expect(t, out, `queue "orders": policy "mean" sets delivery-limit: the queue's argument is 50, but 5 applies`,
 		`queue "orders": operator policy "cap" sets max-length: the queue's argument is absent, but 10 applies: the queue holds at most 10 messages`,
 		`queue "orders": policy "mean" sets overflow: the queue's argument is "reject-publish", but "drop-head" applies`)
-	expectNot(t, out, "another-dlx") // the queue's own argument wins
+	tftest.ExpectNot(t, out, "another-dlx") // the queue's own argument wins
 	// Standing: a plan without changes says so too, until it is acknowledged.
-	expect(t, c.plan(), "No changes", `policy "mean" sets delivery-limit`)
-	c.configure(b.provider + orders(`acknowledge_warnings = ["policy"]`))
-	expectNot(t, c.plan(), "A policy contradicts")
+	tftest.Expect(t, c.Plan(), "No changes", `policy "mean" sets delivery-limit`)
+	c.Configure(b.provider + orders(`acknowledge_warnings = ["policy"]`))
+	tftest.ExpectNot(t, c.Plan(), "A policy contradicts")
 
 	b.policy("policies", "mean", "^orders-dlq$", map[string]any{"dead-letter-exchange": "another-dlx", "message-ttl": 60000})
-	expect(t, c.plan(), `queue "orders-dlq": policy "mean" sets dead-letter-exchange: the queue's argument is absent, but "another-dlx" applies: rejected and expired messages go to exchange "another-dlx"`,
+	tftest.Expect(t, c.Plan(), `queue "orders-dlq": policy "mean" sets dead-letter-exchange: the queue's argument is absent, but "another-dlx" applies: rejected and expired messages go to exchange "another-dlx"`,
 		`sets message-ttl: the queue's argument is absent, but 60000 applies`)
 }
 
@@ -149,7 +150,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry              = { delays = ["5s", "1m"] }
 }
 `)
-	expect(t, c.planFails(), "Error: A policy shortens the consumer timeout", `"short" sets consumer-timeout to 60000 ms for queue "orders": delay 1m is too long for an in-place retry`,
+	tftest.Expect(t, c.PlanFails(), "Error: A policy shortens the consumer timeout", `"short" sets consumer-timeout to 60000 ms for queue "orders": delay 1m is too long for an in-place retry`,
 		"RabbitMQ's consumer timeout of 1m allows only 45s")
 }
 
@@ -163,7 +164,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry              = { delays = ["5s"] }
   extra_arguments    = { %s }
 }
-`, extra)).try("plan", "-no-color", "-input=false")
+`, extra)).Try("plan", "-no-color", "-input=false")
 	}
 	for _, test := range []struct{ argument, since, needs string }{
 		{`"x-consumer-timeout" = 7200000`, "3.12", "RabbitMQ 3.12 or later"},
@@ -182,7 +183,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 		if err == nil {
 			t.Errorf("%s is accepted", test.argument)
 		}
-		expect(t, out, "Error: The broker does not support an argument", "extra_arguments = {", `of queue "orders" needs `+test.needs, "RabbitMQ "+b.broker.Version())
+		tftest.Expect(t, out, "Error: The broker does not support an argument", "extra_arguments = {", `of queue "orders" needs `+test.needs, "RabbitMQ "+b.broker.Version())
 	}
 }
 
@@ -196,10 +197,10 @@ resource "redeliver_rabbitmq_dead_letter_queue" "mails" {
 }
 `
 		c := b.commandLine(b.provider + fmt.Sprintf(topic, `"x-quorum-target-group-size" = 5`))
-		expect(t, c.planFails(), "Error: The cluster is too small", `x-quorum-target-group-size = 5 of queue "mails-dlq": the cluster has 1 node`)
+		tftest.Expect(t, c.PlanFails(), "Error: The cluster is too small", `x-quorum-target-group-size = 5 of queue "mails-dlq": the cluster has 1 node`)
 		b.policy("policies", "replicated", "^mails", map[string]any{"target-group-size": 5})
-		c.configure(b.provider + fmt.Sprintf(topic, ""))
-		expect(t, c.plan(), "Warning: A policy contradicts the configuration", `queue "mails-dlq": policy "replicated" sets target-group-size to 5: the cluster has 1 node`)
+		c.Configure(b.provider + fmt.Sprintf(topic, ""))
+		tftest.Expect(t, c.Plan(), "Warning: A policy contradicts the configuration", `queue "mails-dlq": policy "replicated" sets target-group-size to 5: the cluster has 1 node`)
 	}
 	c := b.commandLine(b.provider + `
 resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
@@ -207,7 +208,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
   extra_arguments = { "x-quorum-initial-group-size" = 3 }
 }
 `)
-	expect(t, c.planFails(), "Error: The cluster is too small", `x-quorum-initial-group-size = 3 of queue "orders-dlq": the cluster has 1 node`)
+	tftest.Expect(t, c.PlanFails(), "Error: The cluster is too small", `x-quorum-initial-group-size = 3 of queue "orders-dlq": the cluster has 1 node`)
 }
 
 func TestPlanSaysWhatAVHostsDefaultQueueTypeDoes(t *testing.T) {
@@ -223,12 +224,12 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	}
 	b.request("PUT", "vhosts/%s", map[string]any{"default_queue_type": "quorum"})
 	c := b.commandLine(config(""))
-	out := c.apply()
+	out := c.Apply()
 	if !rmqtest.HasVersion(b.broker, "4.0") {
-		expectNot(t, out, "default queue type")
+		tftest.ExpectNot(t, out, "default queue type")
 		return
 	}
-	expect(t, out, "Warning: The vhost's default queue type is not classic", fmt.Sprintf("Vhost %q has the default queue type quorum", b.vhost),
+	tftest.Expect(t, out, "Warning: The vhost's default queue type is not classic", fmt.Sprintf("Vhost %q has the default queue type quorum", b.vhost),
 		`queue "orders-dlq" is classic, because the provider sets x-queue-type`, "An application of the shove convention declares no type, so it fails", `acknowledge_warnings = ["default_queue_type"]`)
 	// That is so.
 	if got := b.argumentsOf("orders-dlq")["x-queue-type"]; got != "classic" {
@@ -238,26 +239,26 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	if status != http.StatusBadRequest {
 		t.Errorf("declaring it without a type: %d %s, want a refusal", status, answer)
 	}
-	c.configure(config(`  acknowledge_warnings = ["default_queue_type"]`))
-	expectNot(t, c.plan(), "default queue type")
+	c.Configure(config(`  acknowledge_warnings = ["default_queue_type"]`))
+	tftest.ExpectNot(t, c.Plan(), "default queue type")
 }
 
 func TestPlanSaysWhoConsumesAHoldQueue(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + orders(""))
-	expectNot(t, c.apply(), "has consumers")
+	tftest.ExpectNot(t, c.Apply(), "has consumers")
 	b.hold("orders-hold-30s", 0)
 	rmqtest.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
-	expect(t, c.plan(), `Warning: Hold queue "orders-hold-30s" has consumers`, `hold queue "orders-hold-30s" has 1 consumer`, "Consumed messages skip their delay of 30s")
+	tftest.Expect(t, c.Plan(), `Warning: Hold queue "orders-hold-30s" has consumers`, `hold queue "orders-hold-30s" has 1 consumer`, "Consumed messages skip their delay of 30s")
 }
 
 func TestPlanSaysThatRetriesInPlaceOnAClassicQueueAreNotCounted(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
-	expect(t, c.plan(), "Warning: Retries in place on a classic queue", `Topic "orders" retries in the consumer`, `acknowledge_warnings = ["in_place_on_classic"]`)
-	c.configure(b.provider + shovePair(`acknowledge_warnings = ["in_place_on_classic"]`))
-	expectNot(t, c.plan(), "Retries in place")
+	tftest.Expect(t, c.Plan(), "Warning: Retries in place on a classic queue", `Topic "orders" retries in the consumer`, `acknowledge_warnings = ["in_place_on_classic"]`)
+	c.Configure(b.provider + shovePair(`acknowledge_warnings = ["in_place_on_classic"]`))
+	tftest.ExpectNot(t, c.Plan(), "Retries in place")
 }
 
 func TestPlanRefusesATopicWithoutADeadLetterQueue(t *testing.T) {
@@ -268,7 +269,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry = { delays = ["5s"] }
 }
 `)
-	expect(t, c.planFails(), `"orders" has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue`, "allow_message_loss = true")
+	tftest.Expect(t, c.PlanFails(), `"orders" has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue`, "allow_message_loss = true")
 }
 
 func TestPlanSaysWhereDeadLettersGoInACircle(t *testing.T) {
@@ -282,15 +283,15 @@ func TestPlanSaysWhereDeadLettersGoInACircle(t *testing.T) {
 	}
 	// Planned, before any of it is there.
 	c := b.commandLine(circle(""))
-	expect(t, c.plan(), "Warning: Dead-lettering forms a cycle", `dead letters of queue "orders" can return to it: orders -> orders-dlq -> orders`,
+	tftest.Expect(t, c.Plan(), "Warning: Dead-lettering forms a cycle", `dead letters of queue "orders" can return to it: orders -> orders-dlq -> orders`,
 		"completes the cycle without a rejection", `acknowledge_warnings = ["dead_letter_cycle"]`)
 	// There: by a policy, through an exchange.
-	c.configure(b.provider + orders(""))
-	expectNot(t, c.apply(), "forms a cycle")
+	c.Configure(b.provider + orders(""))
+	tftest.ExpectNot(t, c.Apply(), "forms a cycle")
 	b.request("POST", "bindings/%s/e/amq.fanout/q/orders", map[string]any{"routing_key": ""})
 	b.policy("policies", "again", "^orders-dlq$", map[string]any{"dead-letter-exchange": "amq.fanout"})
-	out := c.plan()
-	expect(t, out, "Warning: Dead-lettering forms a cycle")
+	out := c.Plan()
+	tftest.Expect(t, out, "Warning: Dead-lettering forms a cycle")
 	if n := strings.Count(out, "can return to it"); n != 1 {
 		t.Errorf("it is said %d times:\n%s", n, out)
 	}
@@ -332,23 +333,23 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 	}
 	const most = 20
 	c := b.commandLine(topics(12))
-	c.plan() // of what is to be created
+	c.Plan() // of what is to be created
 	if seen := requests.take(); len(seen) > most {
 		t.Errorf("%d requests to plan 12 new topics, want at most %d:\n%s", len(seen), most, strings.Join(seen, "\n"))
 	}
-	c.apply()
+	c.Apply()
 	requests.take()
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	if seen := requests.take(); len(seen) > most {
 		t.Errorf("%d requests to plan no change of 12 topics, want at most %d:\n%s", len(seen), most, strings.Join(seen, "\n"))
 	}
-	c.plan("-destroy") // which the command line does in two runs: it refreshes by a plan of its own
+	c.Plan("-destroy") // which the command line does in two runs: it refreshes by a plan of its own
 	if seen := requests.take(); len(seen) > 2*most {
 		t.Errorf("%d requests to plan a destroy of 12 topics, want at most %d:\n%s", len(seen), 2*most, strings.Join(seen, "\n"))
 	}
 	for _, target := range []string{"parked_queue", "hold_ladder"} {
 		requests.take()
-		expect(t, c.plan("-target=redeliver_rabbitmq_"+target+".orders3"), "No changes")
+		tftest.Expect(t, c.Plan("-target=redeliver_rabbitmq_"+target+".orders3"), "No changes")
 		seen := requests.take()
 		if i := slices.Index(seen, "GET "+b.path("exchanges/%s")); i >= 0 { // one list finds the pending changes
 			seen = slices.Delete(seen, i, i+1)
@@ -361,7 +362,7 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 	}
 	b.hold("orders3-hold-30s", 0)
 	rmqtest.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
-	expect(t, c.plan("-target=redeliver_rabbitmq_hold_ladder.orders3"), `Warning: Hold queue "orders3-hold-30s" has consumers`, `has 1 consumer: "ctag`, `of connection "`)
+	tftest.Expect(t, c.Plan("-target=redeliver_rabbitmq_hold_ladder.orders3"), `Warning: Hold queue "orders3-hold-30s" has consumers`, `has 1 consumer: "ctag`, `of connection "`)
 }
 
 // TestAppliesReadNothingPerTopic: the plans inside an apply ask nothing once it writes, and what it creates it looks for in lists,
@@ -378,10 +379,10 @@ func TestAppliesReadNothingPerTopic(t *testing.T) {
 		config += strings.ReplaceAll(losing(orders(`bindings = [{ exchange = "amq.topic", routing_key = "orders" }]`)), "orders", fmt.Sprintf("orders%d", i))
 	}
 	c := b.commandLine(config)
-	c.must("plan", "-no-color", "-input=false", "-out=planned")
+	c.Must("plan", "-no-color", "-input=false", "-out=planned")
 	requests.take()
 	// One resource at a time: none is planned beside the first write.
-	c.must("apply", "-no-color", "-input=false", "-parallelism=1", "planned")
+	c.Must("apply", "-no-color", "-input=false", "-parallelism=1", "planned")
 	seen := requests.take()
 	first := slices.IndexFunc(seen, func(request string) bool { return strings.HasPrefix(request, "PUT ") })
 	if first < 0 {
@@ -430,17 +431,17 @@ func TestAppliesAskNothingToPlan(t *testing.T) {
 func TestPlanWithoutABrokerSaysWhatItDidNotCheck(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.blockAt("http://127.0.0.1:1", "guest", "guest", "max_retries = 0") + orders(""))
-	out := c.plan()
-	expect(t, out, "Plan: 4 to add")
-	expect(t, out, "Warning: The plan was not checked against the broker", "no endpoint answers", "may not report existing objects, policies")
+	out := c.Plan()
+	tftest.Expect(t, out, "Plan: 4 to add")
+	tftest.Expect(t, out, "Warning: The plan was not checked against the broker", "no endpoint answers", "may not report existing objects, policies")
 	if n := strings.Count(out, "The plan was not checked"); n != 1 {
 		t.Errorf("it is said %d times:\n%s", n, out)
 	}
 	// An endpoint that another resource is about to tell.
-	c.configure(pending("broker", `"`+b.broker.ManagementURL()+`"`) + strings.Replace(b.block(""), fmt.Sprintf("[%q]", b.broker.ManagementURL()), "[terraform_data.broker.output]", 1) + orders(""))
-	expect(t, c.plan(), "Warning: The plan was not checked against the broker", "configuration is not known yet")
-	c.apply()
+	c.Configure(pending("broker", `"`+b.broker.ManagementURL()+`"`) + strings.Replace(b.block(""), fmt.Sprintf("[%q]", b.broker.ManagementURL()), "[terraform_data.broker.output]", 1) + orders(""))
+	tftest.Expect(t, c.Plan(), "Warning: The plan was not checked against the broker", "configuration is not known yet")
+	c.Apply()
 	// A vhost that is not there yet.
 	c = b.commandLine(strings.Replace(b.provider, fmt.Sprintf("%q", b.vhost), `"not-there-yet"`, 1) + orders(""))
-	expect(t, c.plan(), `Warning: Vhost "not-there-yet" does not exist`, "Create the vhost first, or in the same run")
+	tftest.Expect(t, c.Plan(), `Warning: Vhost "not-there-yet" does not exist`, "Create the vhost first, or in the same run")
 }

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"encoding/json"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // policyEstate has a topic whose dead-letter route is in a policy. The policy does not depend on the queue that
@@ -88,26 +89,26 @@ func (b *bundle) declareJobs() {
 func TestPolicyLifecycle(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + policyEstate)
-	expectNot(t, c.apply(), "Warning")
+	tftest.ExpectNot(t, c.Apply(), "Warning")
 
 	b.request("PUT", "policies/%s/work", wirePolicy{
 		Pattern: "^jobs$", Priority: 5,
 		Definition: map[string]any{"dead-letter-exchange": "dlx", "max-length": 7, "message-ttl": 60000},
 	})
-	c.edit(`name       = "work"`, `name = "renamed"`)
-	expect(t, c.apply(), `max-length = 7 -> 100`, `- message-ttl = 60000`, "0 added, 1 changed, 0 destroyed")
+	c.Edit(`name       = "work"`, `name = "renamed"`)
+	tftest.Expect(t, c.Apply(), `max-length = 7 -> 100`, `- message-ttl = 60000`, "0 added, 1 changed, 0 destroyed")
 	mustEqual(t, "the policies", b.policyNames(), "renamed")
-	c.plan("-detailed-exitcode")
+	c.Plan("-detailed-exitcode")
 
-	c.must("state", "rm", "redeliver_rabbitmq_policy.work")
-	expect(t, c.plan(), "The policy exists and is adopted")
-	c.edit("priority   = 5", "priority = 6")
-	expect(t, c.planFails(), `RabbitMQ already has policy "renamed"`, "import {")
-	c.edit("priority = 6", "priority = 5")
-	c.write("import.tf", importing("redeliver_rabbitmq_policy.work", b.idIn("renamed")))
-	expect(t, c.apply(), "1 imported, 0 added, 0 changed")
-	expect(t, c.planFails("-replace=redeliver_rabbitmq_policy.work"), "update it in place")
-	c.apply("-destroy")
+	c.Must("state", "rm", "redeliver_rabbitmq_policy.work")
+	tftest.Expect(t, c.Plan(), "The policy exists and is adopted")
+	c.Edit("priority   = 5", "priority = 6")
+	tftest.Expect(t, c.PlanFails(), `RabbitMQ already has policy "renamed"`, "import {")
+	c.Edit("priority = 6", "priority = 5")
+	c.Write("import.tf", importing("redeliver_rabbitmq_policy.work", b.idIn("renamed")))
+	tftest.Expect(t, c.Apply(), "1 imported, 0 added, 0 changed")
+	tftest.Expect(t, c.PlanFails("-replace=redeliver_rabbitmq_policy.work"), "update it in place")
+	c.Apply("-destroy")
 	mustEqual(t, "the policies", b.policyNames(), "")
 }
 
@@ -117,26 +118,26 @@ func TestPolicyRefusesLoss(t *testing.T) {
 	const route = `"dead-letter-exchange" = "dlx"`
 	work := func(definition string) string { return b.provider + policyConfig("work", "^jobs$", 5, definition) }
 	c := b.commandLine(work(route))
-	c.apply()
+	c.Apply()
 
-	c.configure(work(route + `, "max-length" = 2`))
-	c.plan("-out=stale.tfplan")
+	c.Configure(work(route + `, "max-length" = 2`))
+	c.Plan("-out=stale.tfplan")
 	b.publish("jobs", 3)
-	expect(t, c.applyFails("stale.tfplan"), "Nothing was changed", `queue "jobs" holds 3 messages`)
-	expect(t, c.planFails(), "max-length = 2 drops the oldest messages", "delete_non_empty = true")
+	tftest.Expect(t, c.ApplyFails("stale.tfplan"), "Nothing was changed", `queue "jobs" holds 3 messages`)
+	tftest.Expect(t, c.PlanFails(), "max-length = 2 drops the oldest messages", "delete_non_empty = true")
 
-	c.configure(work(route) + policyConfig("lazy", "jobs", 9, `"max-length" = 50, overflow = "reject-publish"`) +
+	c.Configure(work(route) + policyConfig("lazy", "jobs", 9, `"max-length" = 50, overflow = "reject-publish"`) +
 		policyConfig("typo", "^x$", 0, `"max-count" = 1`))
-	expect(t, c.planFails(), `queue "jobs" loses its dead-letter route`, `policy "lazy" displaces policy "work"`,
+	tftest.Expect(t, c.PlanFails(), `queue "jobs" loses its dead-letter route`, `policy "lazy" displaces policy "work"`,
 		"RabbitMQ refuses the policy", `"max-count"`)
-	c.configure(b.provider)
-	expect(t, c.planFails(), `the deletion of policy "work"`, "apply allow_message_loss = true before")
+	c.Configure(b.provider)
+	tftest.Expect(t, c.PlanFails(), `the deletion of policy "work"`, "apply allow_message_loss = true before")
 	mustEqual(t, "the policies", b.policyNames(), "work")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs", 3)
 
-	c.configure(work(`"max-length" = 2`))
-	c.edit("priority ", "allow_message_loss = true\n delete_non_empty = true\n priority ")
-	expect(t, c.apply(), "Warning: The change of a policy removes stored messages")
+	c.Configure(work(`"max-length" = 2`))
+	c.Edit("priority ", "allow_message_loss = true\n delete_non_empty = true\n priority ")
+	tftest.Expect(t, c.Apply(), "Warning: The change of a policy removes stored messages")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "jobs", 2)
 }
 
@@ -147,8 +148,8 @@ func TestPolicyChangesAreSafeInAnyOrder(t *testing.T) {
 	b.declareJobs()
 	const route = `"dead-letter-exchange" = "dlx"`
 	c := b.commandLine(b.provider + policyConfig("high", "^jobs$", 2, route) + policyConfig("low", "^jobs$", 1, route))
-	c.apply()
-	c.configure(
+	c.Apply()
+	c.Configure(
 		b.provider + policyConfig(
 			"high",
 			"^other$",
@@ -161,10 +162,10 @@ func TestPolicyChangesAreSafeInAnyOrder(t *testing.T) {
 			`"queue-mode" = "lazy"`,
 		),
 	)
-	expect(t, c.planFails(), "loses its dead-letter route", "separate applies")
+	tftest.Expect(t, c.PlanFails(), "loses its dead-letter route", "separate applies")
 
 	// While two priorities move up, they are equal for a moment.
-	c.configure(
+	c.Configure(
 		b.provider + policyConfig(
 			"high",
 			"^jobs$",
@@ -177,9 +178,9 @@ func TestPolicyChangesAreSafeInAnyOrder(t *testing.T) {
 			route,
 		),
 	)
-	c.apply()
-	c.edit("priority   = 2", "priority = 3")
-	expect(t, c.planFails(), "Two policies have the same priority")
+	c.Apply()
+	c.Edit("priority   = 2", "priority = 3")
+	tftest.Expect(t, c.PlanFails(), "Two policies have the same priority")
 }
 
 func TestPolicyBesideAQueuesOwn(t *testing.T) {
@@ -194,30 +195,30 @@ resource "redeliver_rabbitmq_dead_letter_queue" "jobs" {
 }
 `
 	c := b.commandLine(b.provider + queue + policyConfig("all", ".*", 1, `"queue-leader-locator" = "balanced"`))
-	c.edit("merge_policy = true", "merge_policy = false")
-	expect(t, c.planFails(), "Another policy matches the queue")
-	c.edit("merge_policy = false", "merge_policy = true")
-	c.apply()
-	c.edit("balanced", "client-local")
-	expect(t, c.apply(), "2 changed")
-	c.plan("-detailed-exitcode")
-	c.edit("priority   = 1", "priority = 1000")
-	expect(t, c.planFails(), `would lose the settings in its own policy "redeliver:jobs-dlq"`, "priority below 1000")
+	c.Edit("merge_policy = true", "merge_policy = false")
+	tftest.Expect(t, c.PlanFails(), "Another policy matches the queue")
+	c.Edit("merge_policy = false", "merge_policy = true")
+	c.Apply()
+	c.Edit("balanced", "client-local")
+	tftest.Expect(t, c.Apply(), "2 changed")
+	c.Plan("-detailed-exitcode")
+	c.Edit("priority   = 1", "priority = 1000")
+	tftest.Expect(t, c.PlanFails(), `would lose the settings in its own policy "redeliver:jobs-dlq"`, "priority below 1000")
 }
 
 // TestPolicyGoesWithItsQueue removes a policy that depends on its queue, so that Terraform deletes it first.
 func TestPolicyGoesWithItsQueue(t *testing.T) {
 	testtier.Full(t)
 	for name, remove := range map[string]func(*commandLine){
-		"destroy": func(c *commandLine) { c.apply("-destroy") },
-		"removal": func(c *commandLine) { c.configure(c.b.provider); c.apply() },
+		"destroy": func(c *commandLine) { c.Apply("-destroy") },
+		"removal": func(c *commandLine) { c.Configure(c.b.provider); c.Apply() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			c := b.commandLine(b.provider + losing(policyEstate))
-			c.edit("depends_on        = [redeliver_rabbitmq_policy.work]", "allow_message_loss = true")
-			c.edit(`"^jobs$"`, `"^${redeliver_rabbitmq_topic.jobs.name}$"`)
-			c.apply()
+			c.Edit("depends_on        = [redeliver_rabbitmq_policy.work]", "allow_message_loss = true")
+			c.Edit(`"^jobs$"`, `"^${redeliver_rabbitmq_topic.jobs.name}$"`)
+			c.Apply()
 			remove(c)
 			mustEqual(t, "the policies", b.policyNames(), "")
 		})
@@ -244,13 +245,13 @@ func TestPolicyRenameResumes(t *testing.T) {
 	defer server.Close()
 	c := b.commandLine(b.blockAt(server.URL, b.broker.Username(), b.broker.Password(), "") +
 		policyConfig("old", "^jobs$", 0, `"dead-letter-exchange" = "dlx"`))
-	c.apply()
-	c.edit(`name       = "old"`, `name = "new"`)
+	c.Apply()
+	c.Edit(`name       = "old"`, `name = "new"`)
 	refuses.Store(true)
-	expect(t, c.applyFails(), "Apply again to finish the rename")
+	tftest.Expect(t, c.ApplyFails(), "Apply again to finish the rename")
 	mustEqual(t, "the policies", b.policyNames(), "new old")
 	refuses.Store(false)
-	c.apply()
+	c.Apply()
 	mustEqual(t, "the policies", b.policyNames(), "new")
 }
 
@@ -271,8 +272,8 @@ resource "redeliver_rabbitmq_policy" "new" {
   pattern    = "^jobs$"
   definition = { "max-length" = 5 }
 }`)
-	c.edit("priority ", "allow_message_loss = true\n priority ")
-	expectNot(t, c.apply(), "not checked")
-	c.plan("-detailed-exitcode")
-	c.apply("-destroy")
+	c.Edit("priority ", "allow_message_loss = true\n priority ")
+	tftest.ExpectNot(t, c.Apply(), "not checked")
+	c.Plan("-detailed-exitcode")
+	c.Apply("-destroy")
 }

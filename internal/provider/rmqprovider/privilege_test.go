@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -10,11 +10,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // TestTheGuidesPermissionsAreEnough takes the permissions of the provider's user from the guide, and works with them.
 func TestTheGuidesPermissionsAreEnough(t *testing.T) {
-	guide, err := os.ReadFile("../../templates/guides/least_privilege.md")
+	guide, err := os.ReadFile("../../../templates/guides/least_privilege.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,6 +33,6 @@ func TestTheGuidesPermissionsAreEnough(t *testing.T) {
     { exchange = redeliver_rabbitmq_exchange.shop.name, routing_key = "order.*" },
     { exchange = "amq.topic", routing_key = "order.*" },
   ]`)
-	b.run(resource.TestStep{Config: config, Check: b.there("queues/%s/orders", "exchanges/%s/shop.events")}, unchanged(config))
+	b.run(resource.TestStep{Config: config, Check: b.there("queues/%s/orders", "exchanges/%s/shop.events")}, tftest.Unchanged(config))
 	b.mustBeGone("queues/%s/orders", "queues/%s/orders-dlq", "exchanges/%s/shop.events")
 }

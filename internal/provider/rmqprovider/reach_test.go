@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"crypto/tls"
@@ -18,6 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // shop is the smallest resource there is.
@@ -243,19 +244,19 @@ resource "redeliver_rabbitmq_dead_letter_queue" "queue" {
 `, lose)
 	}
 	c := b.commandLine(config(false))
-	c.apply()
+	c.Apply()
 	p.Close()
-	out := c.planFails()
-	expect(t, out, "RabbitMQ does not answer", "nothing listens on this port", "rabbitmq.endpoints", "REDELIVER_RABBITMQ_ENDPOINTS")
+	out := c.PlanFails()
+	tftest.Expect(t, out, "RabbitMQ does not answer", "nothing listens on this port", "rabbitmq.endpoints", "REDELIVER_RABBITMQ_ENDPOINTS")
 	if n := strings.Count(out, "Error:"); n != 1 {
 		t.Errorf("%d errors, want one:\n%s", n, out)
 	}
-	if got := len(c.state()); got != 3 {
+	if got := len(c.State()); got != 3 {
 		t.Errorf("%d resources are left in state, want 3", got)
 	}
 	// What a plan would like to know about messages it does without.
-	out = c.plan("-refresh=false", "-destroy")
-	expect(t, out, "Plan: 0 to add, 0 to change, 3 to destroy")
+	out = c.Plan("-refresh=false", "-destroy")
+	tftest.Expect(t, out, "Plan: 0 to add, 0 to change, 3 to destroy")
 }
 
 func TestNothingIsConfigured(t *testing.T) {
@@ -264,10 +265,10 @@ func TestNothingIsConfigured(t *testing.T) {
 provider "redeliver" {}
 output "names" { value = provider::redeliver::build_names("orders", "redeliver", {}).work_queue }
 `)
-	expect(t, c.apply(), `names = "orders"`)
-	c.configure(`provider "redeliver" {}` + shop + orders(""))
-	out := c.planFails()
-	expect(t, out, "RabbitMQ is not configured: set rabbitmq", "REDELIVER_RABBITMQ_ENDPOINTS")
+	tftest.Expect(t, c.Apply(), `names = "orders"`)
+	c.Configure(`provider "redeliver" {}` + shop + orders(""))
+	out := c.PlanFails()
+	tftest.Expect(t, out, "RabbitMQ is not configured: set rabbitmq", "REDELIVER_RABBITMQ_ENDPOINTS")
 	if n := strings.Count(out, "Error:"); n != 1 {
 		t.Errorf("%d errors, want one:\n%s", n, out)
 	}
@@ -298,18 +299,18 @@ resource "redeliver_rabbitmq_binding" "orders" {
 ` + shop
 	}
 	c := b.commandLine(config("1"))
-	expect(t, c.plan(), "id = (known after apply)", "Plan: 7 to add, 0 to change, 0 to destroy")
-	c.apply()
+	tftest.Expect(t, c.Plan(), "id = (known after apply)", "Plan: 7 to add, 0 to change, 0 to destroy")
+	c.Apply()
 	b.mustExist("queues/%s/orders", "queues/%s/orders-hold-120s", "exchanges/%s/shop")
 
 	// The broker's endpoint is not known again: everything stays as it is, and the plan says what it did not do.
-	c.configure(config("2"))
-	out := c.plan()
-	expect(t, out, "Plan: 1 to add, 0 to change, 1 to destroy")
-	expect(t, out, "Warning: Not compared with the broker", "uses the state without refreshing it")
-	expectNot(t, out, "redeliver_rabbitmq_topic.orders will", "redeliver_rabbitmq_topic.orders must")
-	expect(t, c.apply(), "1 added, 0 changed, 1 destroyed")
-	expect(t, c.plan(), "No changes")
+	c.Configure(config("2"))
+	out := c.Plan()
+	tftest.Expect(t, out, "Plan: 1 to add, 0 to change, 1 to destroy")
+	tftest.Expect(t, out, "Warning: Not compared with the broker", "uses the state without refreshing it")
+	tftest.ExpectNot(t, out, "redeliver_rabbitmq_topic.orders will", "redeliver_rabbitmq_topic.orders must")
+	tftest.Expect(t, c.Apply(), "1 added, 0 changed, 1 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestAQueueWhoseNameIsNotKnownYetIsRenamed(t *testing.T) {
@@ -335,12 +336,12 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `)
 	}
 	c := b.commandLine(config("orders"))
-	c.apply()
-	c.configure(config("invoices"))
-	expect(t, c.apply(), "1 added, 3 changed, 1 destroyed")
+	c.Apply()
+	c.Configure(config("invoices"))
+	tftest.Expect(t, c.Apply(), "1 added, 3 changed, 1 destroyed")
 	b.mustExist("queues/%s/invoices", "queues/%s/invoices-dlq", "queues/%s/invoices-hold-5s")
 	b.mustBeGone("queues/%s/orders", "queues/%s/orders-dlq", "queues/%s/orders-hold-5s", "exchanges/%s/orders-retry")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestArgumentThatIsNotKnownYetRecreatesTheQueue(t *testing.T) {
@@ -354,14 +355,14 @@ resource "terraform_data" "length" {
 `, length) + losing(shovePair(`extra_arguments = { "x-max-length" = terraform_data.length.output }`))
 	}
 	c := b.commandLine(config(100))
-	c.apply()
-	c.configure(config(200))
+	c.Apply()
+	c.Configure(config(200))
 	// An apply does what its plan said, so that the plan has to say the most that may be needed.
-	expect(t, c.apply(), "redeliver_rabbitmq_topic.orders will be updated in-place",
+	tftest.Expect(t, c.Apply(), "redeliver_rabbitmq_topic.orders will be updated in-place",
 		"x-max-length = 100 -> (known after apply)", `Warning: Queue "orders" may have to be migrated`,
 		"1 added, 1 changed, 1 destroyed")
 	if got := b.argumentsOf("orders")["x-max-length"]; got != 200.0 {
 		t.Errorf("x-max-length is %v", got)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -6,14 +6,15 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // refuses has a plan and an apply fail with these texts, and neither change anything on the broker.
 func (c *commandLine) refuses(args []string, texts ...string) {
 	c.b.t.Helper()
 	before := c.b.objects()
-	expect(c.b.t, c.planFails(args...), texts...)
-	expect(c.b.t, c.applyFails(args...), texts...)
+	tftest.Expect(c.b.t, c.PlanFails(args...), texts...)
+	tftest.Expect(c.b.t, c.ApplyFails(args...), texts...)
 	c.b.mustHave(before...)
 }
 
@@ -69,16 +70,16 @@ resource "redeliver_rabbitmq_binding" "orders" {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			c := b.commandLine(b.provider + fmt.Sprintf(topic, "", "orders"))
-			c.apply()
+			c.Apply()
 			b.request("POST", "bindings/%s/e/amq.direct/q/orders", map[string]any{"routing_key": "by hand"})
 			b.publish(test.full, 1)
 			if test.changed != "" {
-				c.configure(b.provider + test.changed)
+				c.Configure(b.provider + test.changed)
 			}
 			c.refuses(test.args, test.texts...)
 			// What was just taken out of it is no reason to refuse, although the broker's counts still have it.
 			rmqtest.Drain(t, b.broker, b.vhost, test.full)
-			c.plan(test.args...)
+			c.Plan(test.args...)
 		})
 	}
 }
@@ -103,12 +104,12 @@ resource "redeliver_rabbitmq_topic" "all" {
 `, key)
 	}
 	c := b.commandLine(config("old"))
-	c.apply()
-	c.configure(config("new"))
+	c.Apply()
+	c.Configure(config("new"))
 	c.refuses(nil, "Error: ", `"orders`, "moved") // which resource refuses first is up to Terraform
 	b.publish("orders", 1)
 	c.refuses(nil, "Error: ", `"orders`, "moved") // which resource refuses first is up to Terraform
-	c.configure(config("new") + `
+	c.Configure(config("new") + `
 moved {
   from = redeliver_rabbitmq_dead_letter_queue.all["old"]
   to   = redeliver_rabbitmq_dead_letter_queue.all["new"]
@@ -118,7 +119,7 @@ moved {
   to   = redeliver_rabbitmq_topic.all["new"]
 }
 `)
-	expect(t, c.apply(), "0 added, 0 changed, 0 destroyed")
+	tftest.Expect(t, c.Apply(), "0 added, 0 changed, 0 destroyed")
 }
 
 // TestPlanTriesWhatReplaces: RabbitMQ would refuse the new object once the old one is deleted.
@@ -126,18 +127,18 @@ func TestPlanTriesWhatReplaces(t *testing.T) {
 	t.Run("a queue", func(t *testing.T) {
 		b := setup(t)
 		c := b.commandLine(b.provider + shovePair(""))
-		c.apply()
+		c.Apply()
 		b.request("POST", "bindings/%s/e/amq.direct/q/orders", map[string]any{"routing_key": "by hand"})
 		version := func(n int) string {
 			return b.provider + shovePair(fmt.Sprintf(`extra_arguments = { "x-queue-version" = %d }`, n))
 		}
-		c.configure(version(9))
+		c.Configure(version(9))
 		c.refuses(nil, "Error: RabbitMQ refuses an argument", `Queue "orders"`, "x-queue-version")
-		c.configure(version(1))
+		c.Configure(version(1))
 		if rmqtest.HasVersion(b.broker, "4.3") {
 			c.refuses(nil, "Error: RabbitMQ refuses an argument", `Queue "orders"`, "x-queue-version")
 		} else {
-			c.apply()
+			c.Apply()
 		}
 	})
 	t.Run("an exchange", func(t *testing.T) {
@@ -146,14 +147,14 @@ func TestPlanTriesWhatReplaces(t *testing.T) {
 			return b.provider + fmt.Sprintf("resource \"redeliver_rabbitmq_exchange\" \"shop\" {\n  name = \"shop\"\n  type = %q\n  delete_in_use = true\n  %s\n}\n", kind, more)
 		}
 		c := b.commandLine(config("direct", ""))
-		c.apply()
+		c.Apply()
 		b.request("POST", "bindings/%s/e/shop/e/amq.direct", map[string]any{"routing_key": "by hand"})
-		c.configure(config("x-not-installed", ""))
+		c.Configure(config("x-not-installed", ""))
 		c.refuses(nil, "Error: RabbitMQ refuses the exchange", `Exchange "shop"`, "x-not-installed")
-		c.configure(config("direct", `extra_arguments = { "alternate-exchange" = 5 }`))
+		c.Configure(config("direct", `extra_arguments = { "alternate-exchange" = 5 }`))
 		c.refuses(nil, "Error: RabbitMQ refuses the exchange", `Exchange "shop"`, "alternate-exchange")
-		c.configure(config("fanout", ""))
-		c.apply()
+		c.Configure(config("fanout", ""))
+		c.Apply()
 	})
 }
 
@@ -162,11 +163,11 @@ func TestPlanTriesWhatReplaces(t *testing.T) {
 func TestApplySaysWhatIsGone(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
-	c.apply()
+	c.Apply()
 	b.request("POST", "bindings/%s/e/amq.direct/q/orders", map[string]any{"routing_key": "by hand"})
-	c.plan("-destroy", "-out=saved")
+	c.Plan("-destroy", "-out=saved")
 	b.publish("orders-dlq", 1)
-	expect(t, c.mustNot("apply", "-no-color", "saved"), "Could not delete the dead-letter queue", `queue "orders-dlq" holds 1 message`,
+	tftest.Expect(t, c.MustNot("apply", "-no-color", "saved"), "Could not delete the dead-letter queue", `queue "orders-dlq" holds 1 message`,
 		"This apply has already deleted", `queue "orders"`, `exchange "amq.direct" to queue "orders" with key "by hand"`)
 	b.mustExist("queues/%s/orders-dlq")
 }
@@ -234,7 +235,7 @@ resource "redeliver_rabbitmq_binding" "shop" {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			c := b.commandLine(b.provider + base)
-			c.apply()
+			c.Apply()
 			if test.byHand != nil {
 				test.byHand(b)
 			}
@@ -242,7 +243,7 @@ resource "redeliver_rabbitmq_binding" "shop" {
 				c.refuses([]string{"-destroy"}, test.texts...)
 				return
 			}
-			c.configure(b.provider + strings.ReplaceAll(test.changed, "VHOST", b.vhost))
+			c.Configure(b.provider + strings.ReplaceAll(test.changed, "VHOST", b.vhost))
 			c.refuses(nil, test.texts...)
 		})
 	}
@@ -258,9 +259,9 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
   lifecycle { create_before_destroy = true }
 }
 `)
-	c.apply()
+	c.Apply()
 	b.publish("orders-dlq", 1)
 	b.waitCounted("orders-dlq", 1)
-	expect(t, c.apply("-replace=redeliver_rabbitmq_dead_letter_queue.orders"), "1 added, 0 changed, 1 destroyed")
+	tftest.Expect(t, c.Apply("-replace=redeliver_rabbitmq_dead_letter_queue.orders"), "1 added, 0 changed, 1 destroyed")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 }

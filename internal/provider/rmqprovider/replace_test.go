@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // boundTopic is a topic with a dead-letter queue, an exchange and a binding. more goes into all but the binding.
@@ -40,13 +41,13 @@ func TestRenameWithAdoptExisting(t *testing.T) {
 	b := setup(t)
 	const adopt = "adopt_existing = true"
 	c := b.commandLine(b.provider + boundTopic("shop", "orders", "dead", adopt))
-	c.apply()
+	c.Apply()
 	for _, renamed := range []string{boundTopic("store", "orders", "dead", adopt), boundTopic("shop", "orders", "failed", adopt)} {
-		c.configure(b.provider + renamed)
-		c.plan()
+		c.Configure(b.provider + renamed)
+		c.Plan()
 	}
-	c.configure(b.provider + boundTopic("store", "sales", "failed", adopt))
-	c.apply()
+	c.Configure(b.provider + boundTopic("store", "sales", "failed", adopt))
+	c.Apply()
 	b.mustExist("bindings/%s/e/store/q/sales", "queues/%s/failed")
 	b.mustBeGone("exchanges/%s/shop", "queues/%s/orders", "queues/%s/dead")
 }
@@ -59,11 +60,11 @@ func TestPlanWithoutRefreshIsNoDestroy(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + boundTopic("shop", "orders", "dead", ""))
-	c.apply()
-	c.configure(b.provider)
-	c.plan("-refresh=false")
-	c.configure(b.provider + readdressed.Replace(boundTopic("store", "sales", "failed", "")))
-	c.apply("-refresh=false")
+	c.Apply()
+	c.Configure(b.provider)
+	c.Plan("-refresh=false")
+	c.Configure(b.provider + readdressed.Replace(boundTopic("store", "sales", "failed", "")))
+	c.Apply("-refresh=false")
 	b.mustExist("bindings/%s/e/store/q/sales")
 	b.mustBeGone("exchanges/%s/shop", "queues/%s/dead")
 }
@@ -88,10 +89,10 @@ resource "redeliver_rabbitmq_binding" "all" {
 `, name)
 	}
 	c := b.commandLine(config("old"))
-	c.apply()
-	c.configure(config("new"))
-	c.plan()
-	c.apply("-refresh=false")
+	c.Apply()
+	c.Configure(config("new"))
+	c.Plan()
+	c.Apply("-refresh=false")
 	b.mustBeGone("exchanges/%s/old-0")
 }
 
@@ -105,20 +106,20 @@ func TestErrorsNameAWayOutForAliases(t *testing.T) {
 		).Replace(boundTopic(exchange, "orders", deadLetters, ""))
 	}
 	c := b.commandLine(config("shop", "dead"))
-	c.setenv()
-	c.apply()
-	c.configure(config("store", "dead"))
-	expect(t, c.planFails(), `There is no "store"`, "another provider", "apply -target=ADDRESS")
-	c.apply("-target=redeliver_rabbitmq_exchange.shop")
-	c.apply()
-	c.configure(config("store", "failed"))
-	expect(t, c.planFails(), `Topic "orders" needs queue "failed"`, "another provider", "apply -target=ADDRESS")
-	c.apply("-target=redeliver_rabbitmq_dead_letter_queue.orders")
-	c.apply()
+	c.Setenv()
+	c.Apply()
+	c.Configure(config("store", "dead"))
+	tftest.Expect(t, c.PlanFails(), `There is no "store"`, "another provider", "apply -target=ADDRESS")
+	c.Apply("-target=redeliver_rabbitmq_exchange.shop")
+	c.Apply()
+	c.Configure(config("store", "failed"))
+	tftest.Expect(t, c.PlanFails(), `Topic "orders" needs queue "failed"`, "another provider", "apply -target=ADDRESS")
+	c.Apply("-target=redeliver_rabbitmq_dead_letter_queue.orders")
+	c.Apply()
 	b.mustExist("bindings/%s/e/store/q/orders", "queues/%s/failed")
-	expect(t, c.planFails("-destroy"), `Error: Exchange "store" is still used`, "another provider", "destroy -target=ADDRESS")
-	c.apply("-destroy", "-target=redeliver_rabbitmq_topic.orders")
-	c.apply("-destroy")
+	tftest.Expect(t, c.PlanFails("-destroy"), `Error: Exchange "store" is still used`, "another provider", "destroy -target=ADDRESS")
+	c.Apply("-destroy", "-target=redeliver_rabbitmq_topic.orders")
+	c.Apply("-destroy")
 	b.mustBeGone("exchanges/%s/store", "queues/%s/failed")
 }
 
@@ -128,9 +129,9 @@ func TestReplaceIntoANewVHost(t *testing.T) {
 	b := setup(t)
 	config := b.provider + pair(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)
 	c := b.commandLine(config)
-	c.apply()
-	c.configure(strings.Replace(config, fmt.Sprintf("%q", b.vhost), fmt.Sprintf("%q", b.vhost+"-new"), 1))
-	expect(t, c.plan(), "2 to add, 0 to change, 2 to destroy")
+	c.Apply()
+	c.Configure(strings.Replace(config, fmt.Sprintf("%q", b.vhost), fmt.Sprintf("%q", b.vhost+"-new"), 1))
+	tftest.Expect(t, c.Plan(), "2 to add, 0 to change, 2 to destroy")
 }
 
 // TestWhatOthersUseIsLeftInPlace: a refusal would come after the work queue and the binding are deleted, and block their creates.
@@ -142,22 +143,22 @@ func TestWhatOthersUseIsLeftInPlace(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			c := b.commandLine(b.provider + boundTopic("shop", "orders", "dead", ""))
-			c.apply()
+			c.Apply()
 			b.request("PUT", "queues/%s/foreign", map[string]any{"durable": true, "arguments": map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"}})
 			b.request("POST", "bindings/%s/e/shop/q/foreign", map[string]any{"routing_key": "by hand"})
-			c.configure(b.provider + changed)
-			out := c.apply()
+			c.Configure(b.provider + changed)
+			out := c.Apply()
 			exchange, queue := `Warning: Exchange "shop" was left in place`, `Warning: Queue "dead" was left in place`
 			if name == "renamed" {
-				out = c.plan()
+				out = c.Plan()
 				exchange, queue = `Warning: A change of "shop" is pending`, `Warning: A change of "dead" is pending`
 			}
-			expect(t, out, exchange, `"by hand"`)
-			expect(t, out, queue, `"foreign"`)
+			tftest.Expect(t, out, exchange, `"by hand"`)
+			tftest.Expect(t, out, queue, `"foreign"`)
 			b.mustExist("bindings/%s/e/store/q/orders", "queues/%s/failed", "queues/%s/dead", "bindings/%s/e/shop/q/foreign")
-			c.plan("-detailed-exitcode")
+			c.Plan("-detailed-exitcode")
 			// A replacement under the same name still refuses.
-			expect(t, c.applyFails("-replace=redeliver_rabbitmq_exchange.shop", "-replace=redeliver_rabbitmq_exchange.new"), "is still used, so it was not deleted")
+			tftest.Expect(t, c.ApplyFails("-replace=redeliver_rabbitmq_exchange.shop", "-replace=redeliver_rabbitmq_exchange.new"), "is still used, so it was not deleted")
 		})
 	}
 }
@@ -167,12 +168,12 @@ func TestAdoptExistingDoesNotExcuseOtherArguments(t *testing.T) {
 	b := setup(t)
 	config := b.provider + boundTopic("shop", "orders", "dead", "adopt_existing = true")
 	c := b.commandLine(config)
-	c.apply()
+	c.Apply()
 	b.sendTo("", "dead", 0, 1)
-	c.configure(strings.Replace(config, `name  = "dead"`, "name = \"dead\"\n  extra_arguments = { \"x-queue-leader-locator\" = \"balanced\" }", 1))
+	c.Configure(strings.Replace(config, `name  = "dead"`, "name = \"dead\"\n  extra_arguments = { \"x-queue-leader-locator\" = \"balanced\" }", 1))
 	c.refuses([]string{"-replace=redeliver_rabbitmq_topic.orders"}, `Error: Queue "dead" holds messages`)
 	// A plan without a refresh counts no backlog, and its apply moves the message.
-	expect(t, c.apply("-replace=redeliver_rabbitmq_topic.orders", "-refresh=false"), `Queue "dead" was migrated`)
+	tftest.Expect(t, c.Apply("-replace=redeliver_rabbitmq_topic.orders", "-refresh=false"), `Queue "dead" was migrated`)
 	b.holdsEach("dead", 1)
 }
 
@@ -184,10 +185,10 @@ func TestPlanRefusesWithoutEvidence(t *testing.T) {
 	b.vhost = rmqtest.VHost(t, b.broker)
 	resources := boundTopic("shop", "orders", "dead", "")
 	c := b.commandLine(b.block("") + resources) // without statistics the broker does not list its AMQP port
-	c.apply()
+	c.Apply()
 	c.refuses([]string{"-destroy"}, `Error: Queue "orders" cannot be proven empty`, "keeps no statistics", "amqp_endpoints", "delete_non_empty = true")
 
-	c.configure(b.block(fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + resources)
+	c.Configure(b.block(fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + resources)
 	consumer := rmqtest.Channel(t, b.broker, b.vhost)
 	if _, err := consumer.Consume("orders", "", false, false, false, false, nil); err != nil {
 		t.Fatal(err)
@@ -196,7 +197,7 @@ func TestPlanRefusesWithoutEvidence(t *testing.T) {
 	if err := consumer.Close(); err != nil {
 		t.Fatal(err)
 	}
-	c.apply("-destroy")
+	c.Apply("-destroy")
 	b.mustHave()
 }
 
@@ -208,10 +209,10 @@ func TestPlanWarnsIfItMayNotTry(t *testing.T) {
 		return b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + boundTopic("shop", "orders", "dead", more)
 	}
 	c := b.commandLine(config(`extra_arguments = { "x-queue-leader-locator" = "balanced" }`))
-	expectNot(t, c.apply(), "was not tested") // a create that fails has deleted nothing
+	tftest.ExpectNot(t, c.Apply(), "was not tested") // a create that fails has deleted nothing
 	changed := config(`extra_arguments = { "x-queue-leader-locator" = "client-local" }`)
-	c.configure(strings.Replace(changed, `type = "topic"`, "type = \"topic\"\n delete_in_use = true", 1))
-	out := c.plan()
-	expect(t, out, `Warning: The replacement of "dead" was not tested`, "configure", "-trial-")
-	expect(t, out, `Warning: The replacement of "shop" was not tested`)
+	c.Configure(strings.Replace(changed, `type = "topic"`, "type = \"topic\"\n delete_in_use = true", 1))
+	out := c.Plan()
+	tftest.Expect(t, out, `Warning: The replacement of "dead" was not tested`, "configure", "-trial-")
+	tftest.Expect(t, out, `Warning: The replacement of "shop" was not tested`)
 }

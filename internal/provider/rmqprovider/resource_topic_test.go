@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
@@ -40,7 +41,7 @@ func TestTopicIsProvisionedWithItsLadderAndFailureQueues(t *testing.T) {
 			Check: b.there("queues/%s/orders", "queues/%s/orders-dlq", "queues/%s/orders-parked", "queues/%s/orders-hold-5s",
 				"queues/%s/orders-hold-30s", "queues/%s/orders-hold-120s", "exchanges/%s/orders-retry", "bindings/%s/e/amq.topic/q/orders"),
 		},
-		unchanged(config),
+		tftest.Unchanged(config),
 		resource.TestStep{ResourceName: topic, ImportState: true, ImportStateVerify: true},
 		resource.TestStep{ResourceName: "redeliver_rabbitmq_hold_ladder.orders", ImportState: true, ImportStateVerify: true},
 	)
@@ -57,18 +58,18 @@ func TestTopicsBindingsChangeInPlace(t *testing.T) {
 		return b.provider + losing(shovePair("bindings = ["+bindings+"]"))
 	}
 	c := b.commandLine(config("kept", "removed"))
-	c.apply()
+	c.Apply()
 	b.request("POST", "bindings/%s/e/amq.topic/q/orders", map[string]any{"routing_key": "foreign"})
 	// They are not authoritative: what others made stays, and is nothing to plan.
-	expect(t, c.plan(), "No changes")
-	c.configure(config("kept", "added"))
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Configure(config("kept", "added"))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	b.mustHave("queue orders", "queue orders-dlq", "binding amq.topic -> orders (kept)", "binding amq.topic -> orders (added)", "binding amq.topic -> orders (foreign)")
 	// Removing the attribute removes what it made.
-	c.configure(b.provider + losing(shovePair("")))
-	c.apply()
+	c.Configure(b.provider + losing(shovePair("")))
+	c.Apply()
 	b.mustHave("queue orders", "queue orders-dlq", "binding amq.topic -> orders (foreign)")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestVHostIsTheProvidersUnlessTheResourceSaysOtherwise(t *testing.T) {
@@ -94,15 +95,15 @@ resource "redeliver_rabbitmq_binding" "orders" {
 `, vhost))
 	}
 	c := b.commandLine(config(""))
-	c.apply()
+	c.Apply()
 	b.mustExist("bindings/%s/e/orders/q/orders-dlq")
-	c.configure(config(fmt.Sprintf("vhost = %q", other)))
-	expect(t, c.apply(), "3 added, 0 changed, 3 destroyed")
+	c.Configure(config(fmt.Sprintf("vhost = %q", other)))
+	tftest.Expect(t, c.Apply(), "3 added, 0 changed, 3 destroyed")
 	b.mustHave()
 	if status, _ := rmqtest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(other)+"/orders-dlq", nil); status != 200 {
 		t.Errorf("the queue is not in the other vhost: %d", status)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestDeadLetterQueueIsRenamed(t *testing.T) {
@@ -117,9 +118,9 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 `, name))
 	}
 	c := b.commandLine(config(`name = "graveyard"`))
-	c.apply()
+	c.Apply()
 	b.mustHave("queue graveyard", "exchange orders-retry", "binding orders-retry -> graveyard (graveyard)")
-	c.configure(config(""))
-	expect(t, c.apply(), `~ name = "graveyard" -> "orders-dlq"`, "0 added, 1 changed, 0 destroyed")
+	c.Configure(config(""))
+	tftest.Expect(t, c.Apply(), `~ name = "graveyard" -> "orders-dlq"`, "0 added, 1 changed, 0 destroyed")
 	b.mustHave("queue orders-dlq", "exchange orders-retry", "binding orders-retry -> orders-dlq (orders-dlq)")
 }

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestSequencedTopicHasASingleActiveConsumer(t *testing.T) {
@@ -22,19 +23,19 @@ func TestSequencedTopicHasASingleActiveConsumer(t *testing.T) {
 	b := setup(t)
 	config := func(more string) string { return b.provider + losing(orders(more)) }
 	c := b.commandLine(config("sequenced = true"))
-	c.apply()
+	c.Apply()
 	if got := b.argumentsOf("orders")["x-single-active-consumer"]; got != true {
 		t.Errorf("x-single-active-consumer is %v", got)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	c.mustImport(b.provider + orders("sequenced = true"))
 
 	// The argument cannot change on a live queue.
-	c.configure(config(""))
-	expect(t, c.apply(), `- "x-single-active-consumer" = "true" -> null`, "0 added, 1 changed, 0 destroyed")
-	c.configure(config("sequenced = true"))
-	expect(t, c.apply(), `+ "x-single-active-consumer" = "true"`, "0 added, 1 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	c.Configure(config(""))
+	tftest.Expect(t, c.Apply(), `- "x-single-active-consumer" = "true" -> null`, "0 added, 1 changed, 0 destroyed")
+	c.Configure(config("sequenced = true"))
+	tftest.Expect(t, c.Apply(), `+ "x-single-active-consumer" = "true"`, "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 // shards is a sequenced topic of shove with a ladder.
@@ -104,9 +105,9 @@ func TestSequencedTopicOverShards(t *testing.T) {
 	bound := `bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`
 	config := func(n int, more string) string { return b.provider + losing(shards(n, more)) }
 	c := b.commandLine(config(2, bound))
-	expectNot(t, c.plan(), "known after apply")
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	tftest.ExpectNot(t, c.Plan(), "known after apply")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	objects := func(n int, bindings ...string) []string {
 		list := append([]string{"queue orders-dlq", "exchange orders-seq-hash"}, bindings...)
 		for shard := range n {
@@ -155,27 +156,27 @@ func TestSequencedTopicOverShards(t *testing.T) {
 	b.request("DELETE", "bindings/%s/e/amq.topic/e/orders-seq-hash/order.%%2A", nil)
 	b.request("DELETE", "bindings/%s/e/orders-seq-hash/q/orders-seq-0/1", nil)
 	b.request("DELETE", "queues/%s/orders-seq-1", nil)
-	out := c.apply()
-	expect(t, out, `~ bindings = [ + { + exchange = "amq.topic"`, `~ home_bindings = [ + { + exchange = "orders-seq-hash" + routing_key = "1"`, `+ "orders-seq-1" = {`, "0 added, 1 changed, 0 destroyed")
+	out := c.Apply()
+	tftest.Expect(t, out, `~ bindings = [ + { + exchange = "amq.topic"`, `~ home_bindings = [ + { + exchange = "orders-seq-hash" + routing_key = "1"`, `+ "orders-seq-1" = {`, "0 added, 1 changed, 0 destroyed")
 	b.mustHave(objects(2, topicBinding)...)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	// A shard that differs is recreated.
 	b.remake("orders-seq-1", map[string]any{"x-queue-type": "classic", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"})
-	expect(t, c.apply(), `+ "x-single-active-consumer" = "true"`, `Warning: Queue "orders-seq-1" differs`,
+	tftest.Expect(t, c.Apply(), `+ "x-single-active-consumer" = "true"`, `Warning: Queue "orders-seq-1" differs`,
 		"0 added, 1 changed, 0 destroyed")
 	b.mustHave(objects(2, topicBinding)...)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	// Another number of shards keeps another team's binding.
 	b.request("POST", "bindings/%s/e/amq.direct/e/orders-seq-hash", map[string]any{"routing_key": "foreign"})
-	c.configure(config(3, ""))
-	out = c.apply()
-	expect(t, out, "~ sequence_shards = 2 -> 3", "0 added, 2 changed, 0 destroyed")
+	c.Configure(config(3, ""))
+	out = c.Apply()
+	tftest.Expect(t, out, "~ sequence_shards = 2 -> 3", "0 added, 2 changed, 0 destroyed")
 	b.mustHave(objects(3, "binding amq.direct -> orders-seq-hash (foreign)")...)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.request("DELETE", "bindings/%s/e/amq.direct/e/orders-seq-hash/foreign", nil)
-	c.apply("-destroy")
+	c.Apply("-destroy")
 	b.mustHave()
 }
 
@@ -183,9 +184,9 @@ func TestShardsThatHoldMessagesAreNotChanged(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shards(2, ""))
-	c.apply()
+	c.Apply()
 	b.publish("orders-seq-1", 1)
-	c.configure(b.provider + shards(3, ""))
+	c.Configure(b.provider + shards(3, ""))
 	c.refuses(nil, `Error: The shards of topic "orders" cannot be changed`, `queue "orders-seq-1" holds 1 message`)
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-seq-1", 1)
 }
@@ -204,7 +205,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry              = { delays = ["5s"] }
 }
 `)
-	expect(t, c.applyFails(), "Plan: 2 to add", "Error: The broker does not support the topic", "Enable the bundled plugin rabbitmq_consistent_hash_exchange")
+	tftest.Expect(t, c.ApplyFails(), "Plan: 2 to add", "Error: The broker does not support the topic", "Enable the bundled plugin rabbitmq_consistent_hash_exchange")
 	b.mustHave()
 }
 
@@ -212,8 +213,8 @@ func TestShardsArePlannedWhileABindingIsNotKnownYet(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pending("key", `"order.*"`) + shards(2, `bindings = [{ exchange = "amq.topic", routing_key = terraform_data.key.output }]`))
-	out := c.plan()
-	expect(t, out, "+ manifest = (known after apply)", `+ shard_arguments = { + "orders-seq-0" = {`, `+ "x-single-active-consumer" = "true"`, `+ "orders-seq-1" = {`)
+	out := c.Plan()
+	tftest.Expect(t, out, "+ manifest = (known after apply)", `+ shard_arguments = { + "orders-seq-0" = {`, `+ "x-single-active-consumer" = "true"`, `+ "orders-seq-1" = {`)
 }
 
 // An argument that a library does not declare is refused to it: why queuey's topics cannot be sequenced.

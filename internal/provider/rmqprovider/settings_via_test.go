@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -65,9 +66,9 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	b := setup(t)
 	config := func(more string) string { return b.provider + viaPolicy(orders(more)) }
 	c := b.commandLine(config(""))
-	expectNot(t, c.plan(), "known after apply")
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	tftest.ExpectNot(t, c.Plan(), "known after apply")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	for _, queue := range []string{"orders", "orders-dlq", "orders-parked", "orders-hold-5s"} {
 		if got := b.argumentsOf(queue); len(got) != 1 || got["x-queue-type"] != "quorum" {
 			t.Errorf("the arguments of %q are %v", queue, got)
@@ -76,7 +77,7 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":50,"overflow":"reject-publish"}`)
 	b.sets("orders-hold-5s", `{"dead-letter-exchange":"","dead-letter-routing-key":"orders","dead-letter-strategy":"at-least-once","message-ttl":5000,"overflow":"reject-publish"}`)
 	b.sets("orders-dlq", `{"delivery-limit":1000000}`)
-	manifest, err := brokers.All.Decode([]byte(fmt.Sprint(c.state()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
+	manifest, err := brokers.All.Decode([]byte(fmt.Sprint(c.State()["redeliver_rabbitmq_topic.orders"].Values["manifest"])))
 	if err != nil || manifest.WorkQueue.Arguments["x-dead-letter-exchange"] != "orders-retry" {
 		t.Errorf("the manifest's arguments are %v, %v", manifest.WorkQueue.Arguments, err)
 	}
@@ -84,16 +85,16 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	c.mustImport(config(""))
 
 	b.publish("orders", 20)
-	c.configure(config("delivery_limit = 77\n extra_arguments = { \"x-max-length\" = 1000 }"))
-	out := c.apply()
-	expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`, `Warning: Policy "redeliver:orders" differs from the configuration`, "updates it in place",
+	c.Configure(config("delivery_limit = 77\n extra_arguments = { \"x-max-length\" = 1000 }"))
+	out := c.Apply()
+	tftest.Expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`, `Warning: Policy "redeliver:orders" differs from the configuration`, "updates it in place",
 		"delivery-limit: want 77, live 50: the broker dead-letters or drops a message after 50 redeliveries instead of 77", "0 added, 1 changed, 0 destroyed")
-	expectNot(t, out, "Apply recreates", "holds messages")
+	tftest.ExpectNot(t, out, "Apply recreates", "holds messages")
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":77,"max-length":1000,"overflow":"reject-publish"}`)
 	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders"); n != 20 {
 		t.Errorf("%d messages are left of 20", n)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	// A message that is rejected goes where the policy says.
 	ch := rmqtest.Channel(t, b.broker, b.vhost)
@@ -107,17 +108,17 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 
 	// Neither another dead-letter queue nor none takes a new queue.
-	c.configure(config("delivery_limit = 77") + viaPolicy("\nresource \"redeliver_rabbitmq_dead_letter_queue\" \"other\" {\n  topic = \"orders\"\n  name = \"orders-failed\"\n}\n"))
-	c.apply()
-	c.configure(strings.Replace(config("delivery_limit = 77")+viaPolicy("\nresource \"redeliver_rabbitmq_dead_letter_queue\" \"other\" {\n  topic = \"orders\"\n  name = \"orders-failed\"\n}\n"),
+	c.Configure(config("delivery_limit = 77") + viaPolicy("\nresource \"redeliver_rabbitmq_dead_letter_queue\" \"other\" {\n  topic = \"orders\"\n  name = \"orders-failed\"\n}\n"))
+	c.Apply()
+	c.Configure(strings.Replace(config("delivery_limit = 77")+viaPolicy("\nresource \"redeliver_rabbitmq_dead_letter_queue\" \"other\" {\n  topic = \"orders\"\n  name = \"orders-failed\"\n}\n"),
 		"redeliver_rabbitmq_dead_letter_queue.orders.name", "redeliver_rabbitmq_dead_letter_queue.other.name", 1))
-	expect(t, c.apply(), `~ "dead-letter-routing-key" = "\"orders-dlq\"" -> "\"orders-failed\""`, "0 added, 1 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Apply(), `~ "dead-letter-routing-key" = "\"orders-dlq\"" -> "\"orders-failed\""`, "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	for _, queue := range []string{"orders", "orders-dlq", "orders-failed"} {
 		rmqtest.Drain(t, b.broker, b.vhost, queue)
 	}
-	c.must("destroy", "-auto-approve")
+	c.Must("destroy", "-auto-approve")
 	b.mustHave()
 	if left := b.policies(); len(left) > 0 {
 		t.Errorf("policies are left: %v", left)
@@ -128,7 +129,7 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + viaPolicy(losing(orders(""))))
-	c.apply()
+	c.Apply()
 	want := b.policies()
 	b.changePolicy("orders", func(d map[string]any) {
 		delete(d, "dead-letter-exchange")
@@ -139,27 +140,27 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 	b.request("PUT", "policies/%s/"+url.PathEscape(rmqtopology.OwnPolicyName("orders-dlq")), map[string]any{
 		"pattern": "^orders-dlq", "apply-to": "all", "priority": 1, "definition": map[string]any{"delivery-limit": 1000000},
 	})
-	out := c.plan()
-	expect(t, out, `~ "apply-to" = "\"all\"" -> "\"queues\""`, `~ "pattern" = "\"^orders-dlq\"" -> "\"^orders-dlq$\""`, `~ "priority" = "1" -> "1000"`)
-	expect(t, out, `+ "dead-letter-exchange" = "\"orders-retry\""`, `~ "delivery-limit" = "7" -> "50"`, `- "expires" = "999999999" -> null`)
-	expect(t, out, `+ "orders-hold-5s" = {`, `+ "message-ttl" = "5000"`)
-	expect(t, out, `dead-letter-exchange: want "orders-retry", live absent: rejected and expired messages are discarded instead of going to exchange "orders-retry"`)
-	expect(t, out, `message-ttl: want 5000, live absent: messages stay in the queue instead of expiring after 5s`)
-	expectNot(t, out, "Apply recreates")
-	expect(t, c.apply(), "0 added, 3 changed, 0 destroyed")
+	out := c.Plan()
+	tftest.Expect(t, out, `~ "apply-to" = "\"all\"" -> "\"queues\""`, `~ "pattern" = "\"^orders-dlq\"" -> "\"^orders-dlq$\""`, `~ "priority" = "1" -> "1000"`)
+	tftest.Expect(t, out, `+ "dead-letter-exchange" = "\"orders-retry\""`, `~ "delivery-limit" = "7" -> "50"`, `- "expires" = "999999999" -> null`)
+	tftest.Expect(t, out, `+ "orders-hold-5s" = {`, `+ "message-ttl" = "5000"`)
+	tftest.Expect(t, out, `dead-letter-exchange: want "orders-retry", live absent: rejected and expired messages are discarded instead of going to exchange "orders-retry"`)
+	tftest.Expect(t, out, `message-ttl: want 5000, live absent: messages stay in the queue instead of expiring after 5s`)
+	tftest.ExpectNot(t, out, "Apply recreates")
+	tftest.Expect(t, c.Apply(), "0 added, 3 changed, 0 destroyed")
 	if got := b.policies(); fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("repaired to %v, want %v", got, want)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	// A queue that is deleted by hand is made again under its policy.
 	b.request("DELETE", "queues/%s/orders", nil)
-	expect(t, c.apply(), `Warning: Policy "redeliver:orders" belongs to a deleted queue`, "1 added, 0 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Apply(), `Warning: Policy "redeliver:orders" belongs to a deleted queue`, "1 added, 0 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 	// One that somebody else made with arguments has to go: policies do not take these away.
 	b.remake("orders", map[string]any{"x-queue-type": "quorum", "x-delivery-limit": 5})
-	expect(t, c.apply(), `- "x-delivery-limit" = "5" -> null`, "0 added, 1 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Apply(), `- "x-delivery-limit" = "5" -> null`, "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
@@ -169,38 +170,38 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 	b.policy("policies", "everything", ".*", map[string]any{"max-length": 5000, "overflow": "drop-head"})
 	b.policy("policies", "lazy", ".*", map[string]any{"queue-mode": "lazy"}) // applies to no quorum queue
 	c := b.commandLine(config())
-	expect(t, c.planFails(), "Error: Another policy matches the queue", `Policy "everything" (pattern ".*", priority 1, which sets max-length, overflow) matches queue "orders-dlq"`,
+	tftest.Expect(t, c.PlanFails(), "Error: Another policy matches the queue", `Policy "everything" (pattern ".*", priority 1, which sets max-length, overflow) matches queue "orders-dlq"`,
 		"RabbitMQ applies only one policy to a queue, so the queue's own policy would override the other", "set merge_policy = true")
 	b.mustHave()
 
-	c.configure(config("merge_policy = true"))
-	out := c.apply()
-	expect(t, out, "Warning: A merged policy contradicts the configuration", `queue "orders": policy "everything" sets overflow to "drop-head", and the queue's own policy keeps "reject-publish"`)
-	expect(t, out, "Warning: Dead-lettered or parked messages can be dropped", "x-max-length", `"orders-dlq"`)
+	c.Configure(config("merge_policy = true"))
+	out := c.Apply()
+	tftest.Expect(t, out, "Warning: A merged policy contradicts the configuration", `queue "orders": policy "everything" sets overflow to "drop-head", and the queue's own policy keeps "reject-publish"`)
+	tftest.Expect(t, out, "Warning: Dead-lettered or parked messages can be dropped", "x-max-length", `"orders-dlq"`)
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":50,"max-length":5000,"overflow":"reject-publish"}`)
 	b.sets("orders-dlq", `{"delivery-limit":1000000,"max-length":5000,"overflow":"drop-head"}`)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	c.mustImport(b.provider + viaPolicy(`resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`+"\n", "merge_policy = true"))
 
 	// Drift is that of both.
 	b.request("PUT", "policies/%s/everything", map[string]any{"pattern": ".*", "apply-to": "queues", "priority": 2000, "definition": map[string]any{"max-length": 6000}})
-	expect(t, c.plan(), "max-length: want 6000, live 5000", `overflow: want absent, live "drop-head"`, "priority: want 2001, live 1000")
-	c.apply()
+	tftest.Expect(t, c.Plan(), "max-length: want 6000, live 5000", `overflow: want absent, live "drop-head"`, "priority: want 2001, live 1000")
+	c.Apply()
 	if p := b.policies()[rmqtopology.OwnPolicyName("orders")]; p.Priority != 2001 || p.Definition["max-length"] != 6000.0 {
 		t.Errorf("the policy is %+v", p)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	// One that comes later and would take the settings away is refused; one that the queue's own displaces is said.
-	c.configure(config())
-	expect(t, c.planFails(), `Policy "everything"`, "the other policy would override the queue's own settings")
+	c.Configure(config())
+	tftest.Expect(t, c.PlanFails(), `Policy "everything"`, "the other policy would override the queue's own settings")
 	b.policy("policies", "everything", ".*", map[string]any{"max-length": 6000})
-	expect(t, c.plan(), `- "max-length" = "6000" -> null`, "Warning: Another policy is overridden", "takes precedence")
-	c.apply()
-	c.configure(config(`acknowledge_warnings = ["policy"]`))
-	expectNot(t, c.plan(), "Another policy is overridden")
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), `- "max-length" = "6000" -> null`, "Warning: Another policy is overridden", "takes precedence")
+	c.Apply()
+	c.Configure(config(`acknowledge_warnings = ["policy"]`))
+	tftest.ExpectNot(t, c.Plan(), "Another policy is overridden")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestPoliciesTakeATag(t *testing.T) {
@@ -209,25 +210,25 @@ func TestPoliciesTakeATag(t *testing.T) {
 	user, password := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
 	as := b.blockAt(b.broker.ManagementURL(), user, password, "")
 	c := b.commandLine(as + viaPolicy(pair("")))
-	expect(t, c.planFails(), "Error: Policies cannot be written", `lacks the tag "policymaker"`, "set_user_tags NAME management policymaker")
+	tftest.Expect(t, c.PlanFails(), "Error: Policies cannot be written", `lacks the tag "policymaker"`, "set_user_tags NAME management policymaker")
 	b.mustHave()
 
 	// What is there is planned by whoever may read, and destroyed by nobody who would leave half of it.
-	c.configure(b.provider + viaPolicy(pair("")))
-	c.apply()
-	c.configure(as + viaPolicy(pair("")))
-	expect(t, c.plan(), "No changes")
-	out, err := c.try("destroy", "-auto-approve", "-no-color")
+	c.Configure(b.provider + viaPolicy(pair("")))
+	c.Apply()
+	c.Configure(as + viaPolicy(pair("")))
+	tftest.Expect(t, c.Plan(), "No changes")
+	out, err := c.Try("destroy", "-auto-approve", "-no-color")
 	if err == nil {
 		t.Error("destroyed")
 	}
-	expect(t, out, `lacks the tag "policymaker"`, "Nothing was changed")
+	tftest.Expect(t, out, `lacks the tag "policymaker"`, "Nothing was changed")
 	b.mustExist("queues/%s/orders")
 
 	maker, secret := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "policymaker")
-	c.configure(b.blockAt(b.broker.ManagementURL(), maker, secret, "") + viaPolicy(pair("delivery_limit = 60")))
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
-	c.must("destroy", "-auto-approve")
+	c.Configure(b.blockAt(b.broker.ManagementURL(), maker, secret, "") + viaPolicy(pair("delivery_limit = 60")))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
+	c.Must("destroy", "-auto-approve")
 	b.mustHave()
 }
 
@@ -236,7 +237,7 @@ func TestPolicyOfAQueueThatIsNotMade(t *testing.T) {
 	b := setup(t)
 	user, password := rmqtest.User(t, b.broker, b.vhost, "^orders-retry$", ".*", ".*", "policymaker")
 	c := b.commandLine(b.blockAt(b.broker.ManagementURL(), user, password, "") + viaPolicy(`resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`+"\n"))
-	expect(t, c.applyFails(), `Cannot create queue "orders-dlq"`)
+	tftest.Expect(t, c.ApplyFails(), `Cannot create queue "orders-dlq"`)
 	b.mustHave()
 	if left := b.policies(); len(left) > 0 {
 		t.Errorf("policies are left: %v", left)
@@ -249,25 +250,25 @@ func TestSwitchingSettingsViaRecreatesTheQueue(t *testing.T) {
 	arguments := b.provider + shovePair("")
 	policy := b.provider + viaPolicy(shovePair(""))
 	c := b.commandLine(arguments)
-	c.apply()
+	c.Apply()
 	b.publish("orders", 3)
 	b.waitCounted("orders", 3)
-	c.configure(policy)
+	c.Configure(policy)
 	c.refuses(nil, `Error: Queue "orders" holds messages`, `on_argument_change = "migrate"`)
 	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders"); n != 3 || len(b.argumentsOf("orders")) < 2 {
 		t.Errorf("%d messages, %v", n, b.argumentsOf("orders"))
 	}
 	rmqtest.Drain(t, b.broker, b.vhost, "orders")
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.sets("orders", `{"dead-letter-exchange":"","dead-letter-routing-key":"orders-dlq"}`)
 
 	// Without the attribute it stays what it is; switching back recreates the queue again.
-	c.configure(arguments)
-	expect(t, c.plan(), "No changes")
-	c.configure(b.provider + strings.ReplaceAll(viaPolicy(shovePair("")), `"policy"`, `"arguments"`))
-	expect(t, c.apply(), `~ settings_via = "policy" -> "arguments"`)
-	expect(t, c.plan(), "No changes")
+	c.Configure(arguments)
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Configure(b.provider + strings.ReplaceAll(viaPolicy(shovePair("")), `"policy"`, `"arguments"`))
+	tftest.Expect(t, c.Apply(), `~ settings_via = "policy" -> "arguments"`)
+	tftest.Expect(t, c.Plan(), "No changes")
 	if left := b.policies(); len(left) > 0 {
 		t.Errorf("policies are left: %v", left)
 	}
@@ -294,19 +295,19 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `, delay))
 	}
 	c := b.commandLine(config("3s"))
-	c.apply()
+	c.Apply()
 	b.publish("orders.retry.1", 50)
-	c.configure(config("1s"))
-	expect(t, c.apply(), `~ "message-ttl" = "3000" -> "1000"`, "0 added, 2 changed, 0 destroyed")
+	c.Configure(config("1s"))
+	tftest.Expect(t, c.Apply(), `~ "message-ttl" = "3000" -> "1000"`, "0 added, 2 changed, 0 destroyed")
 	b.publish("orders.retry.1", 50)
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 100)
-	c.configure(config("2s"))
-	c.apply()
+	c.Configure(config("2s"))
+	c.Apply()
 	b.publish("orders.retry.1", 50)
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 150)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	rmqtest.Drain(t, b.broker, b.vhost, "orders")
-	c.must("destroy", "-auto-approve")
+	c.Must("destroy", "-auto-approve")
 	b.mustHave()
 }
 
@@ -327,16 +328,16 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `, more))
 	}
 	c := b.commandLine(config(`extra_arguments = { "x-max-length" = 100 }`))
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.sets("orders-seq-1", `{"max-length":100}`)
-	c.configure(config(`extra_arguments = { "x-max-length" = 200 }`))
-	expect(t, c.apply(), `~ "orders-seq-0" = { ~ "max-length" = "100" -> "200"`, "0 added, 1 changed, 0 destroyed")
+	c.Configure(config(`extra_arguments = { "x-max-length" = 200 }`))
+	tftest.Expect(t, c.Apply(), `~ "orders-seq-0" = { ~ "max-length" = "100" -> "200"`, "0 added, 1 changed, 0 destroyed")
 	b.request("DELETE", "queues/%s/orders-seq-1", nil)
-	c.apply()
-	expect(t, c.plan(), "No changes")
-	c.configure(config(""))
-	expect(t, c.apply(), `- "max-length" = "200"`, "0 added, 1 changed, 0 destroyed")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Configure(config(""))
+	tftest.Expect(t, c.Apply(), `- "max-length" = "200"`, "0 added, 1 changed, 0 destroyed")
 	if left := b.policies(); len(left) > 0 {
 		t.Errorf("policies are left: %v", left)
 	}
@@ -348,20 +349,20 @@ func TestLowerLimitInAPolicyDropsNothingUnasked(t *testing.T) {
 	config := func(more string) string { return b.provider + viaPolicy(shovePair(more)) }
 	const two = `extra_arguments = { "x-max-length" = 2 }`
 	c := b.commandLine(config(""))
-	c.apply()
+	c.Apply()
 	b.publish("orders", 5)
 	b.waitCounted("orders", 5)
-	c.configure(config(two))
+	c.Configure(config(two))
 	c.refuses(nil, `Error: Queue "orders" would exceed its length limit`, "holds 5 messages", "would drop the oldest", "set a higher limit")
 	refusing := config(`extra_arguments = { "x-max-length" = 2, "x-overflow" = "reject-publish" }`)
-	c.configure(refusing)
+	c.Configure(refusing)
 	c.refuses(nil, "would exceed its length limit") // the limit would apply first
-	c.configure(config(`extra_arguments = { "x-overflow" = "reject-publish" }`))
-	c.apply()
-	c.configure(refusing)
-	c.apply()
+	c.Configure(config(`extra_arguments = { "x-overflow" = "reject-publish" }`))
+	c.Apply()
+	c.Configure(refusing)
+	c.Apply()
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 5)
-	c.configure(config(two + "\ndelete_non_empty = true"))
-	expect(t, c.apply(), "the messages will be lost")
+	c.Configure(config(two + "\ndelete_non_empty = true"))
+	tftest.Expect(t, c.Apply(), "the messages will be lost")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 2)
 }

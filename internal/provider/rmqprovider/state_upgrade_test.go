@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // stateVHost is the vhost that the kept states are about: manifests have it in their fingerprint.
@@ -41,11 +42,11 @@ func TestStatesOfEarlierVersions(t *testing.T) {
 		upgradeStates(t, state)
 		// The objects are made by this version; what the old one had is in its state.
 		now := b.commandLine(config)
-		now.apply()
+		now.Apply()
 		then := b.commandLine(config)
-		then.write("terraform.tfstate", state)
-		expect(t, then.plan("-detailed-exitcode"), "No changes")
-		now.apply("-destroy")
+		then.Write("terraform.tfstate", state)
+		tftest.Expect(t, then.Plan("-detailed-exitcode"), "No changes")
+		now.Apply("-destroy")
 	}
 }
 
@@ -64,25 +65,25 @@ func upgradeStates(t *testing.T, state string) {
 	if err := json.Unmarshal([]byte(state), &kept); err != nil {
 		t.Fatal(err)
 	}
-	p := newProtocol(t)
+	p := tftest.NewProtocol(t)
 	seen := map[string]bool{}
 	for _, r := range kept.Resources {
 		for _, instance := range r.Instances {
-			got, err := p.server.UpgradeResourceState(t.Context(), &tfprotov6.UpgradeResourceStateRequest{
+			got, err := p.Server.UpgradeResourceState(t.Context(), &tfprotov6.UpgradeResourceStateRequest{
 				TypeName: r.Type, Version: instance.SchemaVersion, RawState: &tfprotov6.RawState{JSON: instance.Attributes},
 			})
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.noErrors(got.Diagnostics)
-			fields, _ := p.decoded(p.resourceType(r.Type), got.UpgradedState).(map[string]any)
+			p.NoErrors(got.Diagnostics)
+			fields, _ := p.Decoded(p.ResourceType(r.Type), got.UpgradedState).(map[string]any)
 			if id, _ := fields["id"].(string); id == "" {
 				t.Errorf("the state of %s.%s has no id any more", r.Type, r.Name)
 			}
 			seen[r.Type] = true
 		}
 	}
-	for name := range p.schemas.ResourceSchemas {
+	for name := range p.Schemas.ResourceSchemas {
 		if !seen[name] {
 			t.Logf("no state of a %s is kept: this version had none", name)
 		}

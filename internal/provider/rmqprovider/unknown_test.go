@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // pending is a value that is not known while an apply changes it.
@@ -27,18 +28,18 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `, more))
 	}
 	c := b.commandLine(config("10", ""))
-	c.apply()
-	c.configure(config("60", ""))
-	expect(t, c.apply(), `Queue "orders" may have to be migrated`, "1 added, 1 changed, 1 destroyed")
+	c.Apply()
+	c.Configure(config("60", ""))
+	tftest.Expect(t, c.Apply(), `Queue "orders" may have to be migrated`, "1 added, 1 changed, 1 destroyed")
 	b.limited(100)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	// Where the limit is stated nothing follows from it.
-	c.configure(config("60", "delivery_limit = 100"))
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
-	c.configure(config("70", "delivery_limit = 100"))
-	out := c.apply()
-	expect(t, out, "1 added, 1 changed, 1 destroyed")
-	expectNot(t, out, "may have to be migrated")
+	c.Configure(config("60", "delivery_limit = 100"))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
+	c.Configure(config("70", "delivery_limit = 100"))
+	out := c.Apply()
+	tftest.Expect(t, out, "1 added, 1 changed, 1 destroyed")
+	tftest.ExpectNot(t, out, "may have to be migrated")
 }
 
 func TestDriftIsPlannedWhileABindingIsNotKnownYet(t *testing.T) {
@@ -49,13 +50,13 @@ func TestDriftIsPlannedWhileABindingIsNotKnownYet(t *testing.T) {
 			losing(strings.Replace(shovePair(`bindings = [{ exchange = "amq.topic", routing_key = terraform_data.key.output }]`), `["5s"]`, `["1s"], max_retries = 1000`, 1))
 	}
 	c := b.commandLine(config("a"))
-	c.apply()
+	c.Apply()
 	b.remake("orders", map[string]any{"x-queue-type": "classic", "x-max-priority": 3})
-	c.configure(config("b"))
-	expect(t, c.plan(), `- "x-max-priority"`, `Queue "orders" differs from the configuration`)
-	expect(t, c.apply(), "1 added, 1 changed, 1 destroyed")
+	c.Configure(config("b"))
+	tftest.Expect(t, c.Plan(), `- "x-max-priority"`, `Queue "orders" differs from the configuration`)
+	tftest.Expect(t, c.Apply(), "1 added, 1 changed, 1 destroyed")
 	b.mustHave("queue orders", "queue orders-dlq", "binding amq.topic -> orders (b)")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestDifferenceIsNotPlannedWhileIgnoreArgumentsIsNotKnownYet(t *testing.T) {
@@ -75,15 +76,15 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 `)
 	}
 	c := b.commandLine(config("a"))
-	c.apply()
+	c.Apply()
 	b.remake("orders-parked", map[string]any{"x-queue-type": "quorum", "x-delivery-limit": 7})
-	c.configure(config("x-delivery-limit"))
-	expect(t, c.apply(), "1 added, 2 changed, 1 destroyed")
+	c.Configure(config("x-delivery-limit"))
+	tftest.Expect(t, c.Apply(), "1 added, 2 changed, 1 destroyed")
 	// Nothing was deleted for what turns out to be accepted.
 	if got := b.argumentsOf("orders-parked")["x-delivery-limit"]; got != float64(7) {
 		t.Errorf("x-delivery-limit is %v", got)
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 // TestQueueIsMigratedAlsoWhileSomethingIsNotKnownYet: what is not known makes no replacement of a migration, with which
@@ -111,21 +112,21 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `, stated)
 	}
 	c := b.commandLine(config("a", "1", "100", "7200000"))
-	c.apply()
+	c.Apply()
 	b.send(0, 10)
-	c.configure(config("b", "1", "200", "7200000"))
-	expect(t, c.apply(), `Queue "orders" was migrated`)
+	c.Configure(config("b", "1", "200", "7200000"))
+	tftest.Expect(t, c.Apply(), `Queue "orders" was migrated`)
 	b.limited(200)
-	c.configure(config("b", "300", "terraform_data.limit.output", "3600000"))
-	out := c.apply()
+	c.Configure(config("b", "300", "terraform_data.limit.output", "3600000"))
+	out := c.Apply()
 	for _, queue := range []string{"orders", "orders-dlq"} {
-		expect(t, out, fmt.Sprintf("Queue %q may have to be migrated", queue))
+		tftest.Expect(t, out, fmt.Sprintf("Queue %q may have to be migrated", queue))
 	}
-	expect(t, out, `Queue "orders" was migrated`)
+	tftest.Expect(t, out, `Queue "orders" was migrated`)
 	if got := b.argumentsOf("orders-dlq")["x-message-ttl"]; got != 3600000.0 {
 		t.Errorf("x-message-ttl is %v", got)
 	}
 	b.limited(300)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.holdsEach("orders", 10)
 }

@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // TestErrorsPointAtTheirAttribute, which the command line then shows with its line.
@@ -163,15 +164,15 @@ resource "redeliver_rabbitmq_exchange" "orders" {
 		for _, name := range open {
 			config += strings.Replace(refusals[name].config, `"orders" {`, fmt.Sprintf("%q {", label(name)), 1) + "\n"
 		}
-		c.configure(config)
-		for address, said := range errorsByAddress(c.planFails()) {
+		c.Configure(config)
+		for address, said := range errorsByAddress(c.PlanFails()) {
 			name := open[address]
 			switch {
 			case name == "":
 				t.Errorf("%s: an error twice, or a stranger's: %q", address, said)
 			case len(said) != 1:
 				t.Errorf("%s: %d errors, want one: %q", name, len(said), said)
-			case !says(refusals[name].says).MatchString(said[0]):
+			case !tftest.Says(refusals[name].says).MatchString(said[0]):
 				t.Errorf("%s: want %q, got %s", name, refusals[name].says, said[0])
 			}
 			delete(open, address)
@@ -221,16 +222,16 @@ resource "redeliver_rabbitmq_topic" "orders" {
 `, more)
 	}
 	c := b.commandLine(config(""))
-	out := c.plan()
-	expect(t, out, "Warning: The queue looks like another topic's", `sends failed messages to "invoices-dlq", which appears to belong to topic "invoices"`, `acknowledge_warnings = ["foreign_dead_end"]`)
-	expectNot(t, out, "the-parking-lot\", which")
-	c.configure(config(`acknowledge_warnings = ["foreign_dead_end"]`))
-	out = c.plan()
-	expectNot(t, out, "looks like another topic's")
-	expect(t, out, "Warning: Nothing is parked", `parked queue "the-parking-lot"`, `park = "publish"`, `acknowledge_warnings = ["unused_parked_queue"]`)
+	out := c.Plan()
+	tftest.Expect(t, out, "Warning: The queue looks like another topic's", `sends failed messages to "invoices-dlq", which appears to belong to topic "invoices"`, `acknowledge_warnings = ["foreign_dead_end"]`)
+	tftest.ExpectNot(t, out, "the-parking-lot\", which")
+	c.Configure(config(`acknowledge_warnings = ["foreign_dead_end"]`))
+	out = c.Plan()
+	tftest.ExpectNot(t, out, "looks like another topic's")
+	tftest.Expect(t, out, "Warning: Nothing is parked", `parked queue "the-parking-lot"`, `park = "publish"`, `acknowledge_warnings = ["unused_parked_queue"]`)
 	for _, settled := range []string{`park = "publish"`, `acknowledge_warnings = ["unused_parked_queue"]`} {
-		c.configure(config(settled))
-		expectNot(t, c.plan(), "Nothing is parked")
+		c.Configure(config(settled))
+		tftest.ExpectNot(t, c.Plan(), "Nothing is parked")
 	}
 }
 
@@ -247,17 +248,17 @@ resource "redeliver_rabbitmq_%s" "orders" {
 	}
 	c := b.commandLine(config("dead_letter_queue", `"x-max-length" = 1000, "x-message-ttl" = 86400000`, ""))
 	const summary = "Warning: Dead-lettered or parked messages can be dropped"
-	expect(t, c.plan(), summary, `Because of x-max-length and x-message-ttl, the broker can silently and permanently drop messages from the dead-letter queue "orders-dlq"`, "x-dead-letter-exchange", `acknowledge_warnings = ["messages_dropped"]`)
-	c.configure(config("parked_queue", `"x-max-length-bytes" = 1000`, ""))
-	expect(t, c.plan(), summary, `Because of x-max-length-bytes, the broker can silently and permanently drop messages from the parked queue "orders-parked"`)
+	tftest.Expect(t, c.Plan(), summary, `Because of x-max-length and x-message-ttl, the broker can silently and permanently drop messages from the dead-letter queue "orders-dlq"`, "x-dead-letter-exchange", `acknowledge_warnings = ["messages_dropped"]`)
+	c.Configure(config("parked_queue", `"x-max-length-bytes" = 1000`, ""))
+	tftest.Expect(t, c.Plan(), summary, `Because of x-max-length-bytes, the broker can silently and permanently drop messages from the parked queue "orders-parked"`)
 	for _, settled := range [][2]string{
 		{`"x-max-length" = 1000`, `acknowledge_warnings = ["messages_dropped"]`},
 		{`"x-max-length" = 1000, "x-overflow" = "reject-publish"`, ""},
 		{`"x-message-ttl" = 86400000, "x-dead-letter-exchange" = "archive"`, ""},
 		{`"x-queue-leader-locator" = "balanced"`, ""},
 	} {
-		c.configure(config("dead_letter_queue", settled[0], settled[1]))
-		expectNot(t, c.plan(), summary)
+		c.Configure(config("dead_letter_queue", settled[0], settled[1]))
+		tftest.ExpectNot(t, c.Plan(), summary)
 	}
 }
 
@@ -267,21 +268,21 @@ func TestRetryPolicyDefaultsAndUnset(t *testing.T) {
 		return b.provider + losing(strings.Replace(orders(more), `["5s", "30s", "2m"]`, `["5s"]`, 1))
 	}
 	c := b.commandLine(config(`retry = { strategy = "hybrid", max_retries = 3, hold_from = "5s", give_up_after = "1d", jitter = 0 }` + "\npark = \"publish\""))
-	c.apply()
-	values := c.state()["redeliver_rabbitmq_topic.orders"].Values
+	c.Apply()
+	values := c.State()["redeliver_rabbitmq_topic.orders"].Values
 	if got := fmt.Sprint(values["retry"]); got != "map[delay_max:<nil> delay_min:<nil> delays:[5s] give_up_after:1d hold_from:5s jitter:0 last_delay_repeats:<nil> max_retries:3 strategy:hybrid]" {
 		t.Errorf("retry is %s", got)
 	}
 	// What the configuration leaves out is the default again, in place.
-	c.configure(config(""))
-	out := c.apply()
-	expect(t, out, "0 added, 1 changed, 0 destroyed")
-	values = c.state()["redeliver_rabbitmq_topic.orders"].Values
+	c.Configure(config(""))
+	out := c.Apply()
+	tftest.Expect(t, out, "0 added, 1 changed, 0 destroyed")
+	values = c.State()["redeliver_rabbitmq_topic.orders"].Values
 	if got := fmt.Sprint(values["retry"]); got != "map[delay_max:<nil> delay_min:<nil> delays:[5s] give_up_after:<nil> hold_from:<nil> jitter:0.2 last_delay_repeats:<nil> max_retries:10 strategy:in_place]" {
 		t.Errorf("retry is %s", got)
 	}
 	if values["park"] != "reject" {
 		t.Errorf("park is %v", values["park"])
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }

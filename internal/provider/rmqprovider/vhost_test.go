@@ -1,4 +1,4 @@
-package provider
+package rmqprovider_test
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 const queueInVHost = `
@@ -32,36 +33,36 @@ func TestVHostProtectedElsewhereKeepsItsQueues(t *testing.T) {
 	b := setup(t)
 	c := b.accessLine(vhostConfig + queueInVHost)
 	b.protects()
-	c.apply()
+	c.Apply()
 	b.request("POST", paymentsVHost+"/deletion/protection", struct{}{})
-	refusal := c.applyFails("-destroy", "-refresh=false")
+	refusal := c.ApplyFails("-destroy", "-refresh=false")
 	b.mustExist("queues/%s-pay/own-dlq")
-	expect(t, refusal, "is protected from deletion", "deletion_protection = false")
-	c.plan("-detailed-exitcode")
-	c.configure(b.provider)
-	expect(t, c.planFails(), "is protected from deletion")
+	tftest.Expect(t, refusal, "is protected from deletion", "deletion_protection = false")
+	c.Plan("-detailed-exitcode")
+	c.Configure(b.provider)
+	tftest.Expect(t, c.PlanFails(), "is protected from deletion")
 }
 
 func TestVHostSettings(t *testing.T) {
 	b := setup(t)
 	c := b.accessLine(vhostConfig + queueInVHost)
-	c.edit(`"first"`, "\"first\"\n default_queue_type = \"quorum\"\n deletion_protection = true")
+	c.Edit(`"first"`, "\"first\"\n default_queue_type = \"quorum\"\n deletion_protection = true")
 	if !rmqtest.HasVersion(b.broker, "4.1") {
-		expect(t, c.planFails(), "does not support a setting", "but this broker is "+b.broker.Version())
-		c.edit(`"quorum"`, `"classic"`)
-		expect(t, c.planFails(), "deletion_protection of vhost", "needs RabbitMQ 4.1")
-		c.edit("deletion_protection = true", "deletion_protection = false")
-		c.apply()
-		c.plan("-detailed-exitcode")
+		tftest.Expect(t, c.PlanFails(), "does not support a setting", "but this broker is "+b.broker.Version())
+		c.Edit(`"quorum"`, `"classic"`)
+		tftest.Expect(t, c.PlanFails(), "deletion_protection of vhost", "needs RabbitMQ 4.1")
+		c.Edit("deletion_protection = true", "deletion_protection = false")
+		c.Apply()
+		c.Plan("-detailed-exitcode")
 		return
 	}
 	b.protects()
-	c.apply()
+	c.Apply()
 	b.request("DELETE", paymentsVHost+"/deletion/protection", nil)
-	c.edit(`"quorum"`, `"classic"`)
-	expect(
+	c.Edit(`"quorum"`, `"classic"`)
+	tftest.Expect(
 		t,
-		c.apply(),
+		c.Apply(),
 		"deletion_protection = false -> true",
 		"Existing queues have the old default type",
 		`"own-dlq"`,
@@ -69,9 +70,9 @@ func TestVHostSettings(t *testing.T) {
 	live := b.access(paymentsVHost)
 	mustEqual(t, "the default queue type", live.DefaultQueueType, "classic")
 	mustEqual(t, "deletion protection", live.Protected, true)
-	c.edit("deletion_protection = true", "deletion_protection = false")
-	c.apply()
-	c.apply("-destroy")
+	c.Edit("deletion_protection = true", "deletion_protection = false")
+	c.Apply()
+	c.Apply("-destroy")
 	b.mustBeGone(paymentsVHost)
 }
 
@@ -84,19 +85,19 @@ resource "redeliver_rabbitmq_permissions" "service" {
   grants     = [{ manifest = redeliver_rabbitmq_topic.orders.manifest, roles = ["consumer"] }]
   depends_on = [redeliver_rabbitmq_user.service]
 }`)
-	expectNot(t, c.apply(), "Warning")
-	config, name := c.read("main.tf"), `"`+b.service()+`"`
-	c.edit(name, `"renamed"`)
-	expect(t, c.planFails(), "This plan destroys or renames user", "still names it")
-	c.edit(name, `"renamed"`)
-	c.plan()
-	c.edit("password_wo         = var.service_password\n  password_wo_version = 1", "")
-	expect(t, c.planFails(), "would have no password")
+	tftest.ExpectNot(t, c.Apply(), "Warning")
+	config, name := c.Read("main.tf"), `"`+b.service()+`"`
+	c.Edit(name, `"renamed"`)
+	tftest.Expect(t, c.PlanFails(), "This plan destroys or renames user", "still names it")
+	c.Edit(name, `"renamed"`)
+	c.Plan()
+	c.Edit("password_wo         = var.service_password\n  password_wo_version = 1", "")
+	tftest.Expect(t, c.PlanFails(), "would have no password")
 
-	c.write("main.tf", config)
-	c.edit("user       = "+name, `user = "typo"`)
-	expect(t, c.planFails(), `User "typo" does not exist`)
-	conn, err := amqp091.Dial(b.broker.AMQPURLAs(b.vhost, b.service(), servicePassword))
+	c.Write("main.tf", config)
+	c.Edit("user       = "+name, `user = "typo"`)
+	tftest.Expect(t, c.PlanFails(), `User "typo" does not exist`)
+	conn, err := amqp091.Dial(b.broker.AMQPURLAs(b.vhost, b.service(), tftest.ServicePassword))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +106,7 @@ resource "redeliver_rabbitmq_permissions" "service" {
 		t,
 		func() (bool, string) { return b.exists("connections/username/%s-pay-service"), "no connection" },
 	)
-	expect(t, c.planFails(), "has open connections", "removes the permissions")
-	c.edit(name, `"typo"`)
-	expect(t, c.planFails(), "has open connections", "replaces user")
+	tftest.Expect(t, c.PlanFails(), "has open connections", "removes the permissions")
+	c.Edit(name, `"typo"`)
+	tftest.Expect(t, c.PlanFails(), "has open connections", "replaces user")
 }

@@ -1,4 +1,4 @@
-package provider
+package sqsprovider_test
 
 import (
 	"fmt"
@@ -13,13 +13,19 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
+
+func TestMain(m *testing.M) {
+	rmqtest.AtOnce(6) // the tests mostly wait for the broker
+	tftest.Main(m)
+}
 
 // sqsBundle is what one acceptance test on SQS works with: an emulator, a name that no other test has, and the provider
 // block that reaches it.
 type sqsBundle struct {
-	*bundle
+	t        *testing.T
 	service  *sqstest.Service
 	client   *sqs.Client
 	topic    string
@@ -38,9 +44,15 @@ func setupSQS(t *testing.T) *sqsBundle {
 
 func sqsOn(t *testing.T, service *sqstest.Service) *sqsBundle {
 	t.Helper()
-	b := &sqsBundle{bundle: &bundle{t: t}, service: service, client: service.Client(t), topic: sqstest.UniqueName(t)}
+	b := &sqsBundle{t: t, service: service, client: service.Client(t), topic: sqstest.UniqueName(t)}
 	b.provider = b.block("")
 	return b
+}
+
+// commandLine makes a working directory with this configuration.
+func (b *sqsBundle) commandLine(config string) *tftest.CLI {
+	b.t.Helper()
+	return tftest.NewCLI(b.t, config)
 }
 
 // block writes the provider block, with further attributes inside sqs.
@@ -94,7 +106,7 @@ resource "redeliver_sqs_topic" "orders" {
 // runSQS applies steps to a working directory of their own, and destroys everything at the end.
 func (b *sqsBundle) runSQS(steps ...resource.TestStep) {
 	b.t.Helper()
-	resource.Test(b.t, resource.TestCase{ProtoV6ProviderFactories: factories(), Steps: steps})
+	resource.Test(b.t, resource.TestCase{ProtoV6ProviderFactories: tftest.Factories(nil), Steps: steps})
 }
 
 // name is a queue's: suffix goes behind the topic's name.

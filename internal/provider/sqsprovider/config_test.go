@@ -1,4 +1,4 @@
-package provider
+package sqsprovider_test
 
 import (
 	"net/http"
@@ -16,48 +16,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
-
-// nobody is a server that nobody may call.
-func nobody(t *testing.T) *httptest.Server {
-	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s %s %s", r.Method, r.Host, r.URL) }))
-	t.Cleanup(server.Close)
-	return server
-}
-
-// awsAt has everything that the AWS SDK would ask AWS asked there, and nothing of this machine read.
-func (c *commandLine) awsAt(url string) {
-	for name, value := range map[string]string{
-		"AWS_ENDPOINT_URL": url, "AWS_EC2_METADATA_SERVICE_ENDPOINT": url, "AWS_CONTAINER_CREDENTIALS_FULL_URI": url, "HTTP_PROXY": url, "HTTPS_PROXY": url, "NO_PROXY": "127.0.0.1,localhost",
-		"AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null", "AWS_REGION": "eu-west-1",
-	} {
-		c.setenv(name + "=" + value)
-	}
-}
-
-// TestRabbitMQAlone: a configuration without SQS resources touches AWS in no way, even where the provider is configured for it.
-func TestRabbitMQAlone(t *testing.T) {
-	b := setup(t)
-	server := nobody(t)
-	for _, sqs := range []string{"", `sqs = { profile = "nowhere", default_tags = { a = "b" }, assume_role = { role_arn = "arn:aws:iam::111122223333:role/x" } }`} {
-		c := b.commandLine(strings.Replace(b.provider, "rabbitmq = {", sqs+"\n  rabbitmq = {", 1) + losing(orders("")))
-		c.awsAt(server.URL)
-		c.apply()
-		expect(t, c.plan(), "No changes")
-		c.apply("-destroy")
-	}
-}
 
 // TestSQSAlone: a configuration without RabbitMQ says nothing about it.
 func TestSQSAlone(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
-	server := nobody(t)
+	server := tftest.ForbiddenServer(t)
 	c := b.commandLine(b.config(sqsOrders("")))
-	c.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT=" + server.URL)
-	out := c.apply() + c.plan() + c.apply("-destroy")
-	expectNot(t, out, "RabbitMQ")
+	c.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT=" + server.URL)
+	out := c.Apply() + c.Plan() + c.Apply("-destroy")
+	tftest.ExpectNot(t, out, "RabbitMQ")
 }
 
 // TestSQSNotConfigured: what lacks is said once, and what to do.
@@ -70,9 +40,9 @@ func TestSQSNotConfigured(t *testing.T) {
 		"is not an AWS endpoint":                 strings.Replace(b.provider, "account_id", "#", 1),
 	} {
 		c := b.commandLine(config + strings.ReplaceAll(sqsOrders(""), "TOPIC", b.topic))
-		c.setenv("AWS_REGION=", "AWS_DEFAULT_REGION=", "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "AWS_PROFILE=")
-		out := c.planFails()
-		expect(t, out, want)
+		c.Setenv("AWS_REGION=", "AWS_DEFAULT_REGION=", "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "AWS_PROFILE=")
+		out := c.PlanFails()
+		tftest.Expect(t, out, want)
 		if n := strings.Count(out, "Error: "); n != 1 {
 			t.Errorf("%d errors in\n%s", n, out)
 		}
@@ -88,15 +58,15 @@ func TestSQSUnknownConfiguration(t *testing.T) {
 			strings.Replace(b.config(sqsOrders("")), `"`+b.service.Endpoint()+`"`, "terraform_data.endpoint.output", 1)
 	}
 	c := b.commandLine(config(`"` + b.service.Endpoint() + `"`))
-	expect(t, c.plan(), "(known after apply)", "4 to add")
-	c.apply()
-	expect(t, c.plan(), "No changes")
-	c.configure(config(`trimspace(" ` + b.service.Endpoint() + ` ")`))
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "(known after apply)", "4 to add")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Configure(config(`trimspace(" ` + b.service.Endpoint() + ` ")`))
+	tftest.Expect(t, c.Plan(), "No changes")
 	// The endpoint is not known while the other resource is to be replaced.
-	out := c.plan("-replace=terraform_data.endpoint")
-	expect(t, out, "1 to add, 0 to change, 1 to destroy", "Not compared with SQS")
-	c.apply("-destroy")
+	out := c.Plan("-replace=terraform_data.endpoint")
+	tftest.Expect(t, out, "1 to add, 0 to change, 1 to destroy", "Not compared with SQS")
+	c.Apply("-destroy")
 }
 
 // TestSQSUnknownPolicy: a policy or a tag that another resource makes leaves the manifest known, which has neither.
@@ -111,7 +81,7 @@ func TestSQSUnknownPolicy(t *testing.T) {
 			plancheck.ExpectKnownValue("redeliver_sqs_topic.orders", tfjsonpath.New("manifest"), knownvalue.NotNull()),
 			plancheck.ExpectUnknownValue("redeliver_sqs_topic.orders", tfjsonpath.New(unknown)),
 		}
-		b.runSQS(resource.TestStep{Config: config, ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: checks}}, unchanged(config))
+		b.runSQS(resource.TestStep{Config: config, ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: checks}}, tftest.Unchanged(config))
 	}
 }
 
@@ -120,17 +90,17 @@ func TestSQSElsewhere(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters("delete_non_empty = true")))
-	c.apply()
+	c.Apply()
 	here := b.provider
 	b.provider = strings.Replace(here, b.service.Region(), "eu-central-1", 1)
-	c.configure(b.config(sqsDeadLetters("delete_non_empty = true")))
-	for _, out := range []string{c.planFails(), c.planFails("-refresh=false"), c.applyFails("-destroy", "-refresh=false")} {
-		expect(t, out, "The state has queue", b.name("-dlq"), "in region "+b.service.Region(), "eu-central-1", "redeliver.ALIAS")
+	c.Configure(b.config(sqsDeadLetters("delete_non_empty = true")))
+	for _, out := range []string{c.PlanFails(), c.PlanFails("-refresh=false"), c.ApplyFails("-destroy", "-refresh=false")} {
+		tftest.Expect(t, out, "The state has queue", b.name("-dlq"), "in region "+b.service.Region(), "eu-central-1", "redeliver.ALIAS")
 	}
 	b.provider = here
-	c.configure(b.config(sqsDeadLetters("delete_non_empty = true")))
-	expect(t, c.plan(), "No changes")
-	c.apply("-destroy")
+	c.Configure(b.config(sqsDeadLetters("delete_non_empty = true")))
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Apply("-destroy")
 }
 
 // TestSQSSecrets: no secret is in the state, in a log at any level, or in what is printed.
@@ -142,17 +112,17 @@ func TestSQSSecrets(t *testing.T) {
 	c := b.commandLine("")
 	for name, value := range secrets {
 		config += "variable \"" + name + "\" { type = string }\n"
-		c.env = append(c.env, "TF_VAR_"+name+"="+value)
+		c.Env = append(c.Env, "TF_VAR_"+name+"="+value)
 	}
-	c.configure(config)
-	log := filepath.Join(c.dir, "log")
-	c.setenv("TF_LOG=TRACE", "TF_LOG_PATH="+log)
-	out := c.apply() + c.plan()
+	c.Configure(config)
+	log := filepath.Join(c.Dir, "log")
+	c.Setenv("TF_LOG=TRACE", "TF_LOG_PATH="+log)
+	out := c.Apply() + c.Plan()
 	written := readFile(t, log)
-	expect(t, written, "SQS request")
-	state := readFile(t, filepath.Join(c.dir, "terraform.tfstate"))
-	c.configure(strings.Replace(config, b.service.Endpoint(), "http://127.0.0.1:1", 1))
-	out += c.planFails()
+	tftest.Expect(t, written, "SQS request")
+	state := readFile(t, filepath.Join(c.Dir, "terraform.tfstate"))
+	c.Configure(strings.Replace(config, b.service.Endpoint(), "http://127.0.0.1:1", 1))
+	out += c.PlanFails()
 	for name, secret := range secrets {
 		for where, text := range map[string]string{"the output": out, "the log": written, "the state": state} {
 			if strings.Contains(text, secret) {
@@ -160,8 +130,8 @@ func TestSQSSecrets(t *testing.T) {
 			}
 		}
 	}
-	c.configure(config)
-	c.apply("-destroy")
+	c.Configure(config)
+	c.Apply("-destroy")
 }
 
 // TestSQSErrorsTeach: a refusal of SQS says which permission is missing, of a plan and of an apply.
@@ -189,20 +159,20 @@ func TestSQSErrorsTeach(t *testing.T) {
 		refused = operation
 	}
 	refuse("GetQueueAttributes")
-	expect(t, c.plan(), "The plan was not checked against SQS", "sqs:GetQueueAttributes", b.name("-dlq"))
+	tftest.Expect(t, c.Plan(), "The plan was not checked against SQS", "sqs:GetQueueAttributes", b.name("-dlq"))
 	refuse("CreateQueue")
-	expect(t, c.applyFails(), "Could not create the dead-letter queue", "Cannot create queue", "AccessDeniedException", "lacks the IAM action sqs:CreateQueue", b.service.QueueARN(b.name("-dlq")))
+	tftest.Expect(t, c.ApplyFails(), "Could not create the dead-letter queue", "Cannot create queue", "AccessDeniedException", "lacks the IAM action sqs:CreateQueue", b.service.QueueARN(b.name("-dlq")))
 	refuse("")
-	c.apply()
+	c.Apply()
 	b.set(b.name("-dlq"), map[string]string{"DelaySeconds": "5"})
 	refuse("SetQueueAttributes")
-	expect(t, c.applyFails(), "Could not update the dead-letter queue", "Cannot set DelaySeconds of queue", "lacks the IAM action sqs:SetQueueAttributes")
+	tftest.Expect(t, c.ApplyFails(), "Could not update the dead-letter queue", "Cannot set DelaySeconds of queue", "lacks the IAM action sqs:SetQueueAttributes")
 	refuse("ListQueueTags")
-	expect(t, c.planFails(), "Cannot read the tags of queue", "lacks the IAM action sqs:ListQueueTags")
+	tftest.Expect(t, c.PlanFails(), "Cannot read the tags of queue", "lacks the IAM action sqs:ListQueueTags")
 	refuse("DeleteQueue")
-	expect(t, c.applyFails("-destroy"), "Could not delete the dead-letter queue", "lacks the IAM action sqs:DeleteQueue")
+	tftest.Expect(t, c.ApplyFails("-destroy"), "Could not delete the dead-letter queue", "lacks the IAM action sqs:DeleteQueue")
 	refuse("")
-	c.apply("-destroy")
+	c.Apply("-destroy")
 }
 
 // forwardTo passes requests on to a server.

@@ -1,4 +1,4 @@
-package provider
+package sqsprovider_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // sqsCustom is two topics that share a dead-letter queue with a short retention.
@@ -39,7 +40,7 @@ func TestSQSCustom(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsCustom))
-	expect(t, c.apply(), "Warning: A dead letter may be deleted as it arrives", "4 added")
+	tftest.Expect(t, c.Apply(), "Warning: A dead letter may be deleted as it arrives", "4 added")
 	for _, suffix := range []string{"_errors", "_unreadable"} {
 		if policy := b.live(b.name(suffix))["RedriveAllowPolicy"]; policy != "" {
 			t.Errorf("%s has the redrive allow policy %s", suffix, policy)
@@ -52,22 +53,22 @@ func TestSQSCustom(t *testing.T) {
 	// A topic's redrive allow policy is not managed; a dead-letter queue's is.
 	deny := map[string]string{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`}
 	b.set(b.topic, deny)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.set(b.name("_errors"), deny)
 	b.set(b.topic, map[string]string{"VisibilityTimeout": "30"})
-	expect(t, c.apply(), "differs from the configuration", "0 added, 2 changed, 0 destroyed")
-	c.configure(b.config(strings.Replace(sqsCustom, `"45s"`, `"0s"`, 1)))
-	c.apply()
+	tftest.Expect(t, c.Apply(), "differs from the configuration", "0 added, 2 changed, 0 destroyed")
+	c.Configure(b.config(strings.Replace(sqsCustom, `"45s"`, `"0s"`, 1)))
+	c.Apply()
 	if got := b.live(b.topic)["VisibilityTimeout"]; got != "0" {
 		t.Errorf("the visibility timeout is %s", got)
 	}
 	if b.live(b.topic).Allows("any") || !b.live(b.name("_errors")).Allows("any") {
 		t.Errorf("the topic has %v and its dead-letter queue %v", b.live(b.topic), b.live(b.name("_errors")))
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 
 	b.send(b.name("_errors"))
-	expect(t, c.planFails("-destroy"), "holds messages")
+	tftest.Expect(t, c.PlanFails("-destroy"), "holds messages")
 }
 
 // TestSQSConventionChangesInPlace takes queues with messages from a convention to custom and back.
@@ -91,13 +92,13 @@ resource "redeliver_sqs_topic" "orders" {
 `, "CONVENTION", convention))
 	}
 	c := b.commandLine(config("redeliver"))
-	c.apply()
+	c.Apply()
 	b.send(b.topic)
 	b.send(b.name("-dlq"))
 	for _, convention := range []string{"custom", "shove"} {
-		c.configure(config(convention))
-		expect(t, c.apply(), "0 added, 2 changed, 0 destroyed")
-		expect(t, c.plan(), "No changes")
+		c.Configure(config(convention))
+		tftest.Expect(t, c.Apply(), "0 added, 2 changed, 0 destroyed")
+		tftest.Expect(t, c.Plan(), "No changes")
 		if open := b.live(b.name("-dlq")).Allows("any"); open != (convention == "custom") {
 			t.Errorf("under %s, whether any queue may redrive is %t", convention, open)
 		}
@@ -117,7 +118,7 @@ func TestSQSMoveState(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := p.server.MoveResourceState(t.Context(), &tfprotov6.MoveResourceStateRequest{
+		got, err := p.Server.MoveResourceState(t.Context(), &tfprotov6.MoveResourceStateRequest{
 			SourceProviderAddress: provider, SourceTypeName: "aws_sqs_queue", SourceState: &tfprotov6.RawState{JSON: state}, TargetTypeName: to,
 		})
 		if err != nil {
@@ -129,14 +130,14 @@ func TestSQSMoveState(t *testing.T) {
 	for to, suffix := range map[string]string{"redeliver_sqs_topic": "-dlq.fifo", "redeliver_sqs_dead_letter_queue": "_failed.fifo", "redeliver_sqs_parked_queue": "_failed.fifo"} {
 		arn := b.service.QueueARN(b.name(suffix))
 		got := move(aws, to, arn)
-		p.noErrors(got.Diagnostics)
-		moved, imported := p.read(to, got.TargetState, got.TargetIdentity, got.TargetPrivate), p.importResource(to, arn+"?convention=custom", nil)
-		if a, z := p.plainJSON(moved), p.plainJSON(imported); a != z || moved.state["arn"] != arn || moved.state["fifo"] != true {
+		p.NoErrors(got.Diagnostics)
+		moved, imported := p.Read(to, got.TargetState, got.TargetIdentity, got.TargetPrivate), p.ImportResource(to, arn+"?convention=custom", nil)
+		if a, z := p.PlainJSON(moved), p.PlainJSON(imported); a != z || moved.State["arn"] != arn || moved.State["fifo"] != true {
 			t.Errorf("%s: moved it is\n%s, imported\n%s", to, a, z)
 		}
 	}
-	p.fails(move(aws, "redeliver_sqs_topic", "").Diagnostics, "Could not move the state", "names no queue", "import block")
-	p.fails(move("registry.terraform.io/other/cloud", "redeliver_sqs_topic", b.service.QueueARN(b.topic)).Diagnostics, "Unable to Move Resource State")
+	p.Fails(move(aws, "redeliver_sqs_topic", "").Diagnostics, "Could not move the state", "names no queue", "import block")
+	p.Fails(move("registry.terraform.io/other/cloud", "redeliver_sqs_topic", b.service.QueueARN(b.topic)).Diagnostics, "Unable to Move Resource State")
 }
 
 // TestSQSDataSources reads a queue and a manifest, before and after drift.
@@ -147,8 +148,8 @@ data "redeliver_sqs_queue" "jobs" { name = redeliver_sqs_topic.jobs["TOPIC"].nam
 data "redeliver_sqs_topology" "jobs" { manifest = redeliver_sqs_topic.jobs["TOPIC"].manifest }
 `)
 	c := b.commandLine(config)
-	c.apply()
-	state := c.state()
+	c.Apply()
+	state := c.State()
 	queue, report := state["data.redeliver_sqs_queue.jobs"].Values, state["data.redeliver_sqs_topology.jobs"].Values
 	if queue["dead_letter_queue"] != b.name("_errors") || queue["max_receive_count"] != 11.0 || queue["arn"] != b.service.QueueARN(b.topic) {
 		t.Errorf("the queue is %v", queue)
@@ -167,15 +168,15 @@ data "redeliver_sqs_topology" "jobs" { manifest = redeliver_sqs_topic.jobs["TOPI
 data "redeliver_sqs_queue" "jobs" { name = "TOPIC" }
 data "redeliver_sqs_topology" "jobs" { manifest = file("jobs.json") }
 `))
-		reader.write("jobs.json", manifest)
-		reader.apply()
-		state := reader.state()
+		reader.Write("jobs.json", manifest)
+		reader.Apply()
+		state := reader.State()
 		want := map[string]any{"total": 1.0, "ready": 1.0, "unacknowledged": 0.0, "delayed": 0.0}
 		if got := state["data.redeliver_sqs_queue.jobs"].Values["messages"]; !reflect.DeepEqual(got, want) {
 			t.Errorf("messages are %v", got)
 		}
-		expect(t, fmt.Sprint(state["data.redeliver_sqs_topology.jobs"].Values), "in_order:false", "key:VisibilityTimeout", "status:drifted", "status:present", "status:missing")
-		reader.configure(b.config(`data "redeliver_sqs_queue" "jobs" { name = "TOPIC-none" }`))
-		expect(t, reader.planFails(), "There is no such queue")
+		tftest.Expect(t, fmt.Sprint(state["data.redeliver_sqs_topology.jobs"].Values), "in_order:false", "key:VisibilityTimeout", "status:drifted", "status:present", "status:missing")
+		reader.Configure(b.config(`data "redeliver_sqs_queue" "jobs" { name = "TOPIC-none" }`))
+		tftest.Expect(t, reader.PlanFails(), "There is no such queue")
 	})
 }

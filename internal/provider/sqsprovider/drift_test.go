@@ -1,4 +1,4 @@
-package provider
+package sqsprovider_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -47,7 +48,7 @@ func TestSQSDrift(t *testing.T) {
 		{"-f", "", "SqsManagedSseEnabled", map[string]string{"SqsManagedSseEnabled": "false"}},
 		{"-g", kms, "KmsMasterKeyId", map[string]string{"KmsMasterKeyId": "alias/other"}},
 		{"-h", kms, "KmsDataKeyReusePeriodSeconds", map[string]string{"KmsDataKeyReusePeriodSeconds": "60"}},
-		{"-i", "policy = " + hcl(policy("111122223333")), "Policy", map[string]string{"Policy": policy("444455556666")}},
+		{"-i", "policy = " + tftest.Quote(policy("111122223333")), "Policy", map[string]string{"Policy": policy("444455556666")}},
 		{"-j", redriven, "RedrivePolicy", map[string]string{"RedrivePolicy": `{"deadLetterTargetArn":"` + dead + `","maxReceiveCount":3}`}},
 		{"-k", redriven, "RedrivePolicy", map[string]string{"RedrivePolicy": ""}},
 		{"-l", "", "RedriveAllowPolicy", map[string]string{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`}},
@@ -69,7 +70,7 @@ resource "redeliver_sqs_topic" "on%s" {
 `, d.topic, d.topic, d.more)
 	}
 	c := b.commandLine(b.config(config))
-	c.apply()
+	c.Apply()
 	queue := func(d drifted) string {
 		if d.more == fifo {
 			return b.name(d.topic + ".fifo")
@@ -81,19 +82,19 @@ resource "redeliver_sqs_topic" "on%s" {
 		want[d.topic] = b.live(queue(d)).Managed()
 		b.set(queue(d), d.changed)
 	}
-	out := c.plan()
+	out := c.Plan()
 	for _, d := range cases {
-		expect(t, out, "redeliver_sqs_topic.on"+d.topic+" will be updated in-place", fmt.Sprintf("%q", d.attribute))
+		tftest.Expect(t, out, "redeliver_sqs_topic.on"+d.topic+" will be updated in-place", fmt.Sprintf("%q", d.attribute))
 	}
-	expect(t, out, fmt.Sprintf("0 to add, %d to change, 0 to destroy", len(cases)), "differs from the configuration", "SQS silently deletes a message 10m after it was sent instead of 4d")
-	expect(t, c.apply(), fmt.Sprintf("0 added, %d changed, 0 destroyed", len(cases)))
+	tftest.Expect(t, out, fmt.Sprintf("0 to add, %d to change, 0 to destroy", len(cases)), "differs from the configuration", "SQS silently deletes a message 10m after it was sent instead of 4d")
+	tftest.Expect(t, c.Apply(), fmt.Sprintf("0 added, %d changed, 0 destroyed", len(cases)))
 	for _, d := range cases {
 		if differences := sqstopology.DiffAttributes(want[d.topic], b.live(queue(d))); len(differences) > 0 {
 			t.Errorf("%s: %v", d.attribute, differences)
 		}
 	}
-	expect(t, c.plan(), "No changes")
-	c.apply("-destroy")
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Apply("-destroy")
 }
 
 // TestSQSRemovingUnsets: what is no longer configured is what it is by default again, encryption included.
@@ -114,10 +115,10 @@ func TestSQSRemovingUnsets(t *testing.T) {
     Statement = [{ Sid = "events", Effect = "Allow", Principal = { Service = "events.amazonaws.com" }, Action = "sqs:SendMessage", Resource = "arn:aws:sqs:us-east-1:000000000000:TOPIC" }]
   })
 `)))
-	c.apply()
+	c.Apply()
 	bare := b.config(sqsOrders(""))
-	c.configure(bare)
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	c.Configure(bare)
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	want := sqstopology.Attributes{"RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":11}`, b.service.QueueARN(b.name("-dlq")))}
 	if differences := sqstopology.DiffAttributes(want, b.live(b.topic)); len(differences) > 0 {
 		t.Errorf("%v", differences)
@@ -125,27 +126,27 @@ func TestSQSRemovingUnsets(t *testing.T) {
 	if tags := b.tags(b.topic); len(tags) > 0 {
 		t.Errorf("tags %v are left", tags)
 	}
-	expect(t, c.plan(), "No changes")
-	c.apply("-destroy")
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Apply("-destroy")
 }
 
 // TestSQSPolicyByMeaning: a policy that is written in another way is the same one.
 func TestSQSPolicyByMeaning(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
-	config := func(policy string) string { return b.config(sqsOrders("policy = " + hcl(policy))) }
+	config := func(policy string) string { return b.config(sqsOrders("policy = " + tftest.Quote(policy))) }
 	const one = `{"Version":"2012-10-17","Statement":[{"Sid":"x","Effect":"Allow","Principal":{"AWS":"111122223333"},"Action":["sqs:SendMessage"],"Resource":"arn:aws:sqs:us-east-1:000000000000:TOPIC"}]}`
 	const same = `{ "Statement" : { "Resource" : ["arn:aws:sqs:us-east-1:000000000000:TOPIC"], "Action" : "sqs:SendMessage", "Principal" : { "AWS" : ["arn:aws:iam::111122223333:root"] }, "Effect" : "Allow", "Sid" : "x" }, "Version" : "2012-10-17" }`
 	c := b.commandLine(config(one))
-	c.apply()
-	c.configure(config(same))
-	expect(t, c.plan(), "No changes")
-	c.configure(config(strings.Replace(same, "SendMessage", "ReceiveMessage", 1)))
-	expect(t, c.plan(), `"Policy"`, "0 to add, 1 to change")
-	c.configure(config("no JSON"))
-	expect(t, c.planFails(), "Invalid topic", "it is not JSON")
-	c.configure(config(one))
-	c.apply("-destroy")
+	c.Apply()
+	c.Configure(config(same))
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Configure(config(strings.Replace(same, "SendMessage", "ReceiveMessage", 1)))
+	tftest.Expect(t, c.Plan(), `"Policy"`, "0 to add, 1 to change")
+	c.Configure(config("no JSON"))
+	tftest.Expect(t, c.PlanFails(), "Invalid topic", "it is not JSON")
+	c.Configure(config(one))
+	c.Apply("-destroy")
 }
 
 // TestSQSDeletedByHand: what is gone is planned again.
@@ -153,11 +154,11 @@ func TestSQSDeletedByHand(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("")))
-	c.apply()
+	c.Apply()
 	b.drop(b.topic)
 	b.drop(b.name("-parked"))
-	out := c.plan()
-	expect(t, out, "2 to add, 0 to change, 0 to destroy")
-	expectNot(t, out, "already exists")
-	c.apply("-destroy")
+	out := c.Plan()
+	tftest.Expect(t, out, "2 to add, 0 to change, 0 to destroy")
+	tftest.ExpectNot(t, out, "already exists")
+	c.Apply("-destroy")
 }

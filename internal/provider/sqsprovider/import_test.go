@@ -1,4 +1,4 @@
-package provider
+package sqsprovider_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func readFile(t *testing.T, path string) string {
@@ -24,11 +25,11 @@ func readFile(t *testing.T, path string) string {
 }
 
 // protocol serves a provider that is configured for the test's emulator.
-func (b *sqsBundle) protocol() *protocol {
+func (b *sqsBundle) protocol() *tftest.Protocol {
 	b.t.Helper()
 	key, secret := b.service.Credentials()
-	p := newProtocol(b.t)
-	p.configure(map[string]any{"sqs": map[string]any{
+	p := tftest.NewProtocol(b.t)
+	p.Configure(map[string]any{"sqs": map[string]any{
 		"region": b.service.Region(), "endpoint": b.service.Endpoint(), "account_id": b.service.Account(), "access_key": key, "secret_key": secret,
 	}})
 	return p
@@ -42,7 +43,7 @@ func TestSQSImport(t *testing.T) {
   tags               = { a = "b" }
 `))
 	c := b.commandLine(config)
-	c.apply()
+	c.Apply()
 	for form, of := range testtier.Cases(t, 1, map[string]func(string) string{
 		"name": func(queue string) string { return queue },
 		"url":  b.service.QueueURL,
@@ -50,15 +51,15 @@ func TestSQSImport(t *testing.T) {
 	}) {
 		other := b.commandLine(config)
 		for address, suffix := range map[string]string{"redeliver_sqs_topic.orders": "", "redeliver_sqs_dead_letter_queue.orders": "-dlq", "redeliver_sqs_parked_queue.orders": "-parked"} {
-			other.must("import", "-no-color", "-input=false", address, of(b.name(suffix)))
+			other.Must("import", "-no-color", "-input=false", address, of(b.name(suffix)))
 		}
 		// The retry policy is in no queue, and delete_non_empty neither.
 		before := b.live(b.topic).Managed()
-		expect(t, other.apply(), "0 added, 3 changed, 0 destroyed")
+		tftest.Expect(t, other.Apply(), "0 added, 3 changed, 0 destroyed")
 		if after := b.live(b.topic).Managed(); !reflect.DeepEqual(before, after) {
 			t.Errorf("by %s: the queue was changed from %v to %v", form, before, after)
 		}
-		expect(t, other.plan(), "No changes")
+		tftest.Expect(t, other.Plan(), "No changes")
 	}
 	for id, want := range map[string]string{
 		b.name("-dlq"): "is named like the redeliver_sqs_dead_letter_queue of topic",
@@ -70,10 +71,10 @@ func TestSQSImport(t *testing.T) {
 		"https://sqs.us-east-1.amazonaws.com/orders": "does not end in an account and a queue",
 		"nowhere-" + b.topic:                         "Cannot import non-existent remote object",
 	} {
-		expect(t, b.commandLine(config).mustNot("import", "-no-color", "-input=false", "redeliver_sqs_topic.orders", id), want)
+		tftest.Expect(t, b.commandLine(config).MustNot("import", "-no-color", "-input=false", "redeliver_sqs_topic.orders", id), want)
 	}
-	expect(t, b.commandLine(config).mustNot("import", "-no-color", "-input=false", "redeliver_sqs_dead_letter_queue.orders", b.topic), "name its topic with", "?topic=TOPIC")
-	c.apply("-destroy")
+	tftest.Expect(t, b.commandLine(config).MustNot("import", "-no-color", "-input=false", "redeliver_sqs_dead_letter_queue.orders", b.topic), "name its topic with", "?topic=TOPIC")
+	c.Apply("-destroy")
 }
 
 // TestSQSGeneratedConfiguration: what the command line writes down of queues that somebody made by hand is valid, and says
@@ -106,22 +107,22 @@ import {
 }
 `))
 	before, lone := b.live(b.topic).Managed(), b.live(b.name("-lone.fifo")).Managed()
-	c.plan("-generate-config-out=generated.tf")
-	generated := readFile(t, c.dir+"/generated.tf")
-	expectNot(t, generated, "262144")
+	c.Plan("-generate-config-out=generated.tf")
+	generated := readFile(t, c.Dir+"/generated.tf")
+	tftest.ExpectNot(t, generated, "262144")
 	for _, want := range []string{`visibility_timeout = "1m"`, `max_retries = 3`, `delays = ["1m"]`, `kms_key = "alias/orders"`, `allow_message_loss = true`, fmt.Sprintf("source_queue = %q", b.topic)} {
-		expect(t, strings.Join(strings.Fields(generated), " "), want)
+		tftest.Expect(t, strings.Join(strings.Fields(generated), " "), want)
 	}
 	// The dead-letter queue gets its redrive-allow policy.
-	expect(t, c.apply(), "4 imported, 0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Apply(), "4 imported, 0 added, 1 changed, 0 destroyed")
 	if after := b.live(b.topic).Managed(); !reflect.DeepEqual(before, after) {
 		t.Errorf("the queue was changed from %v to %v", before, after)
 	}
 	if after := b.live(b.name("-lone.fifo")).Managed(); !reflect.DeepEqual(lone, after) {
 		t.Errorf("the queue was changed from %v to %v", lone, after)
 	}
-	expect(t, c.plan(), "No changes")
-	c.apply("-destroy")
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Apply("-destroy")
 }
 
 // make makes a queue by hand.
@@ -146,8 +147,8 @@ resource "redeliver_sqs_dead_letter_queue" "mails" {
   delete_non_empty = true
 }
 `))
-	c.apply()
-	state := c.state()
+	c.Apply()
+	state := c.State()
 	p := b.protocol()
 	of := func(suffix string, more map[string]any) map[string]any {
 		identity := map[string]any{"arn": b.service.QueueARN(b.name(suffix)), "convention": "redeliver", "consumer_group": nil}
@@ -162,23 +163,23 @@ resource "redeliver_sqs_dead_letter_queue" "mails" {
 		"redeliver_sqs_parked_queue.orders":      of("-parked", map[string]any{"topic": nil}),
 		"redeliver_sqs_dead_letter_queue.mails":  of("-graveyard.fifo", map[string]any{"topic": b.name("-mails"), "convention": "shove", "consumer_group": "eu"}),
 	} {
-		name := strings.TrimSuffix(address, "."+resourceName(address))
+		name := address[:strings.LastIndex(address, ".")]
 		id, _ := state[address].Values["id"].(string)
-		byID, byIdentity := p.importResource(name, id, nil), p.importResource(name, "", want)
-		if !reflect.DeepEqual(byID.identity, want) {
-			t.Errorf("the identity of %s is %v, want %v", address, byID.identity, want)
+		byID, byIdentity := p.ImportResource(name, id, nil), p.ImportResource(name, "", want)
+		if !reflect.DeepEqual(byID.Identity, want) {
+			t.Errorf("the identity of %s is %v, want %v", address, byID.Identity, want)
 		}
-		if a, z := p.plainJSON(byIdentity), p.plainJSON(byID); a != z {
+		if a, z := p.PlainJSON(byIdentity), p.PlainJSON(byID); a != z {
 			t.Errorf("%s by identity is\n%s, by id\n%s", address, a, z)
 		}
-		if byID.state["id"] != id {
-			t.Errorf("%s is imported with the id %v, want %s", address, byID.state["id"], id)
+		if byID.State["id"] != id {
+			t.Errorf("%s is imported with the id %v, want %s", address, byID.State["id"], id)
 		}
-		if again := p.read(name, byID.raw, byID.rawIdentity, nil); !reflect.DeepEqual(again.identity, want) {
-			t.Errorf("after a refresh the identity of %s is %v", address, again.identity)
+		if again := p.Read(name, byID.Raw, byID.RawIdentity, nil); !reflect.DeepEqual(again.Identity, want) {
+			t.Errorf("after a refresh the identity of %s is %v", address, again.Identity)
 		}
 	}
-	c.apply("-destroy")
+	c.Apply("-destroy")
 }
 
 // TestSQSLists finds the queues of an account by their names.
@@ -191,19 +192,19 @@ resource "redeliver_sqs_dead_letter_queue" "lost" {
   delete_non_empty = true
 }
 `))
-	c.apply()
+	c.Apply()
 	p := b.protocol()
 	for resource, want := range map[string][]string{
 		"topic": {""}, "dead_letter_queue": {"-dlq", "-lost-dlq.fifo"}, "parked_queue": {"-parked"},
 	} {
 		name := "redeliver_sqs_" + resource
-		got, diagnostics := p.list(name, map[string]any{"name_prefix": b.topic}, 0, true)
-		p.noErrors(diagnostics)
+		got, diagnostics := p.List(name, map[string]any{"name_prefix": b.topic}, 0, true)
+		p.NoErrors(diagnostics)
 		var names, wanted []string
 		for _, one := range got {
-			names = append(names, fmt.Sprint(one.identity["arn"]))
-			if imported := p.importResource(name, "", one.identity); !reflect.DeepEqual(one.state, imported.state) {
-				t.Errorf("listed %s is\n%v, imported\n%v", one.name, one.state, imported.state)
+			names = append(names, fmt.Sprint(one.Identity["arn"]))
+			if imported := p.ImportResource(name, "", one.Identity); !reflect.DeepEqual(one.State, imported.State) {
+				t.Errorf("listed %s is\n%v, imported\n%v", one.Name, one.State, imported.State)
 			}
 		}
 		for _, suffix := range want {
@@ -212,16 +213,23 @@ resource "redeliver_sqs_dead_letter_queue" "lost" {
 		if !reflect.DeepEqual(names, wanted) {
 			t.Errorf("%s: %q, want %q", name, names, wanted)
 		}
-		if got, _ := p.list(name, map[string]any{"name_prefix": b.topic}, 1, false); len(got) != 1 {
+		if got, _ := p.List(name, map[string]any{"name_prefix": b.topic}, 1, false); len(got) != 1 {
 			t.Errorf("a limit of 1 gives %d", len(got))
 		}
 	}
 	// What is gone is identified too, in a state that has no identity yet.
-	topic := p.importResource("redeliver_sqs_topic", b.topic, nil)
-	c.apply("-destroy")
-	gone, err := b.protocol().server.ReadResource(t.Context(), &tfprotov6.ReadResourceRequest{TypeName: "redeliver_sqs_topic", CurrentState: topic.raw})
+	topic := p.ImportResource("redeliver_sqs_topic", b.topic, nil)
+	c.Apply("-destroy")
+	gone, err := b.protocol().Server.ReadResource(t.Context(), &tfprotov6.ReadResourceRequest{TypeName: "redeliver_sqs_topic", CurrentState: topic.Raw})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.noErrors(gone.Diagnostics)
+	p.NoErrors(gone.Diagnostics)
+}
+
+func TestSQSQueryPlansClean(t *testing.T) {
+	b := setupSQS(t)
+	finder := b.commandLine(b.provider).Newer()
+	b.commandLine(b.config(sqsOrders(""))).Apply()
+	finder.ImportsWhatItFinds(3, fmt.Sprintf("name_prefix = %q", b.topic), "redeliver_sqs_topic", "redeliver_sqs_dead_letter_queue", "redeliver_sqs_parked_queue")
 }

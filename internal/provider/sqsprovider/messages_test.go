@@ -1,10 +1,11 @@
-package provider
+package sqsprovider_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -22,35 +23,35 @@ resource "redeliver_sqs_dead_letter_queue" "orders" {
 func TestSQSMessagesAreKept(t *testing.T) {
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters("")))
-	c.apply()
+	c.Apply()
 	dead := b.name("-dlq")
 	b.send(dead)
-	expect(t, c.planFails("-destroy"), "Queue", dead, "holds messages", "It holds about 1 message (1 waiting), and this plan destroys it", "delete_non_empty = true")
-	expect(t, c.planFails("-replace=redeliver_sqs_dead_letter_queue.orders"), "It holds about 1 message (1 waiting), and this plan replaces it")
+	tftest.Expect(t, c.PlanFails("-destroy"), "Queue", dead, "holds messages", "It holds about 1 message (1 waiting), and this plan destroys it", "delete_non_empty = true")
+	tftest.Expect(t, c.PlanFails("-replace=redeliver_sqs_dead_letter_queue.orders"), "It holds about 1 message (1 waiting), and this plan replaces it")
 	if b.live(dead) == nil {
 		t.Fatal("the queue is gone")
 	}
 	other := b.config(sqsDeadLetters(`name = "TOPIC-graveyard"`))
 	// Its messages may go as well when it keeps them for a shorter time.
 	shorter := b.config(sqsDeadLetters(`retention = "2d"`))
-	c.configure(shorter)
-	expect(t, c.planFails(), "would lose messages", "holds about 1 message (1 waiting)", "from 14d to 2d", "delete_non_empty = true")
-	expect(t, c.applyFails("-refresh=false"), "would lose messages")
+	c.Configure(shorter)
+	tftest.Expect(t, c.PlanFails(), "would lose messages", "holds about 1 message (1 waiting)", "from 14d to 2d", "delete_non_empty = true")
+	tftest.Expect(t, c.ApplyFails("-refresh=false"), "would lose messages")
 	if got := b.live(dead).Retention(); got != sqstopology.MaxRetention {
 		t.Errorf("the retention is %s", got)
 	}
-	c.configure(strings.Replace(shorter, "topic ", "delete_non_empty = true\n  topic ", 1))
-	expect(t, c.apply(), "0 added, 1 changed")
-	c.configure(b.config(sqsDeadLetters("")))
-	c.apply()
+	c.Configure(strings.Replace(shorter, "topic ", "delete_non_empty = true\n  topic ", 1))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed")
+	c.Configure(b.config(sqsDeadLetters("")))
+	c.Apply()
 	// In the apply that renames it, what the configuration says now counts.
-	c.configure(strings.Replace(other, "topic ", "delete_non_empty = true\n  topic ", 1))
-	expect(t, c.plan(), "delete_non_empty is true: they will be lost")
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	c.Configure(strings.Replace(other, "topic ", "delete_non_empty = true\n  topic ", 1))
+	tftest.Expect(t, c.Plan(), "delete_non_empty is true: they will be lost")
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	if b.live(dead) != nil || b.live(b.name("-graveyard")) == nil {
 		t.Error("the queue was not replaced")
 	}
-	c.apply("-destroy")
+	c.Apply("-destroy")
 }
 
 // TestSQSRedrivenTo: a dead-letter queue is not deleted while a queue redrives to it.
@@ -58,7 +59,7 @@ func TestSQSRedrivenTo(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters(`allowed_sources = "all"`)))
-	c.apply()
+	c.Apply()
 	other := sqsOn(t, b.service)
 	d := other.commandLine(other.config(`
 resource "redeliver_sqs_topic" "orders" {
@@ -69,10 +70,10 @@ resource "redeliver_sqs_topic" "orders" {
   delete_non_empty     = true
 }
 `))
-	d.apply()
-	expect(t, c.applyFails("-destroy"), "Could not delete the dead-letter queue", "is the dead-letter queue of", b.service.QueueARN(other.topic), "delete_non_empty = true")
-	d.apply("-destroy")
-	c.apply("-destroy")
+	d.Apply()
+	tftest.Expect(t, c.ApplyFails("-destroy"), "Could not delete the dead-letter queue", "is the dead-letter queue of", b.service.QueueARN(other.topic), "delete_non_empty = true")
+	d.Apply("-destroy")
+	c.Apply("-destroy")
 }
 
 // TestSQSReplaced: a topic is replaced under its own name, which SQS gives out again a minute after a deletion.
@@ -80,13 +81,13 @@ func TestSQSReplaced(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("")))
-	c.apply()
-	log := c.dir + "/log"
-	c.setenv("TF_LOG_PROVIDER=INFO", "TF_LOG_PATH="+log)
-	expect(t, c.apply("-replace=redeliver_sqs_topic.orders"), "1 added, 0 changed, 1 destroyed")
-	expect(t, readFile(t, log), "until SQS allows reusing the name of a deleted queue")
-	expect(t, c.plan(), "No changes")
-	c.apply("-destroy")
+	c.Apply()
+	log := c.Dir + "/log"
+	c.Setenv("TF_LOG_PROVIDER=INFO", "TF_LOG_PATH="+log)
+	tftest.Expect(t, c.Apply("-replace=redeliver_sqs_topic.orders"), "1 added, 0 changed, 1 destroyed")
+	tftest.Expect(t, readFile(t, log), "until SQS allows reusing the name of a deleted queue")
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Apply("-destroy")
 }
 
 // TestSQSExists: what is there is not taken over, unless that is asked for.
@@ -94,20 +95,20 @@ func TestSQSExists(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("")))
-	c.apply()
+	c.Apply()
 	other := b.commandLine(b.config(sqsOrders(`visibility_timeout = "2m"`)))
 	id := b.service.QueueARN(b.topic)
-	expect(t, other.planFails(), "already exists", "to = redeliver_sqs_dead_letter_queue.NAME", id, "adopt_existing = true")
+	tftest.Expect(t, other.PlanFails(), "already exists", "to = redeliver_sqs_dead_letter_queue.NAME", id, "adopt_existing = true")
 	if got := b.live(b.topic)["VisibilityTimeout"]; got != "30" {
 		t.Errorf("the queue was changed: %s", got)
 	}
-	other.configure(strings.ReplaceAll(b.config(sqsOrders(`visibility_timeout = "2m"`)), "delete_non_empty", "adopt_existing = true\n  delete_non_empty"))
-	expect(t, other.plan(), "exists and is adopted", "VisibilityTimeout")
-	expect(t, other.apply(), "3 added")
+	other.Configure(strings.ReplaceAll(b.config(sqsOrders(`visibility_timeout = "2m"`)), "delete_non_empty", "adopt_existing = true\n  delete_non_empty"))
+	tftest.Expect(t, other.Plan(), "exists and is adopted", "VisibilityTimeout")
+	tftest.Expect(t, other.Apply(), "3 added")
 	if got := b.live(b.topic)["VisibilityTimeout"]; got != "120" {
 		t.Errorf("the timeout is %s", got)
 	}
-	expect(t, other.plan(), "No changes")
-	other.apply("-destroy")
-	expect(t, c.plan(), "3 to add")
+	tftest.Expect(t, other.Plan(), "No changes")
+	other.Apply("-destroy")
+	tftest.Expect(t, c.Plan(), "3 to add")
 }

@@ -1,9 +1,10 @@
-package provider
+package sqsprovider_test
 
 import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // TestSQSOddValues: values that say nothing are as if they were not written, or are refused.
@@ -11,12 +12,12 @@ func TestSQSOddValues(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters("tags = { team = \"shop\", left_out = null }\n  delete_non_empty = true")))
-	c.apply()
-	expect(t, c.plan(), "No changes")
-	c.configure(b.config(sqsDeadLetters(`name = ""`)))
-	expect(t, c.planFails(), "string length must be at least 1")
-	c.configure(b.config(sqsDeadLetters("")))
-	c.apply("-destroy")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Configure(b.config(sqsDeadLetters(`name = ""`)))
+	tftest.Expect(t, c.PlanFails(), "string length must be at least 1")
+	c.Configure(b.config(sqsDeadLetters("")))
+	c.Apply("-destroy")
 }
 
 // TestSQSAdoptedTwice: two resources that both take over one queue would set each other's settings back for ever.
@@ -30,6 +31,6 @@ resource "redeliver_sqs_dead_letter_queue" "again" {
   retention      = "1d"
 }
 `))
-	expect(t, c.applyFails(), "this apply already created or adopted it for another resource", "Two resources with one name")
-	c.apply("-destroy")
+	tftest.Expect(t, c.ApplyFails(), "this apply already created or adopted it for another resource", "Two resources with one name")
+	c.Apply("-destroy")
 }

@@ -1,10 +1,11 @@
-package provider
+package sqsprovider_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // TestSQSRefusals: what SQS cannot carry, or would lose messages by, is refused by the plan with the way out.
@@ -23,8 +24,8 @@ func TestSQSRefusals(t *testing.T) {
 		// The dead-letter queue's own plan says how long it keeps messages.
 		{`resource "redeliver_sqs_dead_letter_queue" "orders" {`, "resource \"redeliver_sqs_dead_letter_queue\" \"orders\" {\n  retention = \"1d\"\n", "keeps messages for 1d and topic"},
 	} {
-		out := b.commandLine(b.config(strings.Replace(sqsOrders(""), test.old, test.with, 1))).planFails()
-		expect(t, out, test.want)
+		out := b.commandLine(b.config(strings.Replace(sqsOrders(""), test.old, test.with, 1))).PlanFails()
+		tftest.Expect(t, out, test.want)
 	}
 }
 
@@ -33,15 +34,15 @@ func TestSQSStandingWarnings(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	few := strings.Replace(sqsOrders(""), "{ delays", "{ max_retries = 1, delays", 1)
-	expect(t, b.commandLine(b.config(few)).plan(), "Every receive counts as a retry", `acknowledge_warnings = ["few_receives"]`)
+	tftest.Expect(t, b.commandLine(b.config(few)).Plan(), "Every receive counts as a retry", `acknowledge_warnings = ["few_receives"]`)
 	acknowledged := strings.Replace(few, "retry ", "acknowledge_warnings = [\"few_receives\"]\n  retry ", 1)
-	expectNot(t, b.commandLine(b.config(acknowledged)).plan(), "Every receive counts")
+	tftest.ExpectNot(t, b.commandLine(b.config(acknowledged)).Plan(), "Every receive counts")
 
 	c := b.commandLine(b.config(sqsOrders("")))
-	expectNot(t, c.apply(), "Every receive counts")
-	c.configure(b.config(few))
-	expect(t, c.apply(), "Every receive counts as a retry")
-	expectNot(t, c.plan(), "Every receive counts")
+	tftest.ExpectNot(t, c.Apply(), "Every receive counts")
+	c.Configure(b.config(few))
+	tftest.Expect(t, c.Apply(), "Every receive counts as a retry")
+	tftest.ExpectNot(t, c.Plan(), "Every receive counts")
 }
 
 // TestSQSShortDeadLife: a dead-letter queue that keeps messages for a shorter time than its topic is seen from its own plan
@@ -51,17 +52,17 @@ func TestSQSShortDeadLife(t *testing.T) {
 	b := setupSQS(t)
 	config := b.config(sqsOrders(""))
 	c := b.commandLine(config)
-	c.apply()
-	c.configure(strings.Replace(config, `"orders" {`, "\"orders\" {\n  retention = \"2d\"", 1))
-	expect(t, c.plan("-target=redeliver_sqs_dead_letter_queue.orders"), "A dead letter may be deleted as it arrives", "keeps messages for 4d", "2d")
-	c.configure(b.config(sqsOrders(`tags = { a = "b" }`)))
+	c.Apply()
+	c.Configure(strings.Replace(config, `"orders" {`, "\"orders\" {\n  retention = \"2d\"", 1))
+	tftest.Expect(t, c.Plan("-target=redeliver_sqs_dead_letter_queue.orders"), "A dead letter may be deleted as it arrives", "keeps messages for 4d", "2d")
+	c.Configure(b.config(sqsOrders(`tags = { a = "b" }`)))
 	b.set(b.name("-dlq"), map[string]string{"MessageRetentionPeriod": "86400"})
-	expect(t, c.applyFails("-refresh=false"), "Could not apply the topic", "keeps messages for 1d and topic")
+	tftest.Expect(t, c.ApplyFails("-refresh=false"), "Could not apply the topic", "keeps messages for 1d and topic")
 	if tags := b.tags(b.topic); len(tags) > 0 {
 		t.Errorf("the topic was changed: %v", tags)
 	}
-	c.apply()
-	c.apply("-destroy")
+	c.Apply()
+	c.Apply("-destroy")
 }
 
 // TestSQSDeadLetterQueueMissing: nothing redrives to a queue that is not there.
@@ -75,8 +76,8 @@ resource "redeliver_sqs_topic" "orders" {
   retry             = { delays = ["5s"] }
 }
 `))
-	expect(t, c.plan(), b.name("-dlq"), "does not exist", "Take the name from the queue's resource")
-	expect(t, c.applyFails(), "Could not apply the topic", b.name("-dlq"), "does not exist", "was not applied")
+	tftest.Expect(t, c.Plan(), b.name("-dlq"), "does not exist", "Take the name from the queue's resource")
+	tftest.Expect(t, c.ApplyFails(), "Could not apply the topic", b.name("-dlq"), "does not exist", "was not applied")
 	if b.live(b.topic) != nil {
 		t.Error("the topic was made")
 	}
@@ -103,20 +104,20 @@ resource "redeliver_sqs_topic" "orders" {
 `)
 	}
 	c := b.commandLine(config("TOPIC", "max_message_size = 2048"))
-	expect(t, c.planFails(), "accepts messages of up to 2048 bytes", "max_message_size")
-	c.configure(config("TOPIC", ""))
-	c.apply()
+	tftest.Expect(t, c.PlanFails(), "accepts messages of up to 2048 bytes", "max_message_size")
+	c.Configure(config("TOPIC", ""))
+	c.Apply()
 	b.send(b.name("-failed"))
-	c.configure(config("TOPIC-new", ""))
-	expect(t, c.planFails(), "does not allow queue", "source_queues") // the retired queue still redrives
-	c.configure(config("TOPIC-new", `source_queues = ["TOPIC", "TOPIC-new"]`))
-	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed")
+	c.Configure(config("TOPIC-new", ""))
+	tftest.Expect(t, c.PlanFails(), "does not allow queue", "source_queues") // the retired queue still redrives
+	c.Configure(config("TOPIC-new", `source_queues = ["TOPIC", "TOPIC-new"]`))
+	tftest.Expect(t, c.Apply(), "0 added, 2 changed, 0 destroyed")
 	if visible, _, _ := b.live(b.name("-failed")).Messages(); visible != 1 || !b.live(b.name("-failed")).Allows(b.service.QueueARN(b.name("-new"))) {
 		t.Errorf("%v", b.live(b.name("-failed")))
 	}
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.drop(b.name("-failed"))
-	c.apply("-destroy")
+	c.Apply("-destroy")
 }
 
 // TestSQSDeadLetterQueueRenamed: the old dead-letter queue stays, so the topic always has one.
@@ -134,14 +135,32 @@ resource "redeliver_sqs_topic" "orders" {
 `)
 	}
 	c := b.commandLine(config(""))
-	c.apply()
-	c.configure(config(`name = "TOPIC-graveyard"`))
+	c.Apply()
+	c.Configure(config(`name = "TOPIC-graveyard"`))
 	b.send(b.name("-dlq"))
-	expect(t, c.apply(), "is retired", "0 added, 2 changed, 0 destroyed")
+	tftest.Expect(t, c.Apply(), "is retired", "0 added, 2 changed, 0 destroyed")
 	b.drop(b.name("-dlq"))
-	expectNot(t, c.plan(), "is retired")
+	tftest.ExpectNot(t, c.Plan(), "is retired")
 	if target, _, _ := b.live(b.topic).RedriveTarget(); target != b.service.QueueARN(b.name("-graveyard")) {
 		t.Errorf("the topic redrives to %s", target)
 	}
-	c.apply("-destroy")
+	c.Apply("-destroy")
+}
+
+func TestSQSRespellingDurations(t *testing.T) {
+	testtier.Full(t)
+	b := setupSQS(t)
+	tftest.Respell(t, b.config(sqsOrders(`
+  visibility_timeout = "90s"
+  retention          = "7d"
+  timeouts           = { update = "10m" }
+`)), "redeliver_sqs_topic.orders", `"5s"`, `"5 sec"`, `"90s"`, `"1.5min"`, `"7d"`, `"1 week"`, `"10m"`, `"10 minutes"`)
+}
+
+func TestSQSRedeployWarning(t *testing.T) {
+	b := setupSQS(t)
+	c := b.commandLine(b.config(sqsOrders("")))
+	tftest.ExpectNot(t, c.Apply(), "must be redeployed")
+	c.Configure(b.config(strings.Replace(sqsOrders(""), "{ delays", "{ max_retries = 20, delays", 1)))
+	tftest.Expect(t, c.Plan(), "must be redeployed", "expect 20 retries, and the queue allows 10", "Apply first")
 }

@@ -1,4 +1,4 @@
-package provider
+package sqsprovider_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // sendFrom is an access policy that lets a service send to the test's queue.
@@ -30,29 +31,29 @@ func TestSQSPolicyOfAnother(t *testing.T) {
 		}
 	}
 	c := b.commandLine(b.config(sqsOrders("")))
-	c.apply()
+	c.Apply()
 	b.set(b.topic, map[string]string{"Policy": b.sendFrom("sns.amazonaws.com")})
-	expect(t, c.plan(), "No changes")
-	c.configure(b.config(sqsOrders(`visibility_timeout = "45s"`)))
-	expect(t, c.apply(), "0 added, 1 changed")
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Configure(b.config(sqsOrders(`visibility_timeout = "45s"`)))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed")
 	has("sns.amazonaws.com")
 
 	other := b.commandLine(b.config(sqsOrders("")))
 	for address, suffix := range map[string]string{"redeliver_sqs_topic.orders": "", "redeliver_sqs_dead_letter_queue.orders": "-dlq", "redeliver_sqs_parked_queue.orders": "-parked"} {
-		other.must("import", "-no-color", "-input=false", address, b.name(suffix))
+		other.Must("import", "-no-color", "-input=false", address, b.name(suffix))
 	}
-	expect(t, other.apply(), "is not managed here", "X.url")
-	expect(t, other.plan(), "No changes")
+	tftest.Expect(t, other.Apply(), "is not managed here", "X.url")
+	tftest.Expect(t, other.Plan(), "No changes")
 	has("sns.amazonaws.com")
 
-	c.configure(b.config(sqsOrders("policy = " + hcl(b.sendFrom("events.amazonaws.com")))))
-	expect(t, c.apply(), "0 added, 1 changed")
+	c.Configure(b.config(sqsOrders("policy = " + tftest.Quote(b.sendFrom("events.amazonaws.com")))))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed")
 	has("events.amazonaws.com")
-	c.configure(b.config(sqsOrders("")))
-	expect(t, c.apply(), "0 added, 1 changed")
+	c.Configure(b.config(sqsOrders("")))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed")
 	has("")
-	expect(t, c.plan(), "No changes")
-	c.apply("-destroy")
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Apply("-destroy")
 }
 
 // TestSQSSharedDeadLetterQueue: several topics can have one dead-letter queue, and who may redrive there can be left to others.
@@ -80,8 +81,8 @@ resource "redeliver_sqs_dead_letter_queue" "all" {
 	}
 	both := `source_queues = ["TOPIC-pay", "TOPIC-mail"]`
 	c := b.commandLine(with(both))
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	lets := func(queues ...string) {
 		t.Helper()
 		have := b.live(b.name("-failed"))
@@ -92,18 +93,18 @@ resource "redeliver_sqs_dead_letter_queue" "all" {
 		}
 	}
 	lets("-pay", "-mail")
-	c.configure(with(`source_queue = "TOPIC-pay"`))
-	expect(t, c.planFails(), "would refuse dead letters from other queues", b.service.QueueARN(b.name("-mail")), "does not allow")
-	c.configure(with(`allowed_sources = "all"`))
-	expect(t, c.apply(), "0 added, 1 changed")
+	c.Configure(with(`source_queue = "TOPIC-pay"`))
+	tftest.Expect(t, c.PlanFails(), "would refuse dead letters from other queues", b.service.QueueARN(b.name("-mail")), "does not allow")
+	c.Configure(with(`allowed_sources = "all"`))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed")
 	lets("-pay", "-mail", "-other")
-	expect(t, c.plan(), "No changes")
-	c.configure(with(`allowed_sources = "unmanaged"`))
-	c.apply()
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Configure(with(`allowed_sources = "unmanaged"`))
+	c.Apply()
 	b.set(b.name("-failed"), map[string]string{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["` + b.service.QueueARN(b.name("-pay")) + `"]}`})
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	lets("-pay")
-	c.apply("-destroy")
+	c.Apply("-destroy")
 }
 
 func TestSQSPlanWarnsOfKeysThatPoliciesLack(t *testing.T) {
@@ -123,12 +124,12 @@ resource "redeliver_sqs_topic" "orders" {
 	}
 	const lacks, old = "will lack the key", "still need the old key"
 	c := b.commandLine(config("alias/one", ""))
-	expect(t, c.apply(), lacks, "dead_letter_kms_key")
-	expectNot(t, c.plan(), lacks, old)
-	c.configure(config("alias/two", "dead_letter_kms_key = redeliver_sqs_dead_letter_queue.orders.kms_key"))
-	plan := c.plan()
-	expect(t, plan, old)
-	expectNot(t, plan, lacks)
+	tftest.Expect(t, c.Apply(), lacks, "dead_letter_kms_key")
+	tftest.ExpectNot(t, c.Plan(), lacks, old)
+	c.Configure(config("alias/two", "dead_letter_kms_key = redeliver_sqs_dead_letter_queue.orders.kms_key"))
+	plan := c.Plan()
+	tftest.Expect(t, plan, old)
+	tftest.ExpectNot(t, plan, lacks)
 }
 
 func TestSQSMoveWarnsOfItsIDAndOfDroppedTags(t *testing.T) {
@@ -153,17 +154,17 @@ func checkMoveWarnings(t *testing.T, to string) {
 		values, nameKey = map[string]any{"name": b.topic, "fifo": true, "allow_message_loss": true}, "queue_name"
 	}
 	p := b.protocol()
-	moved, err := p.server.MoveResourceState(t.Context(), &tfprotov6.MoveResourceStateRequest{
+	moved, err := p.Server.MoveResourceState(t.Context(), &tfprotov6.MoveResourceStateRequest{
 		SourceProviderAddress: "registry.terraform.io/hashicorp/aws", SourceTypeName: "aws_sqs_queue", TargetTypeName: to,
 		SourceState: &tfprotov6.RawState{JSON: fmt.Appendf(nil, `{"arn":%q}`, b.service.QueueARN(name))},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := p.read(to, moved.TargetState, moved.TargetIdentity, moved.TargetPrivate).state[nameKey]; got != name {
+	if got := p.Read(to, moved.TargetState, moved.TargetIdentity, moved.TargetPrivate).State[nameKey]; got != name {
 		t.Errorf("%s is %v, want %s", nameKey, got, name)
 	}
-	read, err := p.server.ReadResource(t.Context(), &tfprotov6.ReadResourceRequest{
+	read, err := p.Server.ReadResource(t.Context(), &tfprotov6.ReadResourceRequest{
 		TypeName: to, CurrentState: moved.TargetState, CurrentIdentity: moved.TargetIdentity, Private: moved.TargetPrivate,
 	})
 	if err != nil {
@@ -171,8 +172,8 @@ func checkMoveWarnings(t *testing.T, to string) {
 	}
 	plan := func(tag string) (text string) {
 		values["tags"] = map[string]tftypes.Value{tag: tftypes.NewValue(tftypes.String, "shop")}
-		config := p.value(p.resourceType(to), values)
-		got, err := p.server.PlanResourceChange(t.Context(), &tfprotov6.PlanResourceChangeRequest{
+		config := p.Value(p.ResourceType(to), values)
+		got, err := p.Server.PlanResourceChange(t.Context(), &tfprotov6.PlanResourceChangeRequest{
 			TypeName: to, PriorState: read.NewState, PriorPrivate: read.Private, PriorIdentity: read.NewIdentity,
 			Config: config, ProposedNewState: config,
 		})
@@ -184,8 +185,8 @@ func checkMoveWarnings(t *testing.T, to string) {
 		}
 		return text
 	}
-	expect(t, plan("other"), "X.url", "loses tags", `"team"`)
-	expectNot(t, plan("team"), "loses tags")
+	tftest.Expect(t, plan("other"), "X.url", "loses tags", `"team"`)
+	tftest.ExpectNot(t, plan("team"), "loses tags")
 	if text := plan("team"); strings.Count(text, "X.url") != 1 {
 		t.Errorf("want the advice once: %s", text)
 	}

@@ -1,4 +1,4 @@
-package provider
+package sqsprovider_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // sqsTopic is a topic without retries. Its queue is deleted without the wait for counts.
@@ -52,15 +53,15 @@ func TestSQSAddressChanged(t *testing.T) {
 		return b.config(sqsTopic("orders", "TOPIC", fmt.Sprintf("for_each = toset([%q])\n%s", key, more)))
 	}
 	c := b.commandLine(keyed("old", ""))
-	c.apply()
-	c.configure(keyed("new", ""))
+	c.Apply()
+	c.Configure(keyed("new", ""))
 	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
-		expect(t, c.planFails(refresh), "Two resources have", b.topic, "moved block")
+		tftest.Expect(t, c.PlanFails(refresh), "Two resources have", b.topic, "moved block")
 	}
-	c.configure(keyed("new", "adopt_existing = true"))
-	expect(t, c.plan(), "1 to add, 0 to change, 1 to destroy")
-	c.configure(keyed("new", "") + "moved {\n  from = redeliver_sqs_topic.orders[\"old\"]\n  to = redeliver_sqs_topic.orders[\"new\"]\n}\n")
-	expect(t, c.apply(), "0 added, 0 changed, 0 destroyed")
+	c.Configure(keyed("new", "adopt_existing = true"))
+	tftest.Expect(t, c.Plan(), "1 to add, 0 to change, 1 to destroy")
+	c.Configure(keyed("new", "") + "moved {\n  from = redeliver_sqs_topic.orders[\"old\"]\n  to = redeliver_sqs_topic.orders[\"new\"]\n}\n")
+	tftest.Expect(t, c.Apply(), "0 added, 0 changed, 0 destroyed")
 }
 
 // TestSQSRenamedToTaken: a queue is not renamed to a name that is taken, unless it adopts that name.
@@ -71,24 +72,24 @@ func TestSQSRenamedToTaken(t *testing.T) {
 		return b.config(sqsTopic("one", one, more) + sqsTopic("other", other, ""))
 	}
 	c := b.commandLine(config("TOPIC-a", "TOPIC-b", ""))
-	c.apply()
+	c.Apply()
 	b.create(b.name("-taken"), nil)
-	c.configure(config("TOPIC-taken", "TOPIC-b", ""))
+	c.Configure(config("TOPIC-taken", "TOPIC-b", ""))
 	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
-		expect(t, c.planFails(refresh), b.name("-taken"), "already exists", "adopt_existing = true")
+		tftest.Expect(t, c.PlanFails(refresh), b.name("-taken"), "already exists", "adopt_existing = true")
 	}
-	c.configure(config("TOPIC-c", "TOPIC-c", ""))
-	expect(t, c.planFails(), "Two resources have")
-	c.configure(config("TOPIC-b", "TOPIC-a", ""))
-	expect(t, c.planFails(), "Two resources have")
-	c.configure(config("TOPIC-taken", "TOPIC-b", "adopt_existing = true"))
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	c.Configure(config("TOPIC-c", "TOPIC-c", ""))
+	tftest.Expect(t, c.PlanFails(), "Two resources have")
+	c.Configure(config("TOPIC-b", "TOPIC-a", ""))
+	tftest.Expect(t, c.PlanFails(), "Two resources have")
+	c.Configure(config("TOPIC-taken", "TOPIC-b", "adopt_existing = true"))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 
 	// The name is taken between plan and apply.
-	c.configure(config("TOPIC-late", "TOPIC-b", ""))
-	c.plan("-out=saved")
+	c.Configure(config("TOPIC-late", "TOPIC-b", ""))
+	c.Plan("-out=saved")
 	b.create(b.name("-late"), nil)
-	expect(t, c.applyFails("saved"), "already exists")
+	tftest.Expect(t, c.ApplyFails("saved"), "already exists")
 	b.exist(true, "-taken")
 }
 
@@ -101,15 +102,15 @@ func TestSQSReplacedWithMisspelledQueue(t *testing.T) {
 		return b.config(strings.ReplaceAll(queues, "TOPIC", topic) + sqsTopic("orders", topic, more))
 	}
 	c := b.commandLine(config("TOPIC", sqsRedriven))
-	c.apply()
-	c.configure(config("TOPIC-new", `dead_letter_queue = "TOPIC-new-dql"`))
+	c.Apply()
+	c.Configure(config("TOPIC-new", `dead_letter_queue = "TOPIC-new-dql"`))
 	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
-		expect(t, c.planFails(refresh), b.name("-new-dql"), "does not exist", b.name("-new-dlq"))
+		tftest.Expect(t, c.PlanFails(refresh), b.name("-new-dql"), "does not exist", b.name("-new-dlq"))
 	}
-	c.configure(config("TOPIC", sqsRedriven+"\nparked_queue = \"TOPIC-praked\""))
-	expect(t, c.planFails("-replace=redeliver_sqs_topic.orders"), b.name("-praked"), "does not exist", b.name("-parked"))
-	c.configure(config("TOPIC-new", `dead_letter_queue = "TOPIC-new-dlq"`))
-	expect(t, c.plan(), "0 to add, 3 to change, 0 to destroy")
+	c.Configure(config("TOPIC", sqsRedriven+"\nparked_queue = \"TOPIC-praked\""))
+	tftest.Expect(t, c.PlanFails("-replace=redeliver_sqs_topic.orders"), b.name("-praked"), "does not exist", b.name("-parked"))
+	c.Configure(config("TOPIC-new", `dead_letter_queue = "TOPIC-new-dlq"`))
+	tftest.Expect(t, c.Plan(), "0 to add, 3 to change, 0 to destroy")
 }
 
 // TestSQSMissingForeignQueue: another provider may create a new topic's dead-letter queue, so that plan only warns. An
@@ -118,11 +119,11 @@ func TestSQSMissingForeignQueue(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-failed"`)))
-	expect(t, c.plan("-out=saved"), "does not exist", "will not write the topic")
+	tftest.Expect(t, c.Plan("-out=saved"), "does not exist", "will not write the topic")
 	b.create(b.name("-failed"), nil)
-	c.apply("saved")
-	c.configure(b.config(sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-fialed"`)))
-	expect(t, c.planFails(), b.name("-fialed"), "does not exist", "-target")
+	c.Apply("saved")
+	c.Configure(b.config(sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-fialed"`)))
+	tftest.Expect(t, c.PlanFails(), b.name("-fialed"), "does not exist", "-target")
 }
 
 // TestSQSDestroyedUnderForeignSource: a topic is not destroyed with a dead-letter queue that another queue still needs.
@@ -131,21 +132,21 @@ func TestSQSDestroyedUnderForeignSource(t *testing.T) {
 	b := setupSQS(t)
 	config := b.config(sqsDeadLetters(`allowed_sources = "all"`) + sqsTopic("orders", "TOPIC", sqsRedriven) + sqsTopic("mail", "TOPIC-mail", `dead_letter_queue = "TOPIC-dlq"`))
 	c := b.commandLine(config)
-	c.apply()
-	expectNot(t, c.plan("-destroy", "-out=saved"), "is still a redrive target")
+	c.Apply()
+	tftest.ExpectNot(t, c.Plan("-destroy", "-out=saved"), "is still a redrive target")
 	b.redriveTo(b.name("-foreign"), b.name("-dlq"))
 	for _, refresh := range []string{"-refresh=true", "-refresh=false"} {
-		expect(t, c.planFails("-destroy", refresh), "is still a redrive target", b.name("-foreign"), "-target", "delete_non_empty = true")
+		tftest.Expect(t, c.PlanFails("-destroy", refresh), "is still a redrive target", b.name("-foreign"), "-target", "delete_non_empty = true")
 	}
-	c.configure(b.provider)
-	expect(t, c.planFails(), "is still a redrive target", b.name("-foreign"))
-	c.configure(config)
-	expect(t, c.applyFails("saved"), "is the dead-letter queue of", "This apply has already deleted", b.topic)
+	c.Configure(b.provider)
+	tftest.Expect(t, c.PlanFails(), "is still a redrive target", b.name("-foreign"))
+	c.Configure(config)
+	tftest.Expect(t, c.ApplyFails("saved"), "is the dead-letter queue of", "This apply has already deleted", b.topic)
 
 	// No topic is at stake now, and another provider may destroy the source first.
-	expect(t, c.plan("-destroy", "-out=saved"), "is still a redrive target", b.name("-foreign"))
+	tftest.Expect(t, c.Plan("-destroy", "-out=saved"), "is still a redrive target", b.name("-foreign"))
 	b.drop(b.name("-foreign"))
-	c.apply("saved")
+	c.Apply("saved")
 }
 
 // TestSQSCountedDespiteOneMiss: one answer that a queue does not exist does not skip the count of its messages.
@@ -164,9 +165,9 @@ func TestSQSCountedDespiteOneMiss(t *testing.T) {
 	t.Cleanup(front.Close)
 	b.provider = b.blockAt(front.URL, "")
 	c := b.commandLine(b.config(sqsDeadLetters("")))
-	c.apply()
+	c.Apply()
 	b.send(b.name("-dlq"))
 	miss.Store(true)
-	expect(t, c.planFails("-destroy", "-refresh=false"), "holds messages")
-	expect(t, c.planFails("-replace=redeliver_sqs_dead_letter_queue.orders", "-refresh=false"), "holds messages")
+	tftest.Expect(t, c.PlanFails("-destroy", "-refresh=false"), "holds messages")
+	tftest.Expect(t, c.PlanFails("-replace=redeliver_sqs_dead_letter_queue.orders", "-refresh=false"), "holds messages")
 }

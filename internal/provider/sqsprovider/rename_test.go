@@ -1,4 +1,4 @@
-package provider
+package sqsprovider_test
 
 import (
 	"net/http"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // sqsPair is a topic and its dead-letter queue, which keep their messages. more goes into both.
@@ -40,17 +41,17 @@ func (b *sqsBundle) exist(want bool, suffixes ...string) {
 func TestSQSRenameKeepsTheOldQueues(t *testing.T) {
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsPair("TOPIC", "")))
-	c.apply()
+	c.Apply()
 	b.send(b.topic)
-	c.configure(b.config(sqsPair("TOPIC", "fifo = true")))
-	expect(t, c.apply(), "is retired", "about 1 message", "0 added, 2 changed, 0 destroyed")
+	c.Configure(b.config(sqsPair("TOPIC", "fifo = true")))
+	tftest.Expect(t, c.Apply(), "is retired", "about 1 message", "0 added, 2 changed, 0 destroyed")
 	b.exist(true, "", "-dlq", ".fifo", "-dlq.fifo")
-	expect(t, c.plan(), "No changes", "is retired")
-	expect(t, c.planFails("-destroy"), "holds messages")
+	tftest.Expect(t, c.Plan(), "No changes", "is retired")
+	tftest.Expect(t, c.PlanFails("-destroy"), "holds messages")
 
 	// The way back needs no new queue, so it does not wait for a name.
-	c.configure(b.config(sqsPair("TOPIC", "delete_non_empty = true")))
-	expect(t, c.apply(), "0 added, 2 changed, 0 destroyed")
+	c.Configure(b.config(sqsPair("TOPIC", "delete_non_empty = true")))
+	tftest.Expect(t, c.Apply(), "0 added, 2 changed, 0 destroyed")
 	b.exist(false, ".fifo", "-dlq.fifo")
 	if visible, _, _ := b.live(b.topic).Messages(); visible != 1 || len(b.tags(b.topic)) > 0 {
 		t.Errorf("%d messages, and the tags %v", visible, b.tags(b.topic))
@@ -62,17 +63,17 @@ func TestSQSRenameResumesAfterAKill(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsPair("TOPIC", "")))
-	c.apply()
+	c.Apply()
 	for _, step := range [][2]string{{"TOPIC-a", "TOPIC-a"}, {"TOPIC-b", "TOPIC-a"}} {
-		state := c.read("terraform.tfstate")
-		c.configure(b.config(sqsPair(step[0], "")))
-		c.apply()
-		c.write("terraform.tfstate", state)
-		c.configure(b.config(sqsPair(step[1], "")))
-		c.apply()
-		expect(t, c.plan(), "No changes")
+		state := c.Read("terraform.tfstate")
+		c.Configure(b.config(sqsPair(step[0], "")))
+		c.Apply()
+		c.Write("terraform.tfstate", state)
+		c.Configure(b.config(sqsPair(step[1], "")))
+		c.Apply()
+		tftest.Expect(t, c.Plan(), "No changes")
 	}
-	c.apply("-destroy")
+	c.Apply("-destroy")
 	b.exist(false, "", "-dlq", "-a", "-a-dlq", "-b", "-b-dlq")
 }
 
@@ -80,12 +81,12 @@ func TestSQSNamedConventionChangesInPlace(t *testing.T) {
 	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsPair("TOPIC", "")))
-	c.apply()
+	c.Apply()
 	b.send(b.topic)
-	c.configure(b.config(sqsPair("TOPIC", `convention = "shove"`)))
-	out := c.apply()
-	expect(t, out, "0 added, 2 changed, 0 destroyed")
-	expectNot(t, out, "is retired")
+	c.Configure(b.config(sqsPair("TOPIC", `convention = "shove"`)))
+	out := c.Apply()
+	tftest.Expect(t, out, "0 added, 2 changed, 0 destroyed")
+	tftest.ExpectNot(t, out, "is retired")
 }
 
 // The plan refuses an edit of a dead-letter queue that its topic's apply would refuse, whichever is planned first.
@@ -95,7 +96,7 @@ func TestSQSTopicNeedsItsDeadLetterQueue(t *testing.T) {
 	literal := sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-dlq"`)
 	after := "\ndepends_on = [redeliver_sqs_topic.orders]"
 	c := b.commandLine(b.config(sqsDeadLetters("") + literal))
-	c.apply()
+	c.Apply()
 	for config, want := range map[string]string{
 		sqsDeadLetters(`source_queue = "other"`) + literal:       "does not allow",
 		sqsDeadLetters(`source_queue = "other"`+after) + literal: "does not allow",
@@ -104,8 +105,8 @@ func TestSQSTopicNeedsItsDeadLetterQueue(t *testing.T) {
 		sqsTopic("orders", "TOPIC", ""): "in a second apply",
 		sqsDeadLetters("") + literal + sqsTopic("mail", "TOPIC-mail", sqsRedriven): "does not allow",
 	} {
-		c.configure(b.config(config))
-		expect(t, c.planFails(), want)
+		c.Configure(b.config(config))
+		tftest.Expect(t, c.PlanFails(), want)
 	}
 }
 
@@ -118,19 +119,19 @@ func TestSQSManagedKeyBlocksServices(t *testing.T) {
 	b := setupSQS(t)
 	const key = `kms_key = "alias/aws/sqs"`
 	c := b.commandLine(b.config(sqsTopic("orders", "TOPIC", snsPolicy+key)))
-	expect(t, c.planFails(), "sns.amazonaws.com", "cannot use the AWS managed key")
+	tftest.Expect(t, c.PlanFails(), "sns.amazonaws.com", "cannot use the AWS managed key")
 
 	// Another resource has attached the policy.
-	c.configure(b.config(sqsTopic("orders", "TOPIC", "")))
-	c.apply()
+	c.Configure(b.config(sqsTopic("orders", "TOPIC", "")))
+	c.Apply()
 	b.set(b.topic, map[string]string{
 		"Policy": `{"Version":"2012-10-17","Statement":[` +
 			`{"Effect":"Allow","Principal":{"Service":"s3.amazonaws.com"},"Action":"sqs:SendMessage","Resource":"*"}]}`,
 	})
-	c.configure(b.config(sqsTopic("orders", "TOPIC", key)))
-	expect(t, c.planFails(), "s3.amazonaws.com")
+	c.Configure(b.config(sqsTopic("orders", "TOPIC", key)))
+	tftest.Expect(t, c.PlanFails(), "s3.amazonaws.com")
 	b.set(b.topic, map[string]string{"KmsMasterKeyId": "alias/aws/sqs", "SqsManagedSseEnabled": "false"})
-	expect(t, c.plan(), "s3.amazonaws.com")
+	tftest.Expect(t, c.Plan(), "s3.amazonaws.com")
 }
 
 // If IAM is scoped by tags, it denies reads until it knows a new queue's tags.
@@ -152,13 +153,13 @@ func TestSQSCreateIsNeverTainted(t *testing.T) {
 	b.provider = b.blockAt(front.URL, "")
 	denyFor.Store(int64(2 * time.Second))
 	c := b.commandLine(b.config(sqsPair("TOPIC", "")))
-	expectNot(t, c.apply(), "lacks the IAM action")
+	tftest.ExpectNot(t, c.Apply(), "lacks the IAM action")
 
 	denyFor.Store(int64(time.Hour))
-	c.configure(b.config(sqsPair("TOPIC", "") + sqsTopic("slow", "TOPIC-slow", `timeouts = { create = "5s" }`)))
-	expect(t, c.apply(), "was created, but", "1 added")
+	c.Configure(b.config(sqsPair("TOPIC", "") + sqsTopic("slow", "TOPIC-slow", `timeouts = { create = "5s" }`)))
+	tftest.Expect(t, c.Apply(), "was created, but", "1 added")
 	denyUntil.Store(0)
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 // A literal name gives Terraform no order, and SQS blocks the dead-letter queue's name for a minute.
@@ -167,5 +168,5 @@ func TestSQSTopicWaitsForASlowDeadLetterQueue(t *testing.T) {
 	b := setupSQS(t)
 	b.create(b.name("-dlq"), nil)
 	b.drop(b.name("-dlq"))
-	b.commandLine(b.config(sqsDeadLetters("") + sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-dlq"`))).apply()
+	b.commandLine(b.config(sqsDeadLetters("") + sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-dlq"`))).Apply()
 }

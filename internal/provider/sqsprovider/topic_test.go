@@ -1,4 +1,4 @@
-package provider
+package sqsprovider_test
 
 import (
 	"fmt"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
@@ -109,7 +110,7 @@ resource "redeliver_sqs_topic" "orders" {
 			config := b.config(test.config)
 			b.runSQS(resource.TestStep{Config: config, ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{
 				plancheck.ExpectKnownValue("redeliver_sqs_topic.orders", tfjsonpath.New("manifest"), knownvalue.NotNull()),
-			}}, Check: resource.ComposeAggregateTestCheckFunc(b.shows(test.queues), b.manifest(test.final))}, unchanged(config))
+			}}, Check: resource.ComposeAggregateTestCheckFunc(b.shows(test.queues), b.manifest(test.final))}, tftest.Unchanged(config))
 			for suffix := range test.queues {
 				if b.live(b.name(suffix)) != nil {
 					t.Errorf("queue %q is left", b.name(suffix))
@@ -167,25 +168,25 @@ func TestSQSOnFaux(t *testing.T) {
 	b := sqsOn(t, sqstest.Faux(t))
 	config := b.config(sqsOrders(`visibility_timeout = "45s"`))
 	c := b.commandLine(config)
-	c.apply()
-	expect(t, c.plan(), "No changes")
+	c.Apply()
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.set(b.topic, map[string]string{"VisibilityTimeout": "50"})
-	expect(t, c.plan(), `"VisibilityTimeout"`, `"50" -> "45"`)
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), `"VisibilityTimeout"`, `"50" -> "45"`)
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	if got := b.live(b.topic)["VisibilityTimeout"]; got != "45" {
 		t.Errorf("the timeout is %s", got)
 	}
 	// A message that somebody handles is in the queue.
-	c.configure(strings.ReplaceAll(config, "= true", "= false"))
-	c.apply()
+	c.Configure(strings.ReplaceAll(config, "= true", "= false"))
+	c.Apply()
 	b.send(b.topic)
 	if _, err := b.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: aws.String(b.service.QueueURL(b.topic))}); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, c.planFails("-destroy", "-target=redeliver_sqs_topic.orders"), "holds about 1 message (1 in flight), and this plan destroys it")
-	c.configure(config)
-	c.apply()
-	c.apply("-destroy")
+	tftest.Expect(t, c.PlanFails("-destroy", "-target=redeliver_sqs_topic.orders"), "holds about 1 message (1 in flight), and this plan destroys it")
+	c.Configure(config)
+	c.Apply()
+	c.Apply("-destroy")
 }
 
 func TestSQSOnMoto(t *testing.T) {
@@ -217,18 +218,18 @@ resource "redeliver_sqs_topic" "orders" {
 `)
 	}
 	c := b.commandLine(config(""))
-	expectNot(t, c.apply(), "could not be confirmed", "acknowledge_warnings = [")
-	expect(t, c.plan(), "No changes")
+	tftest.ExpectNot(t, c.Apply(), "could not be confirmed", "acknowledge_warnings = [")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.set(b.topic, map[string]string{"VisibilityTimeout": "50"})
-	expect(t, c.plan(), `"VisibilityTimeout"`, `"50" -> "30"`)
-	c.configure(config(`retention = "5d"`))
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), `"VisibilityTimeout"`, `"50" -> "30"`)
+	c.Configure(config(`retention = "5d"`))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.send(b.topic)
-	expect(t, c.planFails("-destroy"), "holds messages")
-	c.configure(config("delete_non_empty = true"))
-	c.apply()
-	c.apply("-destroy")
+	tftest.Expect(t, c.PlanFails("-destroy"), "holds messages")
+	c.Configure(config("delete_non_empty = true"))
+	c.Apply()
+	c.Apply("-destroy")
 }
 
 // TestSQSDefaultTags: default tags are under a resource's own, and tags that somebody else set are drift.
@@ -246,7 +247,7 @@ resource "redeliver_sqs_parked_queue" "orders" {
 `)
 	}
 	c := b.commandLine(config(`tags = { stage = "prod", own = "1" }`))
-	c.apply()
+	c.Apply()
 	want := func(tags map[string]string) {
 		t.Helper()
 		if got := b.tags(b.name("-parked")); !reflect.DeepEqual(got, tags) {
@@ -254,24 +255,29 @@ resource "redeliver_sqs_parked_queue" "orders" {
 		}
 	}
 	want(map[string]string{"team": "shop", "stage": "prod", "own": "1"})
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	// Without them, the default's are left.
-	c.configure(config(""))
-	expect(t, c.apply(), "0 added, 1 changed, 0 destroyed")
+	c.Configure(config(""))
+	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	want(map[string]string{"team": "shop", "stage": "test"})
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.tag(b.name("-parked"), map[string]string{"stranger": "x", "team": "other"})
-	expect(t, c.plan(), `"stranger"`, `"other" -> "shop"`)
-	c.apply()
+	tftest.Expect(t, c.Plan(), `"stranger"`, `"other" -> "shop"`)
+	c.Apply()
 	want(map[string]string{"team": "shop", "stage": "test"})
 
 	b.provider = b.block(`default_tags = { team = "shop", stage = "test" }
     ignore_tags  = { keys = ["stage"], key_prefixes = ["org:"] }`)
-	c.configure(config(""))
+	c.Configure(config(""))
 	b.tag(b.name("-parked"), map[string]string{"org:owner": "finance", "stage": "live"})
-	expect(t, c.plan(), "No changes")
+	tftest.Expect(t, c.Plan(), "No changes")
 	b.tag(b.name("-parked"), map[string]string{"stranger": "x"})
-	c.apply()
+	c.Apply()
 	want(map[string]string{"team": "shop", "stage": "live", "org:owner": "finance"})
-	c.apply("-destroy")
+	c.Apply("-destroy")
+}
+
+func TestSQSWhatIsAdoptedIsNotDestroyed(t *testing.T) {
+	b := setupSQS(t)
+	tftest.ReplacesByAdoption(t, b.config(sqsOrders("")))
 }

@@ -1,8 +1,7 @@
-package provider
+package tftest
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -10,105 +9,79 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
-// built is the provider's binary, made once for all tests whose provider is a process of its own.
-var built struct {
-	once sync.Once
-	dir  string
-	err  error
-}
+// CLI is a directory in which the real Terraform runs: plugin-testing shows no warnings and no text of a plan.
+// The test serves the provider, which takes half the CPU time of a separate process.
+type CLI struct {
+	Dir string
+	// Env is Terraform's environment. The provider reads its own variables from it.
+	Env []string
 
-// buildProvider returns the directory that holds the binary.
-func buildProvider() (string, error) {
-	built.once.Do(func() {
-		if built.dir, built.err = os.MkdirTemp("", "redeliver-provider-"); built.err != nil {
-			return
-		}
-		build := exec.CommandContext(context.Background(), "go", "build", "-o", filepath.Join(built.dir, "terraform-provider-redeliver"), "../..")
-		if out, err := build.CombinedOutput(); err != nil {
-			built.err = fmt.Errorf("building the provider: %w\n%s", err, out)
-		}
-	})
-	return built.dir, built.err
-}
-
-func removeBuilt() {
-	if built.dir != "" {
-		_ = os.RemoveAll(built.dir)
-	}
-}
-
-// commandLine is a working directory in which the real command line runs: plugin-testing shows no warnings and no text of a
-// plan. The provider is served by the test, see attach, which takes half the CPU time of a process of its own.
-type commandLine struct {
-	b        *bundle
-	dir, bin string
-	// env is the command line's environment. A provider that the test serves sees the variables in it that are its own.
-	env []string
-	// ownProcess is set by setenv.
+	t   *testing.T
+	bin string
+	// providerEnv reads the variables of a provider that the test serves.
+	providerEnv func(string) string
+	// ownProcess is set by Setenv.
 	ownProcess bool
 }
 
-// commandLine makes a working directory with this configuration.
-func (b *bundle) commandLine(config string) *commandLine {
-	b.t.Helper()
-	c := &commandLine{b: b, dir: b.t.TempDir(), bin: os.Getenv("TF_ACC_TERRAFORM_PATH")}
+// NewCLI makes a directory with this configuration. It skips the test if Terraform is not installed.
+func NewCLI(t *testing.T, config string) *CLI {
+	t.Helper()
+	c := &CLI{t: t, Dir: t.TempDir(), bin: os.Getenv("TF_ACC_TERRAFORM_PATH")}
+	c.providerEnv = c.Getenv
 	for _, name := range []string{"terraform", "tofu"} {
 		if c.bin == "" {
 			c.bin, _ = exec.LookPath(name)
 		}
 	}
 	if c.bin == "" {
-		b.t.Skip("neither terraform nor tofu is on PATH")
+		t.Skip("neither terraform nor tofu is on PATH")
 	}
 	for _, variable := range os.Environ() {
-		// What the test's provider is configured with is in the test.
+		// Only the test configures its provider.
 		if !strings.HasPrefix(variable, "REDELIVER_") && !strings.HasPrefix(variable, "TF_") {
-			c.env = append(c.env, variable)
+			c.Env = append(c.Env, variable)
 		}
 	}
-	c.env = append(c.env, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1")
-	c.configure(config)
+	c.Env = append(c.Env, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1")
+	c.Configure(config)
 	return c
 }
 
-// setenv sets variables that a provider has to be a process of its own for: those of AWS, of proxies and of logs.
-func (c *commandLine) setenv(variables ...string) {
-	c.b.t.Helper()
-	c.env = append(c.env, variables...)
+// Setenv sets variables that a provider has to be a process of its own for: those of AWS, of proxies and of logs.
+func (c *CLI) Setenv(variables ...string) {
+	c.t.Helper()
+	c.Env = append(c.Env, variables...)
 	if c.ownProcess {
 		return
 	}
-	provider, err := buildProvider()
-	if err != nil {
-		c.b.t.Fatal(err)
-	}
-	c.write("cli.tfrc", fmt.Sprintf("provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", provider))
-	c.env = append(c.env, "TF_CLI_CONFIG_FILE="+filepath.Join(c.dir, "cli.tfrc"))
+	dir := filepath.Dir(ProviderBinary(c.t))
+	c.Write("cli.tfrc", fmt.Sprintf("provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", dir))
+	c.Env = append(c.Env, "TF_CLI_CONFIG_FILE="+filepath.Join(c.Dir, "cli.tfrc"))
 	c.ownProcess = true
 }
 
 // command makes a command that has a provider until the test calls end.
-func (c *commandLine) command(args ...string) (cmd *exec.Cmd, end func()) {
-	c.b.t.Helper()
-	cmd = exec.CommandContext(c.b.t.Context(), c.bin, args...)
-	cmd.Dir, cmd.Env = c.dir, c.env
+func (c *CLI) command(args ...string) (cmd *exec.Cmd, end func()) {
+	c.t.Helper()
+	cmd = exec.CommandContext(c.t.Context(), c.bin, args...)
+	cmd.Dir, cmd.Env = c.Dir, c.Env
 	if c.ownProcess {
 		return cmd, func() {}
 	}
-	attached, end := attach(c.b.t, c.getenv)
-	cmd.Env = append(slices.Clone(c.env), attached)
+	attached, end := attach(c.t, c.providerEnv)
+	cmd.Env = append(slices.Clone(c.Env), attached)
 	return cmd, end
 }
 
-// getenv reads the command line's environment.
-func (c *commandLine) getenv(name string) string {
-	for _, variable := range slices.Backward(c.env) {
+// Getenv reads the command line's environment.
+func (c *CLI) Getenv(name string) string {
+	for _, variable := range slices.Backward(c.Env) {
 		if value, ok := strings.CutPrefix(variable, name+"="); ok {
 			return value
 		}
@@ -116,141 +89,168 @@ func (c *commandLine) getenv(name string) string {
 	return ""
 }
 
-// configure replaces the configuration.
-func (c *commandLine) configure(config string) {
-	c.b.t.Helper()
-	c.write("main.tf", "terraform {\n  required_providers {\n    redeliver = { source = \"redeliver/redeliver\" }\n  }\n}\n"+config)
+// Configure replaces the configuration.
+func (c *CLI) Configure(config string) {
+	c.t.Helper()
+	c.Write("main.tf", "terraform {\n  required_providers {\n    redeliver = { source = \"redeliver/redeliver\" }\n  }\n}\n"+config)
 }
 
-func (c *commandLine) write(name, content string) {
-	c.b.t.Helper()
-	if err := os.WriteFile(filepath.Join(c.dir, name), []byte(content), 0o600); err != nil {
-		c.b.t.Fatal(err)
+// Write writes a file in the working directory.
+func (c *CLI) Write(name, content string) {
+	c.t.Helper()
+	if err := os.WriteFile(filepath.Join(c.Dir, name), []byte(content), 0o600); err != nil {
+		c.t.Fatal(err)
 	}
 }
 
-// try runs a command and returns what it printed.
-func (c *commandLine) try(args ...string) (string, error) {
-	c.b.t.Helper()
+// Try runs a command and returns what it printed.
+func (c *CLI) Try(args ...string) (string, error) {
+	c.t.Helper()
 	cmd, end := c.command(args...)
 	defer end()
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
 
-// interrupt runs a command, presses Ctrl-C as soon as a condition holds, and returns what the command printed.
-func (c *commandLine) interrupt(when func() bool, args ...string) string {
-	c.b.t.Helper()
+// Interrupt runs a command, presses Ctrl-C as soon as a condition holds, and returns what the command printed.
+func (c *CLI) Interrupt(when func() bool, args ...string) string {
+	c.t.Helper()
 	var out bytes.Buffer
 	cmd, end := c.command(args...)
 	defer end()
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {
-		c.b.t.Fatal(err)
+		c.t.Fatal(err)
 	}
-	rmqtest.WaitFor(c.b.t, func() (bool, string) { return when(), "not yet" })
+	rmqtest.WaitFor(c.t, func() (bool, string) { return when(), "not yet" })
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
-		c.b.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 	if err := cmd.Wait(); err == nil {
-		c.b.t.Errorf("%s succeeded although it was interrupted", strings.Join(args, " "))
+		c.t.Errorf("%s succeeded although it was interrupted", strings.Join(args, " "))
 	}
 	return out.String()
 }
 
-func (c *commandLine) must(args ...string) string {
-	c.b.t.Helper()
-	out, err := c.try(args...)
+// Must runs a command that must succeed.
+func (c *CLI) Must(args ...string) string {
+	c.t.Helper()
+	out, err := c.Try(args...)
 	if err != nil {
-		c.b.t.Fatalf("%s: %v\n%s", strings.Join(args, " "), err, out)
+		c.t.Fatalf("%s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 	return out
 }
 
-func (c *commandLine) mustNot(args ...string) string {
-	c.b.t.Helper()
-	out, err := c.try(args...)
+// MustNot runs a command that must fail.
+func (c *CLI) MustNot(args ...string) string {
+	c.t.Helper()
+	out, err := c.Try(args...)
 	if err == nil {
-		c.b.t.Fatalf("%s succeeded, and should not:\n%s", strings.Join(args, " "), out)
+		c.t.Fatalf("%s succeeded, and should not:\n%s", strings.Join(args, " "), out)
 	}
 	return out
 }
 
-// apply and plan run with these further arguments; those that end in Fails expect an error.
-func (c *commandLine) apply(more ...string) string {
-	c.b.t.Helper()
-	return c.must(append([]string{"apply", "-no-color", "-input=false", "-auto-approve"}, more...)...)
+// Apply runs an apply that must succeed.
+func (c *CLI) Apply(more ...string) string {
+	c.t.Helper()
+	return c.Must(append([]string{"apply", "-no-color", "-input=false", "-auto-approve"}, more...)...)
 }
 
-func (c *commandLine) applyFails(more ...string) string {
-	c.b.t.Helper()
-	return c.mustNot(append([]string{"apply", "-no-color", "-input=false", "-auto-approve"}, more...)...)
+// ApplyFails runs an apply that must fail.
+func (c *CLI) ApplyFails(more ...string) string {
+	c.t.Helper()
+	return c.MustNot(append([]string{"apply", "-no-color", "-input=false", "-auto-approve"}, more...)...)
 }
 
-func (c *commandLine) plan(more ...string) string {
-	c.b.t.Helper()
-	return c.must(append([]string{"plan", "-no-color", "-input=false"}, more...)...)
+// Plan runs a plan that must succeed.
+func (c *CLI) Plan(more ...string) string {
+	c.t.Helper()
+	return c.Must(append([]string{"plan", "-no-color", "-input=false"}, more...)...)
 }
 
-func (c *commandLine) planFails(more ...string) string {
-	c.b.t.Helper()
-	return c.mustNot(append([]string{"plan", "-no-color", "-input=false"}, more...)...)
+// PlanFails runs a plan that must fail.
+func (c *CLI) PlanFails(more ...string) string {
+	c.t.Helper()
+	return c.MustNot(append([]string{"plan", "-no-color", "-input=false"}, more...)...)
 }
 
-// stateResource is a resource as the command line knows it.
-type stateResource struct {
+// Resource is a resource as the command line knows it.
+type Resource struct {
 	Address string
 	Tainted bool
 	Values  map[string]any
 }
 
-// state is what the command line knows now, by address.
-func (c *commandLine) state() map[string]stateResource {
-	c.b.t.Helper()
+// State is what the command line knows now, by address.
+func (c *CLI) State() map[string]Resource {
+	c.t.Helper()
 	cmd, end := c.command("show", "-json")
 	defer end()
 	out, err := cmd.Output()
 	if err != nil {
-		c.b.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 	var shown struct {
 		Values struct {
-			Root struct{ Resources []stateResource } `json:"root_module"`
+			Root struct{ Resources []Resource } `json:"root_module"`
 		}
 	}
 	if err := json.Unmarshal(out, &shown); err != nil {
-		c.b.t.Fatal(err)
+		c.t.Fatal(err)
 	}
-	state := map[string]stateResource{}
+	state := map[string]Resource{}
 	for _, r := range shown.Values.Root.Resources {
 		state[r.Address] = r
 	}
 	return state
 }
 
-// expect checks that a text has the texts in it, in this order.
-func expect(t *testing.T, text string, texts ...string) {
-	t.Helper()
-	if !says(texts...).MatchString(text) {
-		t.Errorf("expected %q, in this order, in:\n%s", texts, shortened(text))
+// Edit replaces a text in the configuration.
+func (c *CLI) Edit(from, to string) {
+	c.t.Helper()
+	text := c.Read("main.tf")
+	if !strings.Contains(text, from) {
+		c.t.Fatalf("%q is not in\n%s", from, text)
 	}
+	c.Write("main.tf", strings.Replace(text, from, to, 1))
 }
 
-// expectNot checks that a text does not have any of the texts in it.
-func expectNot(t *testing.T, text string, texts ...string) {
-	t.Helper()
-	for _, unwanted := range texts {
-		if says(unwanted).MatchString(text) {
-			t.Errorf("did not expect %q in:\n%s", unwanted, shortened(text))
-		}
+// Read returns a file of the working directory.
+func (c *CLI) Read(name string) string {
+	c.t.Helper()
+	text, err := os.ReadFile(filepath.Join(c.Dir, name))
+	if err != nil {
+		c.t.Fatal(err)
 	}
+	return string(text)
 }
 
-// shortened keeps the end of a long text, where a command says what came of it.
-func shortened(text string) string {
-	const keep = 12_000
-	if len(text) <= keep {
-		return text
+// envNewerTerraform names a terraform of 1.14 or later, where the one that the other tests drive is older.
+const envNewerTerraform = "REDELIVER_TEST_NEWER_TERRAFORM"
+
+// Newer has the command line be one that knows queries and actions, or skips the test.
+func (c *CLI) Newer() *CLI {
+	c.t.Helper()
+	if bin := os.Getenv(envNewerTerraform); bin != "" {
+		c.bin = bin
+	} else if _, err := c.Try("query", "-help"); err != nil {
+		c.t.Skipf("this command line knows neither queries nor actions: name terraform 1.14 or later in %s", envNewerTerraform)
 	}
-	return "[...]" + text[len(text)-keep:]
+	return c
+}
+
+// Quote quotes a text for a configuration.
+func Quote(text string) string {
+	quoted := strings.NewReplacer("\\", "\\\\", "\"", "\\\"", "\n", "\\n", "${", "$${", "%{", "%%{").Replace(text)
+	return `"` + quoted + `"`
+}
+
+// Copy copies a directory to a path in the working directory.
+func (c *CLI) Copy(from, to string) {
+	c.t.Helper()
+	if err := os.CopyFS(filepath.Join(c.Dir, to), os.DirFS(from)); err != nil {
+		c.t.Fatal(err)
+	}
 }

@@ -1,105 +1,94 @@
-package provider
+package tftest
 
 import (
+	"encoding/json"
 	"math/big"
-	"net/url"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-framework/providerserver"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
 )
 
-// protocol is the provider's server, called in this process as a command line would call it: for what the installed
+// Protocol is the provider's server, called in this process as a command line would call it: for what the installed
 // command line is too old to ask.
-type protocol struct {
-	t       *testing.T
-	server  tfprotov6.ProviderServer
-	schemas *tfprotov6.GetProviderSchemaResponse
-	// identities are the types of the resources' identities.
-	identities map[string]tftypes.Type
+type Protocol struct {
+	T       *testing.T
+	Server  tfprotov6.ProviderServer
+	Schemas *tfprotov6.GetProviderSchemaResponse
+	// Identities are the types of the resources' identities.
+	Identities map[string]tftypes.Type
 }
 
-// protocol serves a provider that is configured for the test's vhost.
-func (b *bundle) protocol() *protocol {
-	b.t.Helper()
-	return b.protocolAs(b.broker.Username(), b.broker.Password(), []any{b.amqpEndpoint()})
-}
-
-func (b *bundle) protocolAs(user, password string, amqpEndpoints any) *protocol {
-	b.t.Helper()
-	p := newProtocol(b.t)
-	p.configure(map[string]any{"rabbitmq": map[string]any{
-		"endpoints": []any{b.broker.ManagementURL()}, "amqp_endpoints": amqpEndpoints, "username": user, "password": password, "vhost": b.vhost,
-	}})
-	return p
-}
-
-func (p *protocol) configure(config map[string]any) {
-	p.t.Helper()
-	configured, err := p.server.ConfigureProvider(p.t.Context(), &tfprotov6.ConfigureProviderRequest{Config: p.value(p.schemas.Provider.ValueType(), config)})
+// Configure configures the provider.
+func (p *Protocol) Configure(config map[string]any) {
+	p.T.Helper()
+	configured, err := p.Server.ConfigureProvider(p.T.Context(), &tfprotov6.ConfigureProviderRequest{Config: p.Value(p.Schemas.Provider.ValueType(), config)})
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
-	p.noErrors(configured.Diagnostics)
+	p.NoErrors(configured.Diagnostics)
 }
 
-// newProtocol serves a provider that is not configured.
-func newProtocol(t *testing.T) *protocol {
+// NewProtocol serves a provider that is not configured.
+func NewProtocol(t *testing.T) *Protocol {
 	t.Helper()
-	server, err := providerserver.NewProtocol6WithError(&redeliverProvider{version: "test", getenv: func(string) string { return "" }})()
+	server, err := providerserver.NewProtocol6WithError(provider.NewWithEnv("test", func(string) string { return "" }))()
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &protocol{t: t, server: server, identities: map[string]tftypes.Type{}}
-	if p.schemas, err = server.GetProviderSchema(t.Context(), &tfprotov6.GetProviderSchemaRequest{}); err != nil {
+	p := &Protocol{T: t, Server: server, Identities: map[string]tftypes.Type{}}
+	if p.Schemas, err = server.GetProviderSchema(t.Context(), &tfprotov6.GetProviderSchemaRequest{}); err != nil {
 		t.Fatal(err)
 	}
-	p.noErrors(p.schemas.Diagnostics)
+	p.NoErrors(p.Schemas.Diagnostics)
 	identities, err := server.GetResourceIdentitySchemas(t.Context(), &tfprotov6.GetResourceIdentitySchemasRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.noErrors(identities.Diagnostics)
+	p.NoErrors(identities.Diagnostics)
 	for name, schema := range identities.IdentitySchemas {
-		p.identities[name] = schema.ValueType()
+		p.Identities[name] = schema.ValueType()
 	}
 	return p
 }
 
-func (p *protocol) noErrors(diagnostics []*tfprotov6.Diagnostic) {
-	p.t.Helper()
+// NoErrors ends the test at the first error.
+func (p *Protocol) NoErrors(diagnostics []*tfprotov6.Diagnostic) {
+	p.T.Helper()
 	for _, d := range diagnostics {
 		if d.Severity == tfprotov6.DiagnosticSeverityError {
-			p.t.Fatalf("%s: %s", d.Summary, d.Detail)
+			p.T.Fatalf("%s: %s", d.Summary, d.Detail)
 		}
 	}
 }
 
-// fails expects an error that says all of the texts.
-func (p *protocol) fails(diagnostics []*tfprotov6.Diagnostic, texts ...string) {
-	p.t.Helper()
+// Fails expects an error that says all of the texts.
+func (p *Protocol) Fails(diagnostics []*tfprotov6.Diagnostic, texts ...string) {
+	p.T.Helper()
 	for _, d := range diagnostics {
 		if d.Severity == tfprotov6.DiagnosticSeverityError {
-			expect(p.t, d.Summary+": "+d.Detail, texts...)
+			Expect(p.T, d.Summary+": "+d.Detail, texts...)
 			return
 		}
 	}
-	p.t.Fatalf("no error, want %q", texts)
+	p.T.Fatalf("no error, want %q", texts)
 }
 
-// value encodes given as a value of the type; attributes that are left out are null.
-func (p *protocol) value(of tftypes.Type, given any) *tfprotov6.DynamicValue {
-	p.t.Helper()
+// Value encodes given as a value of the type; attributes that are left out are null.
+func (p *Protocol) Value(of tftypes.Type, given any) *tfprotov6.DynamicValue {
+	p.T.Helper()
 	encoded, err := tfprotov6.NewDynamicValue(of, p.typed(of, given))
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	return &encoded
 }
 
-func (p *protocol) typed(of tftypes.Type, given any) tftypes.Value {
-	p.t.Helper()
+func (p *Protocol) typed(of tftypes.Type, given any) tftypes.Value {
+	p.T.Helper()
 	if given == nil {
 		return tftypes.NewValue(of, nil)
 	}
@@ -121,18 +110,18 @@ func (p *protocol) typed(of tftypes.Type, given any) tftypes.Value {
 	}
 }
 
-// decoded is a value as plain maps, lists and texts.
-func (p *protocol) decoded(of tftypes.Type, value *tfprotov6.DynamicValue) any {
-	p.t.Helper()
+// Decoded is a value as plain maps, lists and texts.
+func (p *Protocol) Decoded(of tftypes.Type, value *tfprotov6.DynamicValue) any {
+	p.T.Helper()
 	typed, err := value.Unmarshal(of)
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	return p.plain(typed)
 }
 
-func (p *protocol) plain(value tftypes.Value) any {
-	p.t.Helper()
+func (p *Protocol) plain(value tftypes.Value) any {
+	p.T.Helper()
 	if value.IsNull() || !value.IsKnown() {
 		return nil
 	}
@@ -169,63 +158,72 @@ func (p *protocol) plain(value tftypes.Value) any {
 		into = plain
 	}
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	return into
 }
 
-func (p *protocol) resourceType(name string) tftypes.Type {
-	p.t.Helper()
-	schema := p.schemas.ResourceSchemas[name]
+// ResourceType is the type of a resource's state.
+func (p *Protocol) ResourceType(name string) tftypes.Type {
+	p.T.Helper()
+	schema := p.Schemas.ResourceSchemas[name]
 	if schema == nil {
-		p.t.Fatalf("there is no resource %q", name)
+		p.T.Fatalf("there is no resource %q", name)
 	}
 	return schema.ValueType()
 }
 
-// identity is an identity as plain texts.
-func (p *protocol) identity(name string, data *tfprotov6.ResourceIdentityData) map[string]any {
-	p.t.Helper()
+// Identity is an identity as plain texts.
+func (p *Protocol) Identity(name string, data *tfprotov6.ResourceIdentityData) map[string]any {
+	p.T.Helper()
 	if data == nil {
-		p.t.Fatalf("%s has no identity", name)
+		p.T.Fatalf("%s has no identity", name)
 	}
-	fields, _ := p.decoded(p.identities[name], data.IdentityData).(map[string]any)
+	fields, _ := p.Decoded(p.Identities[name], data.IdentityData).(map[string]any)
 	return fields
 }
 
-// imported is what an import and the read that follows it give.
-type imported struct {
-	state, identity map[string]any
-	raw             *tfprotov6.DynamicValue
-	rawIdentity     *tfprotov6.ResourceIdentityData
+// Imported is what an import and the read that follows it give.
+type Imported struct {
+	State, Identity map[string]any
+	Raw             *tfprotov6.DynamicValue
+	RawIdentity     *tfprotov6.ResourceIdentityData
 }
 
-// importResource imports by an id or, where that is empty, by an identity, and reads.
-func (p *protocol) importResource(name, id string, identity map[string]any) imported {
-	p.t.Helper()
+// ImportResource imports by an id or, where that is empty, by an identity, and reads.
+func (p *Protocol) ImportResource(name, id string, identity map[string]any) Imported {
+	p.T.Helper()
 	req := &tfprotov6.ImportResourceStateRequest{TypeName: name, ID: id}
 	if id == "" {
-		req.Identity = &tfprotov6.ResourceIdentityData{IdentityData: p.value(p.identities[name], identity)}
+		req.Identity = &tfprotov6.ResourceIdentityData{IdentityData: p.Value(p.Identities[name], identity)}
 	}
-	got, err := p.server.ImportResourceState(p.t.Context(), req)
+	got, err := p.Server.ImportResourceState(p.T.Context(), req)
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
-	p.noErrors(got.Diagnostics)
+	p.NoErrors(got.Diagnostics)
 	one := got.ImportedResources[0]
-	return p.read(name, one.State, one.Identity, one.Private)
+	return p.Read(name, one.State, one.Identity, one.Private)
 }
 
-func (p *protocol) read(name string, state *tfprotov6.DynamicValue, identity *tfprotov6.ResourceIdentityData, private []byte) imported {
-	p.t.Helper()
-	got, err := p.server.ReadResource(p.t.Context(), &tfprotov6.ReadResourceRequest{TypeName: name, CurrentState: state, CurrentIdentity: identity, Private: private})
+// Read refreshes a resource.
+func (p *Protocol) Read(name string, state *tfprotov6.DynamicValue, identity *tfprotov6.ResourceIdentityData, private []byte) Imported {
+	p.T.Helper()
+	got, err := p.Server.ReadResource(p.T.Context(), &tfprotov6.ReadResourceRequest{TypeName: name, CurrentState: state, CurrentIdentity: identity, Private: private})
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
-	p.noErrors(got.Diagnostics)
-	fields, _ := p.decoded(p.resourceType(name), got.NewState).(map[string]any)
-	return imported{state: fields, identity: p.identity(name, got.NewIdentity), raw: got.NewState, rawIdentity: got.NewIdentity}
+	p.NoErrors(got.Diagnostics)
+	fields, _ := p.Decoded(p.ResourceType(name), got.NewState).(map[string]any)
+	return Imported{State: fields, Identity: p.Identity(name, got.NewIdentity), Raw: got.NewState, RawIdentity: got.NewIdentity}
 }
 
-// idIn is an import id in the test's vhost.
-func (b *bundle) idIn(rest string) string { return url.PathEscape(b.vhost) + "/" + rest }
+// PlainJSON is the state and the identity as JSON.
+func (p *Protocol) PlainJSON(i Imported) string {
+	p.T.Helper()
+	text, err := json.Marshal([]any{i.State, i.Identity})
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	return string(text)
+}

@@ -2,21 +2,12 @@
 package tftest
 
 import (
-	"context"
-	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/go-plugin"
-	"github.com/hashicorp/terraform-exec/tfexec"
-	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
-	"github.com/hashicorp/terraform-plugin-go/tfprotov6/tf6server"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
 )
@@ -30,36 +21,38 @@ func Main(m *testing.M) {
 			_ = os.Unsetenv(name)
 		}
 	}
-	_ = os.Setenv("TF_LOG_SDK", "OFF")
-	_ = os.Setenv("TF_LOG_PROVIDER_REDELIVER", "OFF")
+	if err := provider.QuietLogs(); err != nil {
+		panic(err) // outside of a test
+	}
 	m.Run()
+	_ = os.RemoveAll(built.dir)
 }
 
-// Workspace is a directory in which Terraform runs.
+// Workspace is a CLI that writes the provider block and returns Outputs. Its provider reads the test's environment.
 type Workspace struct {
 	// Provider is the body of the provider block.
 	Dir, Provider string
 
 	t   *testing.T
-	bin string
+	cli *CLI
 }
 
 // New returns an empty workspace. It skips the test if Terraform is not installed.
 func New(t *testing.T) *Workspace {
 	t.Helper()
-	w := &Workspace{t: t, Dir: t.TempDir(), bin: os.Getenv("TF_ACC_TERRAFORM_PATH")}
-	if w.bin == "" {
+	if os.Getenv("TF_ACC_TERRAFORM_PATH") == "" {
 		t.Skip("no TF_ACC_TERRAFORM_PATH: run make test")
 	}
-	return w
+	c := NewCLI(t, "")
+	c.Env = []string{"CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "HOME=" + c.Dir}
+	c.providerEnv = os.Getenv
+	return &Workspace{Dir: c.Dir, t: t, cli: c}
 }
 
 // State is the text of the state file.
 func (w *Workspace) State() Output {
 	w.t.Helper()
-	state, err := os.ReadFile(filepath.Join(w.Dir, "terraform.tfstate"))
-	w.Must(err)
-	return Output{w.t, string(state)}
+	return Output{w.t, w.cli.Read("terraform.tfstate")}
 }
 
 // Must ends the test at an error.
@@ -73,50 +66,25 @@ func (w *Workspace) Must(err error) {
 // Write writes a file and returns its path.
 func (w *Workspace) Write(name, content string) string {
 	w.t.Helper()
-	path := filepath.Join(w.Dir, name)
-	w.Must(os.WriteFile(path, []byte(content), 0o600))
-	return path
+	w.cli.Write(name, content)
+	return filepath.Join(w.Dir, name)
 }
 
 // Configure replaces the configuration.
 func (w *Workspace) Configure(resources ...string) *Workspace {
 	w.t.Helper()
-	w.Write("main.tf", `terraform {
-  required_providers {
-    redeliver = { source = "redeliver/redeliver" }
-  }
-}
-provider "redeliver" {
-`+w.Provider+"\n}\n"+strings.Join(resources, "\n"))
+	w.cli.Configure("provider \"redeliver\" {\n" + w.Provider + "\n}\n" + strings.Join(resources, "\n"))
 	return w
 }
 
 // Run runs a command with a provider that this process serves.
 func (w *Workspace) Run(succeeds bool, command string, args ...string) Output {
 	w.t.Helper()
-	server, err := provider.NewServer("test")
-	w.Must(err)
-	ctx, cancel := context.WithCancel(w.t.Context())
-	attached, closed := make(chan *plugin.ReattachConfig), make(chan struct{})
-	go func() {
-		_ = tf6server.Serve(provider.Address, func() tfprotov6.ProviderServer { return server },
-			tf6server.WithDebug(ctx, attached, closed), tf6server.WithGoPluginLogger(hclog.NewNullLogger()), tf6server.WithoutLogStderrOverride())
-	}()
-	at := <-attached
-	defer func() { cancel(); <-closed }()
-	where := tfexec.ReattachConfig{
-		Protocol: string(at.Protocol), ProtocolVersion: at.ProtocolVersion, Pid: at.Pid, Test: at.Test,
-		Addr: tfexec.ReattachConfigAddr{Network: at.Addr.Network(), String: at.Addr.String()},
-	}
-	reattach, err := json.Marshal(map[string]tfexec.ReattachConfig{provider.Address: where, "registry.opentofu.org/redeliver/redeliver": where})
-	w.Must(err)
-	cmd := exec.CommandContext(ctx, w.bin, slices.Concat([]string{command, "-no-color"}, args)...)
-	cmd.Dir, cmd.Env = w.Dir, []string{"CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "HOME=" + w.Dir, "TF_REATTACH_PROVIDERS=" + string(reattach)}
-	out, err := cmd.CombinedOutput()
+	out, err := w.cli.Try(slices.Concat([]string{command, "-no-color"}, args)...)
 	if (err == nil) != succeeds {
 		w.t.Fatalf("%s %v: %v, want success = %v\n%s", command, args, err, succeeds, out)
 	}
-	return Output{w.t, string(out)}
+	return Output{w.t, out}
 }
 
 // Apply must succeed.

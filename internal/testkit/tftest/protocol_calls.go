@@ -1,0 +1,96 @@
+package tftest
+
+import (
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+)
+
+// Listed is one result of a list.
+type Listed struct {
+	Name     string
+	Identity map[string]any
+	State    map[string]any
+}
+
+// List asks as terraform query does.
+func (p *Protocol) List(name string, config map[string]any, limit int64, include bool) ([]Listed, []*tfprotov6.Diagnostic) {
+	p.T.Helper()
+	server, ok := p.Server.(tfprotov6.ListResourceServer)
+	if !ok {
+		p.T.Fatal("the server has no lists")
+	}
+	of := p.Schemas.ListResourceSchemas[name].ValueType()
+	stream, err := server.ListResource(p.T.Context(), &tfprotov6.ListResourceRequest{TypeName: name, Config: p.Value(of, config), Limit: limit, IncludeResource: include})
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	var out []Listed
+	var diagnostics []*tfprotov6.Diagnostic
+	for result := range stream.Results {
+		diagnostics = append(diagnostics, result.Diagnostics...)
+		if result.Identity == nil {
+			continue
+		}
+		one := Listed{Name: result.DisplayName, Identity: p.Identity(name, result.Identity)}
+		if result.Resource != nil {
+			one.State, _ = p.Decoded(p.ResourceType(name), result.Resource).(map[string]any)
+		}
+		out = append(out, one)
+	}
+	return out, diagnostics
+}
+
+// Invoke carries an action out as terraform apply does, and returns what it told on the way.
+func (p *Protocol) Invoke(name string, config map[string]any) (progress []string, diagnostics []*tfprotov6.Diagnostic) {
+	p.T.Helper()
+	server, ok := p.Server.(tfprotov6.ActionServer)
+	if !ok {
+		p.T.Fatal("the server has no actions")
+	}
+	value := p.Value(p.Schemas.ActionSchemas[name].Schema.ValueType(), config)
+	valid, err := server.ValidateActionConfig(p.T.Context(), &tfprotov6.ValidateActionConfigRequest{ActionType: name, Config: value})
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	p.NoErrors(valid.Diagnostics)
+	planned, err := server.PlanAction(p.T.Context(), &tfprotov6.PlanActionRequest{ActionType: name, Config: value})
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	p.NoErrors(planned.Diagnostics)
+	stream, err := server.InvokeAction(p.T.Context(), &tfprotov6.InvokeActionRequest{ActionType: name, Config: value})
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	for event := range stream.Events {
+		switch e := event.Type.(type) {
+		case tfprotov6.ProgressInvokeActionEventType:
+			progress = append(progress, e.Message)
+		case tfprotov6.CompletedInvokeActionEventType:
+			diagnostics = append(diagnostics, e.Diagnostics...)
+		}
+	}
+	return progress, diagnostics
+}
+
+// Data reads a data source through the protocol.
+func (p *Protocol) Data(name string, config map[string]any) (map[string]any, []*tfprotov6.Diagnostic) {
+	p.T.Helper()
+	of := p.Schemas.DataSourceSchemas[name].ValueType()
+	got, err := p.Server.ReadDataSource(p.T.Context(), &tfprotov6.ReadDataSourceRequest{TypeName: name, Config: p.Value(of, config)})
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	if got.State == nil {
+		return nil, got.Diagnostics
+	}
+	fields, _ := p.Decoded(of, got.State).(map[string]any)
+	return fields, got.Diagnostics
+}
+
+// MustData is Data without errors.
+func (p *Protocol) MustData(name string, config map[string]any) map[string]any {
+	p.T.Helper()
+	fields, diagnostics := p.Data(name, config)
+	p.NoErrors(diagnostics)
+	return fields
+}

@@ -1,0 +1,51 @@
+package tftest
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Respell applies a configuration, then again with other spellings of the same durations.
+func Respell(t *testing.T, config, topic string, spellings ...string) {
+	t.Helper()
+	c := NewCLI(t, config)
+	c.Apply()
+	before := c.State()[topic].Values["manifest"]
+	c.Configure(strings.NewReplacer(spellings...).Replace(config))
+	out := c.Apply()
+	Expect(t, out, "0 added", "0 destroyed")
+	ExpectNot(t, out, "known after apply", "redeployed")
+	if after := c.State()[topic].Values["manifest"]; before == nil || after != before {
+		t.Errorf("the manifest changed from %v to %v", before, after)
+	}
+	Expect(t, c.Plan(), "No changes")
+}
+
+// ReplacesByAdoption replaces every resource by one that is created first, and so adopts what its predecessor is to destroy.
+func ReplacesByAdoption(t *testing.T, config string) {
+	t.Helper()
+	resources := regexp.MustCompile(`(?m)^resource .*\{$`)
+	c := NewCLI(t, resources.ReplaceAllString(config, "$0\n  adopt_existing = true\n  lifecycle { create_before_destroy = true }"))
+	c.Apply()
+	var replace []string
+	for address := range c.State() {
+		replace = append(replace, "-replace="+address)
+	}
+	Expect(t, c.Apply(replace...), "+/- create replacement and then destroy")
+	c.Plan("-detailed-exitcode")
+}
+
+// ImportsWhatItFinds queries lists with one configuration, and imports by the identities and resources that terraform writes.
+func (c *CLI) ImportsWhatItFinds(want int, config string, resources ...string) {
+	c.t.Helper()
+	var lists strings.Builder
+	for _, name := range resources {
+		fmt.Fprintf(&lists, "list %q \"all\" {\n  provider = redeliver\n  config {\n%s\n  }\n}\n", name, config)
+	}
+	c.Write("all.tfquery.hcl", lists.String())
+	c.Must("query", "-no-color", "-generate-config-out=found.tf")
+	Expect(c.t, c.Apply(), fmt.Sprintf("%d imported, 0 added, 0 changed, 0 destroyed", want))
+	c.Plan("-detailed-exitcode")
+}

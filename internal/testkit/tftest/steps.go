@@ -1,0 +1,24 @@
+package tftest
+
+import (
+	"github.com/hashicorp/terraform-plugin-framework/providerserver"
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
+	"github.com/hashicorp/terraform-plugin-testing/plancheck"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
+)
+
+// Factories serve the provider to plugin-testing in this process. The provider sees only these variables.
+func Factories(env map[string]string) map[string]func() (tfprotov6.ProviderServer, error) {
+	served := provider.NewWithEnv("test", func(name string) string { return env[name] })
+	return map[string]func() (tfprotov6.ProviderServer, error){"redeliver": providerserver.NewProtocol6WithError(served)}
+}
+
+// Unchanged is a step in which the same configuration plans nothing.
+func Unchanged(config string) resource.TestStep {
+	return resource.TestStep{
+		Config:           config,
+		ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{plancheck.ExpectEmptyPlan()}},
+	}
+}
