@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"os/exec"
-	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -15,15 +13,10 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
-
-// provider is the provider's binary, built once for the tests that plan.
-var provider struct {
-	once sync.Once
-	err  error
-}
 
 // plan has the real command line plan a configuration.
 func (b *bundle) plan(config string) string {
@@ -40,40 +33,20 @@ func (b *bundle) planAt(block, config string) string {
 // terraform runs the command line on a configuration, with this provider block.
 func (b *bundle) terraform(block, config string, args ...string) string {
 	b.t.Helper()
-	terraform := os.Getenv("TF_ACC_TERRAFORM_PATH")
-	for _, name := range []string{"terraform", "tofu"} {
-		if terraform == "" {
-			terraform, _ = exec.LookPath(name)
-		}
+	if os.Getenv("TF_ACC") == "" {
+		b.t.Skip("no TF_ACC: run make test")
 	}
-	if terraform == "" || os.Getenv("TF_ACC") == "" {
-		b.t.Skip("no terraform on PATH, or TF_ACC is not set: run make test")
-	}
-	provider.once.Do(func() {
-		out, err := exec.CommandContext(b.t.Context(), "go", "build", "-o", filepath.Join(filepath.Dir(binary), "terraform-provider-redeliver"), "../..").CombinedOutput()
-		if err != nil {
-			provider.err = fmt.Errorf("building the provider: %w\n%s", err, out)
-		}
-	})
-	if provider.err != nil {
-		b.t.Fatal(provider.err)
-	}
-	b.write("cli.tfrc", []byte(fmt.Sprintf("provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", filepath.Dir(binary))))
-	b.write("main.tf", []byte("terraform {\n  required_providers {\n    redeliver = { source = \"redeliver/redeliver\" }\n  }\n}\nprovider \"redeliver\" "+block+"\n"))
-	b.write("imported.tf", []byte(config))
-	cmd := exec.CommandContext(b.t.Context(), terraform, args...)
-	cmd.Dir = b.dir
-	for _, variable := range b.env {
-		if !strings.HasPrefix(variable, "TF_") {
-			cmd.Env = append(cmd.Env, variable)
-		}
-	}
-	cmd.Env = append(cmd.Env, "TF_CLI_CONFIG_FILE="+filepath.Join(b.dir, "cli.tfrc"), "CHECKPOINT_DISABLE=1")
-	out, err := cmd.CombinedOutput()
+	c := tftest.NewCLI(b.t, "")
+	c.Dir = b.dir // the state lasts from one call to the next
+	c.Env = slices.DeleteFunc(slices.Clone(b.env), func(v string) bool { return strings.HasPrefix(v, "TF_") })
+	c.Setenv("CHECKPOINT_DISABLE=1")
+	c.Configure(`provider "redeliver" ` + block + "\n")
+	c.Write("imported.tf", config)
+	out, err := c.Try(args...)
 	if err != nil {
 		b.t.Fatalf("terraform %s: %v\n%s\n%s", args[0], err, out, config)
 	}
-	return string(out)
+	return out
 }
 
 func TestImportConfig(t *testing.T) {

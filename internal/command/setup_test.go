@@ -18,6 +18,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -47,7 +48,7 @@ func run(m *testing.M) int {
 		fmt.Fprintf(os.Stderr, "building the command: %v\n%s", err, out)
 		return 1
 	}
-	return m.Run()
+	return tftest.Main(m)
 }
 
 // bundle is a directory that the command runs in, and where there is one, a vhost of the test's own.

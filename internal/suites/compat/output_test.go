@@ -96,9 +96,12 @@ func checkRabbitMQOutput(t *testing.T, broker *rmqtest.Broker, vhost string, env
 	r.checkOutput(t, "rabbitmq.txt", env, commands)
 }
 
-// cli is the command redeliver, which must have been built.
+// cli is the command redeliver.
 func cli(t *testing.T, env []string, args ...string) *exec.Cmd {
 	t.Helper()
+	if err := buildCommand(); err != nil {
+		t.Fatal(err)
+	}
 	cmd := exec.CommandContext(t.Context(), filepath.Join(programs, "redeliver"), args...)
 	cmd.Env = append(environment(), env...)
 	return cmd
@@ -116,9 +119,6 @@ func waitForStatus(t *testing.T, env []string, manifest string) {
 // checkOutput compares the exit code and the JSON keys of commands with a list. A key that is new is an addition.
 func (r release) checkOutput(t *testing.T, list string, env []string, commands [][]string) {
 	t.Helper()
-	if _, err := buildPrograms(); err != nil {
-		t.Fatal(err)
-	}
 	var now []string
 	for _, args := range commands {
 		cmd := cli(t, env, append(args, "--output", "json")...)

@@ -23,6 +23,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // sqsAddress is in the state and the manifests of SQS: an address of the tests' own on the loopback interface.
@@ -167,13 +168,13 @@ func serveAt(t *testing.T, address, target string) {
 func (r release) checkState(t *testing.T, name string, env []string) {
 	t.Helper()
 	now := r.newWorkspace(t, name, env)
-	now.must("apply", "-auto-approve")
-	manifests := now.manifests()
+	now.Apply()
+	manifests := manifestsOf(t, now)
 	if len(manifests) == 0 {
 		t.Fatal("the configuration has no output manifests")
 	}
 	if r.updating() {
-		write(t, r.fixture(name, "state.json"), read(t, filepath.Join(now.dir, "terraform.tfstate")))
+		write(t, r.fixture(name, "state.json"), read(t, filepath.Join(now.Dir, "terraform.tfstate")))
 		for topic, text := range manifests {
 			write(t, r.fixture(name, "manifests", topic+".json"), []byte(text))
 		}
@@ -184,37 +185,23 @@ func (r release) checkState(t *testing.T, name string, env []string) {
 		}
 	}
 	then := r.newWorkspace(t, name, env)
-	write(t, filepath.Join(then.dir, "terraform.tfstate"), read(t, r.fixture(name, "state.json")))
-	if out, err := then.run("plan", "-detailed-exitcode"); err != nil {
+	write(t, filepath.Join(then.Dir, "terraform.tfstate"), read(t, r.fixture(name, "state.json")))
+	if out, err := then.Try("plan", "-no-color", "-detailed-exitcode"); err != nil {
 		r.broken(t, "their state of %s is not up to date with the same configuration: %v\n%s", name, err, out)
 	}
 }
 
-// workspace is a directory in which Terraform runs with this provider.
-type workspace struct {
-	t         *testing.T
-	terraform string
-	dir       string
-	env       []string
-}
-
-func (r release) newWorkspace(t *testing.T, name string, env []string) *workspace {
+// newWorkspace is a directory in which Terraform runs a release's configuration with this provider.
+func (r release) newWorkspace(t *testing.T, name string, env []string) *tftest.CLI {
 	t.Helper()
-	terraform := os.Getenv("TF_ACC_TERRAFORM_PATH")
-	if os.Getenv("TF_ACC") == "" || terraform == "" {
+	if os.Getenv("TF_ACC") == "" || os.Getenv("TF_ACC_TERRAFORM_PATH") == "" {
 		t.Skip("no TF_ACC or no TF_ACC_TERRAFORM_PATH: run make test")
 	}
-	program, err := buildPrograms()
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := &workspace{t: t, terraform: terraform, dir: t.TempDir()}
-	write(t, filepath.Join(w.dir, "main.tf"), read(t, r.fixture(name, "main.tf")))
-	rc := filepath.Join(w.dir, "cli.tfrc")
-	write(t, rc, fmt.Appendf(nil, "provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", program))
-	w.env = append(environment(), "TF_CLI_CONFIG_FILE="+rc, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "AWS_EC2_METADATA_DISABLED=true")
-	w.env = append(w.env, env...)
-	return w
+	c := tftest.NewCLI(t, "")
+	c.Write("main.tf", string(read(t, r.fixture(name, "main.tf"))))
+	c.Env = append(environment(), "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "AWS_EC2_METADATA_DISABLED=true")
+	c.Setenv(env...)
+	return c
 }
 
 // environment is the tests' own without what configures the programs under test.
@@ -224,23 +211,9 @@ func environment() []string {
 	})
 }
 
-func (w *workspace) run(command string, args ...string) (string, error) {
-	cmd := exec.CommandContext(w.t.Context(), w.terraform, append([]string{command, "-no-color"}, args...)...)
-	cmd.Dir, cmd.Env = w.dir, w.env
-	out, err := cmd.CombinedOutput()
-	return string(out), err
-}
-
-func (w *workspace) must(command string, args ...string) {
-	w.t.Helper()
-	if out, err := w.run(command, args...); err != nil {
-		w.t.Fatalf("%s: %v\n%s", command, err, out)
-	}
-}
-
-// manifests are the output of that name.
-func (w *workspace) manifests() map[string]string {
-	w.t.Helper()
+// manifestsOf returns the output "manifests".
+func manifestsOf(t *testing.T, c *tftest.CLI) map[string]string {
+	t.Helper()
 	var state struct {
 		Outputs struct {
 			Manifests struct {
@@ -248,32 +221,29 @@ func (w *workspace) manifests() map[string]string {
 			} `json:"manifests"`
 		} `json:"outputs"`
 	}
-	if err := json.Unmarshal(read(w.t, filepath.Join(w.dir, "terraform.tfstate")), &state); err != nil {
-		w.t.Fatal(err)
+	if err := json.Unmarshal([]byte(c.Read("terraform.tfstate")), &state); err != nil {
+		t.Fatal(err)
 	}
 	return state.Outputs.Manifests.Value
 }
 
-// programs is where the programs under test are built, once for all tests.
+// programs is where the command is built, once for all tests.
 var programs string
 
 func TestMain(m *testing.M) {
-	os.Exit(func() int {
-		var err error
-		if programs, err = os.MkdirTemp("", "redeliver-compat-"); err != nil {
-			panic(err)
-		}
-		defer os.RemoveAll(programs)
-		rmqtest.AtOnce(6)
-		return m.Run()
-	}())
+	var err error
+	if programs, err = os.MkdirTemp("", "redeliver-compat-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(programs)
+	rmqtest.AtOnce(6)
+	tftest.Main(m)
 }
 
-// buildPrograms returns the directory that has the provider and the command.
-var buildPrograms = sync.OnceValues(func() (string, error) {
-	out, err := exec.CommandContext(context.Background(), "go", "build", "-o", programs+"/", "../../..", "../../../cmd/redeliver").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("building the programs: %w\n%s", err, out)
+var buildCommand = sync.OnceValue(func() error {
+	build := exec.CommandContext(context.Background(), "go", "build", "-o", programs+"/", "../../../cmd/redeliver")
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("building the command: %w\n%s", err, out)
 	}
-	return programs, nil
+	return nil
 })

@@ -15,7 +15,8 @@ import (
 var brokerVariable = regexp.MustCompile(`^REDELIVER_(KAFKA|NATS|RABBITMQ|REDIS)_`)
 
 // Main keeps the developer's brokers away from the provider, which runs in this process, and turns its logs off.
-func Main(m *testing.M) {
+// It runs the tests and returns their exit code.
+func Main(m *testing.M) int {
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); brokerVariable.MatchString(name) {
 			_ = os.Unsetenv(name)
@@ -24,8 +25,8 @@ func Main(m *testing.M) {
 	if err := provider.QuietLogs(); err != nil {
 		panic(err) // outside of a test
 	}
-	m.Run()
-	_ = os.RemoveAll(built.dir)
+	defer func() { _ = os.RemoveAll(built.dir) }()
+	return m.Run()
 }
 
 // Workspace is a CLI that writes the provider block and returns Outputs. Its provider reads the test's environment.
