@@ -28,7 +28,7 @@ ACTIONLINT ?= go tool -modfile=tools/actionlint/go.mod actionlint
 VERSIONS ?= 3.10 4.0 4.3
 # How long each fuzz target runs.
 FUZZTIME ?= 10s
-# What tests run: flags for go test and packages, such as TESTFLAGS='-run TestTopic -v' PACKAGES=./internal/provider
+# What tests run: flags for go test and packages, such as TESTFLAGS='-run TestTopic -v' PACKAGES=./internal/provider/rmqprovider
 TESTFLAGS ?=
 export PACKAGES ?=
 
@@ -99,7 +99,7 @@ test-unit: ## the tests that need only Go
 
 # The first series runs everything. The others repeat what depends on RabbitMQ's version.
 RABBITMQ_PACKAGES := ./bench/... ./internal/testkit/rmqtest/... ./internal/command ./internal/suites/compat ./internal/consumer/rmqtransport \
-	./internal/command/dev \
+	./internal/command/dev ./internal/provider/rmqprovider/... \
 	./internal/ops/... ./internal/provider ./internal/broker/rabbitmq/... ./internal/topology/rmqtopology/... ./redeliver/rabbitmq
 .PHONY: test-full
 test-full: ## all tests, also the long ones, on each supported RabbitMQ series and on the oldest Kafka
@@ -124,7 +124,7 @@ NEWEST = bin/withbroker -version $(lastword $(VERSIONS)) -- scripts/test.sh $(TE
 .PHONY: test-newest
 test-newest: need-npm withbroker ## the consumer and the life of a topic, on the newest supported RabbitMQ
 	PACKAGES=./redeliver/rabbitmq $(NEWEST)
-	PACKAGES=./internal/provider $(NEWEST) -run '^Test(Topic|EndToEnd|BrokerDelayed)'
+	PACKAGES=./internal/provider/rmqprovider $(NEWEST) -run '^Test(Topic|EndToEnd|BrokerDelayed)'
 	PACKAGES=./internal/suites/compat $(NEWEST) -run '^TestStateOfBrokerDelayed'
 
 .PHONY: test-kafka
@@ -259,7 +259,7 @@ fuzz: ## every fuzz target for FUZZTIME each
 	scripts/fuzz.sh $(FUZZTIME)
 
 # Go lines that were added or changed after this commit must fit in 120 columns.
-LINE_LENGTH_BASE := 543fdeabc56be4a59262cfeb4d158400ec496de9
+LINE_LENGTH_BASE := 22b14dbf485cde4fd0b5b64a1369cd14ca5a66bc
 .PHONY: lint-lines
 lint-lines: ## check that new and changed Go lines fit in 120 columns
 	@if git cat-file -e $(LINE_LENGTH_BASE) 2>/dev/null; then \

@@ -62,7 +62,7 @@ export REDELIVER_TEST_LEFT_OUT=$work/left-out
 mkdir "$REDELIVER_TEST_LEFT_OUT"
 
 # Many packages run the same two programs.
-if grep -q /applysearch/ <<<"$packages"; then
+if grep -qE '/applysearch/|/(provider|rmqprovider|sqsprovider|compat|command)$' <<<"$packages"; then
 	programs=$work/bin
 	go build -o "$programs/" . ./cmd/redeliver
 	export REDELIVER_SEARCH_PROVIDER=${REDELIVER_SEARCH_PROVIDER:-$programs/terraform-provider-redeliver}
@@ -74,12 +74,12 @@ queue=$(
 	{
 		sed -n 's/./-race &/p' <<<"$raced"
 		echo "$others"
-	} | awk 'NF { print (/\/internal\/provider$/ ? 0 : /\/(redeliver\/(rabbitmq|sqs|kafka)|migration|command|[a-z]+admin)$/ ? 1 : 2), $0 }' |
+	} | awk 'NF { print (/\/rmqprovider$/ ? 0 : /\/(redeliver\/(rabbitmq|sqs|kafka)|migration|command|sqsprovider|[a-z]+admin)$/ ? 1 : 2), $0 }' |
 		sort -s -k1,1 | cut -d ' ' -f 2-
 )
 # The consumers' tests bound duplicates under load, so they run one per processor. Short packages fill the time until
 # both have ended. The rest often wait for a broker, so one more runs at a time, except in a full run.
-first='/redeliver/(rabbitmq|sqs)$|/internal/(topology|ops|provider/|suites/applysearch)'
+first='/redeliver/(rabbitmq|sqs)$|/internal/(topology|ops|provider/(kafka|nats|redis|tfutil)|suites/applysearch)'
 [ -z "${REDELIVER_TEST_FULL-}" ] || first=.
 processors=$(getconf _NPROCESSORS_ONLN)
 sed -En "\#$first#p" <<<"$queue" | xargs -r -L 1 -P "$processors" go test -vet=off "$@" || code=$?
