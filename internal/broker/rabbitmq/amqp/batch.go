@@ -7,28 +7,27 @@ import (
 )
 
 const (
-	// batchMax is how much may wait to be written before a write waits too.
+	// batchMax is the number of buffered bytes at which Write blocks.
 	batchMax = 64 << 10
 	// flushTimeout bounds the last write of a connection that is closed.
 	flushTimeout = time.Second
 )
 
-// batch gathers what is written to a connection while an earlier write goes on.
-// The library makes a system call for every publishing and every
-// acknowledgement, and wakes the broker with each; that they were written says
-// nothing to anybody, since only a confirm does.
+// batch buffers writes to a connection while an earlier write is in progress. Otherwise amqp091-go makes a system call,
+// and wakes the broker, for every publish and every ack. Buffering is safe because only a confirm proves that a message
+// arrived.
 type batch struct {
 	net.Conn
 
-	// out is held by who writes to the connection. It is taken before mu.
+	// out is held during a write to the connection. It is taken before mu.
 	out sync.Mutex
 
 	mu      sync.Mutex
 	changed *sync.Cond // on mu: something was written, or failed
 	waiting []byte
-	spare   []byte // the buffer that is not waiting
-	writing bool   // a goroutine is to write what waits
-	err     error  // why a write failed: none follows it
+	spare   []byte // the second buffer, swapped with waiting
+	writing bool   // a flush goroutine has been started
+	err     error  // the first write error; nothing is written after it
 }
 
 func newBatch(conn net.Conn) *batch {
@@ -55,7 +54,7 @@ func (b *batch) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// flush writes until nothing waits.
+// flush writes until the buffer is empty.
 func (b *batch) flush() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -68,8 +67,8 @@ func (b *batch) flush() {
 	b.changed.Broadcast()
 }
 
-// push writes what waits at once, after a write that goes on: the caller's
-// goroutine need not yield for that.
+// push writes the buffer on the caller's goroutine, after any write in progress. It does not wait for flush to be
+// scheduled.
 func (b *batch) push() {
 	b.out.Lock()
 	defer b.out.Unlock()
@@ -90,9 +89,9 @@ func (b *batch) push() {
 	b.changed.Broadcast()
 }
 
-// Close implements net.Conn. What waits is written first.
+// Close implements net.Conn. The buffer is written first.
 func (b *batch) Close() error {
-	_ = b.SetWriteDeadline(time.Now().Add(flushTimeout)) // else the connection is closed already
+	_ = b.SetWriteDeadline(time.Now().Add(flushTimeout)) // fails only if the connection is already closed
 	b.mu.Lock()
 	for b.writing {
 		b.changed.Wait()

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// renewAt is the part of a secret's remaining life that is left when it is renewed.
+	// renewAt sets when a secret is renewed: with 1/renewAt of its remaining lifetime left.
 	renewAt = 5
 	// renewAgain is the least time between two attempts.
 	renewAgain = time.Second
@@ -51,8 +51,8 @@ func (e *CredentialsError) Error() string { return "getting credentials: " + e.E
 // Unwrap returns the callback's error.
 func (e *CredentialsError) Unwrap() error { return e.Err }
 
-// keepFresh tells the broker a new secret before the old one expires, until the connection ends. If there is none, the broker
-// ends the connection, and the next one asks again.
+// keepFresh tells the broker a new secret before the old one expires, until the connection ends. If renewal keeps
+// failing, the broker closes the connection, and the next dial asks for new credentials.
 func (b *Broker) keepFresh(c *Conn, expires time.Time) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

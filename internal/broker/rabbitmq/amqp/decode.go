@@ -169,7 +169,7 @@ func (d *decoder) number(n uint32) []byte {
 	return make([]byte, n)
 }
 
-// take reads n bytes; nil where there are not so many.
+// take reads n bytes. It returns nil if fewer are left.
 func (d *decoder) take(n uint32) (taken []byte) {
 	if uint64(n) > uint64(len(d.rest)) {
 		d.fail(errMalformed)
@@ -179,7 +179,7 @@ func (d *decoder) take(n uint32) (taken []byte) {
 	return taken
 }
 
-// fail ends the reading at the first error; nil is none.
+// fail records the first error and discards the remaining input. It ignores a nil error.
 func (d *decoder) fail(err error) {
 	if err != nil && d.err == nil {
 		d.rest, d.err = nil, err

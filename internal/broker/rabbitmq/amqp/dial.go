@@ -20,18 +20,19 @@ import (
 const (
 	// dialTimeout bounds connecting to one node, handshakes included, unless the URL's connection_timeout does.
 	dialTimeout = 15 * time.Second
-	// CloseTimeout bounds how long a broker is waited for that has been told of a connection's end.
+	// CloseTimeout bounds the wait for the broker's reply to connection.close.
 	CloseTimeout = 3 * time.Second
 )
 
-// Config says which broker.
+// Config has a broker's connection settings.
 type Config struct {
 	// URL is the broker's, with credentials unless SASL is set.
 	URL string
 	// SASL authenticates each connection instead of the credentials in URL: by a token that is renewed, or by a client
 	// certificate. Optional.
 	SASL func() (amqp091.Authentication, error)
-	// Credentials are asked for each connection, instead of those in URL, and again before they expire. Optional.
+	// Credentials is called for each connection, and again before its result expires. It overrides the credentials in
+	// URL. Optional.
 	Credentials func(context.Context) (Credentials, error)
 	// OnRenewalError is called when the credentials of an open connection could not be renewed. Optional.
 	OnRenewalError func(err error, expires time.Time)
@@ -84,7 +85,7 @@ func NewBroker(cfg Config) (*Broker, error) {
 	return b, nil
 }
 
-// badParameter is the first parameter of a URL that makes it invalid; "" if it is not one of them.
+// badParameter returns the name of the URL's first invalid query parameter, or "" if the error is elsewhere.
 func badParameter(text string) string {
 	u, err := url.Parse(text)
 	if err != nil {
@@ -107,15 +108,15 @@ func (b *Broker) Config() Config { return b.cfg }
 // User is the user in the URL.
 func (b *Broker) User() string {
 	if b.urls[0].User == nil {
-		return "guest" // the client library's
+		return "guest" // amqp091-go's default
 	}
 	return b.urls[0].User.Username()
 }
 
-// VHost is the virtual host that the URL names, "" where it names none.
+// VHost is the virtual host that the URL names, or "" if it names none.
 func (b *Broker) VHost() string { return strings.TrimPrefix(b.urls[0].Path, "/") }
 
-// Address is the first node's.
+// Address returns the first node's address.
 func (b *Broker) Address() string { return b.urls[0].Host }
 
 // Conn is a connection to one node.
@@ -157,7 +158,7 @@ func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 	return nil, &DialError{Address: strings.Join(failed, ", "), Err: first}
 }
 
-// sameEverywhere: the node answered, and the others would say the same.
+// sameEverywhere reports whether err is a refusal that every other node would repeat.
 func sameEverywhere(err error) bool {
 	switch ReplyCode(err) {
 	case amqp091.AccessRefused: // ErrSASL has this code too
@@ -190,13 +191,13 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 	defer cancel()
 	secure := uri.Scheme == "amqps"
 	plain := *u
-	if secure { // TLS belongs under the wire: the library, which would put it above, is asked for a plain connection
+	if secure { // wire must read decrypted frames, so Dial below does TLS and amqp091-go gets a plain URL
 		plain.Scheme, plain.Host = "amqp", net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port))
 	}
 	cfg := amqp091.Config{
 		Vhost:      b.cfg.VHost,
 		Properties: properties,
-		FrameSize:  amqp091.FrameSizeUnlimited, // the broker's
+		FrameSize:  amqp091.FrameSizeUnlimited, // accept the broker's frame_max
 		// The handshakes obey ctx: when it ends, or times out, the connection is closed under them.
 		Dial: func(network, address string) (net.Conn, error) {
 			conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
@@ -238,14 +239,13 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 	return made, nil
 }
 
-// Flush has what was written so far leave at once, and not when the goroutine
-// that writes gets its turn.
+// Flush writes the buffered frames now, without waiting for the background writer.
 func (c *Conn) Flush() { c.out.push() }
 
-// Abandon ends the connection at once, for all its users, without a word to the broker.
+// Abandon closes the socket at once, for all users of the connection, without the AMQP close handshake.
 func (c *Conn) Abandon() { _ = c.socket.Close() }
 
-// Close ends the connection, before ctx does and within some seconds, unless it has other users.
+// Close closes the connection unless it has other users. It waits until ctx's deadline, and for CloseTimeout at most.
 func (c *Conn) Close(ctx context.Context) error {
 	if !c.leave() {
 		return nil

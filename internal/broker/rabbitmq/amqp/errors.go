@@ -17,14 +17,15 @@ var (
 	ErrNoExchange = errors.New("the exchange does not exist")
 	// ErrForbidden: the user may not write to the exchange.
 	ErrForbidden = errors.New("the user may not write to the exchange")
-	// ErrNacked: the broker refused the message. A queue that rejects what exceeds its limit does that, and a quorum queue
+	// ErrNacked: the broker refused the message. The cause is a full queue that rejects publishes, or a quorum queue
 	// whose leader does not answer.
 	ErrNacked = errors.New("the broker rejected it (the queue may be at its length limit, or have no leader)")
-	// ErrUnconfirmed: nobody knows whether a queue has the message.
+	// ErrUnconfirmed: it is unknown whether a queue has the message.
 	ErrUnconfirmed = errors.New("not confirmed by the broker, which may or may not have it")
 	// ErrNotConnected: there was no connection or channel to publish on. The broker does not have the message.
 	ErrNotConnected = errors.New("not connected to the broker")
-	// ErrUnsendable: AMQP cannot carry the message as it is; a *TooLargeError is one such error. It is never any better.
+	// ErrUnsendable: AMQP cannot carry the message as it is; a *TooLargeError is one such error. A retry cannot
+	// succeed.
 	ErrUnsendable = errors.New("AMQP cannot carry it")
 	// ErrClosed: the publisher was closed.
 	ErrClosed = errors.New("the publisher is closed")
@@ -34,7 +35,7 @@ var (
 // and headers do not fit into one frame. The broker would close the connection,
 // and with it fail every other message that is on its way.
 type TooLargeError struct {
-	msg *amqp091.Publishing // behind a pointer and unexported: who logs the error logs no body
+	msg *amqp091.Publishing // an unexported pointer, so logging the error does not log the body
 	// Size and Max are in bytes, framing included.
 	Size, Max int
 }
@@ -47,14 +48,14 @@ func (e *TooLargeError) Error() string {
 // Is reports a match with ErrUnsendable.
 func (e *TooLargeError) Is(target error) bool { return target == ErrUnsendable }
 
-// Message is the one that was not published, for whoever can make it smaller.
+// Message returns the unpublished message, so that the caller can shrink it.
 func (e *TooLargeError) Message() amqp091.Publishing { return *e.msg }
 
 // DialError says that no node could be connected to.
 type DialError struct {
 	// Address is the node's, or several, separated by commas.
 	Address string
-	// Err is what the node, or the network, said. Of several nodes it is the first one's.
+	// Err is the node's or the network's error. If several nodes failed, it is the first node's.
 	Err error
 }
 
@@ -66,7 +67,7 @@ func (e *DialError) Error() string {
 // Unwrap returns what the node said.
 func (e *DialError) Unwrap() error { return e.Err }
 
-// Said is an AMQP error as the broker worded it; other errors stay as they are.
+// Said formats an AMQP error from the broker with the broker's code and text. It returns other errors unchanged.
 func Said(err error) error {
 	var said *replyError
 	var reply *amqp091.Error
@@ -109,8 +110,8 @@ func sizeLimit(reply *amqp091.Error) (limit int, ok bool) {
 	return limit, err == nil
 }
 
-// closeReason is why the messages that were on their way failed when their
-// channel ended; reply is nil where it ended without an error.
+// closeReason returns the error for messages that were in flight when their channel closed. reply is nil if the channel
+// closed without an error.
 func closeReason(reply *amqp091.Error) error {
 	if reply == nil {
 		return fmt.Errorf("%w: the channel was closed", ErrUnconfirmed)

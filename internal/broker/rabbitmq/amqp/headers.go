@@ -8,8 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// copyHeaders are topology.CopyHeaders as the client library takes them: maps
-// are replaced by its tables, deep.
+// copyHeaders returns the result of topology.CopyHeaders, with maps converted to amqp091.Table recursively.
 func copyHeaders(headers map[string]any, expiration, userID string, set map[string]any, unset []string) amqp091.Table {
 	made := topology.CopyHeaders(headers, expiration, userID, set, unset)
 	for name, value := range made {
@@ -18,9 +17,8 @@ func copyHeaders(headers map[string]any, expiration, userID string, set map[stri
 	return made
 }
 
-// Copy is the publishing that copies a delivery: body, properties and headers,
-// without what topology.CopyHeaders leaves out and the headers in unset, and with
-// those in set, which becomes its table.
+// Copy returns a publishing with a delivery's body, properties and headers. It omits the headers in unset and those
+// that topology.CopyHeaders drops, and adds the headers in set. The map set is reused as the copy's header table.
 func Copy(d *amqp091.Delivery, set map[string]any, unset []string) amqp091.Publishing {
 	return amqp091.Publishing{
 		Headers:         copyHeaders(d.Headers, d.Expiration, d.UserId, set, unset),
@@ -72,7 +70,7 @@ func nests(value any) bool {
 	}
 }
 
-// plain replaces tables by maps, deep.
+// plain converts tables to maps recursively.
 func plain(value any) any {
 	switch v := value.(type) {
 	case amqp091.Table:

@@ -12,31 +12,30 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// outgoing is a message on its way. It is in the queue of its lane or in the
-// flight of a link, and stays in the flight after it was given up, until the
-// broker says something about it. Its fields are guarded by the publisher's lock
-// unless they never change.
+// outgoing is a message that is being published. It is in lane.queue or in link.flight. If the publisher gives up on
+// it, it stays in link.flight until the broker answers. Its fields are guarded by the publisher's lock unless they
+// never change.
 type outgoing struct {
 	next *outgoing
 
 	key   string
 	msg   amqp091.Publishing
 	size  int         // of its header frame
-	done  func(error) // nil once it was told
+	done  func(error) // nil once finish has taken it
 	since time.Time   // when it was published, then when it was written
-	// confirm is set when it has been written, without the lock.
+	// confirm is set after the message is written, without holding the lock.
 	confirm  atomic.Pointer[amqp091.DeferredConfirmation]
-	returned error // why it came back
+	returned error // why the broker returned it
 }
 
-// finished is a message whose fate is known, which is still to be told.
+// finished is a publish result whose callback has not been called yet.
 type finished struct {
 	done  func(error)
 	err   error
-	since time.Time // the message's
+	since time.Time // from outgoing.since
 }
 
-// finish takes what is to be told about a message, once.
+// finish appends the message's result to list. Only the first call has an effect.
 func (o *outgoing) finish(list []finished, err error) []finished {
 	if o.done == nil {
 		return list
@@ -46,7 +45,7 @@ func (o *outgoing) finish(list []finished, err error) []finished {
 	return list
 }
 
-// tell tells what became of messages. The publisher's lock is not held.
+// tell calls each result's callback. The publisher's lock is not held.
 func tell(list []finished) {
 	for _, f := range list {
 		f.done(f.err)
@@ -79,8 +78,8 @@ func (l *outgoings) pop() *outgoing {
 	return o
 }
 
-// take takes messages out, from the front. want says of each whether to take
-// it, and whether to look at the one behind it.
+// take removes and returns messages, scanning from the front. want reports whether to remove a message, and whether to
+// continue the scan.
 func (l *outgoings) take(want func(*outgoing) (take, goOn bool)) (taken outgoings) {
 	var before *outgoing
 	for o, goOn := l.head, true; o != nil && goOn; {
@@ -106,7 +105,7 @@ func (l *outgoings) take(want func(*outgoing) (take, goOn bool)) (taken outgoing
 	return taken
 }
 
-// giveUp empties a list.
+// giveUp removes every message, and appends a result with err to list for each.
 func (l *outgoings) giveUp(list []finished, err error) []finished {
 	for l.n > 0 {
 		list = l.pop().finish(list, err)
@@ -114,24 +113,23 @@ func (l *outgoings) giveUp(list []finished, err error) []finished {
 	return list
 }
 
-// lane is the messages on their way to one exchange, or with one routing key of
-// it, and the goroutine that writes them. Its channels carry no others, since an
-// exchange that is not there, or may not be written to, closes the channel.
+// lane has the pending messages for one exchange, or for one of its routing keys, and a goroutine that writes them.
+// Lanes share no channels, because a publish to a missing or forbidden exchange closes the channel.
 type lane struct {
 	p        *Publisher
 	exchange string
 	wake     *sync.Cond // on the publisher's lock: there may be something to write
 
 	queue outgoings // not written yet
-	// links are where they are written, the one in use first. There is none before the first message and after the channels
-	// have ended, and more than one only under load: see widen.
+	// links are the lane's channels, the one in use first. There is none before the first message and after the
+	// channels have ended, and more than one only under load: see widen.
 	links    []*link
-	widening bool       // another one is being opened
-	retired  []*link    // links that are written to no more, while messages may still be confirmed on them
-	ahead    []finished // decided before an older message of another link: see inOrder
-	room     int        // how many may be in flight on a link
-	prompt   int        // how many messages in a row were decided promptly, since the last widening
-	heard    time.Time  // when the broker last confirmed or refused one
+	widening bool       // another link is being opened
+	retired  []*link    // links that get no new messages, but may still get confirms
+	ahead    []finished // results that wait for an older message on another link: see inOrder
+	room     int        // the limit of messages in flight on a link
+	prompt   int        // consecutive prompt confirms or nacks since the last widen
+	heard    time.Time  // when the broker last confirmed or nacked a message
 	timedOut time.Time  // when a confirm last timed out
 	// safeSize is the largest body that the broker is known to take: see mustWait.
 	safeSize int
@@ -170,9 +168,8 @@ func (l *lane) closeLinks() {
 	l.retired, l.links = nil, nil
 }
 
-// next waits for a message that can be written, and puts it in flight before it
-// is: its return may be here before the write has come back. Without a channel
-// to write on, or after Close, it returns none.
+// next waits for a message that can be written. It adds the message to link.flight first, because basic.return may
+// arrive before the write returns. It returns nil if the lane has no channel, or after Close.
 func (l *lane) next() (*link, *outgoing) {
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()
@@ -217,9 +214,8 @@ func (l *lane) mustWait(k *link) bool {
 	return k.flight.n > 0 && len(l.queue.head.msg.Body) > l.safeSize || k.testsSize()
 }
 
-// free is a link with room for a message, nil where there is none. It keeps to one
-// until that is full: a broker takes messages that change channels one by one no
-// faster than those of one channel (measured, 3.10). The publisher's lock is held.
+// free returns a link with capacity for a message, or nil. It stays on one link until that is full, because alternating
+// channels for each message is no faster than one channel (measured on 3.10). The publisher's lock is held.
 func (l *lane) free() *link {
 	l.links = slices.DeleteFunc(l.links, func(k *link) bool { return k.ch.IsClosed() })
 	if len(l.links) > 1 && l.links[0].flight.n >= l.room {
@@ -231,9 +227,8 @@ func (l *lane) free() *link {
 	return l.links[0]
 }
 
-// hear notes that the broker has decided on messages. Where that took long, the
-// queue or the network is slow, and more in flight would only wait for their
-// timeout. The publisher's lock is held.
+// hear records that the broker has confirmed or nacked messages. If that took long, the lane shrinks to one link: the
+// queue or the network is slow, and more messages in flight would only time out. The publisher's lock is held.
 func (l *lane) hear(decided outgoings, now time.Time) {
 	l.heard = now
 	l.safeSize = max(l.safeSize, len(decided.head.msg.Body))
@@ -246,18 +241,16 @@ func (l *lane) hear(decided outgoings, now time.Time) {
 	l.wake.Signal()
 }
 
-// mayWiden says whether messages that find all windows full get another channel.
-// Each is earned by a window of prompt confirms, the last of them while they waited:
-// what is sent to a queue that is stuck is sent again later, and may then be there
-// twice. Half of channel_max is left to lanes that are yet to come. The publisher's
-// lock is held.
+// mayWiden reports whether a lane whose windows are all full may open another channel. Each new channel requires a full
+// window of prompt confirms, the last of them after the oldest waiting message was queued. This limits duplicates,
+// because messages sent to a stuck queue are resent later. Half of channel_max is reserved for future lanes. The
+// publisher's lock is held.
 func (l *lane) mayWiden(channelMax int) bool {
 	return !l.widening && len(l.links) < l.p.channels && len(l.p.lanes)*l.p.channels <= channelMax/2 &&
 		l.prompt >= l.p.opts.Window && l.heard.After(l.queue.head.since)
 }
 
-// widen opens another channel, if it may. Nothing waits for that. The publisher's
-// lock is held.
+// widen opens another channel in the background, if mayWiden allows it. The publisher's lock is held.
 func (l *lane) widen() {
 	conn := l.links[0].conn
 	if !l.mayWiden(int(conn.Config.ChannelMax)) {
@@ -271,7 +264,7 @@ func (l *lane) widen() {
 		l.widening = false
 		switch {
 		case err != nil:
-		case l.p.closed, l.room < l.p.opts.Window: // or a message was not confirmed in time meanwhile
+		case l.p.closed, l.room < l.p.opts.Window: // a smaller window means that a confirm timed out meanwhile
 			go ch.Close()
 		default:
 			l.add(conn, ch)
@@ -287,7 +280,7 @@ func (l *lane) add(conn *Conn, ch *amqp091.Channel) {
 	l.wake.Signal()
 }
 
-// narrow retires all links but so many. The publisher's lock is held.
+// narrow retires all but the first keep links. The publisher's lock is held.
 func (l *lane) narrow(keep int) {
 	if len(l.links) > keep {
 		l.retired = append(l.retired, l.links[keep:]...)
@@ -295,12 +288,11 @@ func (l *lane) narrow(keep int) {
 	}
 }
 
-// inOrder takes messages that the broker has decided on and returns those that are
-// to be told now: with several links, none before an older one that is in flight.
-// The broker confirms each channel by itself, and a consumer that learns of its
-// copies out of order has to acknowledge them one by one. That saves work and
-// promises nothing: each link tells on its own goroutine, and nothing is kept beyond
-// the next call of expire or the end of a link. The publisher's lock is held.
+// inOrder takes new results and returns the results to report now. With several links, it holds a result back while an
+// older message is in flight. The broker confirms each channel separately, and a consumer whose copies are confirmed
+// out of order must ack the originals one by one. The order is an optimization, not a guarantee: each link reports on
+// its own goroutine, and held results are released by the next expire or when a link closes. The publisher's lock is
+// held.
 func (l *lane) inOrder(list []finished) []finished {
 	if l.p.closed || len(l.links) < 2 && len(l.ahead) == 0 {
 		return list
@@ -362,8 +354,7 @@ func (l *lane) open() bool {
 	return true
 }
 
-// giveUp ends all messages. What is in flight stays there. The publisher's lock
-// is held.
+// giveUp fails all undecided messages with err. Messages in flight stay in link.flight. The publisher's lock is held.
 func (l *lane) giveUp(list []finished, err error) []finished {
 	list = l.takeAhead(list, len(l.ahead))
 	list = l.queue.giveUp(list, err)
@@ -375,19 +366,18 @@ func (l *lane) giveUp(list []finished, err error) []finished {
 	return list
 }
 
-// idle: nobody waits for anything. The publisher's lock is held.
+// idle reports whether the lane has no pending messages, and no channel that is opening or retired. The publisher's
+// lock is held.
 func (l *lane) idle() bool {
 	return l.queue.n == 0 && len(l.retired) == 0 && !l.widening && !slices.ContainsFunc(l.links, (*link).waits)
 }
 
-// expire ends what has waited too long, and closes the channels that a lane took
-// under load when it is idle. The publisher's lock is held.
+// expire fails messages that have timed out, and closes the extra channels of an idle lane. The publisher's lock is
+// held.
 //
-// Where a message was not confirmed in time every channel is closed, as soon as
-// nothing else waits on it: RabbitMQ 3.10 then gives up what a queue without a
-// leader has not taken, so that it does not come on top of what is published in
-// its place; 4.3 keeps it. On the next channel messages go one at a time until one
-// is confirmed, or refused.
+// If a confirm times out, each of the lane's channels is closed as soon as no other message waits on it. RabbitMQ 3.10
+// then discards the messages that a leaderless queue has not accepted, so resending does not duplicate them; 4.3 keeps
+// them. The next channel sends one message at a time until the broker confirms or nacks one.
 func (l *lane) expire(list []finished, now time.Time) []finished {
 	list = l.takeAhead(list, len(l.ahead))
 	before := len(list)
@@ -409,11 +399,11 @@ func (l *lane) expire(list []finished, now time.Time) []finished {
 		if k.waits() {
 			return false
 		}
-		go k.ch.Close() // it may be as slow as its messages; the connection's end ends it too
+		go k.ch.Close() // may be as slow as the confirms; returns at the latest when the connection closes
 		return true
 	})
 	if now.Sub(l.heard) < l.p.timeout || slices.ContainsFunc(l.links, (*link).testsSize) {
-		return list // it moves, or waits for a large message, which has its own timeout
+		return list // the lane makes progress, or waits for a large message, which has its own timeout
 	}
 	for l.queue.n > 0 && now.Sub(l.queue.head.since) >= l.p.timeout {
 		o := l.queue.pop()

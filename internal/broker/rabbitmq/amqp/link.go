@@ -9,14 +9,13 @@ import (
 )
 
 const (
-	// sweepFirst and sweepMax bound the pause between two looks for messages that were confirmed before an older one. It
-	// doubles while there are none.
+	// sweepFirst and sweepMax bound the pause between two scans for messages that were confirmed before an older one.
+	// It doubles while the scans find none.
 	sweepFirst = 5 * time.Millisecond
 	sweepMax   = 100 * time.Millisecond
 )
 
-// link is a channel in confirm mode with the messages in flight on it. The lane
-// writes; collect learns what became of them.
+// link is a channel in confirm mode with the messages in flight on it. The lane writes; collect reads the results.
 type link struct {
 	lane    *lane
 	conn    *Conn
@@ -31,8 +30,9 @@ type link struct {
 func newLink(l *lane, conn *Conn, ch *amqp091.Channel) *link {
 	return &link{
 		lane: l, conn: conn, ch: ch, written: make(chan struct{}, 1),
-		// amqp091-go drops a return that nobody takes in time, and its message would pass for delivered. There is room for
-		// one of every message in flight, since both are taken out together.
+		// amqp091-go drops a return that is not received in time, and the message would then count as delivered. The
+		// buffer holds one return for each message in flight. That is enough, because returns are drained whenever
+		// messages leave link.flight.
 		returns: ch.NotifyReturn(make(chan amqp091.Return, l.p.opts.Window)),
 		closes:  ch.NotifyClose(make(chan *amqp091.Error, 1)),
 	}
@@ -51,7 +51,7 @@ func (k *link) write(o *outgoing) {
 	}
 }
 
-// collect learns what becomes of the messages in flight, until the channel ends.
+// collect reports the results of the messages in flight, until the channel closes.
 func (k *link) collect() {
 	timer := time.NewTimer(sweepMax)
 	defer timer.Stop()
@@ -92,8 +92,8 @@ func (k *link) collect() {
 	}
 }
 
-// oldest is the confirm of the first message in flight, nil where that has not
-// been written, or there is none.
+// oldest returns the confirm of the first message in flight. It returns nil if there is no message, or if the message
+// has not been written yet.
 func (k *link) oldest() *amqp091.DeferredConfirmation {
 	k.lane.p.mu.Lock()
 	defer k.lane.p.mu.Unlock()
@@ -112,8 +112,8 @@ func isDone(confirm *amqp091.DeferredConfirmation) bool {
 	}
 }
 
-// gather takes the messages out of the flight that the broker has decided on:
-// the oldest ones or, with sweep, all.
+// gather removes confirmed and nacked messages from k.flight, and returns their results. It stops at the first
+// undecided message, unless sweep is set.
 func (k *link) gather(list []finished, sweep bool) []finished {
 	l := k.lane
 	l.p.mu.Lock()
@@ -123,7 +123,7 @@ func (k *link) gather(list []finished, sweep bool) []finished {
 		if confirm == nil {
 			return false, false
 		}
-		// The end of a channel looks like a refusal of all that was on it.
+		// When a channel closes, amqp091-go reports all its unconfirmed messages as nacked.
 		take = isDone(confirm) && (confirm.Acked() || !k.ch.IsClosed())
 		return take, take || sweep
 	})
@@ -150,14 +150,12 @@ func (o *outgoing) verdict() error {
 	}
 }
 
-// markReturned marks messages that came back, among those decided and in
-// flight. A return is here before its message's confirm, and wire has left it
-// nothing of the message but its id.
+// markReturned marks the returned messages in decided and in k.flight. A return arrives before its message's confirm,
+// and wire strips the returned message down to its id.
 //
-// It does not say which publish it answers, and nothing is put on a message that
-// would: so it answers all with its routing key and its message id. One of them
-// that a queue did take was in all likelihood lost, when that queue was deleted
-// before the other one came. At worst it is published twice.
+// A return does not identify its publish, and the publisher adds no marker to messages. So a return marks every message
+// with the same routing key and message id. If a queue did accept one of them, that message was most likely lost: the
+// queue was deleted before the returned message arrived. At worst, a message is published twice.
 func (k *link) markReturned(decided outgoings) {
 	for {
 		select {
@@ -182,7 +180,7 @@ func (l *outgoings) mark(r *amqp091.Return, err error) {
 	}
 }
 
-// lose ends what is in flight when the channel has ended.
+// lose finishes the messages in flight after the channel has closed.
 func (k *link) lose(reply *amqp091.Error) {
 	l := k.lane
 	l.p.mu.Lock()
@@ -212,7 +210,7 @@ func (k *link) lose(reply *amqp091.Error) {
 	tell(list)
 }
 
-// expire ends what was not confirmed in time. The publisher's lock is held.
+// expire fails the messages that were not confirmed in time. The publisher's lock is held.
 func (k *link) expire(list []finished, now time.Time) []finished {
 	p := k.lane.p
 	limit := p.timeout
@@ -224,9 +222,9 @@ func (k *link) expire(list []finished, now time.Time) []finished {
 		confirm := o.confirm.Load()
 		switch {
 		case confirm == nil && !p.blocked:
-			k.conn.Abandon() // it cannot be written, not even to the batch that waits: the network is broken
+			k.conn.Abandon() // even the write buffer is blocked, so the network is broken
 		case confirm != nil && isDone(confirm):
-			continue // collect is about to tell
+			continue // collect is about to report the result
 		}
 		list = o.finish(list, fmt.Errorf("%w within %s", ErrUnconfirmed, limit.Round(time.Second)))
 	}
@@ -238,8 +236,7 @@ func (k *link) testsSize() bool {
 	return k.flight.n > 0 && len(k.flight.head.msg.Body) > k.lane.safeSize
 }
 
-// waits says whether somebody waits for a message in flight. The publisher's
-// lock is held.
+// waits reports whether a caller still waits for a message in flight. The publisher's lock is held.
 func (k *link) waits() bool {
 	for o := k.flight.head; o != nil; o = o.next {
 		if o.done != nil {

@@ -12,21 +12,22 @@ import (
 )
 
 const (
-	// DefaultWindow is how many messages may be unconfirmed on a channel. A broker stops reading a connection one of whose
-	// channels has used up its credit, which is 400 messages at first and is topped up after every 200: so 200 are always
-	// left. Within that a queue that takes nothing, because it has no leader, holds up its own channels only (measured on
-	// 3.10 and 4.3; with 256 it can hold up all).
+	// DefaultWindow is how many messages may be unconfirmed on a channel. A broker stops reading a connection one of
+	// whose channels has used up its credit, which is 400 messages at first and is topped up after every 200: so 200
+	// are always left. Within that limit, a queue without a leader blocks only its own channels (measured on 3.10 and
+	// 4.3; with 256 it can block the connection).
 	DefaultWindow = 200
 	// confirmTimeout is how long a confirm may take, and how long a message waits to be written while nothing of its lane
 	// is confirmed.
 	confirmTimeout = 10 * time.Second
-	// promptPart is the part of that time within which a confirm is prompt. Where a whole window is, several are in time.
+	// promptPart defines a prompt confirm: it arrives within 1/promptPart of the timeout. If a whole window is
+	// confirmed promptly, several windows fit into the timeout.
 	promptPart = 10
-	// slowest is the least that a network carries, in bytes a second: larger messages have more time, and so have those
-	// behind them.
+	// slowest is the lowest assumed network speed, in bytes a second. It extends the timeout of a large message and of
+	// the messages behind it.
 	slowest = 100 << 10
-	// restFirst and restMax bound the time after a failed attempt to connect in which there is no other. It doubles, and
-	// jitter shortens it to half at most, so that publishers do not come back to a broker all at once.
+	// restFirst and restMax bound the backoff after a failed attempt to connect. It doubles, and jitter shortens it to
+	// half at most, so that publishers do not come back to a broker all at once.
 	restFirst = 100 * time.Millisecond
 	restMax   = 5 * time.Second
 	// openTimeout bounds the opening of a channel.
@@ -42,8 +43,8 @@ type Options struct {
 	//
 	// Defaults to DefaultWindow.
 	Window int
-	// Channels is how many channels the messages of one exchange, or with PerKey of one key, may take while they come faster
-	// than one window is confirmed. With more than one they can overtake each other then.
+	// Channels is the most channels for one exchange or, with PerKey, for one routing key. Extra channels open only if
+	// messages arrive faster than one window is confirmed. Messages on different channels can overtake each other.
 	//
 	// Defaults to 1.
 	Channels int
@@ -51,17 +52,16 @@ type Options struct {
 	// for a few keys that are known. Without it every exchange has one channel, and its messages are written in the order
 	// in which they were published.
 	PerKey bool
-	// OnBlocked, where it is set, is told when the broker begins to block publishers, with its reason, and when it ends.
-	// It must return quickly.
+	// OnBlocked, if set, is called when the broker blocks publishers, with its reason, and when it unblocks them. It
+	// must return quickly.
 	OnBlocked func(reason string, blocked bool)
 }
 
-// Publisher publishes messages, mandatory and persistent, and tells what became
-// of each: many are on their way at the same time. It connects when it is first
-// used, and again after the connection was lost.
+// Publisher publishes messages, mandatory and persistent, and reports the result of each. Many can be in flight at
+// once. It connects when it is first used, and again after the connection was lost.
 type Publisher struct {
 	opts    Options
-	timeout time.Duration // confirmTimeout, but for tests
+	timeout time.Duration // confirmTimeout, except in tests
 	ctx     context.Context
 	cancel  context.CancelFunc // called by Close
 	running sync.WaitGroup
@@ -71,11 +71,11 @@ type Publisher struct {
 	mu       sync.Mutex
 	closed   bool
 	lanes    map[[2]string]*lane
-	channels int    // that a lane may have: Options.Channels, and 1 once the broker has had no channel left
+	channels int    // limit per lane: Options.Channels, or 1 after hitting the broker's channel limit
 	conn     *Conn  // nil before the first message; it may have been lost
 	blocked  bool   // the broker takes no messages on conn
-	reason   string // what it says about that
-	failures int    // to connect, in a row
+	reason   string // the broker's reason for blocking
+	failures int    // consecutive failures to connect
 	failed   error  // the last of them
 	restEnds time.Time
 	watching bool // a call of watch is due
@@ -91,10 +91,9 @@ func NewPublisher(o Options) *Publisher {
 	return p
 }
 
-// Publish publishes a message and calls done once, on another goroutine: with
-// nil when the broker confirmed it and a queue took it. It never blocks. What
-// msg refers to must not change before that. done must return quickly, since
-// the messages of the same lane wait for it, and may be called for several at once.
+// Publish publishes a message and calls done once, on another goroutine: with nil when the broker confirmed it and a
+// queue took it. It never blocks. The body and headers of msg must not change until then. done must return quickly,
+// since the messages of the same lane wait for it, and may be called concurrently.
 func (p *Publisher) Publish(exchange, key string, msg amqp091.Publishing, done func(error)) {
 	name := [2]string{exchange}
 	if p.opts.PerKey {
@@ -147,19 +146,17 @@ func (p *Publisher) Blocked() (reason string, blocked bool) {
 	return p.reason, p.blocked
 }
 
-// Probe fails when messages could not be published to an exchange, as far as
-// that can be told without one reaching anybody: it publishes an empty one with
-// a routing key that nothing is bound to, which the broker returns, or refuses.
-// Should something be bound to every key after all, the message has expired.
+// Probe checks that messages can be published to an exchange, as far as possible without delivering one. It publishes
+// an empty message with an unbound routing key, which the broker returns or refuses. If a binding matches every key
+// after all, the message expires at once.
 func (p *Publisher) Probe(ctx context.Context, exchange string) error {
 	return p.probe(ctx, exchange, amqp091.Publishing{Expiration: "0"})
 }
 
-// ProbeAny is Probe for an exchange that may lead to queues whatever the routing
-// key. The message names a user that is not the connection's: the broker refuses
-// it after it has looked at the exchange and the permission, and before it looks
-// for queues. It writes so to its log. A user with the tag impersonator may name
-// others, and the message, which has expired, goes where the exchange leads.
+// ProbeAny is Probe for an exchange that may route every key to a queue. The message has a user id that is not the
+// connection's. The broker refuses it, and logs that, after checking the exchange and the permission but before
+// routing. If the user has the tag impersonator, the broker accepts the id and routes the message, which expires at
+// once.
 func (p *Publisher) ProbeAny(ctx context.Context, exchange string) error {
 	err := p.probe(ctx, exchange, amqp091.Publishing{Expiration: "0", UserId: "redeliver-probe"})
 	if ReplyCode(err) == amqp091.PreconditionFailed {
@@ -182,7 +179,7 @@ func (p *Publisher) probe(ctx context.Context, exchange string, msg amqp091.Publ
 	}
 	closes := ch.NotifyClose(make(chan *amqp091.Error, 1))
 	defer func() {
-		go ch.Close() // a broker that blocks publishers answers when it does no more
+		go ch.Close() // a broker that blocks publishers answers only after it unblocks them
 	}()
 	confirm, err := ch.PublishWithDeferredConfirm(exchange, "redeliver-probe-"+rand.Text(), true, false, msg)
 	if err != nil {
@@ -201,8 +198,8 @@ func (p *Publisher) probe(ctx context.Context, exchange string, msg amqp091.Publ
 	}
 }
 
-// Close gives up what is not confirmed, calling its done with ErrClosed, and
-// closes its channels and the connection, before ctx ends.
+// Close fails unconfirmed messages with ErrClosed, and closes the channels and the connection. It returns at the latest
+// when ctx ends.
 func (p *Publisher) Close(ctx context.Context) error {
 	p.cancel()
 	p.mu.Lock()
@@ -231,7 +228,7 @@ func (p *Publisher) Close(ctx context.Context) error {
 	var err error
 	switch {
 	case conn == nil:
-	case blocked: // it would not answer
+	case blocked: // the broker would not answer connection.close
 		conn.drop()
 	default:
 		err = conn.Close(ctx)
@@ -243,8 +240,8 @@ func (p *Publisher) Close(ctx context.Context) error {
 	return err
 }
 
-// connection returns the connection, dialling where there is none. For a while
-// after a failed attempt it returns that one's error.
+// connection returns the connection, dialling if there is none. For a while after a failed attempt it returns that
+// attempt's error.
 func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
 	p.dialing.Lock()
 	defer p.dialing.Unlock()
@@ -280,7 +277,7 @@ func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
 	return conn, nil
 }
 
-// rest notes that connecting failed. p.mu is held.
+// rest records a failure to connect, and starts the backoff. p.mu is held.
 func (p *Publisher) rest(err error) error {
 	pause := restMax
 	if p.failures < 6 {
@@ -292,7 +289,7 @@ func (p *Publisher) rest(err error) error {
 	return p.failed
 }
 
-// listen follows what the broker says about blocking a connection, until that or the publisher ends.
+// listen tracks whether the broker blocks conn, until conn or the publisher is closed.
 func (p *Publisher) listen(conn *Conn) {
 	for {
 		state := conn.state.Load()
@@ -323,7 +320,7 @@ func (p *Publisher) updateBlocked() {
 	}
 }
 
-// watchSoon has watch called before long. p.mu is held.
+// watchSoon schedules a call of watch, unless one is pending. p.mu is held.
 func (p *Publisher) watchSoon() {
 	if !p.watching {
 		p.watching = true
@@ -331,7 +328,7 @@ func (p *Publisher) watchSoon() {
 	}
 }
 
-// watch ends what has waited too long, and looks again while there is anything.
+// watch fails messages that have timed out, and reschedules itself while any lane is busy.
 func (p *Publisher) watch() {
 	p.mu.Lock()
 	now := time.Now()
@@ -349,17 +346,17 @@ func (p *Publisher) watch() {
 	tell(late)
 }
 
-// openChannelInTime is openChannel for a channel that is waited for. A connection
-// on which that takes too long is of no use.
+// openChannelInTime is openChannel with a timeout, for callers that wait. On a timeout it abandons the connection as
+// unusable.
 func (p *Publisher) openChannelInTime(conn *Conn) (*amqp091.Channel, error) {
 	timer := time.AfterFunc(openTimeout, conn.Abandon)
 	defer timer.Stop()
 	return p.openChannel(conn)
 }
 
-// openChannel opens a channel in confirm mode. A broker whose limit of channels is
-// reached, for the user or the node, closes the connection with all that is in
-// flight: that is not to happen twice for the sake of speed.
+// openChannel opens a channel in confirm mode. At the user's or the node's channel limit, the broker closes the
+// connection, which fails all messages in flight. Extra channels only add speed, so each lane uses one channel from
+// then on.
 func (p *Publisher) openChannel(conn *Conn) (*amqp091.Channel, error) {
 	ch, err := conn.Channel()
 	if err == nil {

@@ -10,15 +10,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// SettleGrace is how long a channel stays open after its last settlement, at
-// least, on a quorum queue. It hands such a queue 32 settlements at a time, keeps
-// the others until those are committed, and forgets them when it is closed: of 500
-// acks that a close followed at once, 1 to 93% were lost on 3.10, 4.0 and 4.3
-// alike, and none after 20 ms. Nothing in the protocol tells when they are through.
+// SettleGrace is how long a channel stays open after its last settlement, at least, on a quorum queue. The broker's
+// channel process sends the queue 32 settlements at a time, keeps the others until those are committed, and forgets
+// them when it is closed: if a close directly followed 500 acks, 1 to 93% were lost on 3.10, 4.0 and 4.3 alike, and
+// none after 20 ms. Nothing in the protocol tells when they are committed.
 const SettleGrace = 100 * time.Millisecond
 
 const (
-	// afterCancelTimeout bounds the looks at a queue whose consumer was cancelled, of which there are afterCancelTries.
+	// afterCancelTimeout bounds AfterCancel, which checks the queue up to afterCancelTries times.
 	afterCancelTimeout = 3 * time.Second
 	afterCancelTries   = 5
 	afterCancelPause   = 100 * time.Millisecond
@@ -39,9 +38,9 @@ func (c *Conn) FindQueue(queue string) (amqp091.Queue, error) {
 	return found, ch.Close()
 }
 
-// AfterCancel is FindQueue for a queue whose consumer the broker cancelled: with
-// nil, the queue is still there. It asks a few times, because 4.3 cancels the
-// consumers of a queue before it forgets the queue, and for some seconds at most.
+// AfterCancel is FindQueue for a queue whose consumer the broker cancelled. It returns nil if the queue still exists.
+// It checks several times within afterCancelTimeout, because 4.3 cancels a queue's consumers before it removes the
+// queue.
 func (c *Conn) AfterCancel(queue string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), afterCancelTimeout)
 	defer cancel()
@@ -52,7 +51,7 @@ func (c *Conn) AfterCancel(queue string) error {
 			if _, err = c.FindQueue(queue); err != nil {
 				break
 			}
-			_ = sleep.For(ctx, afterCancelPause) // whoever waits for the answer sees that ctx ended
+			_ = sleep.For(ctx, afterCancelPause) // the select below handles the timeout
 		}
 		answer <- err
 	}()

@@ -10,7 +10,7 @@ import (
 // channelsPerPublisher is the part of channel_max that each publisher on a shared connection may count on.
 const channelsPerPublisher = 16
 
-// Fits reports whether the connection is open and has channels for so many publishers.
+// Fits reports whether the connection is open and has channels for the given number of publishers.
 func (c *Conn) Fits(publishers int) bool {
 	return !c.IsClosed() && publishers*channelsPerPublisher <= int(c.Config.ChannelMax)
 }
@@ -24,7 +24,7 @@ func (c *Conn) Share(release func() (last bool)) *Conn {
 
 func (c *Conn) leave() (last bool) { return c.release == nil || c.release() }
 
-// drop is Close without a word to the broker.
+// drop is Close without the AMQP close handshake.
 func (c *Conn) drop() {
 	if c.leave() {
 		c.Abandon()
@@ -53,7 +53,7 @@ func (c *Conn) follow() {
 			case reply := <-closes:
 				close(c.state.Swap(&connState{reply: reply}).outdated)
 				// amqp091-go closes the socket only when it has every channel's lock, and a write to a broken network
-				// holds one for a quarter of an hour. The answer to the broker's close may wait to be written.
+				// holds one for a quarter of an hour. The delay lets a buffered connection.close-ok be written first.
 				time.AfterFunc(flushTimeout, c.Abandon)
 				return
 			}

@@ -14,9 +14,8 @@ const (
 	maxShort = 255
 )
 
-// headerSize is how many bytes the frame with a message's properties and
-// headers takes. It refuses what amqp091-go would fail to encode: it notices in
-// the middle of a frame, which ends the connection.
+// headerSize is how many bytes the frame with a message's properties and headers takes. It refuses what amqp091-go
+// would fail to encode, because amqp091-go fails in the middle of a frame, which ends the connection.
 func headerSize(exchange, key string, msg *amqp091.Publishing) (int, error) {
 	size := frameOverhead + headerFixed
 	for _, p := range [...]struct{ name, value string }{

@@ -8,8 +8,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// Subscription is what the broker delivers to one consumer. One goroutine at a
-// time receives from it.
+// Subscription has the deliveries to one consumer. One goroutine at a time receives from it.
 type Subscription struct {
 	// Abandoned, if it is set, makes Next return nil once it is closed, without waiting for the broker.
 	Abandoned <-chan struct{}
@@ -18,35 +17,36 @@ type Subscription struct {
 	tag      string
 	registry *subscriptions
 
-	// ended is the library's own Go channel for the deliveries. None gets there; it is closed when the consumer is cancelled,
-	// after the last one was put, or when ch is closed.
+	// ended is amqp091-go's delivery channel, which gets no deliveries because wire intercepts them. It is closed when
+	// the consumer is cancelled, after the last put, or when ch is closed.
 	ended  <-chan amqp091.Delivery
 	closed <-chan *amqp091.Error
-	// more says that something may have been put.
+	// more signals that waiting may have new deliveries.
 	more chan struct{}
 
-	// waiting is bounded by the prefetch alone: whoever puts also reads the broker's answers, and cannot wait for room.
+	// waiting is bounded only by the prefetch. put must not block, because its goroutine also reads the broker's
+	// replies.
 	mu      sync.Mutex
 	waiting []*amqp091.Delivery
 
-	// taken[next:] come before those that wait, and last says that none come after them. They belong to who receives.
+	// Next returns taken[next:] before the deliveries in waiting. last is true if no deliveries follow taken. Only the
+	// receiving goroutine uses these fields.
 	taken []*amqp091.Delivery
 	next  int
 	last  bool
 }
 
-// Consume starts a consumer that settles its deliveries itself, on a channel of
-// this connection, under a tag that no other consumer of the connection has. It
-// is used in place of the channel's Consume and Get, which cannot read every
-// message: see wire. The channel's Cancel ends it; the connection keeps its tag,
-// and what was not received, until Next has returned nil or the channel is closed.
+// Consume starts a consumer with manual acks, on a channel of this connection, under a tag that no other consumer of
+// the connection has. It is used in place of the channel's Consume and Get, which cannot read every message: see wire.
+// The channel's Cancel ends it; the connection keeps its tag, and its unread deliveries, until Next has returned nil or
+// the channel is closed.
 func (c *Conn) Consume(ch *amqp091.Channel, queue, tag string) (*Subscription, error) {
 	return c.ConsumeWith(ch, queue, tag, nil)
 }
 
 // ConsumeWith is [Conn.Consume] with consumer arguments.
 func (c *Conn) ConsumeWith(ch *amqp091.Channel, queue, tag string, args amqp091.Table) (*Subscription, error) {
-	s, err := c.in.subscriptions.add(ch, tag) // first: deliveries follow the broker's answer at once
+	s, err := c.in.subscriptions.add(ch, tag) // register first: deliveries follow consume-ok at once
 	if err != nil {
 		return nil, err
 	}
@@ -58,11 +58,10 @@ func (c *Conn) ConsumeWith(ch *amqp091.Channel, queue, tag string, args amqp091.
 	return s, nil
 }
 
-// Next waits for a delivery. It returns nil when the consumer was cancelled, by
-// either side, and all that it was sent has been received; and as soon as the
-// channel is closed, since the broker has taken the rest back. Whoever asked for
-// NotifyCancel or NotifyClose before Consume has been told by then, unless we
-// ended it ourselves.
+// Next waits for a delivery. It returns nil when the consumer was cancelled, by either side, and all its deliveries
+// have been read. It also returns nil as soon as the channel is closed, because the broker has requeued the rest.
+// NotifyCancel and NotifyClose listeners registered before Consume have been notified by then, unless this client ended
+// the consumer.
 func (s *Subscription) Next() *amqp091.Delivery {
 	for s.next == len(s.taken) {
 		if s.last {
@@ -94,8 +93,8 @@ func (s *Subscription) Next() *amqp091.Delivery {
 	return d
 }
 
-// Chan is Next for who waits for other things too, at the price of a goroutine.
-// It is called once, and closed where Next returns nil.
+// Chan returns the deliveries of Next as a channel for use in a select, at the cost of a goroutine. Call it only once.
+// The channel is closed when Next returns nil.
 func (s *Subscription) Chan() <-chan *amqp091.Delivery {
 	deliveries := make(chan *amqp091.Delivery)
 	go func() {
@@ -132,8 +131,8 @@ func (s *Subscription) end() {
 	}
 }
 
-// subscriptions are those of one connection. They go by their tags alone, since
-// the library does not tell the number of a channel.
+// subscriptions indexes one connection's subscriptions. The key is the consumer tag alone, because amqp091-go does not
+// expose channel numbers.
 type subscriptions struct {
 	mu    sync.Mutex
 	byTag map[string]*Subscription

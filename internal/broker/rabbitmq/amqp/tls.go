@@ -22,9 +22,8 @@ func (b *Broker) secure(ctx context.Context, conn net.Conn, uri amqp091.URI) (ne
 	return secured, secured.HandshakeContext(ctx)
 }
 
-// tlsConfig is the TLS configuration for a node: Config.TLS, or what the
-// parameters of its URL say, which are those of amqp091-go. Files are read
-// each time, so that a connection that is made again uses renewed ones.
+// tlsConfig returns a node's TLS configuration: Config.TLS, or else one built from amqp091-go's URL parameters. It
+// reads the files each time, so a reconnect uses renewed certificates.
 func (b *Broker) tlsConfig(uri amqp091.URI) (*tls.Config, error) {
 	if b.cfg.TLS != nil {
 		cfg := b.cfg.TLS.Clone()

@@ -17,11 +17,11 @@ const (
 	// readBuffer is how much is read from a socket at a time. The library reads 4 KiB, which is a system call for every ten
 	// messages of a backlog.
 	readBuffer = 64 << 10
-	// trustedSize is how much memory is set aside for what is only announced: the largest message that RabbitMQ 4 takes by
-	// default. Beyond it, memory grows with what arrives.
+	// trustedSize limits the memory that is allocated for an announced size before the data arrives. It is the largest
+	// message that RabbitMQ 4 takes by default. Beyond it, memory grows with what arrives.
 	trustedSize = 16 << 20
-	// headerRoom is by how much a frame that comes in may exceed frame_max. What a broker adds to a message is some hundred
-	// bytes for every queue in which it died, and the routing keys that CC named.
+	// headerRoom is by how much a frame that comes in may exceed frame_max. A broker adds a few hundred bytes to a
+	// message for every queue that dead-lettered it, plus the routing keys in CC.
 	headerRoom = 1 << 20
 )
 
@@ -50,9 +50,8 @@ var (
 		"exceed the broker's frame_max plus %d KiB; raise frame_max in rabbitmq.conf", headerRoom>>10)
 )
 
-// wire is the socket under the client library. It takes the deliveries of
-// subscriptions out of what comes in, with heartbeats in their place, and leaves
-// a returned message nothing but its id. The library reads all the rest, and
+// wire is the socket under the client library. It removes the deliveries of subscriptions from the incoming frames,
+// puts heartbeats in their place, and strips a returned message down to its id. The library reads all the rest, and
 // writes everything.
 //
 // That is because amqp091-go (1.16, 1.17) ends its connection over headers that
@@ -61,24 +60,23 @@ var (
 //   - a table or an array with more than 8,192 entries, or more than 32 levels deep,
 //   - an integer of type 'L' (3.10; 4.0 and 4.3 make it an 'l').
 //
-// One such message would stop everybody who reads its queue, and spend the
-// delivery counts of those behind it.
+// One such message would stop every consumer of its queue, and spend the delivery counts of the messages behind it.
 type wire struct {
 	net.Conn
 	subscriptions subscriptions
-	// frameMax is what was agreed on, in bytes; 0 before that, and where the broker has no limit.
+	// frameMax is the negotiated frame_max in bytes. It is 0 before the negotiation, or if the broker has no limit.
 	frameMax atomic.Int64
 
-	// The rest belongs to the library's goroutine that reads.
+	// Only amqp091-go's reader goroutine uses the remaining fields.
 	reader *bufio.Reader
-	// pending is what the library reads next, and passing how many bytes of the socket it reads as they are after that.
+	// pending has the bytes that amqp091-go reads next. passing is how many socket bytes then pass through unchanged.
 	pending []byte
 	passing int64
 	// arriving are the messages of which frames are still to come, by channel.
 	arriving map[uint16]*arrival
 }
 
-// arrival is a message of which the method frame has come.
+// arrival is a partly received message, from its method frame on.
 type arrival struct {
 	amqp091.Delivery
 	// to is nil for a message that is returned.
@@ -124,7 +122,7 @@ func (w *wire) next() error {
 	kind, channel := head[0], binary.BigEndian.Uint16(head[1:])
 	size := frameOverhead + int64(binary.BigEndian.Uint32(head[3:]))
 	a := w.arriving[channel]
-	if a == nil && (kind != frameMethod || channel == 0) { // also what is no AMQP at all
+	if a == nil && (kind != frameMethod || channel == 0) { // this includes data that is not AMQP
 		w.passing = size
 		return nil
 	}
@@ -143,18 +141,18 @@ func (w *wire) next() error {
 	default:
 		err = w.content(channel, a, kind, payload)
 	}
-	if err != nil { // passing over it could lose a message: the acknowledgement of a later one would cover it
+	if err != nil { // skipping the frame could lose a message: a later multiple ack would cover it
 		return fmt.Errorf("reading a frame of type %d and %d bytes on channel %d: %w", kind, size, channel, err)
 	}
 	if len(w.pending) == 0 && size > int64(buffered) {
-		// The library gives up on a connection from which it reads no frame, and a broker that delivers sends no heartbeats.
-		// So it gets one whenever a frame that it does not see took a read from the socket.
+		// The library gives up on a connection from which it reads no frame, and a broker that delivers sends no
+		// heartbeats. So the library gets a heartbeat whenever an intercepted frame needed a read from the socket.
 		w.pending = frameOf(frameHeartbeat, 0, nil)
 	}
 	return nil
 }
 
-// read reads so many bytes. They are valid until the socket is read again.
+// read reads size bytes. They are valid until the socket is read again.
 func (w *wire) read(size int64) ([]byte, error) {
 	if size > readBuffer {
 		large := bytes.NewBuffer(make([]byte, 0, min(size, trustedSize)+bytes.MinRead))
@@ -168,8 +166,8 @@ func (w *wire) read(size int64) ([]byte, error) {
 	return small, err
 }
 
-// method notes that a message begins, and leaves any frame to the library that
-// does not deliver to a subscription.
+// method records the start of a delivered or returned message. It passes the frame on to amqp091-go, unless it is a
+// delivery to a subscription.
 func (w *wire) method(channel uint16, frame, payload []byte) error {
 	d := decoder{rest: payload}
 	switch d.long() {
