@@ -5,13 +5,12 @@ import (
 	"time"
 )
 
-// activity counts what goes on in a broker and in everything that is connected
-// to it. It is zero only when everything is at rest, because whoever begins
-// something adds it before what led to it is taken off.
+// activity counts the work in progress in a broker and its clients. It is zero only if all of them are idle, because
+// new work is added before the work that caused it is subtracted.
 type activity struct {
 	mu sync.Mutex
 	n  int
-	// rest is closed when n becomes zero; nil where nobody waits for that.
+	// rest is closed when n becomes zero; nil if no goroutine waits.
 	rest chan struct{}
 }
 
@@ -25,8 +24,7 @@ func (a *activity) add(change int) {
 	}
 }
 
-// wait waits until everything is at rest. It returns false when that did not
-// happen within patience of the machine's time.
+// wait blocks until the count is zero. It returns false if that takes longer than patience, in real time.
 func (a *activity) wait(patience time.Duration) bool {
 	a.mu.Lock()
 	if a.n == 0 {
@@ -48,8 +46,7 @@ func (a *activity) wait(patience time.Duration) bool {
 	}
 }
 
-// share is one participant's part of the activity. A participant that ends
-// leaves: what it did not take off is taken off for it.
+// share is one participant's part of the activity. leave subtracts whatever remains of that part.
 type share struct {
 	all *activity
 

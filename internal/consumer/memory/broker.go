@@ -19,15 +19,15 @@ import (
 type version int
 
 const (
-	// v3: what a queue counted is forgotten when a message is dead-lettered, and the delivery limit has no default.
+	// v3: the delivery count is reset when a message is dead-lettered, and the delivery limit has no default.
 	v3 version = iota
 	// v4: counts are carried along to a dead-letter queue.
 	v4
-	// v43: basic.nack counts nothing, and a queue can delay what comes back.
+	// v43: basic.nack does not raise the delivery count, and a queue can delay requeued messages.
 	v43
 )
 
-// DefaultVersion is the version that is emulated where none is asked for.
+// DefaultVersion is the version that is emulated by default.
 const DefaultVersion = "4.3"
 
 func parseVersion(text string) (version, error) {
@@ -43,8 +43,8 @@ func parseVersion(text string) (version, error) {
 	}
 }
 
-// Broker is a broker. Its methods may be called from several goroutines; but
-// only one may move the clock at a time.
+// Broker is an in-memory broker. Its methods may be called from several goroutines; but only one may move the clock at
+// a time.
 type Broker struct {
 	version  version
 	clock    *clock
@@ -54,9 +54,9 @@ type Broker struct {
 
 	mu     sync.Mutex
 	queues map[string]*queue
-	// declared make all queues that were ever provisioned, for Restore.
+	// declared has a constructor for every queue that was ever provisioned, for Restore.
 	declared map[string]func() *queue
-	// routes lead from an exchange, and a routing key, to queues. An exchange without any does not exist.
+	// routes maps an exchange and a routing key to queue names. An exchange without routes does not exist.
 	routes map[string]map[string][]string
 	// holds describes each hold queue, for a model whose queues have no arguments.
 	holds map[string]hold
@@ -91,8 +91,7 @@ func NewRunning(emulated string, consumerTimeout time.Duration) (*Broker, error)
 	return b, err
 }
 
-// Provision makes what a topic's manifest describes. What is there already stays
-// as it is.
+// Provision creates the queues and bindings in a topic's manifest. It leaves existing ones unchanged.
 func (b *Broker) Provision(m topology.Manifest) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -115,7 +114,7 @@ func (b *Broker) Provision(m topology.Manifest) error {
 		b.bind(to.Exchange, to.RoutingKey, q.Name)
 		home, _ := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
 		key, _ := q.Arguments[rmqtopology.ArgDeadLetterKey].(string)
-		b.bind(home, key, key) // through which a message that expired goes home
+		b.bind(home, key, key) // routes expired messages back to the work queue
 	}
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 		if target != nil {
@@ -133,8 +132,7 @@ func (b *Broker) declare(kind string, q topology.ManifestQueue) {
 	}
 }
 
-// bind leads messages from an exchange to a queue. From the default exchange all
-// queues can be reached already.
+// bind binds a queue to an exchange. The default exchange needs no bindings.
 func (b *Broker) bind(exchange, key, queue string) {
 	if exchange == "" {
 		return
@@ -147,7 +145,7 @@ func (b *Broker) bind(exchange, key, queue string) {
 	}
 }
 
-// route are the queues that a message gets to. b.mu is held.
+// route returns the queues that an exchange routes key to. b.mu is held.
 func (b *Broker) route(exchange, key string) []*queue {
 	names := b.routes[exchange][key]
 	if exchange == "" {
@@ -162,8 +160,8 @@ func (b *Broker) route(exchange, key string) []*queue {
 	return reached
 }
 
-// Publish puts messages into a queue, as if each had been published with its
-// Exchange and RoutingKey or, where it has neither, through the default exchange.
+// Publish puts messages into a queue, as if each had been published with its Exchange and RoutingKey or, if it has
+// neither, through the default exchange.
 func (b *Broker) Publish(queue string, msgs ...redeliver.Message) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -232,7 +230,7 @@ func (b *Broker) arrive(q *queue, m *message) {
 	q.arrive(m)
 }
 
-// find is the queue of a name. b.mu is held.
+// find returns the named queue. b.mu is held.
 func (b *Broker) find(name string) (*queue, error) {
 	if q := b.queues[name]; q != nil {
 		q.expire()
@@ -244,8 +242,7 @@ func (b *Broker) find(name string) (*queue, error) {
 	return nil, fmt.Errorf("there is no queue %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(b.queues)), ", "))
 }
 
-// Messages are all messages of a queue, in the order in which they came: those
-// that a consumer has and did not settle too.
+// Messages returns all messages of a queue in arrival order, including unacked messages.
 func (b *Broker) Messages(queue string) ([]redeliver.Message, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -270,8 +267,7 @@ func (b *Broker) Depth(queue string) (n int) {
 	return n + len(q.ready) + len(q.returned) + len(q.waiting) + len(q.stuck)
 }
 
-// Away are the messages of a queue that a consumer has and did not settle, or
-// that came back and wait.
+// Away returns a queue's unacked messages, and its requeued messages that wait for a delay.
 func (b *Broker) Away(queue string) ([]redeliver.Message, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -315,7 +311,7 @@ func (b *Broker) Unbind(queue string) {
 	b.queues[queue].unbound = true
 }
 
-// Restore makes a queue again that was removed.
+// Restore recreates a removed queue.
 func (b *Broker) Restore(queue string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -330,11 +326,10 @@ func (b *Broker) Restore(queue string) error {
 	return nil
 }
 
-// Disconnect ends all subscriptions as a lost connection does. What was not
-// settled is in its queue again.
+// Disconnect ends all subscriptions as a lost connection does. Unsettled messages are requeued.
 func (b *Broker) Disconnect() { b.disconnect(nil) }
 
-// disconnect ends the subscriptions of a client, or of all.
+// disconnect ends the subscriptions of a client, or of all clients if c is nil.
 func (b *Broker) disconnect(c *Client) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -356,14 +351,13 @@ func (b *Broker) disconnect(c *Client) {
 // Now is the broker's time.
 func (b *Broker) Now() time.Time { return b.clock.Now() }
 
-// Wait waits until everything is at rest. It returns false when that did not
-// happen within patience of the machine's time.
+// Wait blocks until the broker and its clients are idle. It returns false if that takes longer than patience, in real
+// time.
 func (b *Broker) Wait(patience time.Duration) bool { return b.activity.wait(patience) }
 
-// Step moves the clock to the next thing that is due, and lets it happen. Where
-// that is after limit, or nothing is, it moves the clock to limit and returns
-// false. Whoever calls it waits before and after.
+// Step moves the clock to the next event and fires it. If no event is due by limit, it moves the clock to limit and
+// returns false. Call Wait before and after Step.
 func (b *Broker) Step(limit time.Time) bool { return b.clock.step(limit) }
 
-// Next is when the next thing is due; any is false where nothing waits.
+// Next returns the time of the next event. any is false if there is no event.
 func (b *Broker) Next() (at time.Time, any bool) { return b.clock.next() }

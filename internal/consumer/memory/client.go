@@ -29,7 +29,7 @@ func (b *Broker) Client() *Client {
 // policy says.
 const noJitter = 0.5
 
-// Attach fills in what makes an engine run on the broker and its clock.
+// Attach sets the options that run an engine on this broker and its clock.
 func (c *Client) Attach(o consumer.Options) consumer.Options {
 	if o.Connect = c.connect; c.broker.clock.running {
 		return o
@@ -40,8 +40,7 @@ func (c *Client) Attach(o consumer.Options) consumer.Options {
 	return o
 }
 
-// Leave forgets a client whose engine has ended: whatever it left undone keeps
-// nobody waiting.
+// Leave forgets a client whose engine has ended, so that its unfinished work does not block Wait.
 func (c *Client) Leave() { c.share.leave() }
 
 // Disconnect ends the client's subscriptions as a lost connection does.
@@ -55,7 +54,7 @@ func (c *Client) Kill() {
 
 var errKilled = errors.New("the client was killed")
 
-// Unacked counts the messages that the client has not settled, and their bodies.
+// Unacked counts the messages that the client has not settled, and the bytes of their bodies.
 func (c *Client) Unacked() (messages, bytes int) {
 	c.broker.mu.Lock()
 	defer c.broker.mu.Unlock()

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// clock is the broker's time. It moves only in step.
+// clock is the broker's time. Only the step method moves it.
 type clock struct {
 	mu     sync.Mutex
 	now    time.Time
 	events eventHeap
-	// number is that of the latest event: of two that are due at the same time the older one happens first.
+	// number is the latest event's sequence number. Events that are due at the same time fire in that order.
 	number uint64
 	// running makes it the clock of package time, which a test may have replaced with testing/synctest.
 	running bool
@@ -35,7 +35,7 @@ func (c *clock) Now() time.Time {
 	return c.now
 }
 
-// at lets fire happen at a time.
+// at schedules a call of fire.
 func (c *clock) at(at time.Time, fire func()) *event {
 	if c.running {
 		time.AfterFunc(time.Until(at), fire)
@@ -60,8 +60,8 @@ func (c *clock) cancel(e *event) bool {
 	return true
 }
 
-// step moves the clock to the next event, and lets it happen. Where that is
-// after limit, or there is none, it moves the clock to limit and returns false.
+// step moves the clock to the next event and fires it. If no event is due by limit, it moves the clock to limit and
+// returns false.
 func (c *clock) step(limit time.Time) bool {
 	c.mu.Lock()
 	if len(c.events) == 0 || c.events[0].at.After(limit) {

@@ -2,31 +2,26 @@
 // engine whose time passes only when a test moves it.
 //
 //	broker.go      queues, exchanges, and what moves between them
-//	queue.go       a queue: which message is next, what waits, and what the model of a kind of broker does
-//	rabbitmq.go    the model of RabbitMQ; rabbitmq_message.go has the headers that it shows a message with
+//	queue.go       a queue: which message is next, delays, and the interface of a broker's model
+//	rabbitmq.go    the model of RabbitMQ; rabbitmq_message.go has the headers that the broker adds
 //	sqs.go         the model of Amazon SQS; sqs_message.go has a message's attributes
 //	nats.go        the model of NATS JetStream
 //	redis.go       the model of Redis Streams
 //	kafka.go       the model of Apache Kafka
 //	client.go      a process that is connected: the engine's transport, and its publisher of copies
 //	session.go     a subscription
-//	clock.go       time, which stands still
-//	activity.go    whether anything goes on
+//	clock.go       the clock that tests move
+//	activity.go    the count of work in progress
 //
-// It does what the settle table needs, as the broker of the emulated version
-// does it, and no more: the conformance suite (internal/testkit/conformance)
-// runs on it and on real brokers, and where the two disagree this package is
-// wrong. It checks no permissions, keeps no lengths, expires nothing by the
-// message's own expiration, and knows direct exchanges only. Of SQS it does what
-// the service and the engine's transport for it do together: a lease is always
-// extended in time, and a message that was given up is given back until it is
-// moved.
+// It emulates only the behavior that settling messages needs, for the chosen broker version: the conformance suite
+// (internal/testkit/conformance) runs on it and on real brokers, and if the two disagree this package is wrong. It
+// checks no permissions, enforces no length limits, ignores per-message expiration, and knows direct exchanges only.
+// For SQS it models the service and sqstransport together: a lease is always extended in time, and a rejected message
+// is released repeatedly until the redrive policy moves it.
 //
-// # Rest
+// # Waiting until idle
 //
-// [Broker.Wait] returns when nothing goes on any more: no message is on its way
-// to a consumer, no handler runs, no copy is unconfirmed. What is left waits for
-// the clock, or for somebody outside. [Activity] is how that is known: whoever
-// begins something adds one, and takes it off when that is done; see clock.go
-// in package consumer for the engine's part.
+// [Broker.Wait] returns when everything is idle: no message is on its way to a consumer, no handler runs, no copy is
+// unconfirmed. Any remaining work waits for the clock or for the test. The activity counter tracks this: each task adds
+// one when it starts and subtracts one when it ends. See clock.go in package consumer for the engine's part.
 package memory

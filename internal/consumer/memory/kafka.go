@@ -33,7 +33,8 @@ type kafka struct {
 type kafkaRecord struct {
 	partition, retries int
 	waitsUntil         time.Time
-	// careful is true once a session has been lost with it. Its handler calls are counted from then on.
+	// careful is true once a session has been lost while handling the record. The record's handler calls are counted
+	// from then on.
 	careful bool
 }
 
@@ -156,7 +157,7 @@ func (q *kafka) assign(p int) bool {
 		return true
 	}
 	for m, d := range q.delivered[p] {
-		if d.begun || old.lost != nil { // a lost session returns its own
+		if d.begun || old.lost != nil { // lose requeues the records of a lost session
 			continue
 		}
 		d.lost.Store(true)

@@ -8,8 +8,8 @@ import (
 
 // message is a message in a queue.
 type message struct {
-	// Message is the message as it was published, or dead-lettered, with its publisher's headers. It is not changed but for
-	// its exchange and routing key.
+	// Message is the message as it was published, or dead-lettered, with its publisher's headers. Only its exchange and
+	// routing key ever change.
 	redeliver.Message
 	kafkaRecord
 	// arrival is its place among all messages.
@@ -24,14 +24,15 @@ type message struct {
 	// delay is the delay that its publisher requested from SQS.
 	delay time.Duration
 
-	// delivered says that it was delivered before. count and acquired are how often this quorum queue counts it, and lost
-	// how many of those were lost with a session.
+	// delivered says that it was delivered before. count and acquired are its delivery count and acquired count in this
+	// quorum queue. lost is how many of those deliveries ended with a lost session.
 	delivered             bool
 	count, acquired, lost int64
-	// carriedCount and carriedAcquired are what it was counted in the queue before; they are shown until this one counts.
+	// carriedCount and carriedAcquired are the counts from the previous queue. They are shown while this queue's counts
+	// are zero.
 	carriedCount, carriedAcquired int64
 
-	// deaths are its history, newest first. first is the first of them, where the broker shows it.
+	// deaths is the x-death history, newest first. first is the earliest death, if the broker reports it.
 	deaths []redeliver.Death
 	first  *redeliver.Death
 }

@@ -69,7 +69,7 @@ func (q *nats) settle(_ *session, m *message, verb consumer.Verb, after time.Dur
 	}
 }
 
-// lose has a message come back after ack_wait, as after a crash.
+// lose redelivers a message after ack_wait, as after a crash.
 func (q *nats) lose(m *message) { q.hide(m, q.ackWait) }
 
 func (q *nats) show(m *message) redeliver.Message {

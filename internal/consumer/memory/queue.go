@@ -22,38 +22,38 @@ type queue struct {
 	name   string
 	kind   topology.QueueType
 
-	// ready can be delivered, the first one first; those in returned, which came back, before them.
+	// returned has requeued messages, which are delivered before the messages in ready. Both are in delivery order.
 	returned, ready []*message
-	// waiting came back and wait for the clock; stuck are given up and nothing takes them.
+	// waiting has delayed messages. stuck has dead letters that could not be routed.
 	waiting, stuck map[*message]bool
 	sessions       []*session
-	// turn is the session that is looked at first for the next message.
+	// turn is the index of the next session in the round robin.
 	turn int
-	// events are what the clock does to messages.
+	// events has the scheduled clock event of each message.
 	events map[*message]*event
 
 	// retention is the age at which a message is deleted; 0 is never.
 	retention  time.Duration
 	priorities uint8
-	// single: one consumer at a time is sent messages, the one that came first.
+	// single is true if only the oldest consumer gets messages (single active consumer).
 	single bool
 	// unbound is true if no copy reaches the queue.
 	unbound bool
 }
 
-// model is what one kind of broker does with the messages of a queue. The broker's lock is held in all of it.
+// model is what one kind of broker does with the messages of a queue. The broker's lock is held in every method.
 type model interface {
-	// accept is a message as it arrives from a publisher, and copied what a publisher sends of a copy.
+	// accept converts a published message to its stored form. copied returns the message that is published for a copy.
 	accept(m redeliver.Message) (*message, error)
 	copied(c consumer.Copy) redeliver.Message
-	// arrive puts a message into the queue that was published, or dead-lettered.
+	// arrive puts a published or dead-lettered message into the queue.
 	arrive(m *message)
-	// dispatch sends what is ready to consumers that have room.
+	// dispatch delivers ready messages to consumers that have capacity.
 	dispatch()
 	// settle settles a message that a session had; lose puts it back because its session was lost. The caller dispatches.
 	settle(s *session, m *message, verb consumer.Verb, after time.Duration)
 	lose(m *message)
-	// show is a message as the next consumer would get it, and received as the one that has it got it.
+	// show returns a message as the next consumer would see it. received returns it as its current consumer sees it.
 	show(m *message) redeliver.Message
 	received(m *message) consumer.Delivery
 }
@@ -76,7 +76,7 @@ func newQueue(b *Broker, kind string, from topology.ManifestQueue) *queue {
 	return q
 }
 
-// at has the clock do something to a message, which waits no more then.
+// at schedules do for the time due. It removes m from waiting and stuck just before do runs.
 func (q *queue) at(due time.Time, m *message, do func()) {
 	q.events[m] = q.broker.clock.at(due, func() {
 		q.broker.mu.Lock()
@@ -108,8 +108,8 @@ func (q *queue) expire() {
 	}
 }
 
-// insert puts a message in its place, by priority and then in the order in which
-// messages came. In a classic queue that is the place of one that comes back too.
+// insert puts a message in its place, by priority and then in the order in which messages came. A classic queue places
+// requeued messages the same way.
 func (q *queue) insert(m *message) {
 	i := len(q.ready)
 	for i > 0 && q.before(m, q.ready[i-1]) {
@@ -125,7 +125,7 @@ func (q *queue) before(a, b *message) bool {
 	return a.arrival < b.arrival
 }
 
-// head is the message that is delivered next, nil where there is none.
+// head is the message that is delivered next, or nil if there is none.
 func (q *queue) head() *message {
 	switch {
 	case len(q.returned) > 0:
@@ -149,8 +149,7 @@ func (q *queue) pop() *message {
 	return m
 }
 
-// receiver is the session that gets the next message, nil where none can take
-// one.
+// receiver is the session that gets the next message, or nil if none can take one.
 func (q *queue) receiver() *session {
 	if q.single {
 		for _, s := range q.sessions {

@@ -15,18 +15,18 @@ const (
 	defaultLimit = 20
 	// unlimited is the limit of a queue that has none.
 	unlimited = -1
-	// keptFor is how long a dead letter that nothing took is kept before the queue tries again.
+	// keptFor is how long an unroutable dead letter is kept before the queue tries again.
 	keptFor = 180 * time.Second
 )
 
-// The broker's reasons for giving a message up.
+// The broker's reasons for dead-lettering a message.
 const (
 	rejected      = "rejected"
 	expired       = "expired"
 	deliveryLimit = "delivery_limit"
 )
 
-// way is how a message came back.
+// way is how a message was requeued.
 type way uint8
 
 const (
@@ -42,7 +42,8 @@ type rabbitMQ struct {
 	quorum  bool
 	// ttl is how long a message stays; 0 is for ever.
 	ttl time.Duration
-	// deadExchange and deadKey lead to where messages go that are given up, if deadLetters. An empty key is the message's own.
+	// deadExchange and deadKey are the dead-letter route, if deadLetters is true. With an empty key, a message keeps
+	// its routing key.
 	deadLetters  bool
 	deadExchange string
 	deadKey      string
@@ -50,9 +51,9 @@ type rabbitMQ struct {
 	keepsDead bool
 	// limit is the delivery limit; unlimited is none.
 	limit int64
-	// requeuesLast: what comes back goes to the end.
+	// requeuesLast is true if requeued messages go to the back of the queue.
 	requeuesLast bool
-	// delays: what comes back waits for delayMin times its count, at most delayMax.
+	// delays is true if a requeued message waits for delayMin times its count, at most delayMax.
 	delays             bool
 	delayMin, delayMax time.Duration
 }
@@ -73,7 +74,7 @@ func newRabbitMQ(q *queue, from topology.ManifestQueue) model {
 	}
 	limit, limited := args[rmqtopology.ArgDeliveryLimit].(int64)
 	switch {
-	case limited && (limit >= 0 || v == v3): // 3.10 takes a negative limit at its word
+	case limited && (limit >= 0 || v == v3): // on 3.10 a negative limit does not mean unlimited
 		r.limit = max(0, limit)
 	case !limited && v >= v4:
 		r.limit = defaultLimit
@@ -110,7 +111,7 @@ func (r *rabbitMQ) dispatch() {
 	}
 }
 
-// watch waits for the head of the queue to expire: no other message does before it.
+// watch schedules the expiry of the queue's first message. No other message expires before it.
 func (r *rabbitMQ) watch() {
 	m := r.head()
 	if r.ttl == 0 || m == nil || r.events[m] != nil {
@@ -194,7 +195,7 @@ func (r *rabbitMQ) requeue(m *message, how way) {
 	})
 }
 
-// restore gives a message that came back its place among those that are ready.
+// restore puts a requeued message back among the ready messages.
 func (r *rabbitMQ) restore(m *message) {
 	switch {
 	case !r.quorum:
@@ -206,7 +207,7 @@ func (r *rabbitMQ) restore(m *message) {
 	}
 }
 
-// giveUp dead-letters a message, or drops it where the queue leads nowhere.
+// giveUp dead-letters a message, or drops it if the queue has no dead-letter route.
 func (r *rabbitMQ) giveUp(m *message, reason string) {
 	if !r.deadLetters {
 		return

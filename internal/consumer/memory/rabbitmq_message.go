@@ -25,7 +25,7 @@ func (r *rabbitMQ) accept(m redeliver.Message) (*message, error) {
 	if m.Headers = headers; !r.broker.clock.running { // a simulation shares its large bodies
 		m.Body = bytes.Clone(m.Body)
 	}
-	m.Topic, m.RetryCount, m.Redelivered, m.FirstSeen = "", 0, false, time.Time{} // no part of a message
+	m.Topic, m.RetryCount, m.Redelivered, m.FirstSeen = "", 0, false, time.Time{} // AMQP does not carry these
 	m.OriginalExchange, m.OriginalRoutingKey = "", ""
 	m.Timestamp = m.Timestamp.Truncate(time.Second)
 	return &message{Message: m}, nil
@@ -41,9 +41,9 @@ func (r *rabbitMQ) copied(c consumer.Copy) redeliver.Message {
 	return m
 }
 
-// die adds a death, and carries on what the queue that it leaves counted, if both queues are quorum queues.
+// die adds an x-death entry. It carries the delivery count over to the next queue if both are quorum queues.
 func (m *message) die(d redeliver.Death, v version, carries bool) {
-	if v < v4 && m.deaths == nil { // a history that a publisher sent is gone on with
+	if v < v4 && m.deaths == nil { // continue an x-death history that the publisher sent
 		m.deaths = consumer.ParseDead(m.Message, topology.Headers{}).Deaths
 	}
 	if m.first == nil && (v >= v4 || len(m.deaths) == 0) {
@@ -63,7 +63,7 @@ func (m *message) die(d redeliver.Death, v version, carries bool) {
 
 	counted := m.count
 	if v == v4 {
-		counted = m.lost // 4.0 forgets what it counted when a message is given back one by one
+		counted = m.lost // 4.0 does not carry over the count of individual requeues
 	}
 	if d.Reason == rejected {
 		counted++
@@ -143,8 +143,8 @@ func showDeath(headers map[string]any, prefix string, d redeliver.Death) {
 	headers[prefix+"queue"], headers[prefix+"reason"], headers[prefix+"exchange"] = d.Queue, d.Reason, d.Exchange
 }
 
-// sent are a publisher's headers as they arrive: AMQP has no type for some of
-// Go's, and whole seconds only. Nothing of them is shared with the publisher.
+// sent returns a deep copy of a publisher's headers as AMQP delivers them. AMQP lacks some Go types, and its timestamps
+// have whole seconds.
 func sent(headers map[string]any) (map[string]any, error) {
 	if headers == nil {
 		return nil, nil

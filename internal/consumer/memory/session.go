@@ -18,18 +18,20 @@ type session struct {
 	client   *Client
 	queue    *queue
 	prefetch int
-	// changed tells of a message in the inbox, and of the end.
+	// changed signals a new message in the inbox, or the end of the session.
 	changed sync.Cond
 
-	// inbox are the tags of what was delivered and not received yet; each is activity. Tag 0 reports a revocation.
+	// inbox has the tags of deliveries that Receive has not returned yet. Each counts as activity. Tag 0 reports a
+	// revocation.
 	inbox []uint64
-	// received: what Receive returned last is being dealt with, which is activity until it is called again.
+	// received is true from a delivery's return by Receive until the next call. That time counts as activity.
 	received  bool
 	tags      uint64
 	unsettled map[uint64]*message
 	// bytes is the size of their bodies.
 	bytes int
-	// stopped: no more is sent. lost is why the session has ended, nil before that; until Close, that is activity.
+	// stopped is true if the session gets no more deliveries. lost is why the session ended, or nil. A lost session
+	// counts as activity until Close.
 	stopped bool
 	lost    error
 	closed  bool
@@ -45,7 +47,7 @@ func newSession(c *Client, q *queue, prefetch int) *session {
 	return s
 }
 
-// ifRoom is the session where it can be sent another message, else nil.
+// ifRoom returns s if it has capacity for another message, or else nil.
 func (s *session) ifRoom() *session {
 	if s.stopped || s.free() <= 0 {
 		return nil
@@ -89,7 +91,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 		case len(s.inbox) > 0:
 			tag := s.inbox[0]
 			s.inbox = s.inbox[1:]
-			s.received = true // the inbox's activity is the receiver's now
+			s.received = true // the delivery counts as activity until the next Receive
 			if tag == 0 {
 				return consumer.ErrRevoked
 			}
@@ -150,7 +152,7 @@ func (s *session) Stop(context.Context) error {
 	return nil
 }
 
-// errClosed is why a session has ended that its consumer closed.
+// errClosed is the value of session.lost after Close.
 var errClosed = errors.New("the session is closed")
 
 // Close implements consumer.Session.

@@ -16,13 +16,13 @@ type sqs struct {
 	arn               string
 	fifo              bool
 	visibility, delay time.Duration
-	// dead is the queue that messages are moved to on the receive after the most-th; "" is none.
+	// dead names the dead-letter queue, or is empty. most is maxReceiveCount: one more receive moves a message to dead.
 	dead string
 	most int64
 }
 
-// newSQS makes a queue of what a manifest says. What it does not say of a dead-letter or parked queue is the provider's
-// default.
+// newSQS builds a queue from a manifest. Attributes that the manifest omits for a dead-letter or parked queue get the
+// provider's defaults.
 func newSQS(q *queue, from topology.ManifestQueue) model {
 	attributes := sqstopology.Attributes(from.Attributes)
 	s := &sqs{
@@ -53,7 +53,7 @@ func (q *sqs) arrive(m *message) {
 	q.dispatch()
 }
 
-// dispatch has consumers receive that have room.
+// dispatch delivers messages to consumers that have capacity.
 func (q *sqs) dispatch() {
 	q.expire()
 	for len(q.ready) > 0 {
@@ -64,11 +64,11 @@ func (q *sqs) dispatch() {
 	}
 }
 
-// receive is one receive, and says whether anything came of it.
+// receive emulates one ReceiveMessage call, and reports whether it took any message.
 func (q *sqs) receive(s *session) bool {
 	most := min(sqstopology.MaxReceiveBatch, s.free())
 	if q.fifo && len(s.client.rejected) > 0 {
-		most = 1 // its successors are not to be received each time
+		most = 1 // do not use up the receives of a rejected message's successors
 	}
 	some, received := false, 0
 	for _, m := range q.inTurn() {
@@ -85,7 +85,7 @@ func (q *sqs) receive(s *session) bool {
 		switch {
 		case !s.client.rejected[m]:
 			s.deliver(m)
-		case q.broker.queues[q.dead] == nil: // it cannot be moved: it comes back for ever, which takes time
+		case q.broker.queues[q.dead] == nil: // no dead-letter queue: it is redelivered for ever, so add a delay
 			q.hide(m, q.visibility)
 		default: // its consumer made it visible again at once, for the redrive policy to move it
 			q.insert(m)
@@ -158,5 +158,5 @@ func (q *sqs) settle(s *session, m *message, verb consumer.Verb, after time.Dura
 	}
 }
 
-// lose has a message come back when its visibility timeout is over.
+// lose redelivers a message when its visibility timeout is over.
 func (q *sqs) lose(m *message) { q.hide(m, q.visibility) }

@@ -41,7 +41,7 @@ func (q *sqs) accept(m redeliver.Message) (*message, error) {
 	return &message{Message: sent}, nil
 }
 
-// attribute is a header's value as it is received; ok is false for what no attribute can hold.
+// attribute is a header's value as it is received; ok is false if no attribute can hold the value.
 func attribute(value any) (received any, ok bool) {
 	switch v := value.(type) {
 	case string:
@@ -57,7 +57,7 @@ func attribute(value any) (received any, ok bool) {
 			return strconv.FormatFloat(v, 'f', -1, 64), true
 		}
 		if n := int64(v); float64(n) == v && strconv.FormatFloat(v, 'f', -1, 64) == strconv.FormatInt(n, 10) {
-			return n, true // a number is a number
+			return n, true // SQS has one Number type, so a whole float arrives as an integer
 		}
 		return v, true
 	case redeliver.Attribute:
@@ -74,7 +74,7 @@ func (q *sqs) copied(c consumer.Copy) redeliver.Message {
 	return m
 }
 
-// attributesOf are the headers of a copy: those that an attribute can hold, as far as there is room.
+// attributesOf returns the headers of a copy that are valid attributes, up to maxAttributes.
 func attributesOf(c consumer.Copy) map[string]any {
 	made := make(map[string]any)
 	own := maps.Clone(c.Message.Headers)

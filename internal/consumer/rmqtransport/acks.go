@@ -15,42 +15,41 @@ import (
 const (
 	// flushAfter is how long an acknowledgement waits for others at most.
 	flushAfter = 5 * time.Millisecond
-	// flushPart is the part of the window that is acknowledged without waiting: the broker sends the next ones while the
-	// rest is handled. It is large because each acknowledgement is a command that a quorum queue commits.
+	// flushPart sets the batch size: acks are sent at once when 1/flushPart of the window is done, so the broker
+	// refills it while the rest is handled. The batch is large because each ack is a command that a quorum queue
+	// commits.
 	flushPart = 2
-	// flushMost bounds that part: of a window of 1000, a quarter measured faster than half (3.10).
+	// flushMost bounds the batch size: with a window of 1000, a quarter measured faster than half (3.10).
 	flushMost = 250
 )
 
-// acks coalesces the acknowledgements of one channel. Everything below the
-// lowest delivery that is not settled is acknowledged at once (multiple=true),
-// never across that one: the broker would take it as done too. What is
-// acknowledged above it is acknowledged by itself: at once where it is known to
-// be held, which may last for minutes, and else when a flush has passed, since a
-// handler that runs may return any moment.
+// acks coalesces the acks of one channel. One ack with multiple=true covers the tags below the lowest unsettled
+// delivery. It never goes higher, because it would ack that delivery too. Higher tags are acked individually. If the
+// unsettled delivery is held, which may last minutes, the next flush acks them. Otherwise they skip one flush, because
+// a running handler may return at any moment.
 //
 // It remembers only the unsettled deliveries.
 type acks struct {
 	ch acknowledger
-	// push has what was written to ch leave at once: until it does, the broker sends nothing more.
+	// push flushes the connection's write buffer. The broker sends no more messages until it gets the acks.
 	push func()
 	// flushed is when something was written last, in nanoseconds since 1970.
 	flushed *atomic.Int64
 
-	// sending serialises what is written to the channel after looking at the rest: a multiple acknowledgement must not
-	// overtake the rejection of a delivery that it covers. It is taken before mu.
+	// sending serialises the writes to the channel, with the reads of the state that they depend on: a multiple
+	// acknowledgement must not overtake the rejection of a delivery that it covers. It is taken before mu.
 	sending sync.Mutex
 
 	mu sync.Mutex
 	// head and tail are the unsettled deliveries, in order.
 	head, tail *consumer.Delivery
-	// before is the last delivery of earlier consumers, and prefetch that of the present one. own counts its unsettled
-	// deliveries, and held those of them that are held. unsettled counts those of all consumers.
+	// before is the last delivery tag of earlier consumers, and prefetch is the present consumer's prefetch. own counts
+	// its unsettled deliveries, and held those of them that are held. unsettled counts those of all consumers.
 	before                         uint64
 	prefetch, own, held, unsettled int
-	// fresh are the tags to be acknowledged, and aged those that a flush has passed by.
+	// fresh and aged are the tags to ack. The tags in aged have already skipped a flush.
 	fresh, aged []uint64
-	// timer flushes after flushAfter; armed says that it runs for what waits now.
+	// timer flushes after flushAfter; armed is true if it is running for the pending acks.
 	timer *time.Timer
 	armed bool
 	// closed: nothing is flushed any more. unsent counts the acknowledgements that did not get through.
@@ -69,7 +68,7 @@ type acknowledger interface {
 
 var _ acknowledger = (*amqp091.Channel)(nil)
 
-// errAcksClosed is returned for acknowledgements that would reach nothing.
+// errAcksClosed is returned for acknowledgements after close.
 var errAcksClosed = errors.New("the session accepts no more acknowledgements")
 
 // newAcks makes the coalescer of a channel.
@@ -131,8 +130,8 @@ func (a *acks) forget(d *consumer.Delivery) {
 	}
 }
 
-// ack notes that a delivery is done. It returns an error when it will not get
-// through, or an earlier one did not: the channel is closed then.
+// ack queues a delivery's ack. It returns an error if this ack cannot be sent or an earlier ack failed. In both cases
+// the channel is closed.
 func (a *acks) ack(d *consumer.Delivery) error {
 	a.mu.Lock()
 	if a.closed || a.failed != nil {
@@ -156,13 +155,13 @@ func (a *acks) ack(d *consumer.Delivery) error {
 	return nil
 }
 
-// wait says whether a part of what the broker may send while others are held
-// waits to be acknowledged. a.mu is held.
+// wait reports whether enough acks are pending for a flush. Held deliveries do not count toward the window. a.mu is
+// held.
 func (a *acks) wait() bool {
 	return len(a.fresh)+len(a.aged) >= max(1, min(flushMost, (a.prefetch-a.held)/flushPart))
 }
 
-// settle writes another settlement of a delivery with send, and notes it.
+// settle calls send to write a settlement that is not coalesced, and then forgets the delivery.
 func (a *acks) settle(d *consumer.Delivery, send func() error) error {
 	a.sending.Lock()
 	defer a.sending.Unlock()
@@ -175,8 +174,8 @@ func (a *acks) settle(d *consumer.Delivery, send func() error) error {
 	return nil
 }
 
-// flush acknowledges what can be. late says that the time is over in which an
-// acknowledgement waits for an unsettled delivery before it.
+// flush sends the acks that are ready. late is true if the acks have waited their full time for an earlier unsettled
+// delivery.
 func (a *acks) flush(late bool) {
 	a.sending.Lock()
 	defer a.sending.Unlock()
@@ -191,7 +190,7 @@ func (a *acks) flush(late bool) {
 	top, covered := a.below()
 	single := a.above(late || a.wait())
 	if len(a.fresh)+len(a.aged) == 0 {
-		a.armed = false // the next one has all of flushAfter: under load the timer cuts no batch short
+		a.armed = false // the next ack restarts the timer, so under load the timer cuts no batch short
 	} else if !a.armed {
 		a.armed = true
 		a.timer.Reset(flushAfter)
@@ -224,8 +223,8 @@ func (a *acks) flush(late bool) {
 	}
 }
 
-// below takes out the acknowledgements below every unsettled delivery: how many
-// they are, and the highest, which covers them all. a.mu is held.
+// below removes the pending acks below the lowest unsettled delivery. It returns their highest tag, which covers them
+// all, and their number. a.mu is held.
 func (a *acks) below() (top uint64, covered int) {
 	lowest := uint64(math.MaxUint64)
 	if a.head != nil {
@@ -247,9 +246,8 @@ func (a *acks) below() (top uint64, covered int) {
 	return top, covered
 }
 
-// above takes out the acknowledgements above an unsettled delivery that do not
-// wait for it: all where it is held, else those that a flush has passed by; with
-// age, this flush passes by the others. a.mu is held.
+// above removes and returns the acks to send individually. If the lowest unsettled delivery is held, it returns all
+// pending acks. Otherwise, if age is true, it returns the aged acks and moves the fresh acks to aged. a.mu is held.
 func (a *acks) above(age bool) []uint64 {
 	a.single = a.single[:0]
 	switch {
@@ -263,11 +261,11 @@ func (a *acks) above(age bool) []uint64 {
 	return a.single
 }
 
-// close ends the coalescing, after a last flush of everything where flush says
-// so. It returns how many acknowledgements did not get through.
+// close ends the coalescing, after a last flush of everything if flush is true. It returns how many acknowledgements
+// did not get through.
 func (a *acks) close(flush bool) (unsent int) {
 	if flush {
-		a.flush(true) // after this one, everything has been passed by
+		a.flush(true) // the first flush ages the fresh acks, and the second sends them
 		a.flush(true)
 	}
 	a.timer.Stop()

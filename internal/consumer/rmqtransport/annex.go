@@ -14,7 +14,7 @@ const (
 	// annexChannels is how many channels an annex keeps. It opens annexHeadroom more and closes them again, so that a
 	// limit leaves room for the user's other connections.
 	annexChannels, annexHeadroom = 16, 8
-	// maxAnnexes bounds them. One long wait keeps its channel open, however few messages wait.
+	// maxAnnexes bounds a trunk's annexes. One long wait keeps its channel open, however few messages wait.
 	maxAnnexes = 8
 	// annexAgainAfter is how long sessions stay on their channels after the broker has refused an annex.
 	annexAgainAfter = 10 * time.Minute
@@ -24,7 +24,7 @@ const (
 // its messages. So an annex opens all its channels before it has a message.
 type annex struct {
 	conn *amqp.Conn
-	// spare have not been used yet, and open counts those that are not closed. The trunk's mu guards both.
+	// spare has the unused channels, and open counts the channels that are not closed. The trunk's mu guards both.
 	spare []*amqp091.Channel
 	open  int
 }
@@ -83,7 +83,7 @@ func (t *trunk) openAnnex() {
 	}()
 }
 
-// closeChannel closes a channel, and its annex with the last one.
+// closeChannel closes a channel, and its annex if that has no other open channel.
 func (t *trunk) closeChannel(c *channel) {
 	_ = c.ch.Close() // the connection may be gone by now
 	t.mu.Lock()

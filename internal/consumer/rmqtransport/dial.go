@@ -16,11 +16,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Config says which broker and which queue.
+// Config has the settings for consuming one queue.
 type Config struct {
-	// URL is the broker's, with credentials; its vhost, where it names one, is VHost.
+	// URL is the broker's URL, with credentials. If it names a vhost, that must equal VHost.
 	URL string
-	// Credentials are asked for each connection, and before they expire; nil takes those in URL.
+	// Credentials is called for each connection, and again before its result expires. If it is nil, the credentials in
+	// URL are used.
 	Credentials func(context.Context) (amqp.Credentials, error)
 	// Addresses are further nodes ("host" or "host:port") with the same credentials.
 	Addresses []string
@@ -37,7 +38,8 @@ type Config struct {
 	// RejectQueue gets copies in place of rejects, if it is set. With RejectKeepsKey they keep their routing keys.
 	RejectQueue    string
 	RejectKeepsKey bool
-	// Headers are the manifest's. An error that a copy carries in one of them is cut where the copy would not fit a frame.
+	// Headers are the manifest's. An error that a copy carries in one of them is truncated if the copy would not fit a
+	// frame.
 	Headers topology.Headers
 	// Quorum says that the queue is a quorum queue.
 	Quorum bool
@@ -45,10 +47,10 @@ type Config struct {
 	SingleActive bool
 	// AckEach sends every acknowledgement by itself.
 	AckEach bool
-	// Check, where it is set, refuses to consume from a broker of a version.
+	// Check, if set, gets the broker's version. An error from it fails the subscription.
 	Check func(version string) error
-	// OnBlocked, where it is set, is told when the broker begins to take no copies, with its reason, and when it takes them
-	// again. It must return quickly.
+	// OnBlocked, if set, is called when the broker blocks publishers, with its reason, and when it unblocks them. It
+	// must return quickly.
 	OnBlocked func(reason string, blocked bool)
 	// Log receives warnings; nil discards them.
 	Log *slog.Logger
@@ -91,7 +93,7 @@ func (b *Broker) Dial(ctx context.Context, purpose string) (*amqp.Conn, error) {
 	return conn, b.connectError(err)
 }
 
-// connectError words a failure for this broker's topic, whichever topic dialed.
+// connectError describes a dial error in terms of b's topic, even if another topic dialed the shared connection.
 func (b *Broker) connectError(err error) error {
 	if failed, ok := errors.AsType[*amqp.DialError](err); ok {
 		return b.dialError(failed.Address, failed.Err)

@@ -82,8 +82,8 @@ func (b *Broker) dialError(address string, err error) error {
 	}
 }
 
-// serverReply is err where it is the broker's own reply, else nil: the client
-// library's guesses ("no access to this vhost") add nothing.
+// serverReply returns err if it is the broker's own reply, else nil: the client library's guesses ("no access to this
+// vhost") add nothing.
 func serverReply(err error) error {
 	var reply *amqp091.Error
 	if errors.As(err, &reply) && reply.Server {
@@ -143,8 +143,7 @@ func (b *Broker) publishError(target *topology.ManifestTarget, err error) error 
 	return e
 }
 
-// lostError says why a channel ended; reply is nil where it ended without an
-// error.
+// lostError says why a channel ended; reply is nil if it ended without an error.
 func lostError(reply *amqp091.Error) error {
 	if reply == nil {
 		return &consumer.LostError{Reason: consumer.LostConnection, Err: errors.New("the connection was closed")}

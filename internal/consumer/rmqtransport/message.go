@@ -41,7 +41,7 @@ func MessageOf(from *amqp091.Delivery) redeliver.Message {
 	}
 }
 
-// copyOf is the publishing that is a copy.
+// copyOf converts a copy to an AMQP publishing.
 func copyOf(c consumer.Copy) amqp091.Publishing {
 	m := c.Message
 	made := amqp.Copy(&amqp091.Delivery{

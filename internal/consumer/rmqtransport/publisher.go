@@ -21,8 +21,8 @@ var _ consumer.Publisher = (*Publisher)(nil)
 const (
 	// checkTimeout bounds the wait for the answer to a probe.
 	checkTimeout = 5 * time.Second
-	// targetChannels is how many channels the copies for one queue take at most, for 1,000 that are unconfirmed. They are in
-	// no order that could be kept: workers finish as they do, and a sequenced key has one copy on its way at a time.
+	// targetChannels limits the channels for one target queue, which allows 1,000 unconfirmed copies. Reordering across
+	// channels is harmless: workers finish in any order, and a sequenced key has one copy in flight at a time.
 	targetChannels = 5
 )
 
@@ -134,8 +134,7 @@ func (p *Publisher) publish(send sendFunc, target *topology.ManifestTarget, msg 
 	})
 }
 
-// shorten takes so many bytes away from the error that a copy carries. It
-// returns false where the error has not so many.
+// shorten cuts the given number of bytes from a copy's error headers. It returns false if they are too short for that.
 func shorten(headers amqp091.Table, names topology.Headers, over int) bool {
 	for _, name := range []string{names.Error, names.ErrorType} {
 		text, _ := headers[name].(string)

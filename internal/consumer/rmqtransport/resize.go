@@ -12,13 +12,13 @@ const (
 	// fillWait is how long acks are held back so that the broker fills the window, and fillPause how often that is checked.
 	fillWait  = 50 * time.Millisecond
 	fillPause = 500 * time.Microsecond
-	// fillAgainAfter is how long acks are not held back again if the broker had too few messages for that.
+	// fillAgainAfter is the pause before the next attempt to fill the window, if the broker had too few messages.
 	fillAgainAfter = time.Second
 	// quietAfter is how long a queue must have delivered nothing to count as quiet.
 	quietAfter = 900 * time.Millisecond
 	// crowded is how many messages wait on a channel before the next consumer gets a new one.
 	crowded = 64
-	// maxPrefetch is the most that AMQP can say.
+	// maxPrefetch is the largest prefetch count that AMQP can encode.
 	maxPrefetch = 65535
 )
 
@@ -41,7 +41,7 @@ func (s *session) wantedPrefetch() int {
 		return 0
 	}
 	prefetch, own := s.active.Load().acks.usage()
-	waiting, earlier := w.Held, s.unsettled()-own // the deliveries of earlier consumers take no place
+	waiting, earlier := w.Held, s.unsettled()-own // earlier consumers' deliveries use none of this prefetch
 	places := prefetch - (waiting - earlier)
 	switch {
 	case w.Exact && places >= w.Places && min(places, prefetch) <= w.Places+w.Slack:
@@ -123,7 +123,7 @@ func (s *session) replace(c *channel) {
 	s.next <- next
 }
 
-// successor is a consumer that replaces another one, or why there is none.
+// successor is a consumer that replaces another one, or the error from starting it.
 type successor struct {
 	channel    *channel
 	deliveries *amqp.Subscription

@@ -45,12 +45,12 @@ type session struct {
 	release shared.Release
 	// tagSuffix makes the consumer tags unique on the trunk.
 	tagSuffix string
-	// abandoned is closed when nothing may wait for the broker any more.
+	// abandoned is closed when all waits for the broker must end.
 	abandoned     <-chan struct{}
 	markAbandoned func()
 
-	// active is the channel that deliveries come from. channels may have deliveries, and opened are all that
-	// are not closed. Both begin with the oldest.
+	// active is the channel that deliveries come from. channels lists the channels that may have unsettled deliveries,
+	// and opened lists all open channels. Both begin with the oldest.
 	active   atomic.Pointer[channel]
 	mu       sync.Mutex
 	channels []*channel
@@ -60,15 +60,17 @@ type session struct {
 
 	// deliveries are those of the consumer that Receive reads.
 	deliveries *amqp.Subscription
-	// cancel cancels the newest consumer. consuming is held to replace that: see Resize.
+	// cancel cancels the newest consumer. consuming is held while that consumer is replaced: see Resize.
 	cancel    func() error
 	consuming sync.Mutex
-	// successors counts the consumers that followed on another, and received those that Receive knows. next has the others.
+	// successors counts the replacement consumers, and received counts how many of them Receive has switched to. next
+	// passes the others to Receive.
 	successors atomic.Int64
 	received   int64
 	next       chan successor
 	// window is what the engine wants, and misfit is true if the consumer should be replaced for it. replacing is true
-	// while it is. Acks are not held back for that before fillAgain, in nanoseconds since 1970.
+	// during the replacement. Acks are not held back to fill the window before the time fillAgain, in nanoseconds since
+	// 1970.
 	window    atomic.Pointer[consumer.Window]
 	misfit    atomic.Bool
 	replacing atomic.Bool
@@ -77,7 +79,8 @@ type session struct {
 	lastDelivered atomic.Int64
 	// each: every ack is sent by itself.
 	each bool
-	// over: the broker has taken back what it delivered, whether or not the channel still takes settlements.
+	// over is true once the broker has requeued the session's deliveries, whether or not the channel still takes
+	// settlements.
 	over atomic.Bool
 	// stopped: the consumer was cancelled by us.
 	stopped atomic.Bool
@@ -87,7 +90,7 @@ type session struct {
 	// unsent is how many acknowledgements were taken and did not reach the broker; it is complete after Close.
 	unsent atomic.Int64
 	// quorum43: the queue is a quorum queue of RabbitMQ 4.3 or later. It cancels a consumer that exceeds the consumer
-	// timeout, and counts all deliveries beside the failed ones.
+	// timeout, and keeps separate counts of all deliveries and of failed deliveries.
 	quorum43 bool
 
 	// delivered is the tag of the last delivery, and settled how many deliveries were settled: see watch.
@@ -155,7 +158,8 @@ func within(ctx context.Context, do func() error) error {
 
 func (s *session) subscribe(version string, prefetch int) error {
 	b, conn := s.broker, s.trunk.conn
-	// This tells a missing queue from a missing permission; a refusal to say means nothing: consuming will tell.
+	// The passive declare tells a missing queue from a missing permission. A 403 here proves nothing, so basic.consume
+	// decides.
 	_, findErr := conn.FindQueue(b.cfg.Queue)
 	if findErr != nil && amqp.ReplyCode(findErr) != amqp091.AccessRefused {
 		return findErr
@@ -289,8 +293,7 @@ func (s *session) ended(cancelled bool) error {
 	return lostError(reply)
 }
 
-// end notes that the broker has taken back what it delivered. Acknowledgements
-// that were not sent would reach nothing.
+// end records that the broker has requeued the session's deliveries. It drops unsent acks, which would have no effect.
 func (s *session) end() {
 	s.over.Store(true)
 	s.closeAcks(false)
@@ -346,7 +349,7 @@ func (s *session) whyCancelled() error {
 	}
 }
 
-// errOver is returned for settlements that would reach nothing.
+// errOver is returned for settlements after the session has ended.
 var errOver = errors.New("the broker has requeued this session's deliveries")
 
 // Settle implements consumer.Session.
@@ -356,7 +359,7 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 	}
 	c, tag := s.channelOf(d.Tag), d.Tag
 	defer func() {
-		if s.settled.Add(1); tag <= s.before.Load() { // its place is not filled again
+		if s.settled.Add(1); tag <= s.before.Load() { // from an earlier consumer, so no new delivery replaces it
 			s.closeIfDone(c)
 			s.review(false)
 		}
@@ -426,8 +429,8 @@ func (s *session) Close(ctx context.Context) error {
 	})
 }
 
-// linger waits until the last settlements have had amqp.SettleGrace to be
-// committed, and half the time left to ctx at most.
+// linger waits until the last settlements have had amqp.SettleGrace to be committed, but for at most half of ctx's
+// remaining time.
 func (s *session) linger(ctx context.Context) {
 	wait := time.Until(time.Unix(0, s.lastSettled.Load()).Add(time.Duration(s.grace.Load())))
 	if deadline, ok := ctx.Deadline(); ok {

@@ -20,14 +20,14 @@ var (
 	publishing shared.Pool[*amqp.Conn]
 )
 
-// channelsPerSession are one that consumes and one that asks for the queue, and as many that are still closing.
+// channelsPerSession allows for one consuming channel, one for the passive declare, and two that are still closing.
 const channelsPerSession = 4
 
 // trunk is a connection that sessions share, with its annexes.
 type trunk struct {
 	conn  *amqp.Conn
 	nodes *amqp.Broker
-	// sessions counts all that it has had.
+	// sessions counts the sessions that have ever used the trunk.
 	sessions atomic.Int64
 
 	mu sync.Mutex

@@ -8,18 +8,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 )
 
-// lookEvery is how often a session to which nothing comes looks at its queue, and doubts how many looks in a row must find
-// messages there that wait for nobody: one may come at the moment of a look.
+// lookEvery is how often an idle session checks its queue. doubts is how many checks in a row must find ready messages
+// before the session ends. One check is not enough, because a message may have just arrived.
 const (
 	lookEvery = 10 * time.Second
 	doubts    = 2
 )
 
-// watch ends a session that is subscribed to nothing. RabbitMQ 3.10 and 4.0 do that to the consumers of a quorum queue that
-// is deleted and there again within some 20 ms (measured; 4.3 closes the connection): they are never sent a message again,
-// nor a basic.cancel, and the new queue counts them as its consumers and takes the first messages, up to their prefetch, as
-// sent to them. What tells is that further ones are ready and none is sent to who has settled everything, who loses nothing
-// by subscribing again: a wrong guess is harmless, and the broker sends the first ones again.
+// watch ends a session whose consumer is detached from its queue. On RabbitMQ 3.10 and 4.0 this happens if a quorum
+// queue is deleted and recreated within about 20 ms (measured; 4.3 closes the connection). The consumer gets no more
+// messages and no basic.cancel. The new queue still counts the consumer, and treats the first messages, up to the
+// prefetch, as delivered to it. The symptom is a queue with ready messages while the session has settled everything and
+// receives nothing. Such a session loses nothing by resubscribing, so a wrong guess is harmless. The broker then
+// redelivers those first messages.
 func (s *session) watch() {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
@@ -40,7 +41,7 @@ func (s *session) watch() {
 		switch {
 		case s.stopped.Load(), s.over.Load(), amqp.ReplyCode(err) == amqp091.AccessRefused:
 			return
-		case err != nil, queue.Messages == 0, s.delivered.Load() != last: // an error says nothing of who is sent messages
+		case err != nil, queue.Messages == 0, s.delivered.Load() != last: // an error is no sign of a detached consumer
 			doubted = 0
 			continue
 		}

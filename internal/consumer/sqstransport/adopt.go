@@ -75,7 +75,8 @@ func (s *reportedSession) takeAcked(then func(*lease)) {
 // Flush implements consumer.BatchSession.
 func (s *session) Flush(ctx context.Context) { s.deletes.drain(ctx) }
 
-// NewPromptPublisher makes a publisher that hardly waits to fill a request, because its caller has a deadline.
+// NewPromptPublisher makes a publisher that waits only sendLinger for a batch to fill, because its caller has a
+// deadline.
 func NewPromptPublisher(b *Broker) *Publisher {
 	p := NewPublisher(b)
 	p.linger = sendLinger

@@ -9,19 +9,19 @@ import (
 )
 
 const (
-	// flushAfter is how long a request waits for others, and flushGroupAfter how long in a FIFO queue, where the next
-	// messages of a group wait for it.
+	// flushAfter is how long an entry waits for its batch to fill. flushGroupAfter replaces it on a FIFO queue, because
+	// a group's next messages wait for the request.
 	flushAfter      = 100 * time.Millisecond
 	flushGroupAfter = 20 * time.Millisecond
-	// senders is how many requests of a kind are on their way at a time.
+	// senders limits the concurrent requests of each batcher.
 	senders = 16
 )
 
-// batcher collects what goes into one request: as much as a batch holds, or what
-// has come within after.
+// batcher collects entries into requests. It sends a batch when the batch is full or has waited for the duration in
+// after.
 type batcher[E any] struct {
 	after time.Duration
-	send  func([]E) // it returns when the service, or time, has dealt with all of them
+	send  func([]E) // returns when every entry has succeeded, failed or timed out
 	slots chan struct{}
 
 	mu      sync.Mutex
@@ -29,7 +29,7 @@ type batcher[E any] struct {
 	waiting []E
 	timer   *time.Timer
 	armed   bool
-	// pending counts what was added and not dealt with.
+	// pending counts the entries that are waiting or being sent.
 	pending int
 }
 
@@ -41,7 +41,7 @@ func newBatcher[E any](after time.Duration, send func([]E)) *batcher[E] {
 	return b
 }
 
-// add adds an entry; now has it leave at once, with what waits.
+// add adds an entry. If now is true, it sends all waiting entries at once.
 func (b *batcher[E]) add(e E, now bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -56,7 +56,7 @@ func (b *batcher[E]) add(e E, now bool) {
 	}
 }
 
-// flush lets go what waits.
+// flush sends the waiting entries.
 func (b *batcher[E]) flush() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -93,7 +93,7 @@ func (b *batcher[E]) len() int {
 	return b.pending
 }
 
-// drain lets go what waits, and waits until all is dealt with or ctx is done.
+// drain sends the waiting entries, and blocks until all requests have finished or ctx is done.
 func (b *batcher[E]) drain(ctx context.Context) {
 	defer context.AfterFunc(ctx, func() {
 		b.mu.Lock()

@@ -13,15 +13,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// noHandle is no message's handle.
+// noHandle is an invalid receipt handle, used to test permissions.
 const noHandle = "redeliver-asks-whether-it-may"
 
 // firstWait is how long the first receive of a session waits.
 const firstWait = time.Second
 
-// Subscribe implements consumer.Transport. It asks whether the caller may delete
-// messages and change their visibility, with a handle that is no message's, and
-// receives for the first time.
+// Subscribe implements consumer.Transport. It asks whether the caller may delete messages and change their visibility,
+// with an invalid receipt handle, and receives for the first time.
 func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*sqsapi.Timeout)
 	defer cancel()
@@ -29,7 +28,7 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 		return nil, err
 	}
 	s := newSession(b, prefetch)
-	// This poll too is left to end, unless it hangs: see [Broker.pollWait].
+	// Like later polls, this poll is not cancelled, unless it hangs: see [Broker.pollWait].
 	polling, stopPolling := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopPolling()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(2*firstWait, stopPolling) })()
@@ -56,7 +55,7 @@ func (b *Broker) CheckSettling(ctx context.Context) error {
 	return nil
 }
 
-// mayDelete fails where the service does not say that the handle is the trouble.
+// mayDelete tests the permission to delete. An error about the invalid handle counts as success.
 func (b *Broker) mayDelete(ctx context.Context) error {
 	handle := noHandle
 	_, err := b.cfg.Client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{
@@ -73,8 +72,8 @@ func (b *Broker) mayChange(ctx context.Context) error {
 	return asked(err)
 }
 
-// asked is the error of a request that was made to be refused, where it was
-// refused for another reason.
+// asked filters the error of a deliberately invalid request. It returns err only if access was denied, the queue is
+// missing, the credentials are bad or SQS did not answer.
 func asked(err error) error {
 	if denied, _ := sqsapi.Denied(err); err == nil || !denied && !sqsapi.Gone(err) && !sqsapi.BadCredentials(err) && !sqsapi.Unanswered(err) {
 		return nil

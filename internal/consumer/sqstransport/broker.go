@@ -16,7 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// Config says which queue.
+// Config has the settings for consuming one queue.
 type Config struct {
 	// Client makes the requests. Its own retries are not used.
 	Client *sqs.Client
@@ -25,13 +25,13 @@ type Config struct {
 	Queue topology.ManifestQueue
 	// Headers are the manifest's.
 	Headers topology.Headers
-	// MaxReceives is the maxReceiveCount that the manifest states; 0 where the queue has no redrive policy.
+	// MaxReceives is the maxReceiveCount that the manifest states; 0 if the queue has no redrive policy.
 	MaxReceives int
 	// AckEach deletes every message by itself and at once.
 	AckEach bool
 	// DrainTimeout is the consumer's.
 	DrainTimeout time.Duration
-	// Log is told of what an operator wants to know.
+	// Log receives warnings and errors for operators.
 	Log *slog.Logger
 }
 
@@ -43,7 +43,7 @@ type Broker struct {
 	visibility time.Duration
 	redrives   *pendingRedrives
 	waits      waits
-	// maxReceives begins as that of the configuration.
+	// maxReceives starts as Config.MaxReceives. SetRetryLimit changes it.
 	maxReceives atomic.Int64
 
 	inHand                     atomic.Int64
@@ -86,7 +86,7 @@ func (b *Broker) SetRetryLimit(m topology.Manifest) {
 	b.unmovedUntil = time.Time{}
 }
 
-// problem is something that is wrong with requests, and goes by.
+// problem records a run of failed requests of one kind.
 type problem struct {
 	since, last time.Time
 	count       uint64
@@ -94,9 +94,9 @@ type problem struct {
 }
 
 const (
-	// problemLasts is how long something that was wrong is a reason to look.
+	// problemLasts is how long Monitor reports a problem after its last failure.
 	problemLasts = time.Minute
-	// deafAfter is how long no receive may succeed before the consumer is down.
+	// deafAfter is how long receives must keep failing before the consumer is reported as down.
 	deafAfter = 30 * time.Second
 )
 
@@ -166,7 +166,7 @@ func (b *Broker) Monitor() consumer.Monitored {
 			"request a quota increase, or spread the load",
 			b.cfg.Queue.Name, p.count, now.Sub(p.since).Round(time.Second)))
 	}
-	// A poll that waits is answered with nothing at the limit, and not with an error.
+	// At the in-flight limit, a long poll returns no messages instead of an error.
 	if waiting > sqstopology.MaxInFlight*9/10 && !recent(b.over) {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("this process released %d messages of queue %q to wait for a "+
 			"retry, and they count as in flight, as do those of other processes; SQS stops delivering at %d in flight; "+
@@ -180,7 +180,7 @@ func (b *Broker) Monitor() consumer.Monitored {
 	return m
 }
 
-// waits are the ends of the waits of messages that were given back.
+// waits has the times at which released messages become visible again.
 type waits struct {
 	mu  sync.Mutex
 	due dueHeap

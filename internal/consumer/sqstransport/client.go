@@ -23,8 +23,7 @@ type ClientConfig struct {
 	Region, Endpoint string
 }
 
-// connections is how many connections are kept for the next request: as many as
-// there are requests at a time.
+// connections is the size of the idle connection pool, which matches the number of concurrent requests.
 const connections = 64
 
 // NewClient returns the configured client, or makes one for the manifest's region.

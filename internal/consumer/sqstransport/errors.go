@@ -51,8 +51,7 @@ func host(address string) string {
 	return u.Host
 }
 
-// lostError says why a session ends with a request's error; nil where the
-// request may succeed when it is made again.
+// lostError returns the error that ends a session after a failed request, or nil if a retry may succeed.
 func lostError(err error) *consumer.LostError {
 	denied, _ := sqsapi.Denied(err)
 	switch {

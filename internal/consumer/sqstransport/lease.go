@@ -16,18 +16,17 @@ import (
 )
 
 const (
-	// A lease is extended when renewPart of it has passed. beatPart is how often that is looked at; so long before the
-	// service ends a lease it is lost here, in time for the handler to hear of it.
+	// A lease is extended when 1/renewPart of it has passed. Leases are checked once a beat, which is 1/beatPart of the
+	// visibility timeout. A lease counts as lost one beat before SQS ends it, so that the handler is cancelled in time.
 	renewPart, beatPart = 2, 20
-	// totalSlack is kept of the 12 hours that a message can be invisible, because the service counts from a moment before
-	// the answer came.
+	// totalSlack is subtracted from the 12 hours that a message can be invisible, because the service counts from a
+	// moment before its response arrives.
 	totalSlack = 10 * time.Second
-	// leaseTries is how many requests that hang there is time for in what is left of a lease.
+	// leaseTries is how many request timeouts fit into the rest of a lease.
 	leaseTries = 3
 )
 
-// lease is a message that this session has: its handle, and until when that may
-// be used. Its fields are the session's, under its lock.
+// lease is a message that this session has: its handle, and until when that may be used. session.mu guards its fields.
 type lease struct {
 	tag      uint64
 	message  *types.Message
@@ -36,17 +35,18 @@ type lease struct {
 	received time.Time
 	// expires is when the lease is lost here, and renew when it is extended.
 	expires, renew time.Time
-	// renewing: a request to extend it is on its way. next is what is to follow on that: overtaken by it, a change of
-	// visibility would be undone.
+	// renewing is true while a request to extend the lease is in flight. next is a visibility change that waits for
+	// that request, which could otherwise overtake and undo the change.
 	renewing bool
 	next     *change
-	// redriving: it failed for good, and is given back when no other of its group is here.
+	// redriving is true if the message failed permanently. It is released once the session has no other message of its
+	// group.
 	redriving bool
-	// cancel cancels the context of its handler; nil while none has it.
+	// cancel cancels the context of its handler; nil while no handler has the message.
 	cancel context.CancelCauseFunc
 }
 
-// extend notes that the message is invisible for d from a time on.
+// extend records that the message is invisible until from plus d.
 func (s *session) extend(l *lease, from time.Time, d time.Duration) {
 	l.expires = from.Add(d - s.beat())
 	l.renew = from.Add(d / renewPart)
@@ -83,8 +83,8 @@ func (s *session) Lost(d *consumer.Delivery) bool {
 	return s.leases[d.Tag] == nil
 }
 
-// lose takes a lease away. What follows in its group goes back too: the service
-// may have given the first of them to another consumer. s.mu is held.
+// lose marks a lease as lost. On a FIFO queue it also releases the group's later messages, because SQS may have
+// delivered the lost message to another consumer. s.mu is held.
 func (s *session) lose(l *lease) {
 	lost := []*lease{l}
 	if s.b.fifo {
@@ -93,11 +93,11 @@ func (s *session) lose(l *lease) {
 				lost = append(lost, other)
 			}
 		}
-		slices.SortFunc(lost, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) }) // the last one first: see giveBack
+		slices.SortFunc(lost, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) }) // last first: see Close
 	}
 	for _, l := range lost {
 		if s.leases[l.tag] == nil {
-			continue // the one before it was what it waited for
+			continue // take released it in an earlier iteration
 		}
 		s.take(l)
 		s.b.lost.Add(1)
@@ -110,7 +110,7 @@ func (s *session) lose(l *lease) {
 	}
 }
 
-// take takes a lease out of the session; those that waited for it go on. s.mu is
+// take removes a lease from the session, and releases the failed messages of its group that waited for it. s.mu is
 // held.
 func (s *session) take(l *lease) {
 	s.drop(l)
@@ -141,8 +141,8 @@ func (s *session) keep() {
 	}
 }
 
-// due takes away the leases that have expired, and returns those to extend: the
-// ones whose time it is, and others to fill the request.
+// due drops expired leases, and returns the leases that are due for an extension. It fills the last batch with leases
+// that are due soon.
 func (s *session) due(now time.Time) []*lease {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -153,7 +153,7 @@ func (s *session) due(now time.Time) []*lease {
 			if s.leases[l.tag] != nil { // else it was settled, and its deletion comes too late
 				s.lose(l)
 			}
-		case l.renewing || s.extension(l, now) <= l.expires.Sub(now)+s.beat(): // it has all that it can have
+		case l.renewing || s.extension(l, now) <= l.expires.Sub(now)+s.beat(): // being extended, or at its maximum
 		case !now.Before(l.renew):
 			due = append(due, l)
 		case l.renew.Sub(now) < s.b.visibility/(2*renewPart):
@@ -193,7 +193,7 @@ func (s *session) extension(l *lease, now time.Time) time.Duration {
 func (s *session) renew(leases []*lease) {
 	now := time.Now()
 	s.mu.Lock()
-	leases = slices.DeleteFunc(leases, func(l *lease) bool { // settled, or lost, since
+	leases = slices.DeleteFunc(leases, func(l *lease) bool { // skip leases released or lost meanwhile
 		if s.keeps(l) {
 			return false
 		}
@@ -246,11 +246,10 @@ func (s *session) renew(leases []*lease) {
 // keeps says that a lease is to be extended. s.mu is held.
 func (s *session) keeps(l *lease) bool { return s.leases[l.tag] != nil || s.settled[l.tag] != nil }
 
-// within bounds a request for leases that last for rest yet, so that one that
-// hangs leaves time for others.
+// within returns the request timeout for leases that expire in rest. A request that hangs leaves time for retries.
 func within(rest time.Duration) time.Duration { return min(sqsapi.Timeout, rest/leaseTries) }
 
-// renewed goes on with a lease after a request to extend it. s.mu is held.
+// renewed ends a lease's renewal, and queues any visibility change that waited for it. s.mu is held.
 func (s *session) renewed(l *lease) {
 	l.renewing = false
 	s.renewals--
@@ -261,7 +260,7 @@ func (s *session) renewed(l *lease) {
 	}
 }
 
-// change has a message made visible after a while. s.mu is held.
+// change queues a visibility change, or defers it until the lease's renewal has ended. s.mu is held.
 func (s *session) change(c *change, now bool) {
 	if c.renewing {
 		c.next = c

@@ -77,8 +77,8 @@ func headersOf(from *types.Message) map[string]any {
 	return headers
 }
 
-// headerOf is the value of an attribute: an int64, a float64, a string or bytes
-// where that says all there is to say, else a redeliver.Attribute.
+// headerOf is the value of an attribute: an int64, a float64, a string or bytes if that loses no information, else a
+// redeliver.Attribute.
 func headerOf(value types.MessageAttributeValue) any {
 	text := aws.ToString(value.StringValue)
 	switch dataType := aws.ToString(value.DataType); dataType {
@@ -95,14 +95,13 @@ func headerOf(value types.MessageAttributeValue) any {
 		}
 		return redeliver.Attribute{Type: dataType, Text: text}
 	default:
-		return redeliver.Attribute{Type: dataType, Text: text + string(value.BinaryValue)} // it has one of them
+		return redeliver.Attribute{Type: dataType, Text: text + string(value.BinaryValue)} // only one is set
 	}
 }
 
 func number(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 
-// attributeOf is the attribute that a header becomes; ok is false for what no
-// attribute can hold.
+// attributeOf is the attribute that a header becomes; ok is false if no attribute can hold the value.
 func attributeOf(value any) (attribute types.MessageAttributeValue, ok bool) {
 	text := func(dataType, text string) (types.MessageAttributeValue, bool) {
 		return types.MessageAttributeValue{DataType: aws.String(dataType), StringValue: aws.String(text)}, text != ""
@@ -132,8 +131,7 @@ func attributeOf(value any) (attribute types.MessageAttributeValue, ok bool) {
 	}
 }
 
-// legal is a text with every character replaced that the service takes in no
-// text, such as those that colour a terminal. What came from the service has none.
+// legal replaces the characters that SQS rejects, such as terminal escapes. Text received from SQS has none of them.
 func legal(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -145,9 +143,8 @@ func legal(text string) string {
 	}, text)
 }
 
-// attributesOf are the attributes of a copy: the message's own, and those that
-// say why it failed as far as there is room. left are the names of those that
-// there is no room for.
+// attributesOf returns a copy's attributes: the message's own, then as many failure attributes as fit. left names the
+// attributes that did not fit.
 func attributesOf(c consumer.Copy) (attributes map[string]types.MessageAttributeValue, left []string) {
 	attributes = make(map[string]types.MessageAttributeValue)
 	own := maps.Clone(c.Message.Headers)
@@ -172,7 +169,7 @@ func attributesOf(c consumer.Copy) (attributes map[string]types.MessageAttribute
 	return attributes, left
 }
 
-// size is what a message counts, in bytes.
+// size returns a message's size in bytes, as SQS counts it.
 func size(body string, attributes map[string]types.MessageAttributeValue) int {
 	n := len(body)
 	for name, value := range attributes {

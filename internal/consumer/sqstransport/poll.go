@@ -16,7 +16,7 @@ import (
 const (
 	// mostPollers bounds the polls at a time.
 	mostPollers = 16
-	// linger is how long a poll waits for room for a full batch, where there is room for less.
+	// linger is how long a poller waits for capacity for a full batch before it requests a smaller one.
 	linger = 250 * time.Millisecond
 )
 
@@ -35,11 +35,10 @@ func (s *session) cease() {
 	s.room.Broadcast()
 }
 
-// poll is a goroutine that receives. There are as many as full answers call for,
-// and one where there is nothing to do.
+// poll is the loop of one poller. Full responses start more pollers, and an idle session keeps only one.
 func (s *session) poll() {
 	var pauses, idle sqsapi.Backoff
-	attempt := "" // what was asked for in vain is asked for again: a FIFO queue answers the same
+	attempt := "" // reused after a failed receive, so that a FIFO queue returns the same messages
 	for {
 		n, ok := s.reserve()
 		if !ok {
@@ -54,8 +53,8 @@ func (s *session) poll() {
 			pauses.Reset()
 			attempt = ""
 			s.b.fine(&s.b.polling)
-			// A poll that finds nothing waits. An answer of nothing at once is a limit of the service's, or comes from
-			// something that is not the service: asking again at once would be a request after the other.
+			// A long poll of an empty queue waits. An immediate empty response means an SQS limit, or a server that is
+			// not SQS. Pause in that case, to avoid a busy loop.
 			hasty := len(out.Messages) == 0 && time.Since(begun) < wait/2
 			if !s.arrived(n, out.Messages) {
 				return
@@ -87,7 +86,7 @@ func (s *session) poll() {
 	s.leave()
 }
 
-// leave ends a poller: with the last one, nothing more comes. s.mu is held.
+// leave ends a poller. The last poller closes the inbox. s.mu is held.
 func (s *session) leave() {
 	if s.pollers--; s.pollers == 0 {
 		s.stopPolling()
@@ -96,9 +95,8 @@ func (s *session) leave() {
 	}
 }
 
-// reserve waits until there is room for a full answer, or for a smaller one and
-// that for a while: a message that takes long is not to keep others from being
-// received. It returns false when nothing more is to be received.
+// reserve waits for capacity for a full batch, and reserves it. After linger it accepts less, so that a slow message
+// does not block receiving. It returns false if the session has stopped.
 func (s *session) reserve() (n int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,14 +119,14 @@ func (s *session) reserve() (n int, ok bool) {
 	return s.ask(s.batch)
 }
 
-// ask reserves room for n messages. s.mu is held.
+// ask reserves capacity for n messages. s.mu is held.
 func (s *session) ask(n int) (int, bool) {
 	s.reserved += n
 	return n, true
 }
 
-// free is how many more messages there is room for. What is settled and not yet
-// told to the service counts where it becomes too much. s.mu is held.
+// free returns how many more messages the session can take. It returns 0 if too many settlements are still unsent. s.mu
+// is held.
 func (s *session) free() int {
 	if s.paused || s.deletes.len()+s.changes.len() > s.prefetch+senders*sqsapi.BatchMax {
 		return 0
@@ -136,7 +134,7 @@ func (s *session) free() int {
 	return s.prefetch - max(len(s.leases), len(s.inbox)) - s.reserved
 }
 
-// giveUp gives back the room of a poll that failed.
+// giveUp frees the capacity that a failed poll reserved.
 func (s *session) giveUp(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -144,15 +142,14 @@ func (s *session) giveUp(n int) {
 	s.room.Broadcast()
 }
 
-// arrived takes in what a poll for n messages has got. It returns false when its
-// poller is one too many.
+// arrived admits the result of a poll for n messages. It returns false if the poller should exit.
 func (s *session) arrived(n int, messages []types.Message) (more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reserved -= n
 	fresh := s.admit(messages)
 	for _, l := range fresh {
-		s.inbox <- l // there is room: it holds prefetch
+		s.inbox <- l // never blocks: the capacity is at least prefetch
 	}
 	s.room.Broadcast()
 	switch {
@@ -166,8 +163,8 @@ func (s *session) arrived(n int, messages []types.Message) (more bool) {
 	return true
 }
 
-// admit lends messages to this session. Those that wait to be moved by the
-// redrive policy go back. s.mu is held.
+// admit creates leases for received messages. It releases the messages that wait for the redrive policy, and returns
+// the others. s.mu is held.
 func (s *session) admit(messages []types.Message) (fresh []*lease) {
 	var again []*lease
 	now := time.Now()
@@ -190,8 +187,8 @@ func (s *session) admit(messages []types.Message) (fresh []*lease) {
 	return fresh
 }
 
-// receive asks for n messages, and waits for them. attempt names the request: a
-// FIFO queue answers one that is repeated as before.
+// receive asks for n messages, and waits for them. attempt identifies the request: a FIFO queue returns the same
+// messages for a repeated attempt.
 func (b *Broker) receive(
 	ctx context.Context, n int, wait time.Duration, attempt string,
 ) (*sqs.ReceiveMessageOutput, error) {

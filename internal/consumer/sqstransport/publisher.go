@@ -35,8 +35,8 @@ var _ consumer.Publisher = (*Publisher)(nil)
 // parcel is a copy on its way.
 type parcel struct {
 	entry types.SendMessageBatchRequestEntry
-	// own are the message's own attributes: what the copy has when it was refused with those that were added. nil where it
-	// was, or where none were.
+	// own has the message's original attributes. If SQS rejects the copy with the added attributes, the copy is resent
+	// with only these. own is nil after that resend, or if no attributes were added.
 	own  map[string]types.MessageAttributeValue
 	size int
 	done func(error)
@@ -49,8 +49,8 @@ func NewPublisher(b *Broker) *Publisher {
 	return p
 }
 
-// Check implements consumer.Publisher: it sends a batch of nothing, which is
-// refused for that unless it is for want of a permission.
+// Check implements consumer.Publisher. It sends an empty batch, which SQS always rejects. The error shows whether a
+// permission is missing.
 func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarget) error {
 	for _, target := range targets {
 		limited, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
@@ -88,8 +88,8 @@ func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 	p.to(c.Target).add(made, false)
 }
 
-// pack makes the entry of a copy. The message group stays, and a copy that is
-// sent twice, because the answer was lost, is one message of a FIFO queue.
+// pack builds a copy's batch entry. The copy keeps its message group. A FIFO queue deduplicates a copy that is resent
+// after a lost response.
 func (p *Publisher) pack(c consumer.Copy) (*parcel, error) {
 	attributes, left := attributesOf(c)
 	body := string(c.Message.Body)
@@ -155,7 +155,7 @@ func (p *Publisher) send(queue topology.ManifestQueue, batch []*parcel) {
 	}
 }
 
-// errUnconfirmed is why nobody knows whether a copy was taken.
+// errUnconfirmed means that SQS may or may not have accepted a copy.
 var errUnconfirmed = errors.New("SQS did not confirm it")
 
 func (p *Publisher) request(queue topology.ManifestQueue, batch []*parcel) {
@@ -167,7 +167,7 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*parcel) {
 	ctx, cancel := context.WithTimeout(p.ctx, sqsapi.Timeout)
 	out, err := p.b.cfg.Client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &queue.URL, Entries: entries}, sqsapi.Once)
 	cancel()
-	if half := len(batch) / 2; half > 0 && sqsapi.TooLong(err) { // a region where a batch has fewer bytes
+	if half := len(batch) / 2; half > 0 && sqsapi.TooLong(err) { // this region has a lower batch size limit
 		p.request(queue, batch[:half])
 		p.request(queue, batch[half:])
 		return
@@ -204,7 +204,7 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*parcel) {
 		}
 		made.done(results[i])
 	}
-	if len(bare) > 0 { // that the message gets there matters more than the reason
+	if len(bare) > 0 { // delivering the message matters more than recording why it failed
 		p.b.cfg.Log.Warn("SQS rejected copies; resending them without the attributes that record the failure", "target", queue.Name, "messages", len(bare))
 		p.request(queue, bare)
 	}
@@ -225,7 +225,7 @@ func (p *Publisher) failure(queue topology.ManifestQueue, err error) error {
 	return fmt.Errorf("sending to queue %q: %w", queue.Name, sqsapi.Said(err))
 }
 
-// Blocked implements consumer.Publisher: the service blocks nobody.
+// Blocked implements consumer.Publisher. SQS never blocks publishers.
 func (p *Publisher) Blocked() (reason string, blocked bool) { return "", false }
 
 // Close implements consumer.Publisher.

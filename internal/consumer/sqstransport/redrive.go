@@ -19,17 +19,16 @@ const (
 	unmovedPause = 5 * time.Minute
 )
 
-// pendingRedrives remembers messages that failed for good, until the redrive policy has
-// moved them: that takes as many more receives as they had left, and the handler
-// sees none of them.
+// pendingRedrives remembers messages that failed permanently, until the redrive policy has moved them: that takes as
+// many more receives as they had left, and the handler sees none of them.
 //
-// In a FIFO queue such a message would take those behind it along, each time, and
-// they would be spent too. So it is kept until none of its group is here, and only
-// then given back: whatever comes with it is handled, and was received once.
+// On a FIFO queue, each of those receives would also deliver the group's later messages and use up their receives. So
+// the session releases a failed message only when it has no other message of the group. Messages that arrive with it
+// are then handled on their first receive.
 type pendingRedrives struct {
 	mu    sync.Mutex
 	ids   map[string]*list.Element
-	order list.List // of *pendingRedrive, the one that was seen longest ago in front
+	order list.List // of *pendingRedrive, least recently seen first
 }
 
 type pendingRedrive struct {
@@ -42,7 +41,7 @@ func newPendingRedrives() *pendingRedrives {
 	return &pendingRedrives{ids: make(map[string]*list.Element)}
 }
 
-// add remembers a message, which has been received so often.
+// add remembers a message and its receive count.
 func (b *pendingRedrives) add(id string, receives int64, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -57,8 +56,8 @@ func (b *pendingRedrives) add(id string, receives int64, now time.Time) {
 	}
 }
 
-// has says whether a message is remembered. One that has been received less
-// often than when it was seen last was moved, and has come back to be handled.
+// has reports whether a message is remembered. If its receive count has not grown since it was last seen, the message
+// was moved and replayed, and must be handled again.
 func (b *pendingRedrives) has(id string, receives int64, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -76,16 +75,15 @@ func (b *pendingRedrives) has(id string, receives int64, now time.Time) bool {
 	return true
 }
 
-// redrive gives a message back that failed for good. s.mu is held.
+// redrive releases a permanently failed message, for the redrive policy to move. s.mu is held.
 func (s *session) redrive(l *lease, now time.Time) {
 	s.b.redrives.add(l.id(), l.receives, now)
 	l.redriving = true
 	s.dig(l.group, l)
 }
 
-// dig gives back the messages of a group that are to be moved, when no others of
-// it are here: the first one last, as in Close. In a standard queue that is one,
-// at once. s.mu is held.
+// dig releases a group's failed messages if the session has no other messages of the group. It releases them in reverse
+// order, like Close. On a standard queue it releases the given lease at once. s.mu is held.
 func (s *session) dig(group string, only *lease) {
 	out := []*lease{only}
 	if s.b.fifo {
@@ -104,7 +102,7 @@ func (s *session) dig(group string, only *lease) {
 	now := time.Now()
 	for _, l := range out {
 		s.drop(l)
-		s.b.redrives.add(l.id(), l.receives, now) // it was perhaps here for long
+		s.b.redrives.add(l.id(), l.receives, now) // refresh the entry, which may have expired meanwhile
 		s.change(&change{lease: l, after: s.b.unmoved(l, now)}, s.b.fifo)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// session is one subscription: messages that are received and lent.
+// session is one subscription, with the leases of its received messages.
 type session struct {
 	b *Broker
 	// prefetch is how many messages it may have, and batch how many it asks for at a time.
@@ -26,8 +26,8 @@ type session struct {
 	// unsent counts the settlements that did not get through.
 	unsent atomic.Int64
 
-	// pausing ends when the subscription is to end, polling with the last poll, kept with the extending of leases,
-	// and settles when nothing is settled any more.
+	// pausing is cancelled when the subscription starts to stop, polling after the last poll, kept when leases are no
+	// longer extended, and settles when settlements are no longer sent.
 	pausing, polling, kept, settles              context.Context //nolint:containedctx // they end with the session
 	stopPausing, stopPolling, stopKept, stopSent context.CancelFunc
 
@@ -38,13 +38,13 @@ type session struct {
 	mu     sync.Mutex
 	room   sync.Cond
 	leases map[uint64]*lease
-	// settled are those that are to be deleted, and are extended until they are.
+	// settled has the leases of acked messages. They are extended until the messages are deleted.
 	settled map[uint64]*lease
 	tags    uint64
 	// reserved is how many messages polls have asked for.
 	reserved int
 	pollers  int
-	// renewals are the requests to extend leases that are on their way.
+	// renewals counts the leases whose extension is in flight.
 	renewals int
 	stopped  bool
 	paused   bool
@@ -110,7 +110,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 			if !s.Lost(d) {
 				return nil
 			}
-			s.wake() // it has left room
+			s.wake() // skipping the lost message freed capacity
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (s *session) end(why error) {
 	})
 }
 
-// errOver is returned for settlements that would reach nothing.
+// errOver is returned for settlements after Close.
 var errOver = errors.New("the session is closed")
 
 // Settle implements consumer.Session.
@@ -155,7 +155,8 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 		return nil
 	}
 	s.take(l)
-	// In a FIFO queue the next messages of a group wait for this one. Where no other is here, none will share its request.
+	// In a FIFO queue the next messages of a group wait for this one. If the session has no other message, the batch
+	// cannot fill, so send it at once.
 	alone := s.b.fifo && len(s.leases) == 0
 	switch verb {
 	case consumer.VerbAck:
@@ -171,7 +172,7 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 	return nil
 }
 
-// Unsent implements consumer.Session.
+// Unsent implements consumer.Batcher.
 func (s *session) Unsent() int { return int(s.unsent.Load()) }
 
 // Stop implements consumer.Session. It waits for the open polls. It cancels a poll that hangs while there is still time
@@ -190,9 +191,8 @@ func (s *session) Stop(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// Close implements consumer.Session. What was not settled goes back, in an order
-// that keeps the groups of a FIFO queue: the first message of each last, so that
-// none is delivered before it.
+// Close implements consumer.Session. It releases unsettled messages in reverse order, so that a FIFO queue delivers no
+// message before the first of its group.
 func (s *session) Close(ctx context.Context) error {
 	err := s.Stop(ctx)
 	s.mu.Lock()
@@ -204,7 +204,7 @@ func (s *session) Close(ctx context.Context) error {
 		}
 	}
 	defer context.AfterFunc(ctx, s.wake)()
-	for s.renewals > 0 && ctx.Err() == nil { // those would be undone by one that is on its way
+	for s.renewals > 0 && ctx.Err() == nil { // a renewal in flight would undo the releases below
 		s.room.Wait()
 	}
 	slices.SortFunc(back, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) })

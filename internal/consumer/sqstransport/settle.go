@@ -20,7 +20,7 @@ type change struct {
 	after time.Duration
 }
 
-// Entries of a batch are named by their place in it.
+// entryID returns the id of a batch entry, which is its index.
 func entryID(i int) *string {
 	id := strconv.Itoa(i)
 	return &id
@@ -37,7 +37,7 @@ func entryIndex(id *string) int {
 	return i
 }
 
-// outcome is what the service said of a batch: of the whole, or of entries.
+// outcome is the result of a batch request: an error for the whole batch, or the failed entries.
 type outcome struct {
 	err    error
 	failed []types.BatchResultErrorEntry
@@ -51,7 +51,7 @@ func (s *session) remove(batch []*lease) {
 		for _, l := range batch {
 			delete(s.settled, l.tag)
 		}
-		s.room.Broadcast() // polls wait while too much is on its way
+		s.room.Broadcast() // pollers wait while too many settlements are pending
 	}()
 	rounds(s, batch, func(l *lease) *lease { return l }, nil, &s.unsent, func(ctx context.Context, batch []*lease) outcome {
 		entries := make([]types.DeleteMessageBatchRequestEntry, len(batch))
@@ -74,7 +74,7 @@ func (s *session) release(batch []*change) {
 			s.b.waits.add(time.Now().Add(c.after))
 		}
 	}
-	var back atomic.Int64 // they come back in any case
+	var back atomic.Int64 // ignored: SQS redelivers the messages even if the release fails
 	rounds(s, batch, func(c *change) *lease { return c.lease }, done, &back, func(ctx context.Context, batch []*change) outcome {
 		entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
 		for i, c := range batch {
@@ -90,9 +90,8 @@ func (s *session) release(batch []*change) {
 	})
 }
 
-// rounds makes a request for a batch, and again for what of it failed and may yet
-// succeed, until the leases are over. What then is left comes back by itself, and
-// is added to unsent.
+// rounds sends a batch, and retries temporary failures until the leases expire. It counts the entries that never
+// succeed in unsent. SQS redelivers their messages.
 func rounds[E any](s *session, batch []E, lease func(E) *lease, done func(E), unsent *atomic.Int64, request func(context.Context, []E) outcome) {
 	var pauses sqsapi.Backoff
 	for {
