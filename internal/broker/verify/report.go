@@ -15,7 +15,7 @@ const (
 	Binding  Kind = "binding"
 )
 
-// Status says how an object is.
+// Status is the result of verifying an object.
 type Status string
 
 // The statuses.
@@ -24,21 +24,21 @@ const (
 	Present Status = "present"
 	// Missing: the broker says that it is not there.
 	Missing Status = "missing"
-	// Drifted: it is there, and messages fare otherwise than the manifest says.
+	// Drifted: it exists, with a difference that changes message handling.
 	Drifted Status = "drifted"
 	// Unknown: the broker does not show it to this user.
 	Unknown Status = "unknown"
 )
 
-// Keys of differences that are none of a queue's arguments or properties.
+// Keys of differences that are not a queue's arguments or properties.
 const (
-	// KeyConsumers: somebody consumes a hold queue.
+	// KeyConsumers: a client consumes a hold queue.
 	KeyConsumers = "consumers"
 	// KeyWaiting: messages wait to be dead-lettered to a target that is not there.
 	KeyWaiting = "messages_waiting"
 	// KeyMigrating: a migration of the queue is not finished.
 	KeyMigrating = "migrating"
-	// KeyRedriveTarget: a queue of Amazon SQS leads to a dead-letter queue that is not there.
+	// KeyRedriveTarget: an Amazon SQS queue redrives to a dead-letter queue that does not exist.
 	KeyRedriveTarget = "redrive_target"
 	// KeyRoute: messages of a custom topic do not reach the next queue of their route.
 	KeyRoute = "route"
@@ -47,28 +47,27 @@ const (
 	KeyInternal = "internal"
 )
 
-// Object is one object of a manifest, and how it is on the broker.
+// Object is one object of a manifest, with its state on the broker.
 type Object struct {
 	Kind Kind
-	// Name is that of a queue or exchange; of a binding, what it connects, for people.
+	// Name is the queue's or exchange's name. For a binding, it describes the source and destination for display.
 	Name string
-	// Role is what a queue is for; "" of an exchange. A binding has its destination's.
+	// Role is a queue's role, or the role of a binding's destination. It is "" for an exchange.
 	Role topology.Role
-	// Binding is what a binding is; nil of others.
+	// Binding is set only if the object is a binding.
 	Binding *rmqtopology.Binding
 	Status  Status
-	// Differences are those between the manifest and the object. One that is equal in effect makes no drift.
+	// Differences lists how the object differs from the manifest. A difference that has no effect is not drift.
 	Differences []topology.Difference
-	// OverriddenBy are the policies that have something else apply than the queue's arguments say, where the contract does
-	// not allow for it.
+	// OverriddenBy lists the policies that override the queue's arguments in a way that the contract does not allow.
 	OverriddenBy []rmqtopology.Effect
-	// Consumers is how many consumers a queue has; nil where that is not known.
+	// Consumers is how many consumers a queue has; nil if that is not known.
 	Consumers *int
-	// Messages is how many messages a queue holds; nil where that is not known.
+	// Messages is how many messages a queue holds; nil if that is not known.
 	Messages *Depth
 }
 
-// Report is a manifest held against a broker.
+// Report is the result of comparing a manifest with a broker.
 type Report struct {
 	// VHost and Topic are the manifest's. A topic on Amazon SQS has no vhost.
 	VHost, Topic string
@@ -76,7 +75,7 @@ type Report struct {
 	Objects []Object
 	// Unseen says what the broker does not show to this user, one sentence each, with the reason.
 	Unseen []string
-	// Notes say what the broker shows to nobody, one sentence each.
+	// Notes say what the broker does not expose to any user, one sentence each.
 	Notes []string
 	// Warnings describe risks that are not drift. They do not affect [Report.InOrder].
 	Warnings []string

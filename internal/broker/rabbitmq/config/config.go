@@ -1,5 +1,5 @@
-// Package config reads how to connect to RabbitMQ, and as whom, for the provider and the command alike: the same settings
-// mean the same to both. It connects to nothing and prompts for nothing. Start at [Settings].
+// Package config reads RabbitMQ's connection settings and credentials, for the provider and the command alike: the same
+// settings mean the same to both. It connects to nothing and prompts for nothing. Start at [Settings].
 package config
 
 import (
@@ -20,10 +20,10 @@ import (
 // EnvName is the environment variable of a setting: that of "endpoints" is REDELIVER_RABBITMQ_ENDPOINTS.
 func EnvName(setting string) string { return "REDELIVER_RABBITMQ_" + strings.ToUpper(setting) }
 
-// Settings are the texts of connection settings. A setting has the name of the provider's attribute.
+// Settings are the unparsed connection settings. A setting has the name of the provider's attribute.
 type Settings struct {
-	// Given are the attributes or flags that are set. Only endpoints and amqp_endpoints have more than one text. A setting
-	// that is not given comes from the environment.
+	// Given are the attributes or flags that are set. Only endpoints and amqp_endpoints have more than one value. A
+	// setting that is not given comes from the environment.
 	Given map[string][]string
 	// Label is the name of an attribute or a flag in errors, such as "--ca-cert"; "" if there is none.
 	Label func(setting string) string
@@ -71,8 +71,8 @@ func (s Settings) list(setting string) []string {
 	return list
 }
 
-// Identity is the setting that authenticates: username, token or token_file. If several are set, a given one comes before
-// the environment. Of those that are given the user comes first, and of those in the environment a token.
+// Identity returns the setting that authenticates: username, token or token_file. Given settings take precedence over
+// the environment. Among given settings, username wins; in the environment, a token wins.
 func (s Settings) Identity() string {
 	for _, setting := range []string{"username", "token_file", "token"} {
 		if s.given(setting) != "" {
@@ -122,7 +122,7 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 	})
 	parse("headers", func(text string) error {
 		var fields map[string]string
-		if json.Unmarshal([]byte(text), &fields) != nil { // whose error may quote a secret
+		if json.Unmarshal([]byte(text), &fields) != nil { // the JSON error may quote a secret
 			return errors.New(`it is not a JSON object of strings, such as {"X-Proxy-Token":"..."}`)
 		}
 		cfg.Headers = http.Header{}
@@ -132,7 +132,7 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 		return nil
 	})
 	parse("http_proxy", func(text string) (err error) {
-		if cfg.Proxy, err = url.Parse(text); err != nil { // which quotes the password
+		if cfg.Proxy, err = url.Parse(text); err != nil { // err quotes the password
 			return errors.New("it is not a URL like http://HOST:PORT; percent-encode special characters in the user and password")
 		}
 		return nil

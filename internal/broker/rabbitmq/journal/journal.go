@@ -23,7 +23,7 @@ type Journal struct {
 	finished []Step
 	// kept has the keys of the bindings that a resource of this run wants.
 	kept map[string]bool
-	// deadLetterExchanges are those that dead letters pass; nil until they are needed.
+	// deadLetterExchanges has the exchanges on dead-letter routes. It is nil until it is first needed.
 	deadLetterExchanges map[string]bool
 
 	saving sync.Mutex

@@ -43,7 +43,8 @@ func (j *Journal) Wait(ctx context.Context, view *rmqadmin.View, s Step) (Wait, 
 	}
 }
 
-// waitForRoute blocks a hold queue whose new way back does not exist yet. Its messages would expire into nothing.
+// waitForRoute blocks a hold queue whose new dead-letter route does not exist yet. Its messages would be lost when they
+// expire.
 func (j *Journal) waitForRoute(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
 	if s.Role != topology.RoleHold || s.Options.AllowMessageLoss {
 		return Wait{}, nil

@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// A queue is watched for messages by name for about this long before it is deleted: briefly if it has consumers, and
-// longer if there are signs of such messages.
+// A queue is watched for messages sent by name (through the default exchange) for about this long before it is deleted:
+// briefly if it has consumers, and longer if there are signs of such messages.
 const briefWatch, longWatch = 2 * time.Second, 8 * time.Second
 
 // sentByName reports whether a client has published a message to its queue's name. It leaves out dead letters, whose
@@ -21,7 +21,7 @@ func sentByName(d *amqp091.Delivery) bool {
 	return d.Exchange == "" && !d.Redelivered && d.Headers[topology.HeaderDeath] == nil
 }
 
-// guardsByName reports whether messages by name stop the migration. A renamed hold, dead-letter or parked queue is
+// guardsByName reports whether messages sent by name stop the migration. A renamed hold, dead-letter or parked queue is
 // exempt: only consumers publish to it, and they get the new name with their manifest.
 func (o Options) guardsByName() bool {
 	return !o.AllowDefaultExchangeLoss && (o.From == "" || o.Queue.Role == topology.RoleWork)

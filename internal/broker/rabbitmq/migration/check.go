@@ -110,7 +110,7 @@ func (m *run) checkPermissions(ctx context.Context) error {
 	return nil
 }
 
-// checkStart is check for a run that resumes no other.
+// checkStart is check for a run that is not resuming an interrupted run.
 func (m *run) checkStart(ctx context.Context, live rmqadmin.LiveQueue) error {
 	if err := m.checkPermissions(ctx); err != nil {
 		return err
@@ -160,7 +160,7 @@ func (m *run) checkIdle(ctx context.Context, live rmqadmin.LiveQueue) error {
 	return refusal{busyError{fmt.Errorf("%s, and %s. Stop its publishers and consumers and drain it%s", use, why, fix)}}
 }
 
-// needsIdle returns why a queue must be idle, or "". fix continues the advice to drain it.
+// needsIdle returns why a queue must be idle, or "". fix is an alternative to append to the advice to drain the queue.
 func (m *run) needsIdle(ctx context.Context, live rmqadmin.LiveQueue) (why, fix string, err error) {
 	single := rmqtopology.ArgSingleActiveConsumer
 	switch {
@@ -246,7 +246,8 @@ func (m *run) checkBound(ctx context.Context) error {
 	return refusal{&ByNameError{Queue: m.old(), Senders: "it has no bindings for publishers, and " + use, Fix: fix}}
 }
 
-// feederInUse describes the consumers that may publish to the queue. Those of a hold queue are where it returns to.
+// feederInUse describes the consumers that may publish to the queue. For a hold queue, they are the consumers of the
+// queues that it dead-letters to.
 func (m *run) feederInUse(ctx context.Context) (string, error) {
 	feeders := m.Feeders
 	if m.Queue.Role == topology.RoleHold {

@@ -27,7 +27,7 @@ type demand struct {
 	duration        time.Duration
 }
 
-// fits keeps a quarter of a limit free.
+// fits reports whether n leaves a quarter of the limit free.
 func fits(n, limit int64) bool { return n <= limit-limit/4 }
 
 // estimate returns the demand of the stored messages, and of those that arrive at the current rate. Counting the bytes

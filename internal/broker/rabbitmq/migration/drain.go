@@ -21,7 +21,8 @@ import (
 const (
 	// followPatience is how long the broker may take to cancel the consumer of a deleted queue.
 	followPatience = 15 * time.Second
-	// followPrefetch has capacity for the messages that consumers requeue at once. The rest would return to them.
+	// followPrefetch has capacity for the messages that consumers requeue at once. Messages beyond it would be
+	// redelivered to those consumers.
 	followPrefetch = 1 << 14
 )
 
@@ -95,7 +96,7 @@ func (d *drain) untilDeleted(ctx context.Context) error {
 // hasClients reports whether the drain must consider the queue's consumers and publishers.
 func (d *drain) hasClients() bool { return d.queue == d.old() && d.broker != nil && !d.Discard }
 
-// begin detaches and empties the old queue. Whatever reaches it afterwards is requeued, or sent by name.
+// begin detaches and empties the old queue. Whatever reaches it afterwards was requeued, or sent by name.
 func (d *drain) begin(ctx context.Context) error {
 	if !d.hasClients() {
 		return nil
@@ -201,7 +202,7 @@ func (d *drain) follow(ctx context.Context) {
 	})
 	d.stopFollowing = func(deleted bool) {
 		var patience time.Duration
-		if deleted { // what it has received exists nowhere else, so it must reach the broker's cancel
+		if deleted { // the move has the only copy of its messages, so let it run until the broker cancels it
 			patience = followPatience
 		}
 		defer time.AfterFunc(patience, cancel).Stop()

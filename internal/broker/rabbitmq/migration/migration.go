@@ -34,7 +34,7 @@ type Options struct {
 	KeepOld bool
 	// Returning lists queues that dead-letter to From by name and are about to be deleted. From is deleted only while
 	// they are empty. Drain, if set, moves their messages away before each attempt. If publishers keep filling them,
-	// it is told to delete them, once From's consumers have settled every message.
+	// Drain is called with andDelete, once From's consumers have settled every message.
 	Returning []string
 	Drain     func(ctx context.Context, andDelete bool) error
 
@@ -126,7 +126,7 @@ type run struct {
 	step   Step
 	// created is true if this run declared the new queue.
 	created bool
-	// capacity is that of Queue.
+	// capacity has the length limits of Queue.
 	capacity rmqtopology.Capacity
 	// late are the bindings that another client added just before the old queue was deleted.
 	late []rmqtopology.Binding

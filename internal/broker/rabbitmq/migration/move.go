@@ -144,7 +144,8 @@ func (m *run) count(r transfer.Report) {
 }
 
 // preserve makes a copy match its original, including its dead-letter history and its TTL. CC headers route it nowhere
-// else, because the branch is a fanout. Only the broker can set the delivery count, and only its own user the user id.
+// else, because the branch is a fanout. Only the broker can set the delivery count, and a publisher can set only its
+// own user id.
 func (m *run) preserve(original *amqp091.Delivery, moved *amqp091.Publishing) {
 	headers := maps.Clone(original.Headers)
 	if headers == nil {

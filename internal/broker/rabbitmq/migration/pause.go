@@ -24,8 +24,8 @@ const (
 	firstPatience = 8 * time.Second
 	// Between two attempts, consumers get at least minRest, and up to maxRest to catch up.
 	minRest, maxRest = 10 * time.Second, 2 * time.Minute
-	// A run makes short attempts for 1/attemptsPart of its time. Some message may always wait, so the last attempt
-	// waits for it.
+	// A run makes short attempts for 1/attemptsPart of its time. The queue may never be free of waiting messages, so
+	// the last attempt uses the remaining time.
 	attemptsPart = 4
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// pinSources keeps the messages of hold queues that return by name unacked, until m.unpin. An unacked message does not
-// expire, and it keeps its expiry time when it is requeued.
+// pinSources consumes the hold queues that dead-letter to the queue by name, and keeps their messages unacked until
+// m.unpin. An unacked message does not expire, and it keeps its expiry time when it is requeued.
 //
 // Without a pin, a message that expires while the queue is missing waits three more minutes. If its hold queue
 // dead-letters at most once, it is lost, and the checks require the user's consent. So a failed pin is no error.

@@ -78,7 +78,8 @@ func (m *run) recreate(ctx context.Context) error {
 }
 
 // dropHalfDeclared deletes a temporary queue whose declaration was cut off by a kill. Nothing was routed to it yet. The
-// queue itself gets messages by name, so without a leader it may be recovering, and is never deleted.
+// queue being migrated is never deleted this way: it can get messages by name, and if it has no leader it may be
+// recovering.
 func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
 	if !s.temp || s.returning() || s.branchToTemp || s.queue == nil || differs(m.oldQueue(s.replacing), *s.queue) {
 		return nil

@@ -1,3 +1,3 @@
-// Package rmqverify compares a topic's manifest with RabbitMQ, through the view of the management API that all of a run share.
-// It changes nothing and computes no name.
+// Package rmqverify compares a topic's manifest with RabbitMQ, through the run's shared view of the management API. It
+// changes nothing and computes no name.
 package rmqverify

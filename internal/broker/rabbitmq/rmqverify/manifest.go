@@ -14,8 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Manifest holds a manifest against the broker behind view. What the user may not see is unknown, and no error; an error
-// is that nobody answered.
+// Manifest compares a manifest with the broker behind view. An object that the user may not read is reported as
+// unknown. Other failed requests, such as to an unreachable broker, return an error.
 func Manifest(ctx context.Context, view *rmqadmin.View, m topology.Manifest) (verify.Report, error) {
 	v := verification{ctx: ctx, view: view, vhost: m.VHost, convention: m.Convention, report: verify.Report{VHost: m.VHost, Topic: m.Topic}}
 	objects := rmqtopology.ObjectsOf(m)
@@ -39,7 +39,7 @@ func Manifest(ctx context.Context, view *rmqadmin.View, m topology.Manifest) (ve
 	return v.report, nil
 }
 
-// verification is one comparison on its way.
+// verification is one comparison in progress.
 type verification struct {
 	ctx   context.Context //nolint:containedctx // it lives as long as one call of Manifest
 	view  *rmqadmin.View
@@ -49,8 +49,8 @@ type verification struct {
 	report     verify.Report
 }
 
-// refused notes what the broker does not show, once for each kind of thing, with the first reason; any other error is handed
-// back.
+// refused records a denied read in Report.Unseen, once for each kind of object, with the first reason. It returns any
+// other error.
 func (v *verification) refused(what string, err error) (unseen bool, failed error) {
 	switch {
 	case err == nil:
@@ -84,8 +84,8 @@ func (v *verification) exchange(want rmqtopology.Exchange) error {
 	return err
 }
 
-// exchangeDifferences are the properties in which an exchange is not the contract's. Arguments that the contract does not
-// have, such as an alternate exchange, do not change where its bindings lead.
+// exchangeDifferences returns the properties in which an exchange differs from the contract. Arguments that the
+// contract does not have, such as an alternate exchange, do not change how its bindings route.
 func exchangeDifferences(want rmqtopology.Exchange, live rmqadmin.LiveExchange) []topology.Difference {
 	var out []topology.Difference
 	differ := func(key, want, live, meaning string) {
@@ -100,7 +100,7 @@ func exchangeDifferences(want rmqtopology.Exchange, live rmqadmin.LiveExchange) 
 	return out
 }
 
-// queues looks at all queues, whose policies, consumers and depths are read together.
+// queues verifies all queues, whose policies, consumers and depths are read together.
 func (v *verification) queues(want []rmqtopology.Queue) error {
 	policies, err := v.view.Policies(v.ctx, v.vhost)
 	if _, err := v.refused("policies and their overrides", err); err != nil {
@@ -198,7 +198,7 @@ func (v *verification) binding(want rmqtopology.Binding, queues []rmqtopology.Qu
 		err = nil
 	}
 	unseen, err := v.refused("bindings", err)
-	// A queue that may or may not be there, as in a vhost that nobody has seen, says nothing about its bindings either.
+	// If a queue's status is unknown, as in an unreadable vhost, so is the status of its bindings.
 	unseen = unseen || slices.ContainsFunc(v.report.Objects, func(other verify.Object) bool {
 		return other.Kind == verify.Queue && other.Name == want.Destination && other.Status == verify.Unknown
 	})
@@ -211,7 +211,7 @@ func (v *verification) binding(want rmqtopology.Binding, queues []rmqtopology.Qu
 	return err
 }
 
-// describe writes a binding for people.
+// describe formats a binding for display.
 func describe(b rmqtopology.Binding) string {
 	parts := []string{b.Source, "->", b.Destination, fmt.Sprintf("(%s)", b.RoutingKey)}
 	if len(b.Arguments) > 0 {

@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Migration says, in words, that a migration of a queue is not finished; "" where none is seen.
+// Migration describes a queue's unfinished migration. It returns "" if it finds none.
 func Migration(ctx context.Context, at rmqadmin.ExchangeReader, vhost, queue string) (string, error) {
 	switch migrating, err := rmqadmin.IsMigrating(ctx, at, vhost, queue); {
 	case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable):

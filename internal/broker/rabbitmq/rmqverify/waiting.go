@@ -10,9 +10,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// waiting finds queues whose messages wait to be dead-lettered where the target is not there. A quorum queue that
-// dead-letters at least once keeps them and tries again, every three minutes: they are neither ready nor handed out, and
-// only the total has them.
+// waiting finds queues whose messages wait to be dead-lettered to a missing target. A quorum queue that dead-letters at
+// least once keeps them and tries again, every three minutes: they are neither ready nor unacked, and only the total
+// counts them.
 func (v *verification) waiting(objects rmqtopology.Objects) {
 	for i := range v.report.Objects {
 		o := &v.report.Objects[i]
@@ -37,7 +37,8 @@ func (v *verification) waiting(objects rmqtopology.Objects) {
 	}
 }
 
-// missingTarget names what a queue dead-letters to, or through, and is missing; "" where nothing is known to be.
+// missingTarget names the missing exchange, queue or binding on a queue's dead-letter route. It returns "" if none is
+// known to be missing.
 func (v *verification) missingTarget(q rmqtopology.Queue, objects rmqtopology.Objects) string {
 	exchange, routed := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
 	key, _ := q.Arguments[rmqtopology.ArgDeadLetterKey].(string)

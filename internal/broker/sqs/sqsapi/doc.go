@@ -1,6 +1,6 @@
-// Package sqsapi is what those share who send, receive and delete messages of
-// Amazon SQS: the consumer's transport and the replay. It knows neither.
+// Package sqsapi has the Amazon SQS request and error handling that sqstransport and sqstransfer share. It imports
+// neither.
 //
-//	request.go   one request at a time, and the pauses between them
+//	request.go   requests without SDK retries, and backoff
 //	errors.go    what the service's errors mean
 package sqsapi

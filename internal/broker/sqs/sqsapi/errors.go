@@ -11,8 +11,7 @@ import (
 	"github.com/aws/smithy-go"
 )
 
-// code is the service's code for an error, without the prefix of the legacy
-// protocol; "" where the service did not answer.
+// code is the service's code for an error, without the prefix of the legacy protocol; "" if the service did not answer.
 func code(err error) string {
 	var said *Error
 	if api := answered(err); api != nil {
@@ -24,11 +23,11 @@ func code(err error) string {
 	return ""
 }
 
-// nobody is the code that the SDK gives to an error of which the answer says
-// none: what is between here and the service has answered, a load balancer say.
+// nobody is the SDK's code for an error response that has no code. Such a response comes from an intermediary, such as
+// a load balancer.
 const nobody = "UnknownError"
 
-// answered is what the service said; nil where it did not.
+// answered returns SQS's API error, or nil if SQS did not answer.
 func answered(err error) smithy.APIError {
 	var api smithy.APIError
 	if errors.As(err, &api) && api.ErrorCode() != nobody {
@@ -50,8 +49,7 @@ func throttledCode(code string) bool {
 	return known || code == "KMS.ThrottlingException" || code == "KmsThrottled"
 }
 
-// Denied says that the caller may not do that; key says that it may not use the
-// queue's encryption key.
+// Denied reports whether the caller lacks a permission. key is true if the permission is for the queue's KMS key.
 func Denied(err error) (denied, key bool) {
 	switch code(err) {
 	case "KMS.AccessDeniedException", "KmsAccessDenied":
@@ -77,17 +75,16 @@ func Gone(err error) bool {
 	return errors.As(err, &gone) || code(err) == "NonExistentQueue" || code(err) == "QueueDoesNotExist"
 }
 
-// OverLimit says that as many messages of the queue are in flight as may be.
+// OverLimit reports whether the queue has reached its limit of messages in flight.
 func OverLimit(err error) bool {
 	var over *types.OverLimit
 	return errors.As(err, &over) || code(err) == "OverLimit"
 }
 
-// Unanswered says that the service did not answer: nobody knows what it did.
+// Unanswered reports whether SQS did not answer, so that the request's result is unknown.
 func Unanswered(err error) bool { return err != nil && code(err) == "" }
 
-// TooLong says that a batch has more bytes than one may have: in some regions
-// that is less than [BytesMax].
+// TooLong reports whether a batch exceeds the size limit. In some regions the limit is below [BytesMax].
 func TooLong(err error) bool {
 	var long *types.BatchRequestTooLong
 	return errors.As(err, &long) || code(err) == "BatchRequestTooLong"
@@ -102,8 +99,7 @@ func Hopeless(err error) bool {
 	return api != nil && api.ErrorFault() == smithy.FaultClient && !Throttled(err) && !OverLimit(err)
 }
 
-// Again says whether an entry of a batch that failed is worth another request:
-// its handle may be as good as before.
+// Again reports whether a failed batch entry is worth retrying, because its receipt handle may still be valid.
 func Again(entry types.BatchResultErrorEntry) bool {
 	return !entry.SenderFault || entry.Code != nil && throttledCode(short(*entry.Code))
 }
@@ -120,7 +116,7 @@ func EntryError(entry types.BatchResultErrorEntry) error {
 	return &Error{Code: said, Message: why}
 }
 
-// Error is what the service said, without what the SDK knows about the request.
+// Error is SQS's error code and message, without the SDK's request details.
 type Error struct{ Code, Message string }
 
 // Error implements error.
@@ -131,7 +127,7 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s: %s", e.Code, e.Message)
 }
 
-// Said is what the service said, or err where it did not answer.
+// Said returns SQS's answer as an [*Error], or err if SQS did not answer.
 func Said(err error) error {
 	if api := answered(err); api != nil {
 		return &Error{Code: short(api.ErrorCode()), Message: api.ErrorMessage()}

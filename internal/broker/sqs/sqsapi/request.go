@@ -23,11 +23,9 @@ const (
 	backoffMax   = 20 * time.Second
 )
 
-// Once has the SDK make a request once: its own retries would hide that the
-// service is throttling, and would go on when a message's time is over. Only a
-// request that was refused because this machine's clock is wrong, which was not
-// carried out, is made again: the SDK signs it with the time that the service
-// said.
+// Once turns off the SDK's retries, which would hide throttling and continue past a message's visibility timeout. The
+// exception is a request that was refused for clock skew, and so had no effect. The SDK signs it again with the time
+// that SQS reported.
 func Once(o *sqs.Options) { o.Retryer = once{} }
 
 type once struct{ aws.NopRetryer }
@@ -38,16 +36,15 @@ func (once) MaxAttempts() int { return 2 }
 // RetryDelay implements aws.Retryer.
 func (once) RetryDelay(int, error) (time.Duration, error) { return 0, nil }
 
-// IsErrorRetryable implements aws.Retryer. The SDK marks an error that it takes
-// for the clock's, and has no name for the mark.
+// IsErrorRetryable implements aws.Retryer. The SDK marks suspected clock skew errors as retryable, but exports no type
+// for them.
 func (once) IsErrorRetryable(err error) bool {
 	var marked interface{ RetryableError() bool }
 	denied, _ := Denied(err)
 	return (denied || BadCredentials(err)) && errors.As(err, &marked) && marked.RetryableError()
 }
 
-// Backoff are the pauses before a request is made again: they double up to 20
-// seconds, and jitter takes up to half of each away.
+// Backoff computes the pauses between retries: they double up to 20 seconds, and jitter takes up to half of each away.
 type Backoff struct{ pause time.Duration }
 
 // Next is the next pause.
@@ -59,7 +56,7 @@ func (b *Backoff) Next() time.Duration {
 // Reset begins with the shortest pause again.
 func (b *Backoff) Reset() { b.pause = 0 }
 
-// Seconds is a duration as the service takes it, rounded up.
+// Seconds rounds a duration up to whole seconds, as SQS requires.
 func Seconds(d time.Duration) int32 {
 	return int32((d + time.Second - 1) / time.Second) //nolint:gosec // at most 12 hours
 }

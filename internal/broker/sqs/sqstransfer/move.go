@@ -129,7 +129,7 @@ func (r *run) ended(ctx context.Context, last, overLimit bool) (bool, error) {
 		return true, err
 	}
 	holding := len(r.held.handles)
-	var obstacle string // it lasts as long as the run, so more receives are useless
+	var obstacle string // an obstacle lasts for the whole run, so more receives are useless
 	switch {
 	case overLimit, max(now.inFlight, holding) >= sqstopology.MaxInFlight:
 		obstacle = adviceQuota
@@ -204,7 +204,8 @@ func (r *run) finish() {
 	}
 }
 
-// unacked counts the messages that other clients had at the start. Those found beyond the first count have come back.
+// unacked counts the messages that other clients had at the start. It subtracts messages found beyond the first count,
+// which must have become visible again.
 func (r *run) unacked() int { return max(0, r.start.inFlight-max(0, r.Found-r.start.waiting())) }
 
 func (r *run) warn(sentence string) {
@@ -226,7 +227,7 @@ func (r *run) pause(ctx context.Context) error {
 	}
 }
 
-// full reports whether the limit is reached with so many more messages.
+// full reports whether the given number of additional messages would reach the limit.
 func (r *run) full(more int) bool { return r.Limit > 0 && r.Moved+r.Doubtful+more >= r.Limit }
 
 // batchSize is how many messages the next receive asks for.

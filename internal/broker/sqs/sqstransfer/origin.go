@@ -40,7 +40,7 @@ func (q queue) readOriginLabel(m *types.Message) {
 		value.DataType = &dataType
 		m.MessageAttributes[name] = value
 		attributes := map[string]string{sourceARN: Sibling(q.source, origin).ARN}
-		maps.Copy(attributes, m.Attributes) // a later redrive decides
+		maps.Copy(attributes, m.Attributes) // the source of a later redrive takes precedence
 		m.Attributes = attributes
 	}
 }
@@ -52,7 +52,7 @@ type Copier struct {
 	// Queue is the target's name, and MaxSize its limit for a message, in bytes.
 	Queue   string
 	MaxSize int
-	// Origin, if set, is recorded in moved messages that name none.
+	// Origin, if set, is recorded in moved messages that have no origin.
 	Origin string
 }
 
@@ -136,7 +136,7 @@ func (c Copier) countReplay(m *types.Message) {
 	}
 }
 
-// impliedOrigin is the queue that a replay from the source would choose for a message that names none, or "".
+// impliedOrigin is the queue that a replay from the source would choose for a message that has no origin, or "".
 func (o options) impliedOrigin() string {
 	if o.Own != nil {
 		return o.m.WorkQueue.Name

@@ -15,7 +15,7 @@ import (
 // the timestamps of such a message, so only the number of messages shows it.
 func (o options) purgesUncounted() bool { return o.Discard && !o.Counted && !IsFIFO(o.source) }
 
-// checkCountable refuses such a run if it cannot count the queue.
+// checkCountable refuses a run if purgesUncounted is true and the queue's count is unknown.
 func (o options) checkCountable() error {
 	if o.start.known || !o.purgesUncounted() {
 		return nil

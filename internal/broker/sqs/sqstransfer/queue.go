@@ -53,7 +53,7 @@ func Sibling(q topology.ManifestQueue, name string) topology.ManifestQueue {
 	}
 }
 
-// IsFIFO reports whether a queue is a FIFO queue, which SQS requires its name to say.
+// IsFIFO reports whether a queue is a FIFO queue. SQS requires the suffix .fifo in such a queue's name.
 func IsFIFO(q topology.ManifestQueue) bool { return strings.HasSuffix(q.Name, ".fifo") }
 
 func (queue) Abilities() transfer.Abilities { return transfer.Abilities{Broker: "Amazon SQS"} }

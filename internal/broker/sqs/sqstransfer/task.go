@@ -62,8 +62,8 @@ func lacksTasks(err error) bool {
 }
 
 // suitsTask reports whether the run is a replay of the whole dead-letter queue at full speed. A paced run is left to
-// the receive loop, because a task may also move the messages that arrive while it runs. So is a topic of shove,
-// because a task keeps the attribute with the retry count.
+// the receive loop, because a task may also move the messages that arrive while it runs. So is a topic that may use the
+// shove library, because a task keeps the attribute with the retry count.
 func (o options) suitsTask(ctx context.Context) bool {
 	whole := o.to.Replay && o.to.Queue == "" && o.Limit == 0 && o.Rate == 0 && o.Filter == nil && !o.DryRun &&
 		o.Patch == nil && o.Observer == nil
@@ -217,7 +217,8 @@ func (o options) newestTask(ctx context.Context) task {
 	return newest
 }
 
-// taskOf finds the task with a handle. A finished task has none, so it is the newest that started after before.
+// taskOf finds the task with a handle. SQS lists no handle for a finished task, so the fallback is the newest task that
+// started later than the timestamp in before.
 func taskOf(tasks []task, handle *string, before int64) (found task, ok bool) {
 	for _, t := range tasks {
 		if t.TaskHandle != nil && *t.TaskHandle == aws.ToString(handle) {
