@@ -1,6 +1,6 @@
 package topology
 
-// AccessRole is who asks for permissions on a topic.
+// AccessRole is a kind of client that needs permissions on a topic.
 type AccessRole string
 
 // The access roles.
@@ -13,29 +13,28 @@ const (
 	AccessConfirmingConsumer AccessRole = "confirming_consumer"
 	// AccessDelayedPublisher also sends messages with a delay. On RabbitMQ that needs write permission for the hold queues.
 	AccessDelayedPublisher AccessRole = "delayed_publisher"
-	// AccessOperator looks into the topic's queues and replays what was set aside.
+	// AccessOperator inspects the topic's queues, and replays dead-lettered and parked messages.
 	AccessOperator AccessRole = "operator"
 )
 
-// AccessRoles lists the access roles that no single broker owns.
+// AccessRoles lists the access roles that are not specific to one broker.
 func AccessRoles() []AccessRole {
 	return []AccessRole{AccessConsumer, AccessPublisher, AccessOperator, AccessDelayedPublisher, AccessConfirmingConsumer}
 }
 
-// PermissionSet is what RabbitMQ's permissions of one user in one vhost are
-// made of: three regular expressions over names of queues and exchanges. They
-// are anchored and escaped, and "^$" allows nothing.
+// PermissionSet has a RabbitMQ user's permissions in one vhost: three regular expressions over names of queues and
+// exchanges. They are anchored and escaped, and "^$" allows nothing.
 type PermissionSet struct {
 	Configure, Write, Read string
-	// Notes are sentences for people: what the expressions allow beyond the topic, and what they leave out.
+	// Notes explain to the user what the expressions allow beyond the topic, and what they leave out.
 	Notes []string
 }
 
-// Grant is the least that a role needs on a topic, as its broker takes it: Policy, a JSON document; Rules, a line of text; or
-// else the patterns.
+// Grant is the minimum permissions that a role needs on a topic. Depending on the broker, they are a JSON document in
+// Policy, a line of text in Rules, or the patterns in PermissionSet.
 type Grant struct {
 	PermissionSet
 	Policy, Rules string
-	// Command grants Rules, once a user's name and the rules are added to it.
+	// Command is the start of the command that grants Rules. The caller appends a user name and the rules.
 	Command string
 }

@@ -2,15 +2,16 @@ package topology
 
 import "time"
 
-// Capabilities are what a broker does for a consumer of one of a topic's queues. The consumer decides by these and never
-// by the broker's name.
+// Capabilities describe what a broker does for a consumer of one of a topic's queues. The consumer branches on these
+// and never on the broker's name.
 type Capabilities struct {
 	// Counts says which deliveries of a message the broker counts.
 	Counts CountMode
 	// Journals: a retry stays in the consumer, which stores its count and due time in the broker. The broker counts no
-	// delivery, and gives a message to one consumer whether or not that has prefetched it.
+	// delivery, and gives a message to one consumer whether or not that consumer has prefetched it.
 	Journals bool
-	// DelayStep is the unit of the delay that a consumer can requeue a message with; 0 if it can ask for none.
+	// DelayStep is the unit of the delay that a consumer can requeue a message with; 0 if the broker cannot delay a
+	// requeue.
 	DelayStep time.Duration
 	// Defers says where a deferred message waits.
 	Defers DeferMode
@@ -29,7 +30,8 @@ type Capabilities struct {
 	Routes bool
 	// NativeOrderKey: a message's routing key says which messages of a sequenced topic belong together.
 	NativeOrderKey bool
-	// StopKeepsOrder: after a consumer has stopped receiving, no other one gets the successors of what it still has.
+	// StopKeepsOrder: after a consumer stops receiving, no other consumer gets the successors of its unsettled
+	// messages.
 	StopKeepsOrder bool
 	// FixedWindow: the prefetch cannot change, because another consumer would take over the queue.
 	FixedWindow bool
@@ -50,7 +52,7 @@ type CountMode uint8
 const (
 	// CountsNothing: the retry count is lost with the delivery, unless a copy carries it.
 	CountsNothing CountMode = iota
-	// CountsRequeues: what is requeued as failed counts, and what is lost with a connection.
+	// CountsRequeues: a delivery counts if it is requeued as failed, or if its connection is lost.
 	CountsRequeues
 	// CountsDeliveries: every delivery counts, whatever becomes of it.
 	CountsDeliveries
@@ -61,11 +63,11 @@ type DeferMode uint8
 
 // The defer modes.
 const (
-	// DefersLikeRetry: it waits where a retry would. That spends a retry if every delivery counts.
+	// DefersLikeRetry: the message waits where a retry would. That spends a retry if every delivery counts.
 	DefersLikeRetry DeferMode = iota
-	// DefersInConsumer: it waits in the consumer, because the broker would count its redelivery.
+	// DefersInConsumer: the message waits in the consumer, because the broker would count its redelivery.
 	DefersInConsumer
-	// DefersByHandBack: it waits in the broker, which can delay a message that is handed back and does not count that.
+	// DefersByHandBack: the message waits in the broker, which can delay a requeue without counting it.
 	DefersByHandBack
 )
 

@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// Convention is a naming and argument scheme: how one library calls a topic's
-// queues, which arguments it gives them and which headers it counts in. The
-// zero value is read as [Redeliver].
+// Convention is a naming and argument scheme: how one library names a topic's queues, which arguments it gives them and
+// which headers hold its retry counts. The zero value is read as [Redeliver].
 type Convention string
 
 // The conventions. All but Redeliver are those of other libraries, so that
@@ -27,7 +26,8 @@ const (
 // Custom describes topology that follows no convention. It implies no names or arguments and reserves no suffixes.
 const Custom Convention = "custom"
 
-// Spring is the convention of Spring Kafka's @RetryableTopic. Only a broker that lists it in OwnConventions has it.
+// Spring is the convention of Spring Kafka's @RetryableTopic. Only a broker that lists it in OwnConventions supports
+// it.
 const Spring Convention = "spring"
 
 // Conventions lists the conventions that derive names and arguments, the default first.
@@ -53,9 +53,8 @@ func ParseConvention(s string) (Convention, error) {
 // QueueType is a broker's type of queue.
 type QueueType string
 
-// Headers are the message headers in which a convention's libraries keep what
-// they know about a message. An empty name means that the convention has no
-// such header.
+// Headers are the message headers in which a convention's libraries record a message's retries and failures. An empty
+// name means that the convention has no such header.
 type Headers struct {
 	// RetryCount carries how often the message was retried.
 	RetryCount string `json:"retry_count,omitempty"`
@@ -82,15 +81,15 @@ type Headers struct {
 	Attempts string `json:"attempts,omitempty"`
 }
 
-// naming is what a convention calls a topic's queues and headers, on every broker. A function that is nil means that the
-// convention has no such queue.
+// naming has a convention's names for a topic's queues and headers, on every broker. A function that is nil means that
+// the convention has no such queue.
 type naming struct {
 	deadLetter, parked func(base string) string
 	// hold names the hold queue of tier (from 0).
 	hold func(base string, tier int, delay time.Duration) string
-	// numbered: a hold queue is named after its tier and not its delay, so delays may repeat or fall.
+	// numbered: a hold queue is named after its tier and not its delay, so delays may repeat or decrease.
 	numbered bool
-	// doubledDelay: the application gives its hold queues twice their delay to live.
+	// doubledDelay: the application lets its hold queues expire after twice their delay.
 	doubledDelay bool
 	// groups: derived names may carry a consumer group.
 	groups bool
@@ -98,11 +97,11 @@ type naming struct {
 	headers Headers
 	// errorDetails are further headers about an error, which only the convention's library writes.
 	errorDetails []string
-	// reserved matches names that another topic's derived names could take; its first group is the ending.
+	// reserved matches names that could collide with another topic's derived names. Its first group is the suffix.
 	reserved *regexp.Regexp
 }
 
-// Suffix names something after what it is derived from.
+// Suffix returns a function that appends s to a name.
 func Suffix(s string) func(string) string { return func(base string) string { return base + s } }
 
 // MigratingSuffix marks the queue that holds a work queue's messages while its
@@ -188,7 +187,7 @@ var namings = map[Convention]naming{
 // naming returns the convention's names. An unknown convention, which [ParseConvention] refuses, has none.
 func (c Convention) naming() naming { return namings[c.OrDefault()] }
 
-// OrDefault is the convention with the zero value spelled out.
+// OrDefault returns c, or [Redeliver] if c is empty.
 func (c Convention) OrDefault() Convention {
 	if c == "" {
 		return Redeliver
@@ -208,9 +207,8 @@ func (c Convention) HasParkedQueue() bool { return c == Custom || c.naming().par
 // HasConsumerGroups reports whether derived names may carry a consumer group.
 func (c Convention) HasConsumerGroups() bool { return c.naming().groups }
 
-// DerivedFrom splits a name that looks like one the convention derives from a
-// topic into that topic (with its consumer group) and the ending; both are
-// empty where it does not.
+// DerivedFrom splits a derived queue name into its base, which is the topic with any consumer group, and its suffix.
+// Both are empty if the name does not look derived under the convention.
 func (c Convention) DerivedFrom(name string) (base, ending string) {
 	reserved := c.naming().reserved
 	if reserved == nil {

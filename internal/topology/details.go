@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// Detail headers tell more about a copy than its convention does. They are the same under every convention, and no
-// manifest names them. A copy that has no space for them is published without them.
+// Detail headers record facts about a republished message that its convention's headers omit. They are the same under
+// every convention, and no manifest names them. A copy that has no space for them is published without them.
 const (
 	// HeaderCause is the rule that dead-lettered or parked a message, such as "retries exhausted".
 	HeaderCause = "x-redeliver-cause"
@@ -62,8 +62,8 @@ func DetailsLast(headers map[string]any) []string {
 	return append(slices.DeleteFunc(names, IsDetail), details...)
 }
 
-// OfDeadLetter returns the headers of a copy in a dead-letter or parked queue: the convention's, and ours for what the
-// convention does not record.
+// OfDeadLetter returns the headers of a copy in a dead-letter or parked queue: the convention's, and redeliver's for
+// the facts that the convention does not record.
 func (h Headers) OfDeadLetter() Headers {
 	h.Error = cmp.Or(h.Error, Redeliver.Headers().Error)
 	h.Attempts = cmp.Or(h.Attempts, HeaderAttempts)

@@ -22,10 +22,9 @@ const (
 	UnknownArgument Meaning = "unknown_argument"
 )
 
-// Difference is one argument or property in which a live object is not what
-// the contract computes.
+// Difference is one argument or property in which a live object differs from the computed topology.
 type Difference struct {
-	// Key is the argument's name, or one of [KeyDurable], [KeyAutoDelete] and [KeyExclusive].
+	// Key is the argument's name, or one of rmqtopology's KeyDurable, KeyAutoDelete and KeyExclusive.
 	Key string
 	// Want is what the contract computes and Live what the broker has, in the form of [CanonicalJSON]; "" is absent.
 	Want, Live string

@@ -7,10 +7,10 @@ import "slices"
 //
 // A hold, dead-letter or parked queue that belongs to no topic has a manifest of its own, without a work queue.
 type Discovery struct {
-	// ByName lists the dead-letter and parked queues that only their names link to the topic.
+	// ByName lists the dead-letter and parked queues that are linked to the topic only by their names.
 	ByName []string
-	// InUse: the work queue evidently is one, so it is never scanned: it has consumers, dead-letters, is exclusive or is
-	// a stream. With WholeQueue, it says the same of a queue in ByName.
+	// InUse is true if the work queue has consumers, has a dead-letter route, is exclusive or is a stream. Such a queue
+	// is evidently a work queue, and is never scanned. With WholeQueue, InUse describes a queue in ByName.
 	InUse bool
 	// WholeQueue: the manifest stands for its dead-letter or parked queue, and owns all messages there.
 	WholeQueue bool
@@ -26,7 +26,8 @@ type Router interface {
 	Receivers(Route) []string
 	// MayDeadLetter is false if a queue exists and its dead letters cannot reach the target.
 	MayDeadLetter(queue, target string) bool
-	// Dedicated reports whether one topic owns the messages of a queue that do not record their origin.
+	// Dedicated reports whether a queue belongs to a single topic, which then owns the messages without a recorded
+	// origin.
 	Dedicated(queue string) bool
 }
 

@@ -28,7 +28,7 @@ var durationUnits = []struct {
 // [ParseDuration] refuses.
 func FormatDuration(d time.Duration) string {
 	if d <= -time.Millisecond {
-		return "-" + FormatDuration(-max(d, -math.MaxInt64)) // the least duration has no positive counterpart
+		return "-" + FormatDuration(-max(d, -math.MaxInt64)) // negating math.MinInt64 would overflow
 	}
 	var b strings.Builder
 	for _, u := range durationUnits {
@@ -72,7 +72,7 @@ func JoinDurations(delays []Duration) string {
 	return strings.Join(texts, ", ")
 }
 
-// FormatWait writes a wait in nanoseconds, rounded up to milliseconds, or the longest duration that can be written.
+// FormatWait formats ns nanoseconds, rounded up to milliseconds and capped at the largest [time.Duration].
 func FormatWait(ns float64) string {
 	if ns >= math.MaxInt64 {
 		return FormatDuration(time.Duration(math.MaxInt64).Truncate(time.Millisecond))

@@ -33,7 +33,7 @@ type Failure struct {
 
 // framework lists the headers in which another framework records a failure.
 type framework struct {
-	// marks show that the framework sent the message to its error queue. One of them is enough.
+	// marks are the headers that show that the framework sent the message to its error queue. One of them is enough.
 	marks []string
 	// bundle holds the other headers as a JSON object on Amazon SQS.
 	bundle string
@@ -41,7 +41,7 @@ type framework struct {
 	queue, exchange, routingKey      field
 	stream, group                    field
 	cause, errorType, message, trace field
-	// innerType, if a message has it, says more than errorType, which is a wrapper's.
+	// innerType is preferred to errorType if a message has both, because errorType then names a wrapper exception.
 	innerType, failedAt field
 }
 

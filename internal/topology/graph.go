@@ -5,19 +5,18 @@ import (
 	"strconv"
 )
 
-// Graph is a picture of topologies: from the publishers' exchanges to the work
-// queue, from there to the dead ends, and the way of a retried message, through
-// hold queues or back from the consumer. Who publishes and who consumes have the
-// permissions that they need. Names may hold any character. The picture is the
-// same for the same manifests.
+// Graph is a diagram of topics. It shows the routes from the publishers' exchanges to the work queue, on to the
+// dead-letter and parked queues, and the retry path through hold queues or back from the consumer. Publishers and
+// consumers are labelled with the permissions they need. Names may contain any character. The same manifests always
+// give the same diagram.
 type Graph struct {
 	nodes     []graphNode
 	edges     []graphEdge
 	exchanges map[string]string // vhost and name to node
-	VHost     string            // of what is being drawn
+	VHost     string            // of the topic being drawn
 }
 
-// Draw draws topologies into one picture. An exchange that several have is there once.
+// Draw draws the topics in one diagram. An exchange that several topics share appears once.
 func (b Brokers) Draw(manifests ...Manifest) *Graph {
 	g := &Graph{exchanges: map[string]string{}}
 	for _, m := range manifests {
@@ -52,7 +51,7 @@ type graphNode struct {
 	class          string
 }
 
-// lines are the label's.
+// lines returns the lines of the node's label.
 func (n graphNode) lines() []string {
 	lines := []string{n.name}
 	if n.kind != "" {
@@ -61,7 +60,7 @@ func (n graphNode) lines() []string {
 	return append(lines, n.details...)
 }
 
-// graphEdge is a way that messages take.
+// graphEdge is a message route between two nodes.
 type graphEdge struct{ from, to, label string }
 
 // Node adds a node and returns its id.
@@ -71,7 +70,7 @@ func (g *Graph) Node(name, kind string, s nodeShape, class string, details ...st
 	return id
 }
 
-// Exchange returns the node of an exchange, which has one however often it is used.
+// Exchange returns the id of an exchange's node, and adds the node on first use.
 func (g *Graph) Exchange(name string) string {
 	key := g.VHost + "\x00" + name
 	id, ok := g.exchanges[key]
@@ -82,7 +81,7 @@ func (g *Graph) Exchange(name string) string {
 	return id
 }
 
-// Edge adds a way that messages take from one node to another.
+// Edge adds a message route from one node to another, unless the same edge exists.
 func (g *Graph) Edge(from, to, label string) {
 	if e := (graphEdge{from, to, label}); !slices.Contains(g.edges, e) {
 		g.edges = append(g.edges, e)
@@ -109,7 +108,7 @@ func (g *Graph) DrawInPlace(m Manifest, work string, details []string) string {
 	return consumer
 }
 
-// graphStyles colours nodes by what they are; the colours hold on light and dark pages.
+// graphStyles colours nodes by class. The colours are legible on light and dark pages.
 var graphStyles = []struct{ class, fill, stroke, dashes string }{
 	{"work", "#dbeafe", "#1d4ed8", ""},
 	{"hold", "#fef9c3", "#a16207", ""},
@@ -120,10 +119,10 @@ var graphStyles = []struct{ class, fill, stroke, dashes string }{
 	{"client", "#f3f4f6", "#4b5563", ""},
 }
 
-// graphText is the colour of what is written in a node.
+// graphText is the text colour of labels.
 const graphText = "#111827"
 
-// controlPicture shows a control character as its picture; false for any other one.
+// controlPicture returns the Unicode symbol for a control character. It returns false for any other rune.
 func controlPicture(r rune) (rune, bool) {
 	switch {
 	case r < 0x20:

@@ -13,8 +13,8 @@ var dotShapes = map[nodeShape][2]string{
 	ShapeRound:    {"box", "filled,rounded"},
 }
 
-// DOT writes the picture in the language of Graphviz. Its font is one whose characters are all as wide, in whatever font a
-// browser has in its place: so no text is wider than its box.
+// DOT renders the diagram for Graphviz. It uses a monospace font, so that text still fits its box if a browser
+// substitutes another monospace font.
 func (g *Graph) DOT() string {
 	var b strings.Builder
 	b.WriteString("digraph redeliver {\n  rankdir=LR\n  nodesep=0.4\n  ranksep=0.9\n  node [fontname=\"Courier\" fontsize=10 fontcolor=\"" + graphText + "\"]\n" +
@@ -44,7 +44,7 @@ func (g *Graph) DOT() string {
 	return b.String()
 }
 
-// dotLabel has what a node is in the middle, and its details on the left.
+// dotLabel returns a node's label, with its kind and name centred and its details left-aligned.
 func dotLabel(n graphNode) string {
 	var b strings.Builder
 	details := len(n.lines()) - len(n.details)
@@ -60,8 +60,8 @@ func dotLabel(n graphNode) string {
 	return b.String()
 }
 
-// escapeDOT writes text so that Graphviz shows it as it is, in a quoted label: there a backslash begins an escape, and an
-// ampersand an entity. Control characters are shown as their pictures, and what cannot be printed by its number.
+// escapeDOT escapes text for a quoted Graphviz label, in which a backslash starts an escape and an ampersand starts an
+// entity. Control characters become their Unicode symbols, and other unprintable characters their code points.
 func escapeDOT(text string) string {
 	var b strings.Builder
 	for _, r := range text {

@@ -6,14 +6,14 @@ import (
 	"unicode"
 )
 
-// mermaidShapes are what stands before and after a label.
+// mermaidShapes has the opening and closing delimiters of each shape's label.
 var mermaidShapes = map[nodeShape][2]string{
 	ShapeQueue:    {"[", "]"},
 	shapeExchange: {"{{", "}}"},
 	ShapeRound:    {"([", "])"},
 }
 
-// Mermaid writes the picture as a Mermaid flowchart.
+// Mermaid renders the diagram as a Mermaid flowchart.
 func (g *Graph) Mermaid() string {
 	var b strings.Builder
 	b.WriteString("flowchart LR\n")
@@ -46,9 +46,8 @@ func (g *Graph) Mermaid() string {
 	return b.String()
 }
 
-// escapeMermaid writes text so that Mermaid shows it as it is: everything but
-// letters, digits and a few harmless characters becomes an entity code. Control
-// characters are shown as their pictures.
+// escapeMermaid writes text so that Mermaid shows it as it is: everything but letters, digits and a few harmless
+// characters becomes an entity code. Control characters are shown as their Unicode symbols.
 func escapeMermaid(text string) string {
 	var b strings.Builder
 	for _, r := range text {

@@ -8,27 +8,27 @@ import (
 	"time"
 )
 
-// Headers that RabbitMQ itself gives a meaning. They belong to one delivery of
-// one message, so a copy must not carry them.
+// Headers that RabbitMQ itself interprets. They belong to one delivery of one message, so a copy must not carry them.
 const (
 	// HeaderDeliveryCount is how often a quorum queue has delivered the message before; absent is 0. A publisher can
 	// forge it.
 	HeaderDeliveryCount = "x-delivery-count"
-	// HeaderAcquiredCount is the same with returns that do not count, since RabbitMQ 4.3.
+	// HeaderAcquiredCount is like HeaderDeliveryCount, but includes the requeues that RabbitMQ does not count there. It
+	// exists since RabbitMQ 4.3.
 	HeaderAcquiredCount = "x-acquired-count"
 	// HeaderDeath is the message's dead-letter history, newest first.
 	HeaderDeath = "x-death"
-	// PrefixFirstDeath and PrefixLastDeath start the headers that repeat parts of it; the last ones since RabbitMQ 4.0.
+	// PrefixFirstDeath and PrefixLastDeath start the headers that repeat parts of x-death. The x-last-death headers
+	// exist since RabbitMQ 4.0.
 	PrefixFirstDeath = "x-first-death-"
 	PrefixLastDeath  = "x-last-death-"
-	// HeaderCC and HeaderBCC name further routing keys: kept, they would multiply the copy.
+	// HeaderCC and HeaderBCC name further routing keys. A copy that kept them would be routed to those keys too.
 	HeaderCC  = "CC"
 	HeaderBCC = "BCC"
 )
 
-// Headers that keep, under every convention, two properties which a copy
-// cannot have as properties: with an expiration it would leave its queue early,
-// and a user id other than the publisher's own is refused by the broker.
+// Headers that preserve, under every convention, two properties that a copy cannot keep. An expiration would make the
+// copy leave its queue early, and the broker rejects a user id other than the publisher's.
 const (
 	HeaderOriginalExpiration = "x-redeliver-expiration"
 	HeaderOriginalUserID     = "x-redeliver-user-id"
@@ -38,30 +38,26 @@ const (
 // name the broker would take it for a cycle, and could drop the message.
 const HeaderMovedDeath = "x-redeliver-death"
 
-// HeaderOriginal is a table on a copy at the back of its own RabbitMQ queue. It has what a publisher cannot repeat,
-// such as the original's route and user id, and names the run that made the copy.
+// HeaderOriginal is a table on a copy that was republished to the back of the same RabbitMQ queue. It records the
+// values that a publisher cannot reproduce, such as the original route and user id, and the run that made the copy.
 const HeaderOriginal = "x-redeliver-original"
 
-// HeaderFailedIn names, under every convention, the queue that a message failed in whose consumer published it to its
-// dead-letter or parked queue. Topics can share those, and a copy carries no x-death.
+// HeaderFailedIn names the queue in which a message failed. Under every convention, a consumer sets it on the copy that
+// it publishes to a dead-letter or parked queue, because topics can share those queues and a copy has no x-death.
 const HeaderFailedIn = "x-redeliver-failed-in"
 
-// HeaderOriginalPriority is, under every convention, the priority that a deferred
-// copy had before it got the queue's top one. The next copy that is no deferral
-// has it again.
+// HeaderOriginalPriority records, under every convention, a message's priority before a deferral raised it to the
+// queue's maximum. The next copy that is not a deferral gets that priority back.
 const HeaderOriginalPriority = "x-redeliver-priority"
 
-// HeaderNotBefore is, under every convention, when a copy may be handed to a
-// handler at the earliest, as an integer of milliseconds since 1970: a delay
-// that is longer than every hold queue takes several hops, and a copy that comes
-// home before its time goes out again, uncounted. A copy without it is due.
+// HeaderNotBefore is, under every convention, the earliest time at which a handler may get a copy, as an integer of
+// Unix milliseconds. A delay longer than every hold queue takes several hops: a copy that returns early goes to a hold
+// queue again, which does not count as a retry. A copy without the header is due.
 const HeaderNotBefore = "x-redeliver-not-before"
 
-// CopyHeaders are the headers of a copy of a message: its own, without those
-// that belong to the old delivery and those in unset, and with those in set. An
-// expiration and a user id, which a copy cannot have as properties, are kept as
-// headers. The message's own headers are not changed; set, which may be nil,
-// becomes the result, so that a retry costs one map.
+// CopyHeaders returns the headers for a copy of a message. It drops the headers of the old delivery and the keys in
+// unset, and adds the entries of set. The expiration and user id become headers, because a copy cannot keep them as
+// properties. headers is not modified. set, which may be nil, is reused as the result, so a retry allocates one map.
 func CopyHeaders(headers map[string]any, expiration, userID string, set map[string]any, unset []string) map[string]any {
 	if set == nil {
 		set = make(map[string]any, len(headers))
@@ -94,7 +90,7 @@ func belongsToDelivery(header string) bool {
 	}
 }
 
-// HeaderText reads a header's text; a value of another type is none.
+// HeaderText returns a string or []byte header value as a string, and "" for any other type.
 func HeaderText(value any) string {
 	switch v := value.(type) {
 	case string:

@@ -99,7 +99,7 @@ func CheckSyntax(text []byte) error {
 	return fmt.Errorf("%s: invalid JSON", at)
 }
 
-// Position names the line and column of the last of the first n bytes.
+// Position names the line and column of the nth byte of text, counting from 1.
 func Position(text []byte, n int64) string {
 	before := text[:min(max(n-1, 0), int64(len(text)))]
 	line := before[bytes.LastIndexByte(before, '\n')+1:]

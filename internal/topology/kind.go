@@ -10,11 +10,11 @@ import (
 
 // Broker is what one kind of broker adds to the contract. Everything in it is pure.
 type Broker struct {
-	// Name is what manifests call it, and Title what people do.
+	// Name identifies the broker in manifests. Title is its display name.
 	Name, Title string
 	// QueueObject is the JSON name of its [StreamQueue]; "" if it has none.
 	QueueObject string
-	// MarksDone says that a purge only marks messages as done, because the broker cannot delete single ones.
+	// MarksDone says that a purge only marks messages as done, because the broker cannot delete individual messages.
 	MarksDone bool
 	// OwnConventions are conventions that no other broker has.
 	OwnConventions []Convention
@@ -22,13 +22,13 @@ type Broker struct {
 	Names func(Names, NameOptions) (QueueNames, error)
 	// Validate refuses a manifest that a consumer could not act on.
 	Validate func(Manifest) error
-	// Capabilities are what it does for a consumer of the queue that has a role.
+	// Capabilities returns the broker's capabilities for a consumer of the queue with the given role.
 	Capabilities func(Manifest, Role) Capabilities
-	// Limits are those of the work queue.
+	// Limits returns the work queue's limits.
 	Limits func(Manifest) Limits
-	// Schedule is a schedule as the broker can carry it out.
+	// Schedule adapts retry delays to the broker, or rejects delays that it does not support.
 	Schedule func([]time.Duration) ([]time.Duration, error)
-	// Grant is what a role needs on a topic.
+	// Grant returns the permissions that a role needs on a topic.
 	Grant func(Manifest, AccessRole) (Grant, error)
 	// OwnRoles are the roles that Grant takes in addition to [AccessRoles].
 	OwnRoles []AccessRole
@@ -36,9 +36,10 @@ type Broker struct {
 	Route func(*Manifest, Publishing) (Destination, error)
 	// QueueOf, if set, names the work queue of an origin that has a Stream.
 	QueueOf func(Manifest, Origin) string
-	// Location, if set, says for people where on the broker a topic is; "" if the manifest does not tell.
+	// Location, if set, describes where on the broker a topic is, for display. It returns "" if the manifest does not
+	// say.
 	Location func(Manifest) string
-	// Draw adds a topic to a picture. details are lines for its clients.
+	// Draw adds a topic to a diagram. details are extra label lines for its publisher and consumer nodes.
 	Draw func(g *Graph, m Manifest, details []string)
 }
 
@@ -51,10 +52,10 @@ type NameOptions interface {
 // QueueNames are the names of a topic's queues; "" for one that its convention lacks.
 type QueueNames struct{ Work, DeadLetter, Parked string }
 
-// Brokers are kinds of broker, by which manifests are read and drawn.
+// Brokers is the list of broker kinds whose manifests can be decoded and drawn.
 type Brokers []Broker
 
-// Names lists them as manifests do.
+// Names returns the brokers' names as manifests spell them.
 func (b Brokers) Names() []string {
 	names := make([]string, len(b))
 	for i, broker := range b {
@@ -63,7 +64,7 @@ func (b Brokers) Names() []string {
 	return names
 }
 
-// Find returns the one of this name.
+// Find returns the broker with this name.
 func (b Brokers) Find(name string) (Broker, error) {
 	for _, broker := range b {
 		if broker.Name == name {
@@ -73,12 +74,12 @@ func (b Brokers) Find(name string) (Broker, error) {
 	return Broker{}, fmt.Errorf("broker %q is not known: use one of %s", name, QuotedList(b.Names()))
 }
 
-// Capabilities are what a topic's broker does for a consumer of the queue that has a role: the work queue, or the
-// dead-letter or parked queue. The manifest was decoded, or made by a spec.
+// Capabilities returns the broker's capabilities for a consumer of the topic's work, dead-letter or parked queue. m
+// must have been decoded or built from a spec.
 func (b Brokers) Capabilities(m Manifest, role Role) Capabilities {
 	broker, err := b.Find(m.Broker)
 	if err != nil {
-		panic(err) // no manifest of another broker is made or decoded
+		panic(err) // a decoded or built manifest always has a known broker
 	}
 	return broker.Capabilities(m, role)
 }
@@ -93,7 +94,7 @@ func (b Brokers) QueueOf(m Manifest, o Origin) string {
 	return o.Queue
 }
 
-// Require refuses a manifest of another kind of broker than the one that it is to be used on.
+// Require returns an error unless the manifest is for the named broker.
 func (b Brokers) Require(m Manifest, name string) error {
 	if m.Broker == name {
 		return nil
@@ -108,7 +109,7 @@ func (b Brokers) title(name string) string {
 	return strconv.Quote(name)
 }
 
-// Location says for people where a topic is: in a vhost, or on a broker that has none.
+// Location describes where a topic is, for display: its vhost, or its broker if that has no vhosts.
 func (b Brokers) Location(m Manifest) string {
 	if m.VHost != "" {
 		return "in vhost " + m.VHost
@@ -119,7 +120,7 @@ func (b Brokers) Location(m Manifest) string {
 	return "on " + b.title(m.Broker)
 }
 
-// Grant is what a role needs on a topic.
+// Grant returns the permissions that a role needs on a topic.
 func (b Brokers) Grant(m Manifest, role AccessRole) (Grant, error) {
 	broker, err := b.Find(m.Broker)
 	if err != nil {

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// Names are what a topic's queues are called, on every broker that can hold the names.
+// Names derives the names of a topic's queues. They are the same on every broker that accepts them.
 type Names struct {
 	// Topic is the topic's name, which is also its work queue's name under every convention.
 	Topic string
 	// Convention is the naming scheme; "" is [Redeliver].
 	Convention Convention
-	// ConsumerGroup is put between the topic's name and what is derived from it; only [Shove] has it.
+	// ConsumerGroup goes between the topic's name and the suffix of a derived name. Only [Shove] uses it.
 	ConsumerGroup string
 }
 
@@ -55,8 +55,8 @@ func (n Names) HoldQueueOf(base string, tier int, delay time.Duration) string {
 // MigratingQueue is the queue that holds the work queue's messages while its arguments change.
 func (n Names) MigratingQueue() string { return n.Topic + MigratingSuffix }
 
-// Foreign reports the topic that name, used as the topic's dead-letter or parked queue, looks derived from if that is
-// another topic; "" if name is the topic's own or no topic's.
+// Foreign returns the other topic from which a dead-letter or parked queue's name appears to be derived. It returns ""
+// if the name derives from this topic or from no topic.
 func (n Names) Foreign(name string) string {
 	base, _ := n.Convention.DerivedFrom(name)
 	if base == n.Base() || base == n.Topic {
@@ -65,7 +65,8 @@ func (n Names) Foreign(name string) string {
 	return base
 }
 
-// ValidateGroup refuses a consumer group that the convention does not have, or whose names another topic could take.
+// ValidateGroup rejects a consumer group if the convention has no groups, or if the group's queue names could collide
+// with another topic's.
 func (n Names) ValidateGroup() error {
 	if !n.Convention.HasConsumerGroups() {
 		return fmt.Errorf("consumer group %q: the %s convention has no consumer groups, only %s does; leave it out",
@@ -78,8 +79,8 @@ func (n Names) ValidateGroup() error {
 	return nil
 }
 
-// ValidateSetAside refuses a dead-letter or parked queue's name that the topic has another use for. An empty name is none
-// and passes.
+// ValidateSetAside rejects a dead-letter or parked queue name that the topic reserves for another queue. An empty name
+// means no queue, and is valid.
 func (n Names) ValidateSetAside(role Role, name string) error {
 	if name == "" {
 		return nil

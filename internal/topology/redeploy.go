@@ -140,7 +140,7 @@ type Limits struct {
 	Other string
 }
 
-// consumerView is a manifest with what its broker does for consumers.
+// consumerView combines a manifest with its broker's capabilities and limits.
 type consumerView struct {
 	Manifest
 	Capabilities

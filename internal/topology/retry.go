@@ -9,13 +9,13 @@ import (
 // queue with a longer one (measured on 3.10 and 4.3).
 const MaxDelay = 10 * 365 * 24 * time.Hour
 
-// DefaultMaxRetries is the number of Retry outcomes honoured where none is said.
+// DefaultMaxRetries is the maximum number of retries if none is configured.
 const DefaultMaxRetries = 10
 
 // DefaultHoldFrom is the shortest delay that the hybrid strategy waits in a hold queue.
 const DefaultHoldFrom = 30 * time.Second
 
-// DefaultJitter is the factor by which waits in the consumer vary both ways.
+// DefaultJitter is the fraction by which a wait in the consumer may be shorter or longer.
 const DefaultJitter = 0.2
 
 // DefaultConsumerTimeout is how long RabbitMQ lets a consumer hold a delivery
@@ -33,7 +33,7 @@ const (
 	RoleParked     Role = "parked"
 )
 
-// Text is what people call a queue of this role.
+// Text returns the role's display name, such as "hold queue".
 func (r Role) Text() string {
 	switch r {
 	case RoleHold:
@@ -65,7 +65,7 @@ func Strategies() []Strategy {
 	return []Strategy{InPlace, BrokerDelayed, Republish, Hybrid, DeadLetterLoop}
 }
 
-// ParkMode says how Park is carried out where messages settle in place.
+// ParkMode says how Park is carried out if messages settle in place.
 type ParkMode string
 
 // The park modes.
@@ -78,34 +78,34 @@ const (
 
 // RetryPolicy says how often, after how long and for how long a message is retried.
 type RetryPolicy struct {
-	// Strategy says where the delay is waited; "" is [InPlace].
+	// Strategy says where a message waits for its retry; "" is [InPlace].
 	Strategy Strategy
 	// MaxRetries is the number of Retry outcomes that are honoured. Zero means none: use [DefaultMaxRetries] for the
 	// default.
 	MaxRetries int
-	// Delays are the tiers, shortest first; a message that was retried k times waits Delays[min(k, len-1)]. Empty with
-	// a ladder takes the ladder's. [BrokerDelayed] has none.
+	// Delays are the tiers, shortest first; a message that was retried k times waits Delays[min(k, len-1)]. If Delays
+	// is empty, the ladder's delays are used. [BrokerDelayed] has none.
 	Delays []time.Duration
-	// LastDelayRepeats allows fewer delays than retries where each attempt has a hold queue of its own ([RabbitKit]).
+	// LastDelayRepeats allows fewer delays than retries if each attempt has a hold queue of its own ([RabbitKit]).
 	LastDelayRepeats bool
-	// DelayMin and DelayMax are what [BrokerDelayed] has in the place of Delays: the broker delays a message by
-	// min(DelayMin * retries, DelayMax).
+	// DelayMin and DelayMax replace Delays under [BrokerDelayed]: the broker delays a message by min(DelayMin *
+	// retries, DelayMax).
 	DelayMin, DelayMax time.Duration
 	// HoldFrom is the shortest delay that [Hybrid] waits in a hold queue; 0 is [DefaultHoldFrom].
 	HoldFrom time.Duration
-	// GiveUpAfter is the age at which a message is retried no more; 0 is never.
+	// GiveUpAfter is the age at which a message is no longer retried; 0 is never.
 	GiveUpAfter time.Duration
-	// Jitter is the factor, from 0 to below 1, by which waits in the consumer vary both ways. Waits in a broker never do.
+	// Jitter is the fraction, in [0, 1), by which a wait in the consumer may be shorter or longer. Waits in a broker
+	// have no jitter.
 	Jitter float64
 }
 
 // DeliveryHeadroom is how many deliveries the default limit leaves for crashes.
 const DeliveryHeadroom = 10
 
-// DefaultDeliveryLimit is the work queue's delivery limit for a retry budget:
-// the smallest of a few steps that leaves room for ten deliveries lost to
-// crashes, so that raising max_retries a little does not replace a live queue.
-// Beyond the last step it is 0: the limit must be stated.
+// DefaultDeliveryLimit returns the work queue's delivery limit: the smallest of a few fixed steps that allows
+// maxRetries plus ten deliveries lost to crashes. With steps, a small increase of max_retries does not replace a live
+// queue. Beyond the last step it returns 0, and the user must configure the limit.
 func DefaultDeliveryLimit(maxRetries int) int {
 	for _, step := range []int{50, 100, 200, 500, 1000} {
 		if maxRetries <= step-DeliveryHeadroom {
@@ -115,11 +115,11 @@ func DefaultDeliveryLimit(maxRetries int) int {
 	return 0
 }
 
-// InPlaceBound is how long a consumer may hold a delivery in place: three
-// quarters of the consumer timeout, so that time in the client's buffer fits.
+// InPlaceBound is how long a consumer may hold a delivery in place: three quarters of the consumer timeout, which
+// leaves a quarter for time spent in the client's buffer.
 func InPlaceBound(consumerTimeout time.Duration) time.Duration { return consumerTimeout / 4 * 3 }
 
-// StrategyOrDefault is the strategy with the zero value spelled out.
+// StrategyOrDefault returns Strategy, or [InPlace] if it is empty.
 func (r RetryPolicy) StrategyOrDefault() Strategy {
 	if r.Strategy == "" {
 		return InPlace
@@ -127,7 +127,7 @@ func (r RetryPolicy) StrategyOrDefault() Strategy {
 	return r.Strategy
 }
 
-// HoldFromOrDefault is HoldFrom with the zero value spelled out.
+// HoldFromOrDefault returns HoldFrom, or [DefaultHoldFrom] if it is zero.
 func (r RetryPolicy) HoldFromOrDefault() time.Duration {
 	if r.HoldFrom == 0 {
 		return DefaultHoldFrom
@@ -168,7 +168,8 @@ func (r RetryPolicy) InPlaceManifest(consumerTimeout time.Duration) ManifestRetr
 }
 
 // LongestLife is how old a message can become before its retries are spent, in nanoseconds: the wait before its first
-// delivery, each attempt's handler and all delays with jitter. It does not fit a [time.Duration] for every policy.
+// delivery, each attempt's handler and all delays with jitter. It is a float64 because it can overflow a
+// [time.Duration].
 func (r ManifestRetry) LongestLife(first, handlerTimeout time.Duration) float64 {
 	handler := float64(handlerTimeout)
 	total, last := float64(first)+handler, 0.0
@@ -189,8 +190,8 @@ func (r ManifestRetry) LongestLife(first, handlerTimeout time.Duration) float64 
 	return total
 }
 
-// WaitsUntil is the age until which a message may wait in a queue of this retention. The rest, five minutes or a tenth of a
-// short one, is for being received, handled and dead-lettered.
+// WaitsUntil is the age until which a message may wait in a queue of this retention. The rest, five minutes or a tenth
+// of a short retention, is reserved for receiving, handling and dead-lettering the message.
 func WaitsUntil(retention time.Duration) time.Duration {
 	return retention - min(5*time.Minute, retention/10)
 }

@@ -10,8 +10,7 @@ import (
 // MaxAttempts bounds a computed schedule.
 const MaxAttempts = 1000
 
-// Fixed is the schedule of attempts deliveries with the same delay between
-// them: attempts - 1 delays.
+// Fixed returns a schedule of attempts - 1 equal delays.
 func Fixed(attempts int, delay time.Duration) ([]time.Duration, error) {
 	if err := validateSchedule(attempts, "delay", delay); err != nil {
 		return nil, err
@@ -19,9 +18,8 @@ func Fixed(attempts int, delay time.Duration) ([]time.Duration, error) {
 	return slices.Repeat([]time.Duration{delay}, attempts-1), nil
 }
 
-// Exponential is the schedule of attempts deliveries whose delays start at
-// initial and double up to longest: attempts - 1 delays. Five attempts from 1s
-// up to 60s wait 1s, 2s, 4s and 8s.
+// Exponential returns a schedule of attempts - 1 delays that start at initial and double up to longest. Five attempts
+// from 1s up to 60s wait 1s, 2s, 4s and 8s.
 func Exponential(attempts int, initial, longest time.Duration) ([]time.Duration, error) {
 	if err := validateSchedule(attempts, "initial delay", initial); err != nil {
 		return nil, err
@@ -54,8 +52,8 @@ func validateSchedule(attempts int, kind string, delay time.Duration) error {
 	return nil
 }
 
-// Tiers leaves repeated delays out of an ascending schedule: what a ladder
-// needs, because the last tier repeats by itself.
+// Tiers removes repeated delays from an ascending schedule. A ladder needs each delay once, because its last tier
+// repeats automatically.
 func Tiers(schedule []time.Duration) []time.Duration {
 	var tiers []time.Duration
 	for _, delay := range schedule {
@@ -66,15 +64,13 @@ func Tiers(schedule []time.Duration) []time.Duration {
 	return tiers
 }
 
-// TierFor is the tier (from 0) of a message that was retried retryCount times
-// in a ladder of tiers tiers: the last one repeats. It is 0 where there is no
-// tier or the count is negative. In a ladder with one hold queue per attempt the
-// same rule picks the attempt's own.
+// TierFor returns the zero-based tier for a message that was retried retryCount times. The last tier repeats. The
+// result is 0 if there are no tiers or the count is negative. The same rule applies to a ladder with one hold queue per
+// attempt.
 func TierFor(retryCount, tiers int) int { return max(0, min(retryCount, tiers-1)) }
 
-// ExplicitTier is the shortest tier whose delay is not shorter than delay: a delay
-// that was asked for is never released early. ok is false where delay is
-// longer than every tier; then no single tier will do (see [NextHop]).
+// ExplicitTier returns the shortest tier that waits at least delay, so that a requested delay never ends early. ok is
+// false if delay is longer than every tier; see [NextHop].
 func ExplicitTier(delays []time.Duration, delay time.Duration) (tier int, ok bool) {
 	for i, d := range delays {
 		if d >= delay && (!ok || d < delays[tier]) {
@@ -84,9 +80,8 @@ func ExplicitTier(delays []time.Duration, delay time.Duration) (tier int, ok boo
 	return tier, ok
 }
 
-// NextHop is the tier in which a message waits next that still has to wait
-// remaining: the shortest tier that covers it, else the longest one, after which
-// it hops again.
+// NextHop returns the next tier for a message with this remaining delay: the shortest tier that covers it. If no tier
+// does, it returns the longest tier, after which the message needs another hop.
 func NextHop(delays []time.Duration, remaining time.Duration) int {
 	if tier, ok := ExplicitTier(delays, remaining); ok || len(delays) == 0 {
 		return tier
@@ -94,9 +89,8 @@ func NextHop(delays []time.Duration, remaining time.Duration) int {
 	return slices.Index(delays, slices.Max(delays))
 }
 
-// GivesUp reports whether a message of the given age is retried no more: from
-// an age equal to the limit on. A message of unknown age is young, and a limit
-// of 0 is no limit.
+// GivesUp reports whether a message's age has reached the limit, so that it is no longer retried. It is false if the
+// age is unknown or the limit is 0.
 func GivesUp(age time.Duration, known bool, limit time.Duration) bool {
 	return limit > 0 && known && age >= limit
 }
@@ -111,9 +105,8 @@ func Jitter(delay time.Duration, factor, r float64) time.Duration {
 	return max(time.Millisecond, time.Duration(jittered))
 }
 
-// RoundUp rounds delay up to a multiple of granularity, never down. A
-// granularity of zero or less leaves it as it is, and what cannot be
-// represented becomes the longest duration there is.
+// RoundUp rounds delay up to a multiple of granularity, never down. A granularity of zero or less leaves it as it is,
+// and a result that would overflow becomes the largest duration.
 func RoundUp(delay, granularity time.Duration) time.Duration {
 	if granularity <= 0 || delay <= 0 || delay%granularity == 0 {
 		return delay
@@ -137,8 +130,8 @@ func (c Convention) ValidateTiers(delays []time.Duration) error {
 	return c.ValidateDelays(delays)
 }
 
-// ValidateDelays refuses delays that are not positive or longer than a hold queue can hold. They must not fall unless
-// the convention numbers its hold queues.
+// ValidateDelays refuses delays that are not positive or longer than a hold queue can hold. They must not decrease
+// unless the convention numbers its hold queues.
 func (c Convention) ValidateDelays(delays []time.Duration) error {
 	names := c.naming()
 	longest, why := MaxDelay, "RabbitMQ refuses a longer TTL"

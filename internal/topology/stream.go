@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// This file has the rules that brokers of streams share. There a retry waits in the stream, later messages overtake it, and
-// the consumer publishes dead letters.
+// This file has the rules that stream-based brokers share. On these brokers a retry waits in the stream, later messages
+// overtake it, and the consumer publishes dead letters.
 
 // StreamManifest completes a manifest that has its names, queues, retry policy and headers.
 func StreamManifest(m Manifest) Manifest {
@@ -68,7 +68,7 @@ func (m Manifest) ValidateStream(broker string, streamOf func(ManifestQueue) (st
 	return nil
 }
 
-// ValidateOn refuses names that do not suit a broker of streams which has these conventions.
+// ValidateOn checks the names for a stream-based broker that supports the given conventions.
 func (n Names) ValidateOn(broker string, conventions []Convention) error {
 	if !slices.Contains(conventions, n.Convention.OrDefault()) {
 		return fmt.Errorf("convention %q does not exist on %s: use one of %s", n.Convention, broker, QuotedList(conventions))
@@ -82,8 +82,8 @@ func (n Names) ValidateOn(broker string, conventions []Convention) error {
 	return nil
 }
 
-// ValidateFailureQueues refuses a topic that discards messages unasked, or confuses its two failure queues. derived is the
-// convention's name for the dead-letter queue.
+// ValidateFailureQueues refuses a topic that discards messages without allowLoss, or whose parked queue is unsupported
+// or is also its dead-letter queue. derived is the convention's name for the dead-letter queue.
 func (n Names) ValidateFailureQueues(deadLetter, parked, derived string, allowLoss bool) error {
 	switch {
 	case deadLetter == "" && !allowLoss:

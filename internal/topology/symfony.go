@@ -52,7 +52,8 @@ func WithBodyStamps(headers map[string]any, body []byte) map[string]any {
 var ErrSymfonyStamp = errors.New("the message has a SentToFailureTransportStamp that a replay cannot remove, so " +
 	"Symfony would discard it if it failed again: use messenger:failed:retry, or accept that loss (--accept-loss)")
 
-// HasSymfonyStamp reports whether a body or a header's value marks its message as one of Symfony's failure transport.
+// HasSymfonyStamp reports whether a body or a header's value marks its message as coming from Symfony's failure
+// transport.
 func HasSymfonyStamp(text []byte) bool {
 	if bytes.HasPrefix(text, symfonyEnvelope64) {
 		text, _ = base64.StdEncoding.AppendDecode(nil, text) // it returns the valid part
@@ -60,7 +61,7 @@ func HasSymfonyStamp(text []byte) bool {
 	return bytes.Contains(text, []byte(`\SentToFailureTransportStamp`))
 }
 
-// lastProperty returns the text from the value of a stamp's private property on, or "".
+// lastProperty returns the rest of the envelope, starting at the last value of a stamp's private property, or "".
 func lastProperty(envelope, stamp, property string) string {
 	key := `\` + stamp + "\x00" + property + `";`
 	at := strings.LastIndex(envelope, key)

@@ -12,17 +12,15 @@ import (
 	"unicode/utf8"
 )
 
-// Arguments are the arguments of a queue, exchange or binding. A value is one
-// of the types that RabbitMQ's management API can carry: nil, bool, int64,
-// float64, string, []any and map[string]any of these. Build them with
-// [NormaliseArguments] where they come from outside.
+// Arguments are the arguments of a queue, exchange or binding. A value is one of the types that RabbitMQ's management
+// API can carry: nil, bool, int64, float64, string, []any and map[string]any of these. Build them with
+// [NormaliseArguments] if they come from outside.
 type Arguments map[string]any
 
-// NormaliseArguments returns a copy of args in the types of [Arguments]:
-// integers of every width become int64, json.Number becomes int64 or float64,
-// a float64 without a fraction becomes int64 (JSON does not tell them apart).
-// Other types, integers beyond 64 bits and text that is not UTF-8 (which the
-// management API cannot carry) are refused by key.
+// NormaliseArguments returns a copy of args in the types of [Arguments]: integers of every width become int64,
+// json.Number becomes int64 or float64, a float64 without a fraction becomes int64 (JSON does not tell them apart).
+// Other types, integers beyond 64 bits and text that is not UTF-8 (which the management API cannot carry) cause an
+// error that names the key.
 func NormaliseArguments(args map[string]any) (Arguments, error) {
 	out := make(Arguments, len(args))
 	for key, value := range args {
@@ -173,7 +171,7 @@ func appendJSON(b []byte, value any) []byte {
 	enc := json.NewEncoder(&text)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(value); err != nil {
-		// Only reachable with a value that is no AMQP value, which NormaliseArguments refuses.
+		// Only reachable with a value that is not an AMQP value, which NormaliseArguments refuses.
 		return strconv.AppendQuote(b, fmt.Sprint(value))
 	}
 	return append(b, bytes.TrimSuffix(text.Bytes(), []byte("\n"))...)
@@ -201,8 +199,7 @@ func ParseCanonical(args map[string]string) (Arguments, error) {
 	return NormaliseArguments(raw)
 }
 
-// MarshalJSON implements json.Marshaler: the form of [CanonicalJSON]. No
-// arguments are an empty object, whether the map is nil or not.
+// MarshalJSON implements json.Marshaler with [CanonicalJSON]. A nil or empty map becomes {}.
 func (a Arguments) MarshalJSON() ([]byte, error) { return appendCanonical(nil, a), nil }
 
 // UnmarshalJSON implements json.Unmarshaler and keeps integers exact.

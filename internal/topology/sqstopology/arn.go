@@ -8,10 +8,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// awsPartition is one of AWS's partitions: what its regions start with, and what its hosts end in.
+// awsPartition is an AWS partition, with the prefix of its region names and the domain of its hosts.
 type awsPartition struct{ name, regions, domain string }
 
-// awsPartitions are those whose regions say so by their names. The last one has all others.
+// awsPartitions are matched by region prefix, in order. The last entry matches all other regions.
 var awsPartitions = []awsPartition{
 	{"aws-cn", "cn-", "amazonaws.com.cn"},
 	{"aws-us-gov", "us-gov-", "amazonaws.com"},
@@ -36,10 +36,10 @@ func (id Identity) partition() string {
 	return id.Partition
 }
 
-// Placed reports whether it is known where the queues are, so that they have ARNs and URLs.
+// Placed reports whether the region and account are known. ARNs and URLs need both.
 func (id Identity) Placed() bool { return id.Region != "" && id.Account != "" }
 
-// ARN is the Amazon Resource Name of a queue beside the topic's; "" where region or account are not known.
+// ARN returns the ARN of a queue in the topic's region and account, or "" if either is unknown.
 func (id Identity) ARN(queueName string) string {
 	if !id.Placed() || queueName == "" {
 		return ""
@@ -47,8 +47,8 @@ func (id Identity) ARN(queueName string) string {
 	return fmt.Sprintf("arn:%s:sqs:%s:%s:%s", id.partition(), id.Region, id.Account, queueName)
 }
 
-// URL is that of a queue beside the topic's, at an endpoint or, where that is "", at AWS's own; "" where region or account
-// are not known.
+// URL returns the URL of a queue in the topic's region and account, or "" if either is unknown. An empty endpoint means
+// AWS's regional endpoint.
 func (id Identity) URL(queueName, endpoint string) string {
 	if !id.Placed() || queueName == "" {
 		return ""
@@ -68,8 +68,8 @@ func (id Identity) domain() string {
 	return awsPartitions[len(awsPartitions)-1].domain
 }
 
-// ParseARN reads the ARN of a queue: where it is, and its name. Of the identity nothing else is set but whether the
-// queue is FIFO.
+// ParseARN returns the location and name in a queue's ARN. It sets only Partition, Region, Account and FIFO in the
+// identity.
 func ParseARN(text string) (where Identity, queueName string, err error) {
 	parts := strings.Split(text, ":")
 	if len(parts) != 6 || parts[0] != "arn" || parts[2] != "sqs" {
@@ -88,7 +88,8 @@ func ParseARN(text string) (where Identity, queueName string, err error) {
 	return where, parts[5], nil
 }
 
-// location names a topic's region and account. The manifest of a lone queue has them in an ARN without a name.
+// location names a topic's region and account. A manifest without a work queue has them in an ARN whose queue name is
+// empty.
 func location(m topology.Manifest) string {
 	parts := strings.Split(m.WorkQueue.ARN, ":")
 	if len(parts) != 6 {
@@ -97,7 +98,7 @@ func location(m topology.Manifest) string {
 	return fmt.Sprintf("in region %s of account %s", parts[3], parts[4])
 }
 
-// validateWhere refuses a region or an account that is none; neither need be known.
+// validateWhere rejects a malformed account, region or partition. Each may be empty.
 func (id Identity) validateWhere() error {
 	switch {
 	case id.Account != "" && !awsAccount.MatchString(id.Account):

@@ -32,7 +32,7 @@ const (
 	AttrFIFOThroughputLimit = "FifoThroughputLimit"
 )
 
-// The attributes of a live queue that nobody sets.
+// The read-only attributes of a live queue.
 const (
 	attrARN      = "QueueArn"
 	attrVisible  = "ApproximateNumberOfMessages"
@@ -47,8 +47,8 @@ type Attributes map[string]string
 // errUnplaced is why ARNs cannot be computed.
 var errUnplaced = errors.New("the region or the account id is not known, and redrive policies name queues by their ARNs; configure both")
 
-// Attributes are all attributes of the work queue that are managed, "" for those that are not to be set. It refuses what
-// [SQSSpec.Validate] refuses, and a topic of which it is not known where it is.
+// Attributes returns the work queue's managed attributes, with "" for an attribute that must be unset. It fails if
+// [Spec.Validate] fails, or if the redrive policy needs a region or account that is unknown.
 func (s Spec) Attributes() (Attributes, error) {
 	if err := s.Validate(); err != nil {
 		return nil, err
@@ -66,8 +66,8 @@ func (s Spec) Attributes() (Attributes, error) {
 	return attributes, nil
 }
 
-// Attributes are all attributes of the dead-letter or parked queue that are managed, "" for those that are not to be set.
-// It refuses what [SQSFailureQueue.Validate] refuses, and a dead-letter queue of which it is not known where it is.
+// Attributes returns the managed attributes of the dead-letter or parked queue, with "" for an attribute that must be
+// unset. It fails if [FailureQueue.Validate] fails, or if a dead-letter queue's region or account is unknown.
 func (e FailureQueue) Attributes() (Attributes, error) {
 	if err := e.Validate(); err != nil {
 		return nil, err
@@ -101,8 +101,8 @@ func (e FailureQueue) Attributes() (Attributes, error) {
 	return attributes, nil
 }
 
-// SourceQueuesIn are the source queues of a live dead-letter queue whose redrive-allow policy names queues beside it; nil if it
-// names only the topic's own, one elsewhere, or none.
+// SourceQueuesIn returns the queues that a live dead-letter queue's redrive-allow policy names. It returns nil if the
+// policy names no queue, only the topic's work queue, or a queue in another region or account.
 func (e FailureQueue) SourceQueuesIn(live Attributes) []string {
 	var policy struct {
 		Permission string   `json:"redrivePermission"`
@@ -127,7 +127,7 @@ func (e FailureQueue) SourceQueuesIn(live Attributes) []string {
 	return names
 }
 
-// Allows reports whether the redrive-allow policy of a queue lets SQS move the messages of another one there.
+// Allows reports whether the queue's redrive-allow policy admits the source queue, given by its ARN.
 func (a Attributes) Allows(source string) bool {
 	var policy struct {
 		Permission string   `json:"redrivePermission"`
@@ -151,7 +151,7 @@ const (
 // denyAllPolicy is the redrive allow policy that allows no queue, in canonical form.
 const denyAllPolicy = `{"redrivePermission":"denyAll"}`
 
-// attributes are those of the settings, with no redrive policies.
+// attributes converts the settings to SQS attributes. It leaves the redrive policies unset.
 func (q QueueSettings) attributes(fifo bool, retention time.Duration) Attributes {
 	a := Attributes{
 		AttrVisibilityTimeout: seconds(cmp.Or(q.VisibilityTimeout, DefaultVisibilityTimeout)),
@@ -174,7 +174,7 @@ func (q QueueSettings) attributes(fifo bool, retention time.Duration) Attributes
 		a[AttrKMSKey] = q.KMSKey
 		a[AttrKMSReuse] = seconds(cmp.Or(q.KMSDataKeyReuse, DefaultKMSReuse))
 	}
-	if policy, err := CanonicalPolicy(q.Policy); err == nil { // Validate refuses others
+	if policy, err := CanonicalPolicy(q.Policy); err == nil { // Validate rejects invalid policies
 		a[AttrPolicy] = policy
 	}
 	if fifo {
@@ -186,7 +186,7 @@ func (q QueueSettings) attributes(fifo bool, retention time.Duration) Attributes
 	return a
 }
 
-// sse is the mode of encryption with the zero value spelled out.
+// sse returns the encryption mode, or its default if SSE is empty.
 func (q QueueSettings) sse() string {
 	switch {
 	case q.SSE != "":
@@ -203,8 +203,8 @@ func (s Spec) retention() time.Duration { return cmp.Or(s.Retention, DefaultRete
 
 func seconds(d time.Duration) string { return strconv.FormatInt(int64(d/time.Second), 10) }
 
-// SettingsOf reads the settings of a queue back from its live attributes: those that differ from the defaults of its
-// role, and zero elsewhere. Tags are not among a queue's attributes.
+// SettingsOf converts a queue's live attributes to settings. A setting that equals the role's default is left zero.
+// Tags are left out, because they are not attributes.
 func SettingsOf(have Attributes, role topology.Role) QueueSettings {
 	live := have.Managed()
 	retention := DefaultRetention
@@ -252,8 +252,8 @@ func (a Attributes) Retention() time.Duration { return a.seconds(AttrRetention) 
 // Delay is how long a sent message waits before it is received for the first time.
 func (a Attributes) Delay() time.Duration { return a.seconds(AttrDelay) }
 
-// IdleWait is how long a message waits that was received and that nobody does anything about, cut to what can be the delay
-// of so many retries: they fit into the retention and, on a FIFO queue, into one receive.
+// IdleWait returns how long a received message stays invisible if no consumer settles it. The result is capped so that
+// this many retries fit into the retention and, on a FIFO queue, into one receive.
 func (a Attributes) IdleWait(retries int, jitter float64) time.Duration {
 	longest := float64(HoldBound)
 	if !a.FIFO() {
@@ -270,17 +270,17 @@ func (a Attributes) MaxMessageSize() int { return int(a.number(AttrMaxMessageSiz
 // FIFO reports whether the queue is a FIFO queue.
 func (a Attributes) FIFO() bool { return a[AttrFIFO] == "true" }
 
-// ARN is a live queue's; "" where it was not asked for.
+// ARN returns a live queue's ARN, or "" if that attribute was not requested.
 func (a Attributes) ARN() string { return a[attrARN] }
 
-// Messages are the numbers of messages of a live queue, which are approximate: those that can be received, those that were
-// and wait invisibly, and those that were sent with a delay.
+// Messages returns a live queue's approximate message counts: ready to be received, received and still invisible, and
+// sent with a delay.
 func (a Attributes) Messages() (visible, inFlight, delayed int) {
 	return int(a.number(attrVisible)), int(a.number(attrInFlight)), int(a.number(attrDelayed))
 }
 
-// RedriveTarget is where SQS moves a message that was received maxReceiveCount times and not deleted; ok is false where
-// there is no redrive policy that can be read.
+// RedriveTarget is where SQS moves a message that was received maxReceiveCount times and not deleted; ok is false if
+// the redrive policy is missing or invalid.
 func (a Attributes) RedriveTarget() (arn string, maxReceiveCount int, ok bool) {
 	value, err := topology.DecodeStrict([]byte(a[AttrRedrivePolicy]))
 	policy, isObject := value.(map[string]any)
@@ -296,7 +296,7 @@ func (a Attributes) seconds(name string) time.Duration {
 	return time.Duration(a.number(name)) * time.Second
 }
 
-// number is an attribute's number, or what AWS has where it is absent; one that makes no sense is 0.
+// number parses a numeric attribute. It returns AWS's default if the attribute is absent, and 0 if it is invalid.
 func (a Attributes) number(name string) int64 {
 	n, err := strconv.ParseInt(strings.TrimSpace(cmp.Or(a[name], defaults[name])), 10, 32)
 	if err != nil || n < 0 {

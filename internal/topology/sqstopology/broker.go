@@ -28,8 +28,8 @@ func queueNames(n topology.Names, o topology.NameOptions) (topology.QueueNames, 
 	return topology.QueueNames{Work: id.WorkQueueName(), DeadLetter: id.DeadLetterQueueName(), Parked: id.ParkedQueueName()}, nil
 }
 
-// capabilities are those of Amazon SQS. A message that waits for its retry is invisible, and a message group waits for
-// each of its messages that is in flight.
+// capabilities returns the capabilities of Amazon SQS. A message that waits for its retry is invisible, and a message
+// group is blocked while any of its messages is in flight.
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
 	c := topology.Capabilities{
 		Counts: topology.CountsDeliveries, DelayStep: time.Second, DiscardByAck: true, NativeOrderKey: true, StopKeepsOrder: true,

@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// defaults are what AWS has where a managed attribute is not set.
+// defaults are the values that AWS uses if a managed attribute is not set.
 var defaults = Attributes{
 	AttrVisibilityTimeout: seconds(DefaultVisibilityTimeout), AttrRetention: seconds(DefaultRetention), AttrDelay: "0", AttrReceiveWait: "0",
 	AttrMaxMessageSize: strconv.Itoa(MaxMessageSize), AttrManagedSSE: "true", AttrKMSKey: "", AttrKMSReuse: seconds(DefaultKMSReuse),
@@ -23,19 +23,19 @@ var defaults = Attributes{
 // fifoOnly are the attributes that only FIFO queues have.
 var fifoOnly = []string{AttrContentBasedDedup, AttrDeduplicationScope, AttrFIFOThroughputLimit}
 
-// encryption are the attributes that are set together: without its key a queue that had one is not encrypted at all, and
-// SQS refuses a key beside its own encryption.
+// encryption lists the attributes that must be set together. Removing only the KMS key leaves a queue unencrypted, and
+// SQS rejects a KMS key combined with SQS-managed encryption.
 var encryption = []string{AttrManagedSSE, AttrKMSKey, AttrKMSReuse}
 
-// Managed are the attributes that [SQSSpec.Attributes] and [SQSFailureQueue.Attributes] have, complete and in one form: what is
-// absent has AWS's default, numbers and policies that mean the same are the same text, and those that mean nothing are
-// left out, "" included. What differs between two queues differs in it.
+// Managed returns, in canonical form, the attributes that [Spec.Attributes] and [FailureQueue.Attributes] manage.
+// Absent attributes get AWS's defaults, equivalent numbers and policies get the same text, and attributes that are
+// empty or have no effect are left out. Two queues can therefore be compared by their results.
 func (a Attributes) Managed() Attributes {
 	out := Attributes{}
 	for _, name := range slices.Sorted(maps.Keys(defaults)) {
 		value := a[name]
 		if name == AttrManagedSSE && value == "" && a[AttrKMSKey] != "" {
-			value = "false" // one excludes the other
+			value = "false" // a KMS key excludes SQS-managed encryption
 		}
 		if value = canonicalAttribute(name, cmp.Or(value, defaults[name])); value != "" {
 			out[name] = value
@@ -53,7 +53,8 @@ func (a Attributes) Managed() Attributes {
 	return out
 }
 
-// ManagedOn is [SQSAttributes.Managed] on a queue that has the attributes have: of AWS's defaults, the one that is there.
+// ManagedOn is [Attributes.Managed] for comparison with the live attributes have. AWS has two defaults for the maximum
+// message size, and ManagedOn uses the default that the live queue has.
 func (a Attributes) ManagedOn(have Attributes) Attributes {
 	out := a.Managed()
 	if a[AttrMaxMessageSize] == "" && have.MaxMessageSize() == OldMaxMessageSize {
@@ -62,16 +63,16 @@ func (a Attributes) ManagedOn(have Attributes) Attributes {
 	return out
 }
 
-// Set are the attributes to create a queue with: those that are set.
+// Set returns the non-empty attributes, for creating a queue.
 func (a Attributes) Set() Attributes {
 	out := maps.Clone(a)
 	maps.DeleteFunc(out, func(_, value string) bool { return value == "" })
 	return out
 }
 
-// Repair are the attributes to set on a queue that has the attributes have, so that it has these. Where one of the
-// attributes of its encryption differs all of them are there. What SQS does not unset by "" is set to its default. A queue
-// cannot become a FIFO queue.
+// Repair returns the attributes to set so that a queue with the attributes have matches a. If one encryption attribute
+// differs, all are included. An attribute that "" does not unset gets its default. FifoQueue is left out, because a
+// queue's type cannot change.
 func (a Attributes) Repair(have Attributes) Attributes {
 	out := Attributes{}
 	for _, d := range DiffAttributes(a, have) {
@@ -89,7 +90,7 @@ func (a Attributes) Repair(have Attributes) Attributes {
 	return out
 }
 
-// canonicalAttribute writes an attribute's value in one form. What cannot be read stays as it is.
+// canonicalAttribute returns an attribute's value in canonical form, or unchanged if it cannot be parsed.
 func canonicalAttribute(name, value string) string {
 	switch name {
 	case AttrPolicy:
@@ -109,8 +110,8 @@ func canonicalAttribute(name, value string) string {
 	return value
 }
 
-// canonicalRedrive writes a redrive policy or a redrive-allow policy in one form: SQS takes the count as a number and as
-// text, and sources in any order; one that allows everything is none.
+// canonicalRedrive returns a redrive or redrive-allow policy in canonical form. SQS accepts the count as a number or a
+// string, and sources in any order. A policy that allows all queues equals no policy, and becomes "".
 func canonicalRedrive(value string) string {
 	read, err := topology.DecodeStrict([]byte(value))
 	policy, isObject := read.(map[string]any)
@@ -129,7 +130,7 @@ func canonicalRedrive(value string) string {
 	return topology.CanonicalValue(policy)
 }
 
-// wholeOf is a JSON value's whole number, which may be written as text.
+// wholeOf parses an integer from a JSON number or string.
 func wholeOf(value any) (int64, bool) {
 	var text string
 	switch v := value.(type) {
@@ -148,11 +149,11 @@ func sortedSet(list []any) []any {
 	return slices.CompactFunc(sorted, func(a, b any) bool { return topology.CanonicalValue(a) == topology.CanonicalValue(b) })
 }
 
-// Difference is one attribute in which a live queue is not what it should be.
+// Difference is an attribute whose live value differs from the desired value.
 type Difference struct {
 	// Key is the attribute's name.
 	Key string
-	// Want and Have are in the form of [SQSAttributes.Managed]; "" is not set.
+	// Want and Have are in the form of [Attributes.Managed]; "" means unset.
 	Want, Have string
 	// Explanation says in one sentence what the difference means for messages.
 	Explanation string
@@ -163,9 +164,9 @@ func (d Difference) String() string {
 	return topology.Difference{Key: d.Key, Want: d.Want, Live: d.Have, Explanation: d.Explanation}.String()
 }
 
-// DiffAttributes compares the attributes of a live queue with those it should have, by meaning, and returns what
-// differs, sorted by name. Attributes that are not managed are not looked at, and an absent one has AWS's default. An
-// access policy and a redrive-allow policy are managed only if want has them, be they "": others attach theirs.
+// DiffAttributes compares desired and live attributes in canonical form, and returns the differences sorted by name. It
+// ignores unmanaged attributes, and uses AWS's default for absent attributes. The access policy and the redrive-allow
+// policy are compared only if want has their keys, even with "", because other tools attach such policies.
 func DiffAttributes(want, have Attributes) []Difference {
 	wanted, live := want.ManagedOn(have), have.Managed()
 	for _, name := range []string{AttrPolicy, AttrRedriveAllowPolicy} {
@@ -176,7 +177,7 @@ func DiffAttributes(want, have Attributes) []Difference {
 	var out []Difference
 	for _, name := range slices.Sorted(maps.Keys(defaults)) {
 		if wanted[name] == live[name] || (slices.Contains(fifoOnly, name) || name == AttrKMSReuse) && (wanted[name] == "" || live[name] == "") {
-			continue // what only FIFO queues or keys have follows from another difference
+			continue // already reported as a difference in the queue type or the KMS key
 		}
 		out = append(out, Difference{Key: name, Want: wanted[name], Have: live[name], Explanation: explain(name, wanted[name], live[name])})
 	}
@@ -200,8 +201,7 @@ func explain(name, want, have string) string {
 	return strings.NewReplacer("{want}", show(want), "{have}", show(have)).Replace(text)
 }
 
-// effect says what a difference in one attribute means for messages, as [effect] does. missing and added may be left out
-// where changed says it all.
+// effect explains what a difference in one attribute means for messages. missing and added default to changed.
 type effect struct {
 	changed, missing, added string
 	seconds                 bool

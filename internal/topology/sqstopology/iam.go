@@ -89,7 +89,8 @@ func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, 
 	return p.encode(), p.notes, nil
 }
 
-// consumerSends returns the dead-letter and parked queues that a consumer sends to: none by default.
+// consumerSends grants permission to send to the dead-letter and parked queues, if the consumer sends to them. By
+// default it does not.
 func (p *iamPolicy) consumerSends(m topology.Manifest) {
 	if m.Final == topology.FinalPublish && m.DeadLetter != nil {
 		p.send("DeadLetter", m.DeadLetter.ManifestQueue)

@@ -9,8 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Manifest computes the topic's manifest. It refuses what [SQSSpec.Validate] refuses, and a topic of which it is not known
-// where it is: a manifest has URLs and ARNs.
+// Manifest computes the topic's manifest. It fails if [Spec.Validate] fails, or if the region or account is unknown,
+// because a manifest contains URLs and ARNs.
 func (s Spec) Manifest() (topology.Manifest, error) {
 	attributes, err := s.Attributes()
 	if err != nil {
@@ -26,7 +26,7 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 		Final: topology.FinalBroker, Park: s.parkMode(), Headers: s.Convention.Headers(),
 	}
 	m.WorkQueue.Attributes = topology.SQSAttributes(attributes.Set())
-	delete(m.WorkQueue.Attributes, AttrPolicy) // says who may use the queue, which is no consumer's business
+	delete(m.WorkQueue.Attributes, AttrPolicy) // consumers do not need the access policy
 	if s.FIFO {
 		m.Sequence = &topology.ManifestSequence{Shards: []topology.ManifestQueue{}}
 	}
@@ -55,7 +55,8 @@ func (s Spec) manifestTarget(name, key string) *topology.ManifestTarget {
 	return target
 }
 
-// MaxReceiveCount is how often SQS gives out a message before it moves it to the dead-letter queue; 0 where it never does.
+// MaxReceiveCount returns how many times SQS delivers a message before moving it to the dead-letter queue, or 0 if
+// there is no redrive policy.
 func MaxReceiveCount(m topology.Manifest) int {
 	_, count, _ := Attributes(m.WorkQueue.Attributes).RedriveTarget()
 	return count
@@ -113,7 +114,7 @@ func validateQueue(q topology.ManifestQueue, kind topology.QueueType) error {
 	return nil
 }
 
-// validateRedrive refuses a topic whose messages SQS would take away before their retries are spent, or never.
+// validateRedrive rejects a topic whose messages SQS would dead-letter before their last retry, or not at all.
 func validateRedrive(m topology.Manifest) error {
 	attributes := Attributes(m.WorkQueue.Attributes)
 	if attributes.VisibilityTimeout() == 0 && (m.Convention != topology.Custom || attributes[AttrVisibilityTimeout] != "0") {
@@ -180,7 +181,7 @@ func draw(g *topology.Graph, m topology.Manifest, _ []string) {
 	}
 }
 
-// attributeDetails are the type of a queue and what people ask of it first, one a line.
+// attributeDetails returns a queue's type and main attributes, one per line of a diagram.
 func attributeDetails(q topology.ManifestQueue) []string {
 	details := []string{string(q.Type)}
 	for _, shown := range []struct{ name, text string }{

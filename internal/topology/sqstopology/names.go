@@ -16,21 +16,21 @@ const fifoSuffix = ".fifo"
 
 // Identity is what a topic's names on Amazon SQS are computed from.
 type Identity struct {
-	// Topic is the topic's name, which is its work queue's name too but for [FIFO] queues' suffix.
+	// Topic is the topic's name. The work queue has the same name, plus ".fifo" if it is a [FIFO] queue.
 	Topic string
-	// Convention is the naming scheme; "" is [Redeliver].
+	// Convention is the naming scheme; "" is [topology.Redeliver].
 	Convention topology.Convention
-	// ConsumerGroup is put between the topic's name and what is derived from it; only [Shove] has it.
+	// ConsumerGroup goes between the topic's name and the suffix of a derived name. Only [topology.Shove] uses it.
 	ConsumerGroup string
-	// FIFO: the topic's queues are FIFO queues, all of them.
+	// FIFO makes all of the topic's queues FIFO queues.
 	FIFO bool
 	// Region and Account say where the queues are. Names do not depend on them, ARNs and URLs do.
 	Region, Account string
-	// Partition is AWS's, which ARNs start with; "" is that of the region.
+	// Partition is the AWS partition in ARNs. If it is empty, it is derived from the region.
 	Partition string
 }
 
-// names are the topic's on every broker, without the suffix of FIFO queues.
+// names returns the topic's broker-independent names, without the FIFO suffix.
 func (id Identity) names() topology.Names {
 	return topology.Names{Topic: id.Topic, Convention: id.Convention, ConsumerGroup: id.ConsumerGroup}
 }
@@ -45,7 +45,7 @@ func (id Identity) queueType() topology.QueueType {
 	return Standard
 }
 
-// suffixed gives a name the suffix that queues of the topic's type have; "" stays "".
+// suffixed appends ".fifo" to a non-empty name if the topic is FIFO.
 func (id Identity) suffixed(name string) string {
 	if name != "" && id.FIFO {
 		return name + fifoSuffix
@@ -61,16 +61,16 @@ func (id Identity) DeadLetterQueueName() string {
 	return id.suffixed(id.names().DeadLetterQueue())
 }
 
-// ParkedQueueName is the name the convention gives the topic's parked queue; "" where the convention has none.
+// ParkedQueueName is the name the convention gives the topic's parked queue; "" if the convention has none.
 func (id Identity) ParkedQueueName() string { return id.suffixed(id.names().ParkedQueue()) }
 
-// ForeignFailureQueue reports the topic that name, used as the topic's dead-letter or parked queue, looks derived from where
-// that is another topic; "" where it is the topic's own or nobody's.
+// ForeignFailureQueue returns the other topic from which a dead-letter or parked queue's name appears to be derived. It
+// returns "" if the name derives from this topic or from no topic.
 func (id Identity) ForeignFailureQueue(name string) string {
 	return id.names().Foreign(strings.TrimSuffix(name, fifoSuffix))
 }
 
-// Conventions are the conventions whose names SQS can hold, the default first.
+// Conventions are the conventions whose queue names are valid on SQS, the default first.
 func Conventions() []topology.Convention {
 	var out []topology.Convention
 	for _, c := range topology.Conventions() {
@@ -81,8 +81,8 @@ func Conventions() []topology.Convention {
 	return out
 }
 
-// TopicOf reads a queue's name back: the topic that a queue of this name belongs to under the convention, and what it
-// is there. A name that the convention derives from no topic is a work queue's. ok is false where no topic has such a queue.
+// TopicOf returns the topic and role that a queue's name implies under the convention. A name that is not derived from
+// a topic is taken as a work queue. ok is false if no topic can have such a queue.
 func TopicOf(c topology.Convention, group, queue string) (topic string, role topology.Role, fifo, ok bool) {
 	name, fifo := strings.CutSuffix(queue, fifoSuffix)
 	topic, role = name, topology.RoleWork
@@ -108,7 +108,7 @@ func TopicOf(c topology.Convention, group, queue string) (topic string, role top
 	return topic, role, fifo, true
 }
 
-// Validate refuses names that SQS or the convention cannot have. role says which of the topic's queues is asked for.
+// Validate rejects names that SQS or the convention does not allow. role selects the queue to check.
 func (id Identity) Validate(role topology.Role) error {
 	convention, err := topology.ParseConvention(string(id.Convention))
 	if err != nil {
@@ -166,7 +166,7 @@ var (
 	awsRegion  = regexp.MustCompile(`^[a-z0-9-]+$`)
 )
 
-// validateText refuses what cannot be a part of a queue's name before its suffix.
+// validateText checks the part of a queue name before the FIFO suffix.
 func validateText(kind, name string) error {
 	if name == "" {
 		return fmt.Errorf("%s: the name is empty; give it one", kind)
@@ -177,7 +177,7 @@ func validateText(kind, name string) error {
 	return nil
 }
 
-// validateSQSQueue refuses what cannot be the name of a queue of the topic's type.
+// validateSQSQueue checks that name is valid for a queue of the topic's type, standard or FIFO.
 func (id Identity) validateSQSQueue(kind, name string) error {
 	base, fifo := strings.CutSuffix(name, fifoSuffix)
 	switch {
@@ -201,7 +201,8 @@ func (id Identity) validateSQSQueue(kind, name string) error {
 	return nil
 }
 
-// validateFailureQueue refuses a dead-letter or parked queue's name that SQS cannot have or the topic has another use for.
+// validateFailureQueue rejects a dead-letter or parked queue name that is invalid on SQS, or that the topic reserves
+// for another queue.
 func (id Identity) validateFailureQueue(role topology.Role, name string) error {
 	if id.Custom() && name == "" {
 		return fmt.Errorf("%s: the %s convention derives no names; set name", role.Text(), topology.Custom)

@@ -16,10 +16,12 @@ import (
 // policyVersion is the version of a policy document that states none.
 const policyVersion = "2008-10-17"
 
-// CanonicalPolicy writes an access policy in one form: documents that mean the same give the same text. AWS keeps a policy
-// as another text than it was given, so that texts cannot be compared. A single value is a list of one, lists are sorted and
-// without repetitions, statements too; actions and condition keys are case-insensitive; an account's root is its id; a
-// principal of "*" is anybody; a condition's values are texts. Statement ids are kept. No document, "", is none.
+// CanonicalPolicy returns an access policy in canonical form, so that equivalent documents have the same text. AWS
+// rewrites the policies that it stores, so their raw text cannot be compared.
+//
+// A single value becomes a list. Lists and statements are sorted and deduplicated. Actions and condition keys are
+// case-insensitive. An account's root ARN becomes its id, the principal "*" becomes {"AWS": ["*"]}, and condition
+// values become strings. Statement ids are kept. An empty document returns "".
 func CanonicalPolicy(document string) (string, error) {
 	if strings.TrimSpace(document) == "" {
 		return "", nil
@@ -76,7 +78,8 @@ func canonicalStatement(statement map[string]any) (map[string]any, error) {
 	return out, nil
 }
 
-// canonicalElement is one element of a statement in one form. Elements of other names are left as they are: AWS judges them.
+// canonicalElement returns one element of a statement in canonical form. Unknown elements are left unchanged, for AWS
+// to validate.
 func canonicalElement(key string, value any) (any, error) {
 	switch key {
 	case "Action", "NotAction":
@@ -94,7 +97,7 @@ func canonicalElement(key string, value any) (any, error) {
 
 func same(text string) string { return text }
 
-// textSet is a text or a list of texts as a sorted list.
+// textSet converts a string or a list of strings to a sorted list without duplicates.
 func textSet(value any, canonical func(string) string) (any, error) {
 	list, ok := value.([]any)
 	if !ok {
@@ -118,7 +121,7 @@ var actions = []string{
 	"sqs:AddPermission", "sqs:RemovePermission",
 }
 
-// canonicalAction writes an action as SQS does, whatever its case; others in lower case.
+// canonicalAction returns an SQS action in its official capitalisation, and any other action in lower case.
 func canonicalAction(action string) string {
 	for _, known := range actions {
 		if strings.EqualFold(known, action) {
@@ -128,10 +131,11 @@ func canonicalAction(action string) string {
 	return strings.ToLower(action)
 }
 
-// accountRoot is the ARN that stands for an account, whose id means the same.
+// accountRoot matches an account's root ARN, which is equivalent to the account id.
 var accountRoot = regexp.MustCompile(`^arn:aws[a-z-]*:iam::([0-9]{12}):root$`)
 
-// NamesPrincipals reports whether an access policy names users or roles. AWS refuses one that names any which it does not know.
+// NamesPrincipals reports whether an access policy names users or roles. AWS rejects a policy that names an unknown
+// user or role.
 func NamesPrincipals(document string) bool {
 	canonical, err := CanonicalPolicy(document)
 	return err == nil && principalARN.MatchString(canonical)
@@ -191,7 +195,7 @@ func canonicalCondition(value any) (any, error) {
 	return out, nil
 }
 
-// conditionValues are the values of a condition's key, texts all of them: AWS compares them as such.
+// conditionValues converts the values of a condition key to strings, because AWS compares them as strings.
 func conditionValues(value any) (any, error) {
 	list, ok := value.([]any)
 	if !ok {

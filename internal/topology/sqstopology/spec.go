@@ -18,11 +18,11 @@ const (
 	FIFO topology.QueueType = "fifo"
 )
 
-// What Amazon SQS allows, and what it does where nothing is said.
+// The limits and defaults of Amazon SQS.
 const (
 	// MaxVisibility is how long a message may stay invisible in total, from its receive.
 	MaxVisibility = 12 * time.Hour
-	// VisibilitySlack is kept free of it for the handler and for the call that asks for a message's delay.
+	// VisibilitySlack is the part of MaxVisibility reserved for the handler and the request that sets the retry delay.
 	VisibilitySlack = time.Minute
 	// HoldBound is the longest delay that a message can wait for its retry.
 	HoldBound = MaxVisibility - VisibilitySlack
@@ -41,8 +41,8 @@ const (
 	// MinMessageSize and MaxMessageSize are in bytes; the maximum is the default.
 	MinMessageSize = 1024
 	MaxMessageSize = 1_048_576
-	// OldMaxMessageSize is the maximum and the default in regions that do not have the larger one, and what queues have that
-	// were made before there was one.
+	// OldMaxMessageSize is the maximum and default in regions that lack the larger limit. Queues created before AWS
+	// raised the limit also have it.
 	OldMaxMessageSize = 262_144
 
 	MinKMSReuse     = time.Minute
@@ -51,20 +51,20 @@ const (
 
 	// MaxReceives is the highest maxReceiveCount of a redrive policy.
 	MaxReceives = 1000
-	// MaxInFlight is how many messages of a queue may be invisible at a time; a message that waits for its retry is.
+	// MaxInFlight is how many messages of a queue may be invisible at a time, including those awaiting a retry.
 	MaxInFlight = 120_000
 	// MaxQueueTags is how many tags a queue may have.
 	MaxQueueTags = 50
 )
 
-// DeadLetterVia says how a message that failed for good reaches the dead-letter queue.
+// DeadLetterVia says how a permanently failed message reaches the dead-letter queue.
 type DeadLetterVia string
 
 // The ways to the dead-letter queue.
 const (
-	// ViaRedrive has SQS move the message by the work queue's redrive policy: a consumer needs to send nowhere.
+	// ViaRedrive has SQS move the message by the work queue's redrive policy, so consumers send nothing.
 	ViaRedrive DeadLetterVia = "redrive"
-	// ViaSend has the consumer send it there, with the reason it failed, and then delete it.
+	// ViaSend has the consumer send a copy with the failure reason, and then delete the original.
 	ViaSend DeadLetterVia = "send"
 )
 
@@ -84,7 +84,7 @@ const (
 // SSEModes lists every mode of server-side encryption, the default first.
 func SSEModes() []string { return []string{SSEManaged, SSEKMS, SSENone} }
 
-// What messages of a FIFO queue are deduplicated by, and what its throughput is counted by. The defaults come first.
+// The deduplication scopes and throughput limits of a FIFO queue. The defaults come first.
 const (
 	ScopeQueue        = "queue"
 	ScopeMessageGroup = "messageGroup"
@@ -93,16 +93,16 @@ const (
 	LimitPerGroupID = "perMessageGroupId"
 )
 
-// DeduplicationScopes lists what messages of a FIFO queue can be deduplicated within, the default first.
+// DeduplicationScopes lists the deduplication scopes of a FIFO queue, the default first.
 func DeduplicationScopes() []string { return []string{ScopeQueue, ScopeMessageGroup} }
 
-// ThroughputLimits lists what the throughput of a FIFO queue can be counted by, the default first.
+// ThroughputLimits lists the throughput limit modes of a FIFO queue, the default first.
 func ThroughputLimits() []string { return []string{LimitPerQueue, LimitPerGroupID} }
 
-// QueueSettings are the settings that every queue has. Zero is AWS's default, but for the retention of a dead-letter
-// or parked queue under a convention, which is [MaxRetention].
+// QueueSettings are the settings that every queue has. A zero value means AWS's default, with one exception: under a
+// convention, the retention of a dead-letter or parked queue defaults to [MaxRetention].
 type QueueSettings struct {
-	// VisibilityTimeout is how long a received message is not received again unless that is changed; 0 is
+	// VisibilityTimeout is how long a received message stays invisible, unless a consumer changes that time; 0 is
 	// [DefaultVisibilityTimeout].
 	VisibilityTimeout time.Duration
 	// ZeroVisibility sets a visibility timeout of zero. Only [topology.Custom] allows it.
@@ -111,11 +111,11 @@ type QueueSettings struct {
 	Retention time.Duration
 	// Delay is how long a sent message waits before it is received for the first time; 0 is none.
 	Delay time.Duration
-	// ReceiveWait is how long a receive waits for a message where it does not say so itself; 0 is not at all.
+	// ReceiveWait is the long-poll time of a receive request that sets none; 0 means no wait.
 	ReceiveWait time.Duration
-	// MaxMessageSize is in bytes; 0 leaves it to AWS: [MaxMessageSize], or [OldMaxMessageSize] where that is the default.
+	// MaxMessageSize is in bytes. 0 means AWS's default, which is [MaxMessageSize] or [OldMaxMessageSize].
 	MaxMessageSize int
-	// SSE is the mode of server-side encryption; "" is [SSEKMS] where there is a key, else [SSEManaged].
+	// SSE is the mode of server-side encryption; "" is [SSEKMS] if there is a key, else [SSEManaged].
 	SSE string
 	// KMSKey is the id, ARN or alias ("alias/name") of the key of [SSEKMS].
 	KMSKey string
@@ -123,7 +123,7 @@ type QueueSettings struct {
 	KMSDataKeyReuse time.Duration
 	// ContentBasedDeduplication takes the digest of a message's body for its deduplication id; FIFO queues only.
 	ContentBasedDeduplication bool
-	// DeduplicationScope and ThroughputLimit are FIFO queues' only; "" is the first of [DeduplicationScopes] and of
+	// DeduplicationScope and ThroughputLimit apply only to FIFO queues; "" is the first of [DeduplicationScopes] and of
 	// [ThroughputLimits].
 	DeduplicationScope, ThroughputLimit string
 	// Policy is the queue's access policy in JSON; "" is none.
@@ -132,34 +132,34 @@ type QueueSettings struct {
 	Tags map[string]string
 }
 
-// Spec is what can be asked for on Amazon SQS: one topic.
+// Spec is the configuration of one topic on Amazon SQS.
 type Spec struct {
 	Identity
 	QueueSettings
-	// DeadLetterQueue is the dead-letter queue's name; "" is none. A name of its own need not be the derived one.
+	// DeadLetterQueue is the dead-letter queue's name; "" is none. It may differ from the convention's name.
 	DeadLetterQueue string
-	// DeadLetterKMSKey and ParkedKMSKey are the keys of AWS KMS that the two queues are encrypted with, for permissions on
-	// them; "" is none, or not known.
+	// DeadLetterKMSKey and ParkedKMSKey are the KMS keys of those two queues, used to compute permissions. "" means no
+	// key, or an unknown key.
 	DeadLetterKMSKey, ParkedKMSKey string
 	// ParkedQueue is the parked queue's name; "" is none.
 	ParkedQueue string
 	// DeadLetterVia says how a message reaches the dead-letter queue; "" is [ViaRedrive].
 	DeadLetterVia DeadLetterVia
-	// DeadLetterRetention is how long the dead-letter queue keeps a message; 0 is not known.
+	// DeadLetterRetention is how long the dead-letter queue keeps a message; 0 means unknown.
 	DeadLetterRetention time.Duration
-	// DeadLetterMessageSize is how large a message the dead-letter queue takes, in bytes; 0 is not known.
+	// DeadLetterMessageSize is the dead-letter queue's maximum message size in bytes; 0 means unknown.
 	DeadLetterMessageSize int
 	// AllowMessageLoss accepts a topic without a dead-letter queue, whose rejected messages are discarded.
 	AllowMessageLoss bool
-	// Retry is the retry policy. Its strategy is [InPlace]: a message waits in the queue itself, invisible.
+	// Retry is the retry policy. Its strategy is [topology.InPlace]: a message waits in the queue itself, invisible.
 	Retry topology.RetryPolicy
-	// Park says how Park is carried out; "" is [ParkPublish] under [ViaSend] where there is a parked queue, else
-	// [ParkReject].
+	// Park says how messages are parked. It defaults to [topology.ParkPublish] if the topic uses [ViaSend] and has a
+	// parked queue, and otherwise to [topology.ParkReject].
 	Park topology.ParkMode
-	// HandlerTimeout is how long a handler may take; 0 is not stated, and not checked against.
+	// HandlerTimeout is how long a handler may take; if it is 0, validation ignores it.
 	HandlerTimeout time.Duration
-	// Endpoint is where SQS is reached, of an emulator or a VPC endpoint; "" is AWS's own of the region. It is part of
-	// the URLs in the manifest.
+	// Endpoint is the URL of an emulator or a VPC endpoint; "" means AWS's regional endpoint. The queue URLs in the
+	// manifest start with it.
 	Endpoint string
 }
 
@@ -167,24 +167,24 @@ type Spec struct {
 type FailureQueue struct {
 	Identity
 	QueueSettings
-	// Role is [RoleDeadLetter] or [RoleParked].
+	// Role is [topology.RoleDeadLetter] or [topology.RoleParked].
 	Role topology.Role
-	// Name is a name of the queue's own; "" is the convention's.
+	// Name overrides the convention's name for the queue, unless it is empty.
 	Name string
-	// SourceQueue is the name of the only queue whose messages SQS may move here; "" is the topic's work queue. A parked
-	// queue takes none.
+	// SourceQueue is the name of the only queue whose messages SQS may move here; "" is the topic's work queue. A
+	// parked queue has no source queue.
 	SourceQueue string
-	// SourceQueues are the names of those queues if there are several.
+	// SourceQueues replaces SourceQueue if there are several source queues.
 	SourceQueues []string
-	// Sources says who decides on them; "" is [SourcesListed]. Under [topology.Custom], "" without source queues is no
-	// redrive allow policy.
+	// Sources selects the kind of redrive-allow policy, and defaults to [SourcesListed]. Under [topology.Custom], the
+	// queue gets no such policy if Sources is empty and no source queue is named.
 	Sources Sources
 }
 
 // Sources says which queues' messages SQS may move to a dead-letter queue.
 type Sources string
 
-// The ways to choose them.
+// The values of [Sources].
 const (
 	// SourcesListed allows the source queues only.
 	SourcesListed Sources = "listed"
@@ -196,7 +196,7 @@ const (
 	SourcesNone Sources = "none"
 )
 
-// SourceModes lists every way, the default first.
+// SourceModes lists the values of [Sources], the default first.
 func SourceModes() []Sources {
 	return []Sources{SourcesListed, SourcesAll, SourcesUnmanaged, SourcesNone}
 }
@@ -204,7 +204,7 @@ func SourceModes() []Sources {
 // MaxSourceQueues is how many queues a redrive-allow policy can name.
 const MaxSourceQueues = 10
 
-// QueueName is the queue's name: its own, or the convention's.
+// QueueName returns Name, or the convention's name if Name is empty.
 func (e FailureQueue) QueueName() string {
 	switch {
 	case e.Name != "":
@@ -216,7 +216,7 @@ func (e FailureQueue) QueueName() string {
 	}
 }
 
-// SourceQueueNames are the names of the queues whose messages SQS moves to a dead-letter queue, as far as they are listed.
+// SourceQueueNames returns the source queues to list in a dead-letter queue's redrive-allow policy.
 func (e FailureQueue) SourceQueueNames() []string {
 	if len(e.SourceQueues) > 0 || e.Custom() && e.SourceQueue == "" {
 		return e.SourceQueues
@@ -224,7 +224,7 @@ func (e FailureQueue) SourceQueueNames() []string {
 	return []string{cmp.Or(e.SourceQueue, e.WorkQueueName())}
 }
 
-// deadLetterVia is the way to the dead-letter queue with the zero value spelled out.
+// deadLetterVia returns DeadLetterVia, or its default if it is empty.
 func (s Spec) deadLetterVia() DeadLetterVia {
 	if s.DeadLetterVia == "" {
 		return ViaRedrive
@@ -237,14 +237,15 @@ func (s Spec) parkMode() topology.ParkMode {
 	case s.Park != "":
 		return s.Park
 	case s.deadLetterVia() == ViaSend && s.ParkedQueue != "":
-		return topology.ParkPublish // consumers send to the topic's dead ends anyway
+		return topology.ParkPublish // consumers already send to the dead-letter queue
 	default:
 		return topology.ParkReject
 	}
 }
 
-// MaxReceiveCount is the maxReceiveCount of the work queue's redrive policy; 0 is none, where there is no dead-letter
-// queue. Under [ViaSend] it leaves room for crashes, so that a consumer gets to send the message with its reason.
+// MaxReceiveCount returns the maxReceiveCount of the work queue's redrive policy, or 0 if there is no dead-letter
+// queue. Under [ViaSend] it allows extra receives for crashes, so that a consumer can still send the message with its
+// failure reason.
 func (s Spec) MaxReceiveCount() int {
 	switch {
 	case s.DeadLetterQueue == "":
@@ -256,9 +257,9 @@ func (s Spec) MaxReceiveCount() int {
 	}
 }
 
-// Warning is something about a topic that works and may not be meant.
+// Warning describes a configuration that is valid but may be unintended.
 type Warning struct {
-	// ID is a word that stays the same, to acknowledge the warning by.
+	// ID is the stable identifier by which users acknowledge the warning.
 	ID string
 	// Summary is constant; Detail has the topic's own names and numbers.
 	Summary, Detail string

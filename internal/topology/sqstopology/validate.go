@@ -13,8 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Validate refuses a topic that SQS or the convention cannot carry, or that would lose messages without saying so. Every
-// error says what, why and what to do instead.
+// Validate rejects a topic that SQS or the convention does not support, or that would silently lose messages. Every
+// error states the problem, the reason and the fix.
 func (s Spec) Validate() error {
 	if err := s.Identity.Validate(topology.RoleWork); err != nil {
 		return err
@@ -31,7 +31,7 @@ func (s Spec) Validate() error {
 	return errors.Join(s.validateReceives(), cmp.Or(s.validateDeadLetterRetention(), s.validateRetention()), s.validateDeadLetterSize())
 }
 
-// Validate refuses a dead-letter or parked queue that SQS or the convention cannot have.
+// Validate refuses a dead-letter or parked queue that SQS or the convention does not support.
 func (e FailureQueue) Validate() error {
 	if e.Role != topology.RoleDeadLetter && e.Role != topology.RoleParked {
 		return fmt.Errorf("role %q: use %q or %q", e.Role, topology.RoleDeadLetter, topology.RoleParked)
@@ -165,7 +165,7 @@ func (s Spec) validateRetry() error {
 	return nil
 }
 
-// validateInvisibleWaits refuses delays that no visibility timeout can be. Jitter may lengthen a wait.
+// validateInvisibleWaits refuses delays that are not valid visibility timeouts. Jitter may lengthen a wait.
 func validateInvisibleWaits(delays []time.Duration, jitter float64) error {
 	for _, delay := range delays {
 		longest := float64(delay) * (1 + jitter)
@@ -181,7 +181,7 @@ func validateInvisibleWaits(delays []time.Duration, jitter float64) error {
 	return nil
 }
 
-// withJitter says how long a delay is with jitter, where there is some.
+// withJitter returns the clause of an error that states the delay with jitter, or "" if there is no jitter.
 func withJitter(longest, jitter float64) string {
 	if jitter == 0 {
 		return ""
@@ -189,7 +189,7 @@ func withJitter(longest, jitter float64) string {
 	return ", and with jitter it is up to " + topology.FormatWait(longest)
 }
 
-// lessJitter says that less jitter is a way out, where it is.
+// lessJitter returns the clause of an error that suggests less jitter, or "" if that would not help.
 func lessJitter(delay time.Duration) string {
 	if delay > HoldBound {
 		return ""
@@ -244,8 +244,8 @@ func (s Spec) validateRetention() error {
 		s.Topic, topology.FormatWait(longest), s.andHandlers(), topology.FormatDuration(s.retention()), way)
 }
 
-// validateDeadLetterSize refuses a dead-letter queue that takes smaller messages than the topic. A default that AWS has raised
-// since the queue was made is no such limit.
+// validateDeadLetterSize rejects a dead-letter queue whose maximum message size is below the topic's. It accepts AWS's
+// old default if the topic sets no size.
 func (s Spec) validateDeadLetterSize() error {
 	largest := cmp.Or(s.MaxMessageSize, MaxMessageSize)
 	if s.DeadLetterQueue == "" || s.DeadLetterMessageSize == 0 || s.DeadLetterMessageSize >= largest ||
@@ -263,7 +263,7 @@ func (s Spec) andHandlers() string {
 	return ", every handler's full timeout included"
 }
 
-// retentionFor is the least retention, in whole minutes, in which a message can wait so long, in nanoseconds.
+// retentionFor returns the shortest retention, in whole minutes, that lets a message wait for ns nanoseconds.
 func retentionFor(ns float64) time.Duration {
 	retention := time.Duration(ns).Truncate(time.Minute)
 	for float64(topology.WaitsUntil(retention)) <= ns {
@@ -356,7 +356,8 @@ const (
 	maxTagValue = 256
 )
 
-// validateTags refuses tags that a queue cannot have. Under the custom convention SQS judges their characters.
+// validateTags refuses tags that a queue cannot have. Under the custom convention it leaves the check of their
+// characters to SQS.
 func (id Identity) validateTags(tags map[string]string) error {
 	if len(tags) > MaxQueueTags {
 		return fmt.Errorf("tags: there are %d and a queue has at most %d, default tags included; leave %d out", len(tags), MaxQueueTags, len(tags)-MaxQueueTags)
@@ -378,12 +379,13 @@ func (id Identity) validateTags(tags map[string]string) error {
 	return nil
 }
 
-// notInTag reports whether AWS takes no such character in a tag.
+// notInTag reports whether AWS forbids r in a tag.
 func notInTag(r rune) bool {
 	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !unicode.IsSpace(r) && !strings.ContainsRune("_.:/=+-@", r)
 }
 
-// WholeSeconds rounds a schedule's delays up to whole seconds, in which SQS counts, and refuses one that no message can wait there.
+// WholeSeconds rounds a schedule's delays up to whole seconds, as SQS requires. It rejects a delay that is too long for
+// SQS.
 func WholeSeconds(schedule []time.Duration) ([]time.Duration, error) {
 	out := make([]time.Duration, len(schedule))
 	for i, delay := range schedule {

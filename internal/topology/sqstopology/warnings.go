@@ -8,13 +8,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Where a topic is warned about.
+// The thresholds for warnings.
 const (
-	// fewRetries is a budget that a few receives which are nobody's fault spend.
+	// fewRetries is the retry count below which receives without a handler failure can easily use up all retries.
 	fewRetries = 5
-	// longWaits is how long a message's retries take in all where many of them that wait fill the queue's room.
+	// longWaits is the total retry time at which waiting messages may reach the queue's in-flight limit.
 	longWaits = time.Hour
-	// shortLook is the least time that somebody should have to look into a dead-letter queue.
+	// shortLook is the minimum time that an operator should have to inspect a dead letter.
 	shortLook = topology.Day
 )
 
@@ -37,7 +37,7 @@ func WarningIDs() []string {
 	}
 }
 
-// Warnings are what works and may not be meant. Those of a topic that [SQSSpec.Validate] refuses make no sense.
+// Warnings reports settings that are valid but may be unintended. Call it only if [Spec.Validate] succeeds.
 func (s Spec) Warnings() []Warning {
 	var out []Warning
 	if count := s.MaxReceiveCount(); count > 0 && s.Retry.MaxRetries < fewRetries {
@@ -105,7 +105,7 @@ func (s Spec) RetriesEndWithin(retention time.Duration) bool {
 	return s.longestLife() <= float64(topology.WaitsUntil(retention))
 }
 
-// rate is how many messages a second fill a queue whose messages wait so long, in nanoseconds.
+// rate formats the messages per second that reach [MaxInFlight] if each message waits for ns nanoseconds.
 func rate(ns float64) string {
 	perSecond := MaxInFlight / (ns / float64(time.Second))
 	if perSecond >= 10 {

@@ -12,10 +12,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// The cluster does not know the retry policy. These stand in for a delay in place, and for that of Spring's only tier.
+// The cluster does not store the retry policy. guessedDelay is the assumed in-place delay, and springDelay the assumed
+// delay of Spring's single retry topic.
 const guessedDelay, springDelay = 30 * time.Second, time.Second
 
-// options returns the options in which a Kafka topic differs from the default one. delay is that of a hold queue.
+// options returns the options in which a Kafka topic differs from the defaults. delay is its retry delay, if it is a
+// hold queue.
 func options(defaults topology.KafkaQueue, live kafkatopology.Topic, delay time.Duration) kafkatopology.TopicOptions {
 	var o kafkatopology.TopicOptions
 	for _, d := range kafkatopology.Diff(defaults, live) {
@@ -34,7 +36,7 @@ func options(defaults topology.KafkaQueue, live kafkatopology.Topic, delay time.
 	return o
 }
 
-// unchanged returns what the provider would change, or nil.
+// unchanged returns an error that lists the changes the provider would make to the queues, or nil if there are none.
 func (f Found) unchanged(queues ...topology.KafkaQueue) error {
 	for _, q := range queues {
 		live := f.Cluster.Topics[q.Topic]
@@ -53,7 +55,7 @@ func (f Found) unchanged(queues ...topology.KafkaQueue) error {
 	return nil
 }
 
-// FailureQueue is the configuration that computes a live dead-letter or parked queue. The error says why there is none.
+// FailureQueue returns the configuration of a live dead-letter or parked queue. It fails if no configuration matches.
 func (f Found) FailureQueue(name string) (kafkatopology.FailureQueue, error) {
 	q := kafkatopology.FailureQueue{Role: f.Failures[name]}
 	owner := slices.IndexFunc(f.Topics, func(t Topic) bool { return name == t.DeadLetterQueue || name == t.ParkedQueue })
@@ -80,8 +82,8 @@ func (f Found) FailureQueue(name string) (kafkatopology.FailureQueue, error) {
 	return q, cmp.Or(f.unchanged(q.Queue()), q.Validate())
 }
 
-// Ladder is the configuration that computes a topic's hold queues. The error says why there is none, but the delays are
-// right all the same.
+// Ladder returns the configuration of a topic's hold queues. It fails if no configuration matches, but the returned
+// delays are still correct.
 func (f Found) Ladder(t Topic) (kafkatopology.Ladder, error) {
 	l := kafkatopology.Ladder{Identity: t.Identity}
 	for _, hold := range t.Holds {
@@ -93,8 +95,7 @@ func (f Found) Ladder(t Topic) (kafkatopology.Ladder, error) {
 	return l, cmp.Or(l.Validate(), f.unchanged(l.Queues()...))
 }
 
-// Spec is the configuration that computes a topic, and leaves its Kafka topics as they are. The error says why there is
-// none.
+// Spec returns a configuration of the topic that leaves its Kafka topics unchanged. It fails if there is none.
 func (f Found) Spec(t Topic) (kafkatopology.Spec, error) {
 	s := kafkatopology.Spec{
 		Identity: t.Identity, DeadLetterQueue: t.DeadLetterQueue, ParkedQueue: t.ParkedQueue,
@@ -104,7 +105,7 @@ func (f Found) Spec(t Topic) (kafkatopology.Spec, error) {
 		return s, errors.New("it has no dead-letter queue; declare one, and a topic with existing = true")
 	}
 	s.AllowMessageLoss = slices.ContainsFunc([]string{t.DeadLetterQueue, t.ParkedQueue}, func(name string) bool {
-		return kafkatopology.RetentionOf(f.Cluster.Topics[name].Configs) > 0 // as it does already
+		return kafkatopology.RetentionOf(f.Cluster.Topics[name].Configs) > 0 // its records already expire
 	})
 	ladder, _ := f.Ladder(t)
 	for tier, q := range ladder.Queues() {

@@ -5,7 +5,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// Audit reports the settings of all Kafka topics that lose records, on a cluster of so many brokers.
+// Audit reports the Kafka topic settings that lose records. brokers is the size of the cluster.
 func (f Found) Audit(brokers int) (findings []topology.Finding) {
 	uses := map[string]kafkatopology.Use{}
 	for name, role := range f.Failures {

@@ -28,7 +28,7 @@ func (t Topic) Manifest() topology.Manifest {
 	return m
 }
 
-// Manifests describes each topic, and each dead-letter or parked queue that has none.
+// Manifests describes each topic, and each dead-letter or parked queue that belongs to no topic.
 func (f Found) Manifests() []topology.Manifest {
 	topics := make([]topology.Manifest, len(f.Topics))
 	for i, t := range f.Topics {
@@ -40,8 +40,8 @@ func (f Found) Manifests() []topology.Manifest {
 	})
 }
 
-// Plain describes each Kafka topic whose name no queue of [Found.Manifests] has, as a work queue that stands alone.
-// Such a topic may hold the dead letters of any library, or be their origin.
+// Plain describes each Kafka topic that is not a queue in [Found.Manifests] as a standalone work queue. Such a topic
+// may hold the dead letters of any library, or be their origin.
 func (f Found) Plain() (plain []topology.Manifest) {
 	taken := map[string]bool{}
 	for _, t := range f.Topics {

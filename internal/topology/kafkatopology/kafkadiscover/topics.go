@@ -33,7 +33,7 @@ type Topic struct {
 	Replay, DeadLetterQueue, ParkedQueue string
 }
 
-// Hold is a hold queue. Its delay is 0 if its name does not say.
+// Hold is a hold queue. Its delay is 0 if its name does not state a delay.
 type Hold struct {
 	topology.KafkaSource
 	Delay time.Duration
@@ -58,7 +58,8 @@ var (
 // finder has the indexes of a cluster.
 type finder struct {
 	Found
-	// readers has the sorted groups of each Kafka topic, without its cursor. reads has the Kafka topics of each group.
+	// readers has the sorted groups of each Kafka topic, except the group of its dead-letter cursor. reads has the
+	// Kafka topics of each group.
 	readers, reads map[string][]string
 	// holds and springHolds have the hold queues by the start of their names.
 	holds, springHolds map[string][]Hold
@@ -124,7 +125,7 @@ func newFinder(c kafkatopology.Cluster) *finder {
 	return f
 }
 
-// delayOf is 0 for a text that is no delay.
+// delayOf parses a delay. It returns 0 if text is not a valid delay.
 func delayOf(text string) time.Duration {
 	if delay, err := time.ParseDuration(text); err == nil && delay <= topology.MaxDelay {
 		return delay
@@ -132,7 +133,7 @@ func delayOf(text string) time.Duration {
 	return 0
 }
 
-// existing returns the first name that a Kafka topic has, or "".
+// existing returns the first of the names that exists as a Kafka topic, or "".
 func (f *finder) existing(names ...string) string {
 	for _, name := range names {
 		if _, found := f.Cluster.Topics[name]; found {
@@ -179,8 +180,9 @@ func (f *finder) addGroups(name string) {
 	}
 }
 
-// isFormer reports whether an idle group of this product's consumers has handed a Kafka topic over after a change of
-// group_id. Groups share no replay topic, so one that reads this group's has taken over, if it runs or is ahead.
+// isFormer reports whether an idle group of redeliver consumers was superseded on a Kafka topic by a change of
+// group_id. Groups never share a replay topic. Another group that reads this group's replay topic is therefore its
+// successor, if that group is running or has higher offsets.
 func (f *finder) isFormer(name, group string) bool {
 	old := f.Cluster.Groups[group]
 	ours := slices.ContainsFunc(slices.Collect(maps.Values(old.Commits[name])),
@@ -210,7 +212,7 @@ func passed(g kafkatopology.Group, topic string) (n int64) {
 	return n
 }
 
-// identify returns the names of a group's topic. Its work queue gets a name that nothing else has.
+// identify returns the names of a group's topic. Its work queue gets a unique name.
 func (f *finder) identify(name, group string) kafkatopology.Identity {
 	id := kafkatopology.Identity{Names: topology.Names{Topic: name, ConsumerGroup: group}}
 	if rest, own := strings.CutPrefix(group, name+"-"); own {
@@ -238,8 +240,8 @@ func (f *finder) identify(name, group string) kafkatopology.Identity {
 	return id
 }
 
-// link finds the queues that the conventions redeliver and shove name after a topic. It keeps shove only if the topic
-// has a dead-letter queue and nothing that shove lacks.
+// link finds the queues that the conventions redeliver and shove name after a topic. It keeps the shove convention only
+// if the topic has a dead-letter queue and no kind of queue that shove lacks.
 func (f *finder) link(id kafkatopology.Identity, group string) Topic {
 	shove := id.Convention == topology.Shove
 	id.Convention = topology.Redeliver

@@ -14,9 +14,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// VHost is a vhost whose routes have been followed. It does not change.
+// VHost is a vhost with the queue roles inferred from its routes. It is immutable.
 type VHost struct {
-	// Names are those of the queues that Terraform can own, sorted.
+	// Names lists the queues that Terraform can own, sorted.
 	Names []string
 
 	all      bool
@@ -96,7 +96,7 @@ type Queue struct {
 	rmqtopology.CustomQueue
 	// Ignore names arguments that the resource computes and a policy supplies.
 	Ignore []string
-	// ViaPolicy: the queue has a policy that the provider wrote. Arguments include its settings.
+	// ViaPolicy is true if the queue has a policy that the provider wrote. Arguments include its settings.
 	ViaPolicy bool
 }
 
@@ -178,7 +178,7 @@ func (v *VHost) settingsOf(name string) topology.Arguments { return v.settings[n
 // Route is how a queue dead-letters, by argument or by policy.
 func (v *VHost) Route(name string) (routes.Route, bool) { return routes.RouteOf(v.settings[name]) }
 
-// targets are the other queues that a queue's dead letters can reach. Those that all of them reach come first.
+// targets are the other queues that a queue's dead letters can reach. Queues that receive every dead letter come first.
 func (v *VHost) targets(name string) []string {
 	route, routed := v.Route(name)
 	if !routed {

@@ -9,13 +9,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// parkedOf captures the work queue's name in that of its parked queue.
+// parkedOf extracts a work queue's name from the name of its parked queue.
 var parkedOf = regexp.MustCompile(`(?is)^(.+)[-_.:](?:skipped|parked)$`)
 
 // failureQueues are where a work queue's failed messages go.
 type failureQueues struct {
 	deadLetter, parked string
-	// published: no route leads to the dead-letter queue. It was found by its name.
+	// published is true if the dead-letter queue was found by its name, and no route reaches it.
 	published bool
 }
 
@@ -51,7 +51,7 @@ func (v *VHost) findFailureQueues(names []string) {
 	}
 	for _, name := range names {
 		f := v.failures[name]
-		// A queue that dead-letters in its turn is probably consumed.
+		// A queue that has its own dead-letter route is probably consumed.
 		if _, onwards := v.Route(f.deadLetter); v.namesFailures(f.deadLetter) || !onwards {
 			v.assign(f.deadLetter, topology.RoleDeadLetter)
 		}
@@ -77,8 +77,8 @@ func (v *VHost) assign(name string, role topology.Role) {
 	}
 }
 
-// errorQueue picks the queue that applications publish a work queue's failures to, from those that are named after it.
-// One that shares an exchange with the work queue may hold events, as "payment.failed" next to "payment" does.
+// errorQueue picks the queue that applications publish a work queue's failures to, from the queues that are named after
+// it. A queue that shares an exchange with the work queue may hold events, as "payment.failed" next to "payment" does.
 func (v *VHost) errorQueue(work string, named []string) string {
 	for _, name := range named {
 		shared := slices.ContainsFunc(v.bindings[name], func(b rmqtopology.Binding) bool {

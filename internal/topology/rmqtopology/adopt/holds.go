@@ -46,7 +46,8 @@ func (v *VHost) loopsThrough(work, wait string) bool {
 	return len(breaks) == 0 || !breaks[0].Certain
 }
 
-// delays tells a hold queue from a work queue whose old messages expire to a dead-letter queue.
+// delays reports whether a queue is a hold queue, rather than a work queue whose old messages expire to a dead-letter
+// queue.
 func (v *VHost) delays(name string) bool {
 	route, routed := v.Route(name)
 	if !routed || v.ttl(name) == 0 {
@@ -62,7 +63,7 @@ func (v *VHost) delays(name string) bool {
 	})
 }
 
-// findWorkQueues adds a hold queue to each work queue that a retry can reach through it, alone.
+// findWorkQueues assigns a hold queue to each work queue that is the sole destination of a retry sent through it.
 func (v *VHost) findWorkQueues(hold string) {
 	home, _ := v.Route(hold)
 	var ways []*topology.ManifestRoute

@@ -69,7 +69,8 @@ func (v *vhost) checkFanouts() {
 	}
 }
 
-// checkAlternates finds alternate exchanges that route to no queue. Exchanges that share one get one finding.
+// checkAlternates finds alternate exchanges that route to no queue. Exchanges that share an alternate exchange get one
+// finding.
 func (v *vhost) checkAlternates() {
 	users := map[string]group{}
 	for _, e := range v.Exchanges {

@@ -9,5 +9,5 @@
 //	limits.go    rules about limits and expiry
 //	policies.go  rules about policies
 //
-// Plan checks use the same functions of packages rabbitmq and routes for routes, delivery limits and policies.
+// Plan checks use the same functions of packages rmqtopology and routes for routes, delivery limits and policies.
 package audit

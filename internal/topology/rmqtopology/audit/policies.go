@@ -20,7 +20,7 @@ const (
 // missed is the objects that a policy matches without effect.
 type missed struct {
 	objects group
-	// by and keys are the policy and the settings at fault for the first object.
+	// by and keys are the policy and the settings that cause the problem for the first object.
 	by   rmqtopology.Policy
 	keys []string
 }
@@ -36,8 +36,8 @@ func (m missed) with(object string, by rmqtopology.Policy, keys []string) missed
 // settings lists the keys, which are all known ones and need no quotes.
 func (m missed) settings() string { return strings.Join(m.keys, ", ") }
 
-// checkShadowed finds policies whose settings an object lacks, because RabbitMQ applies only one policy to it. A setting
-// that the applied policy or an argument overrides is not lacking.
+// checkShadowed finds policies whose settings an object lacks, because RabbitMQ applies only one policy to it. A
+// setting that the applied policy or an argument overrides does not count as missing.
 func (v *vhost) checkShadowed() {
 	shadows := map[string]missed{}
 	compare := func(object string, matching []rmqtopology.Policy, lacks func(key string) bool) {

@@ -72,7 +72,7 @@ func (q *queue) capacity() rmqtopology.Capacity {
 func (q *queue) isTemporary() bool { return q.Exclusive || q.AutoDelete }
 
 // findHoldQueues sets hold. A TTL and a dead-letter exchange do not make a hold queue, because work queues have them
-// too. It also takes a fitting name, or a loop that returns dead letters to their source.
+// too. The queue also needs a typical hold queue name, or a loop that returns dead letters to their source.
 func (v *vhost) findHoldQueues() {
 	for _, q := range v.queues {
 		// A consumed queue that does not pass its messages on for another attempt is a work queue, whatever its name.
@@ -93,7 +93,7 @@ func (v *vhost) findHoldQueues() {
 	}
 }
 
-// findDeadLetterQueues sets dlq for the targets of work queues, and for queues with a fitting name.
+// findDeadLetterQueues sets dlq for the targets of work queues, and for queues with a typical dead-letter queue name.
 func (v *vhost) findDeadLetterQueues() {
 	stems := map[string]bool{}
 	for _, q := range v.queues {

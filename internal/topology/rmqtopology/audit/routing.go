@@ -89,7 +89,7 @@ func (v *vhost) checkCycle(q *queue) {
 	}
 	between := q.loop[:len(q.loop)-1]
 	if slices.ContainsFunc(between, func(step *queue) bool { return !step.hasTTL || q.hold && !step.hold }) || q.hold && len(between) == 0 {
-		return // other rules report these, or this rule does for the work queue
+		return // reported by another rule, or by this rule on the work queue
 	}
 	var cause string
 	capacity := q.capacity()
@@ -120,8 +120,8 @@ func describeLoop(q *queue) string {
 	return strings.Join(names, " -> ")
 }
 
-// checkExits finds retry loops without a queue for final failures. Only the consumer can end a loop, so a queue with a
-// fitting name counts as its exit. Work queues that share a hold queue get one finding.
+// checkExits finds retry loops without a queue for final failures. Only the consumer can end a loop, so a queue whose
+// name suggests failures counts as its exit. Work queues that share a hold queue get one finding.
 func (v *vhost) checkExits() {
 	exits := map[string]bool{}
 	for _, q := range v.queues {

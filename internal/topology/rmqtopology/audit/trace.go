@@ -12,16 +12,17 @@ const maxSteps = 32
 
 // traced is where the dead letters of a queue go.
 type traced struct {
-	// targets are the queues that certainly receive some of them.
+	// targets are the queues that certainly receive some of the dead letters.
 	targets []*queue
-	// lost is a key with which they reach no queue, if publishers use the queue's bindings. lostFed is such a key of the
-	// dead letters that the queue receives.
+	// lost is a routing key, taken from the queue's bindings, with which its dead letters reach no queue. lostFed is
+	// the same for messages that arrive as another queue's dead letters.
 	lost, lostFed *routes.Key
-	// fed: the queue receives dead letters of another queue.
+	// fed is true if the queue receives dead letters of another queue.
 	fed bool
-	// loop is the queues through which they return, and ends with the queue itself. It is nil if they do not return.
+	// loop is the queues through which the dead letters return, and ends with the queue itself. It is nil if they do
+	// not return.
 	loop []*queue
-	// copied: a queue outside the loop receives a copy.
+	// copied is true if a queue outside the loop receives a copy.
 	copied bool
 }
 

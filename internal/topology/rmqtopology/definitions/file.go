@@ -16,7 +16,7 @@ import (
 type file struct {
 	RabbitMQVersion text `json:"rabbitmq_version"`
 	RabbitVersion   text `json:"rabbit_version"`
-	// OriginalVHost and Metadata are in the export of one vhost by recent versions.
+	// OriginalVHost and Metadata are present if a recent RabbitMQ version exported a single vhost.
 	OriginalVHost string   `json:"original_vhost_name"`
 	Metadata      metadata `json:"metadata"`
 

@@ -8,9 +8,9 @@ import (
 
 // Hints are what the words of a queue's name suggest.
 type Hints struct {
-	// Hold and Failure: the name is typical of a hold queue, or of a queue for failed messages.
+	// Hold and Failure report whether the name is typical of a hold queue, or of a queue for failed messages.
 	Hold, Failure bool
-	// Exit: the name has a word such as "error", which ordinary events have too.
+	// Exit is true if the name has a word such as "error", which also occurs in the names of ordinary events.
 	Exit bool
 	// Stem is the name without the words that state a role. "mail" and "mail-error" have the same stem.
 	Stem string

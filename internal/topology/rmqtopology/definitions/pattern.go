@@ -11,8 +11,8 @@ import (
 // matchTimeout stops a pattern that backtracks without end. RabbitMQ gives up on those too.
 const matchTimeout = time.Second
 
-// ReadPattern compiles policy patterns that package regexp rejects, such as lookarounds. It is not in package rabbitmq,
-// because applications link that one.
+// ReadPattern compiles policy patterns that package regexp rejects, such as lookarounds. It is not in package
+// rmqtopology, because applications link that package.
 func ReadPattern(pattern string) (rmqtopology.Matcher, error) {
 	re, err := regexp2.Compile(pattern, regexp2.RE2)
 	if err != nil {

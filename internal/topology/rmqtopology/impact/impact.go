@@ -84,7 +84,7 @@ type VHost struct {
 	Policies  []rmqtopology.Policy
 }
 
-// maxConcurrent bounds the other changes of one object's policies whose orders are tried.
+// maxConcurrent limits how many concurrent policy changes per object are tried in every order.
 const maxConcurrent = 6
 
 // Risks returns the risks of a change. The concurrent changes may be made before or after it, in any order.
@@ -135,7 +135,7 @@ func withoutOwn(q rmqtopology.Queue) rmqtopology.Queue {
 type object struct {
 	// policies include all that match it before the change.
 	policies []rmqtopology.Policy
-	// match is not known for a pattern that only the broker can evaluate.
+	// match reports whether a policy matches. known is false if only the broker can evaluate the pattern.
 	match func(rmqtopology.Policy) (matches, known bool)
 }
 
@@ -150,7 +150,7 @@ func (o object) concerns(c Change) bool {
 		slices.ContainsFunc(o.policies, func(p rmqtopology.Policy) bool { return c.replaces(p) && o.mayMatch(p) })
 }
 
-// candidates returns the policies of which the broker applies one. The zero policy stands for none.
+// candidates returns the policies that the broker might choose for the object. The zero policy stands for none.
 func (o object) candidates(policies []rmqtopology.Policy) []rmqtopology.Policy {
 	policies = slices.DeleteFunc(slices.Clone(policies), func(p rmqtopology.Policy) bool { return !o.mayMatch(p) })
 	slices.SortFunc(policies, func(a, b rmqtopology.Policy) int {
@@ -181,7 +181,7 @@ func (o object) risks(change Change, concurrent []Change, compare func(before, a
 			}
 		}
 		for i, next := range changes {
-			if done&(1<<i) != 0 || i > 0 && done&1 == 0 { // without this change, the other one has its own check
+			if done&(1<<i) != 0 || i > 0 && done&1 == 0 { // steps before this change are checked separately
 				continue
 			}
 			for _, r := range o.step(policies, next, compare) {

@@ -49,7 +49,7 @@ func (a *analysis) under(q rmqtopology.Queue, p rmqtopology.Policy) settings {
 	}
 	arguments := q.Arguments.Clone()
 	for _, e := range q.Effects(policies, p.Name) {
-		effective, _ := topology.ParseCanonical(map[string]string{e.Key: e.Effective}) // Effects wrote that form
+		effective, _ := topology.ParseCanonical(map[string]string{e.Key: e.Effective}) // Effects returns canonical values
 		maps.Copy(arguments, effective)
 	}
 	return settings{Name: q.Name, Type: q.Type, Arguments: arguments}

@@ -12,8 +12,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// leftOfLadder is what no ladder has of the queues that have names of the topic's hold queues: a sentence for each that is not
-// as the convention has it, and the names of those that are and that a gap in the ladder leaves out.
+// leftOfLadder examines the queues that are named like the topic's hold queues but are not in its ladder. drifted has a
+// sentence for each queue that differs from the convention. missed names the queues that match the convention, but are
+// left out because the ladder has a gap.
 func (v *Index) leftOfLadder(r rmqtopology.Recognised, refs []rmqtopology.HoldRef) (drifted, missed []string) {
 	if _, err := (rmqtopology.Spec{Identity: r.Identity, HoldDelays: []time.Duration{time.Second}}).BuildLadder(); err != nil {
 		return nil, nil // the convention's applications make and remove their hold queues themselves
@@ -31,7 +32,7 @@ func (v *Index) leftOfLadder(r rmqtopology.Recognised, refs []rmqtopology.HoldRe
 		var why []string
 		for _, d := range rmqtopology.DiffQueue(want, live) {
 			switch {
-			case d.Meaning == topology.EqualInEffect || d.Want == "": // what a queue has beyond the convention leaves none out
+			case d.Meaning == topology.EqualInEffect || d.Want == "": // extra arguments do not exclude a queue
 			case d.Key == rmqtopology.ArgMessageTTL && !timed:
 			default:
 				why = append(why, d.String())
@@ -49,11 +50,11 @@ func (v *Index) leftOfLadder(r rmqtopology.Recognised, refs []rmqtopology.HoldRe
 	return drifted, missed
 }
 
-// shardEnding ends the names of the queues that a tier is split into, but for the first.
+// shardEnding matches the suffix of a tier's shard queues. The first shard has no suffix.
 var shardEnding = regexp.MustCompile(`\.s([0-9]+)$`)
 
-// holdQueue is the hold queue that the topic would have under a name; ok is false where it would have none. Where the name
-// does not tell its delay, which timed says, it is ttl.
+// holdQueue computes the topic's hold queue of this name. ok is false if the topic can have no such queue. timed
+// reports whether the name states the delay. If it does not, the delay is ttl.
 func holdQueue(r rmqtopology.Recognised, name string, ttl time.Duration) (q rmqtopology.Queue, timed, ok bool) {
 	if !strings.HasPrefix(name, r.Topic) {
 		return q, false, false

@@ -18,9 +18,9 @@ type Index struct {
 	exchanges map[string]definitions.Exchange
 	// inbound has the bindings by their destination.
 	inbound map[destination][]rmqtopology.Binding
-	// shown are the queues, with what their own policies set among their arguments, sorted by name.
+	// shown has the queues, sorted by name. Each queue's arguments include the settings of its own policy.
 	shown []rmqtopology.Queue
-	// byDeadLetterKey has those that have a message TTL.
+	// byDeadLetterKey has the queues with a message TTL, by dead-letter routing key.
 	byDeadLetterKey map[string][]rmqtopology.Queue
 }
 
@@ -84,7 +84,7 @@ func (v *Index) holdsOf(r rmqtopology.Recognised) []rmqtopology.Queue {
 	return holds
 }
 
-// live is a queue to compare with what the contract computes, with what its own policy sets among its arguments.
+// live returns a queue for comparison with the computed queue. Its arguments include the settings of its own policy.
 func (v *Index) live(name string) (q rmqtopology.LiveQueue, viaPolicy bool) {
 	have := v.queues[name]
 	q = rmqtopology.LiveQueue{Name: name, Type: have.Type, Durable: have.Durable, AutoDelete: have.AutoDelete, Exclusive: have.Exclusive, Arguments: have.Arguments}
@@ -94,7 +94,7 @@ func (v *Index) live(name string) (q rmqtopology.LiveQueue, viaPolicy bool) {
 	return q, viaPolicy
 }
 
-// ownPolicy is a queue's own, where it applies.
+// ownPolicy returns a queue's own policy, or nil if that is missing or does not apply to the queue.
 func (v *Index) ownPolicy(name string) *rmqtopology.Policy {
 	own := rmqtopology.OwnPolicy(name, v.Policies)
 	if own == nil || len((rmqtopology.Queue{Name: name, Type: v.queues[name].Type}).Policies([]rmqtopology.Policy{*own}, "")) == 0 {
@@ -103,7 +103,7 @@ func (v *Index) ownPolicy(name string) *rmqtopology.Policy {
 	return own
 }
 
-// copied is what a queue's own policy has from another one, which it was merged with; nil where it was not.
+// copied returns the settings that were merged into a queue's own policy from another policy, or nil.
 func (v *Index) copied(name string) topology.Arguments {
 	q := rmqtopology.Queue{Name: name, Type: v.queues[name].Type}
 	if v.ownPolicy(name) == nil {
@@ -115,8 +115,8 @@ func (v *Index) copied(name string) topology.Arguments {
 	return nil
 }
 
-// Topics are the topics of these conventions. Where several recognise one, it is that whose contract its queues come
-// closest to; a queue belongs to one topic. keep chooses among them.
+// Topics returns the topics of these conventions that keep accepts. If several conventions match a topic, the closest
+// match wins. A queue belongs to one topic.
 func (v *Index) Topics(conventions []topology.Convention, group string, keep func(Topic) bool) []Topic {
 	found := map[string][]rmqtopology.Recognised{}
 	var names []string
@@ -137,7 +137,7 @@ func (v *Index) Topics(conventions []topology.Convention, group string, keep fun
 		all = append(all, v.closest(found[name]))
 	}
 	slices.SortFunc(all, func(a, b rmqtopology.Recognised) int {
-		if a.WorkQueue != b.WorkQueue { // what a work queue leads to is its own
+		if a.WorkQueue != b.WorkQueue { // a topic with a work queue claims its queues first
 			if a.WorkQueue {
 				return -1
 			}
@@ -145,7 +145,7 @@ func (v *Index) Topics(conventions []topology.Convention, group string, keep fun
 		}
 		return strings.Compare(a.Topic, b.Topic)
 	})
-	holds := map[string]bool{} // one that drifted may look like the work queue of another convention's topic
+	holds := map[string]bool{} // a drifted hold queue may look like another convention's work queue
 	for _, r := range all {
 		for _, q := range v.withPrefix(r.Topic) {
 			if _, _, ok := holdQueue(r, q.Name, time.Second); ok {
@@ -160,8 +160,8 @@ func (v *Index) Topics(conventions []topology.Convention, group string, keep fun
 	return out
 }
 
-// grouped is a topic with the consumer group that its dead-letter queue's name tells, where the convention has groups and
-// nobody named one.
+// grouped infers a topic's consumer group from its dead-letter queue's name, if the convention has groups and the
+// caller gave none.
 func (v *Index) grouped(r rmqtopology.Recognised) rmqtopology.Recognised {
 	if r.ConsumerGroup != "" || !r.Convention.HasConsumerGroups() || r.DeadLetterQueue == "" || r.DeadLetterQueue == r.DeadLetterQueueName() {
 		return r
@@ -181,8 +181,8 @@ func (v *Index) grouped(r rmqtopology.Recognised) rmqtopology.Recognised {
 	return r
 }
 
-// closest is the one that has most of its parts there, by the names that it gives them, and then the one whose contract
-// the topic's queues come closest to.
+// closest picks the candidate with the most parts that exist under its convention's names. A tie goes to the candidate
+// whose computed queues are closest to the live queues.
 func (v *Index) closest(candidates []rmqtopology.Recognised) rmqtopology.Recognised {
 	most := 0
 	for _, c := range candidates {
@@ -209,7 +209,7 @@ func (v *Index) closest(candidates []rmqtopology.Recognised) rmqtopology.Recogni
 	return first
 }
 
-// parts is how much of a topic is there as its convention names it.
+// parts counts the topic's parts that exist under the convention's names.
 func parts(r rmqtopology.Recognised) int {
 	n := 0
 	for _, there := range []bool{r.WorkQueue, r.DeadLetterQueue != "" && r.DeadLetterQueue == r.DeadLetterQueueName(), r.ParkedQueue != "", r.Ladder} {
@@ -220,7 +220,7 @@ func parts(r rmqtopology.Recognised) int {
 	return n
 }
 
-// apart leaves out what another topic before has already.
+// apart removes from each topic the queues that an earlier topic already has.
 func (v *Index) apart(all []rmqtopology.Recognised) []rmqtopology.Recognised {
 	taken := map[string]bool{}
 	take := func(name *string) {
@@ -247,7 +247,8 @@ func (v *Index) apart(all []rmqtopology.Recognised) []rmqtopology.Recognised {
 	return out
 }
 
-// Extra is what queues have beyond what the contract computes for them, all the same, and left what else differs.
+// Extra returns the live arguments that the convention does not compute, if they are the same on all queues. left
+// describes the other differences.
 func (v *Index) Extra(queues []rmqtopology.Queue) (extra topology.Arguments, left []string) {
 	same := true
 	for i, q := range queues {
@@ -282,20 +283,20 @@ func (v *Index) Merged(queues []rmqtopology.Queue) bool {
 	return slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return v.copied(q.Name) != nil })
 }
 
-// Topic is a topic with the configuration that has everything which the broker has.
+// Topic is a recognised topic, with the configuration that describes its live objects.
 type Topic struct {
 	rmqtopology.Recognised
 	refs           []rmqtopology.HoldRef // of the ladder
 	sequenceShards int
 	Spec           rmqtopology.Spec
-	// DefaultRetry: the default retry policy is one that the topic can have.
+	// DefaultRetry is true if the default retry policy is valid for the topic.
 	DefaultRetry bool
 	lossy        bool
-	// Notes say what the configuration does not have, a sentence each.
+	// Notes has one sentence for each live object or setting that the configuration leaves out.
 	Notes []string
 }
 
-// imported works out what a topic is configured as: what import makes of it.
+// imported derives a topic's configuration, as an import would.
 func (v *Index) imported(r rmqtopology.Recognised) Topic {
 	t := Topic{Recognised: r}
 	refs, shards := r.RecogniseLadder(v.holdsOf(r))
@@ -333,7 +334,7 @@ func (t *Topic) LadderSpec() rmqtopology.Spec {
 	return s
 }
 
-// recogniseWork works out the topic's own part, its retry policy last.
+// recogniseWork derives the work queue's configuration, and then the retry policy.
 func (v *Index) recogniseWork(t *Topic) {
 	name := t.WorkQueueName()
 	s := rmqtopology.Spec{Identity: t.Identity, AllowMessageLoss: true}
@@ -392,8 +393,8 @@ func (v *Index) recogniseWork(t *Topic) {
 	t.recogniseRetry()
 }
 
-// recogniseRetry chooses the first retry policy that fits what is there: the broker does not know how often consumers
-// retry.
+// recogniseRetry chooses the first retry policy that fits the live queues, because the broker does not know how often
+// consumers retry.
 func (t *Topic) recogniseRetry() {
 	withHolds, err := t.Spec.WithHoldQueues(t.refs)
 	if err != nil {
@@ -410,7 +411,7 @@ func (t *Topic) recogniseRetry() {
 	for i, policy := range []topology.RetryPolicy{
 		{MaxRetries: topology.DefaultMaxRetries},
 		{Strategy: topology.Republish, MaxRetries: topology.DefaultMaxRetries},
-		{MaxRetries: tiers}, // one hold queue for each attempt, as some conventions have it
+		{MaxRetries: tiers}, // some conventions use one hold queue per attempt
 		{Strategy: topology.Republish, MaxRetries: tiers},
 		{},
 	} {

@@ -50,7 +50,8 @@ func (v *Index) Objects(t Topic) ([]rmqtopology.Objects, error) {
 	return all, nil
 }
 
-// FailureSpec computes a topic's dead-letter or parked queue. If the convention leaves its type open, it is the live one.
+// FailureSpec computes a topic's dead-letter or parked queue. If the convention leaves its type open, the live queue's
+// type is used.
 func (v *Index) FailureSpec(t Topic, name string) rmqtopology.Spec {
 	s := rmqtopology.Spec{Identity: t.Identity, DeadLetterQueue: t.DeadLetterQueue, ParkedQueue: t.ParkedQueue}
 	if kind := v.queues[name].Type; rmqtopology.NeedsWorkQueueType(t.Convention, kind) {

@@ -68,7 +68,8 @@ func (f *finder) conventional() []topology.Manifest {
 	return topics
 }
 
-// role is stricter than import's: a queue that shows signs of live work is a work queue, unless its name says otherwise.
+// role returns a queue's role. It is stricter than an import: a queue that shows signs of live work is a work queue,
+// unless its name says otherwise.
 func (f *finder) role(name string) topology.Role {
 	if role, stated := f.roles[name]; stated {
 		return role
@@ -83,7 +84,7 @@ func (f *finder) role(name string) topology.Role {
 	return role
 }
 
-// published reports whether a queue is bound to an exchange that is no dead-letter exchange.
+// published reports whether a queue is bound to an exchange that is not a dead-letter exchange.
 func (f *finder) published(name string) bool {
 	return slices.ContainsFunc(f.Inbound(name), func(b rmqtopology.Binding) bool { return !f.deadExchanges[b.Source] })
 }

@@ -2,8 +2,8 @@ package routes
 
 import "slices"
 
-// Cycle follows a queue's dead letters until they can be back in it. It returns the queues on the way, starting with
-// that one, or nil.
+// Cycle returns the queues through which a queue's dead letters can return to it, starting with the queue itself. It
+// returns nil if there is no cycle.
 func (m *Map) Cycle(settings SettingsOf, queue string) []string {
 	seen := map[string]bool{}
 	var from func(path []string) []string

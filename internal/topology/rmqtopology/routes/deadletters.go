@@ -13,7 +13,7 @@ import (
 type Route struct {
 	// Exchange is the dead-letter exchange, "" being the default one.
 	Exchange string
-	// Key is what dead letters are routed by. KeepsKey: they keep the keys that they came with.
+	// Key is the dead-letter routing key. If KeepsKey is true, dead letters keep their original keys instead.
 	Key      string
 	KeepsKey bool
 }
@@ -30,8 +30,8 @@ func (r Route) String() string {
 	return exchange + " " + key
 }
 
-// DeadLetterRoute is where a queue dead-letters to by its arguments and the policies of the vhost. live is the name of the
-// policy that the broker says applies to it, "" where it does not say. ok is false if dead letters are discarded.
+// DeadLetterRoute returns a queue's dead-letter route under its arguments and the vhost's policies. live names the
+// policy that the broker reports for the queue, or is "". ok is false if dead letters are discarded.
 func (m *Map) DeadLetterRoute(q rmqtopology.Queue, live string) (route Route, ok bool) {
 	return RouteOf(m.Settings(q, live))
 }
@@ -43,8 +43,8 @@ func RouteOf(applies topology.Arguments) (route Route, ok bool) {
 	return Route{Exchange: exchange, Key: key, KeepsKey: !hasKey}, ok
 }
 
-// DeadLetters says where the dead letters of a queue get by a route. A queue is certain if every one of them gets there,
-// whatever key it came with.
+// DeadLetters returns the queues that a queue's dead letters reach by a route. A queue is certain if it receives every
+// dead letter, whatever the original routing key.
 func (m *Map) DeadLetters(queue string, route Route) Reached {
 	if !route.KeepsKey {
 		return m.Publish(route.Exchange, Message{Key: route.Key, AnyHeaders: true})
@@ -61,7 +61,7 @@ func (m *Map) DeadLetters(queue string, route Route) Reached {
 	return out
 }
 
-// or is where one of two messages gets, of which nobody knows which it is.
+// or merges the results of two alternative messages. A queue stays certain only if it is certain in both.
 func (r Reached) or(other Reached) Reached {
 	both := slices.DeleteFunc(slices.Clone(r.Certain), func(queue string) bool { return !has(other.Certain, queue) })
 	all := slices.Concat(r.Certain, r.Possible, other.Certain, other.Possible)
@@ -104,8 +104,8 @@ func (m *Map) Keys(queue string) []Key {
 	return out
 }
 
-// keysOf are the messages that can be in a queue, by their routing keys: its own name, by which the default exchange leads to
-// it, and what its bindings take.
+// keysOf returns a message for each routing key that can reach a queue: the keys of its bindings, and its own name
+// through the default exchange.
 func (m *Map) keysOf(queue string) []Message {
 	keys := map[string]bool{queue: true}
 	for _, key := range m.Keys(queue) {

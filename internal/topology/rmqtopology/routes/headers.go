@@ -6,11 +6,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// argMatch says how the arguments of a headers exchange's binding are compared: all of them, or any. With "-with-x" those
-// count too whose names begin with "x-".
+// argMatch says whether all or any of a headers binding's arguments must match. Arguments that start with "x-" count
+// only if its value ends in "-with-x".
 const argMatch = "x-match"
 
-// headersMatch reports whether a binding takes a message with these headers.
+// headersMatch reports whether a binding matches a message with these headers.
 func headersMatch(arguments, headers topology.Arguments) bool {
 	how, _ := arguments[argMatch].(string)
 	how, withX := strings.CutSuffix(how, "-with-x")
@@ -20,7 +20,7 @@ func headersMatch(arguments, headers topology.Arguments) bool {
 			continue
 		}
 		have, found := headers[key]
-		// An argument without a value asks for the header alone.
+		// An argument without a value only requires that the header exists.
 		matches := found && (want == nil || topology.CanonicalValue(have) == topology.CanonicalValue(want))
 		if matches == matchAny {
 			return matchAny

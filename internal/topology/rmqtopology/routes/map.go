@@ -7,7 +7,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// argAlternateExchange is what both arguments and policies call it.
+// argAlternateExchange is the key of the alternate exchange, in both arguments and policies.
 const argAlternateExchange = "alternate-exchange"
 
 // Exchange is an exchange of a vhost.
@@ -19,27 +19,27 @@ type Exchange struct {
 	Arguments topology.Arguments
 }
 
-// VHost is what messages are routed by.
+// VHost has the objects that determine routing.
 type VHost struct {
 	Exchanges []Exchange
-	// Queues are needed by name alone, unless [Map.DeadLetters] is asked about them.
+	// Queues need only their names, unless [Map.DeadLetters] is asked about them.
 	Queues   []rmqtopology.Queue
 	Bindings []rmqtopology.Binding
-	// Policies may name alternate exchanges, and where queues dead-letter to.
+	// Policies may set alternate exchanges and dead-letter routes.
 	Policies []rmqtopology.Policy
 }
 
-// Map is a vhost, indexed: a question takes as long as its answer is, however many queues there are. Questions may be asked
-// from several goroutines, and not while [Map.Add] runs.
+// Map is an index of a vhost's routes. A query's cost depends on the size of its result, not on the number of queues.
+// Queries may run concurrently with each other, but not with [Map.Add].
 type Map struct {
 	exchanges map[string]*exchange
 	queues    map[string]bool
-	// inbound are the bindings by the queue that they lead to.
+	// inbound has the bindings by destination queue.
 	inbound  map[string][]rmqtopology.Binding
 	policies policyIndex
 
 	mu sync.Mutex
-	// anything is where a message gets of which nothing is known, by exchange.
+	// anything caches, by exchange, the result for a message with an unknown key and unknown headers.
 	anything map[string]Reached
 }
 
@@ -50,7 +50,7 @@ type exchange struct {
 	// byKey has the bindings of a direct exchange, and words those of a topic exchange.
 	byKey map[string][]rmqtopology.Binding
 	words *words
-	// forwards: a binding routes to another exchange.
+	// forwards is true if a binding routes to another exchange.
 	forwards bool
 }
 
@@ -64,8 +64,8 @@ func New(v VHost) *Map {
 	return m
 }
 
-// Add adds to the vhost. An exchange that is there already is replaced and keeps its bindings; what binds an exchange that
-// is not there leads nowhere until it is.
+// Add adds objects to the map. An existing exchange is replaced and keeps its bindings. A binding of a missing exchange
+// routes nothing until that exchange is added.
 func (m *Map) Add(v VHost) {
 	m.anything = map[string]Reached{}
 	for _, e := range v.Exchanges {
@@ -82,7 +82,7 @@ func (m *Map) Add(v VHost) {
 	}
 	for _, b := range v.Bindings {
 		if b.Source == "" {
-			continue // every queue has it
+			continue // the default exchange's bindings are implicit
 		}
 		if m.exchanges[b.Source] == nil {
 			m.exchanges[b.Source] = &exchange{byKey: map[string][]rmqtopology.Binding{}, words: &words{}}
@@ -110,5 +110,5 @@ func (e *exchange) bind(b rmqtopology.Binding) {
 // Exists reports whether the vhost has an exchange. The default exchange, "", always exists.
 func (m *Map) Exists(exchange string) bool { return exchange == "" || m.exchanges[exchange].exists() }
 
-// exists: bindings may have been added before their exchange.
+// exists reports whether the exchange was added. An entry without a type only holds bindings that were added first.
 func (e *exchange) exists() bool { return e != nil && e.Type != "" }

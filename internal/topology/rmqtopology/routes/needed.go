@@ -78,7 +78,7 @@ func (v VHost) DeadLetterExchanges(settings SettingsOf) map[string]bool {
 }
 
 // Twins returns the other queues that get a copy of the retries or dead letters that a binding routes to its queue.
-// Work queues that share a key are no twins: that is publish and subscribe.
+// Work queues that share a key are not twins: that is publish and subscribe.
 func (m *Map) Twins(b rmqtopology.Binding, settings SettingsOf, failures bool) []string {
 	hold := isHold(settings, b.Destination)
 	if !hold && !failures {

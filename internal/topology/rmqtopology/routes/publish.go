@@ -9,19 +9,20 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Message is what an exchange looks at.
+// Message has the parts of a message that exchanges route by.
 type Message struct {
 	Key     string
 	Headers topology.Arguments
-	// AnyKey and AnyHeaders: they are not known.
+	// AnyKey and AnyHeaders mark the key and the headers as unknown.
 	AnyKey, AnyHeaders bool
 }
 
 // Reached says which queues a message gets to.
 type Reached struct {
-	// Certain are the queues that receive it, and Possible those that may: sorted, and none in both.
+	// Certain lists the queues that receive the message, and Possible the queues that may. The lists are sorted and
+	// disjoint.
 	Certain, Possible []string
-	// Unknown says in words what Possible depends on; "" if it is empty.
+	// Unknown explains why the queues in Possible are uncertain. It is "" if Possible is empty.
 	Unknown string
 }
 
@@ -37,17 +38,17 @@ const (
 	always
 )
 
-// step is a way on from an exchange.
+// step is one hop from an exchange to a queue or another exchange.
 type step struct {
 	to    string
 	queue bool
 	match match
-	// unknown says what a step that may be taken depends on.
+	// unknown explains the uncertainty if match is maybe.
 	unknown string
 }
 
-// Publish says where a message gets that is published to an exchange, the default one being "". Without such an exchange it
-// gets nowhere. Callers do not change the answer, which others may get too.
+// Publish returns the queues that a message published to an exchange reaches. "" is the default exchange, and a missing
+// exchange reaches no queue. Callers must not modify the result, which may be shared.
 func (m *Map) Publish(exchange string, message Message) Reached {
 	if m.ignoresKey(exchange) {
 		message.Key, message.AnyKey = "", true
@@ -55,7 +56,7 @@ func (m *Map) Publish(exchange string, message Message) Reached {
 	if !message.AnyKey || !message.AnyHeaders {
 		return m.follow(exchange, message)
 	}
-	// Of a message of which nothing is known the answer is long, and the same for every queue that it may come from.
+	// Cache the result for an unknown key and unknown headers: it is large, and the same for every source queue.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	reached, asked := m.anything[exchange]
@@ -74,7 +75,8 @@ func (m *Map) ignoresKey(name string) bool {
 
 func (m *Map) follow(exchange string, message Message) Reached {
 	certain, possible := map[string]bool{}, map[string]bool{}
-	// The exchanges that it certainly passes come first, so that what it may pass adds only what is not certain.
+	// Exchanges that the message certainly passes take precedence, so an uncertain path adds only queues that are not
+	// certain.
 	w := walk{m: m, message: message, seen: map[string]match{exchange: always}, next: []string{exchange}}
 	for len(w.next) > 0 {
 		at := w.next[0]
@@ -91,11 +93,11 @@ func (m *Map) follow(exchange string, message Message) Reached {
 	return out
 }
 
-// walk is a message on its way.
+// walk is the state of one message's traversal of the exchanges.
 type walk struct {
 	m       *Map
 	message Message
-	// seen are the exchanges that it passes, and how certainly.
+	// seen has the visited exchanges, and how certain the message is to pass each.
 	seen    map[string]match
 	next    []string
 	unknown string
@@ -113,7 +115,7 @@ func (w *walk) from(exchange string, certain, possible map[string]bool) {
 			certain[s.to] = true
 		case s.queue:
 			possible[s.to] = true
-		case s.to == "": // as an alternate exchange the default one leads nowhere
+		case s.to == "": // the default exchange routes nothing as an alternate exchange
 		case w.seen[s.to] < through:
 			w.seen[s.to] = through
 			w.next = append(w.next, s.to)
@@ -121,7 +123,7 @@ func (w *walk) from(exchange string, certain, possible map[string]bool) {
 	}
 }
 
-// steps are the ways on that a message takes from an exchange, or may take.
+// steps returns the hops that a message takes, or may take, from an exchange.
 func (m *Map) steps(name string, message Message) []step {
 	if name == "" {
 		return m.byName(message)
@@ -134,7 +136,7 @@ func (m *Map) steps(name string, message Message) []step {
 	if slices.ContainsFunc(steps, func(s step) bool { return s.match == always }) {
 		return steps
 	}
-	// The alternate exchange gets what takes no binding, whatever becomes of it behind one that it takes.
+	// The alternate exchange gets only messages that match no binding. A match counts even if it reaches no queue.
 	alternates := m.alternates(e)
 	for i := range alternates {
 		if len(steps) > 0 {
@@ -161,7 +163,7 @@ func (m *Map) byName(message Message) []step {
 
 const keyUnknown = "the routing key of the message is not known"
 
-// steps are the ways through the exchange's own bindings.
+// steps returns the hops through the exchange's own bindings.
 func (e *exchange) steps(message Message) []step {
 	var out []step
 	add := func(how match, unknown string, bindings ...rmqtopology.Binding) {
@@ -205,15 +207,15 @@ func (e *exchange) steps(message Message) []step {
 	return out
 }
 
-// alternates are the steps to the exchange's alternate exchange, of which there is one at most. Several are possible where
-// nobody but the broker can read which policy applies.
+// alternates returns the hop to the exchange's alternate exchange. An exchange has at most one, but the result may have
+// several candidates if only the broker can evaluate a policy's pattern.
 func (m *Map) alternates(e *exchange) []step {
 	if to, ok := e.Arguments[argAlternateExchange].(string); ok {
-		return []step{{to: to, match: always}} // an argument comes before a policy
+		return []step{{to: to, match: always}} // an argument overrides a policy
 	}
 	var out []step
 	how, unknown := always, ""
-	for _, p := range m.ExchangePolicies(e.Name) { // the first that matches applies alone
+	for _, p := range m.ExchangePolicies(e.Name) { // only the first matching policy applies
 		_, known := p.MatchesName(e.Name)
 		if !known {
 			how, unknown = maybe, fmt.Sprintf("the pattern of policy %q cannot be evaluated, and the policy may give exchange %q an alternate exchange", p.Name, e.Name)

@@ -13,11 +13,12 @@ type SettingsOf func(queue string) topology.Arguments
 
 // Break is a route that a topic relies on and that does not reach its queue.
 type Break struct {
-	// From dead-letters, and To must receive.
+	// From is the queue that dead-letters, and To the queue that must receive the messages.
 	From, To string
-	// Certain: no message arrives. Otherwise that depends on the message, or cannot be known.
+	// Certain is true if no message arrives. Otherwise that depends on the message, or cannot be known.
 	Certain bool
-	// Unpublishable: consumers publish to To, and their route does not lead there. They keep the message.
+	// Unpublishable is true if the route by which consumers publish to To does not reach it. Consumers then keep the
+	// message.
 	Unpublishable bool
 	// Why describes the route as it is.
 	Why string
@@ -63,8 +64,8 @@ func (m *Map) rejected(topic topology.Manifest, settings SettingsOf, messages []
 	}
 }
 
-// Follow dead-letters messages from each queue of a path to the next, and returns the first break. Without messages it
-// follows all that can be in the first queue.
+// Follow dead-letters messages from each queue of a path to the next, and returns the first break. If messages is nil,
+// it follows every message that can be in the first queue.
 func (m *Map) Follow(settings SettingsOf, messages []Message, path ...string) []Break {
 	if messages == nil {
 		messages = m.keysOf(path[0])

@@ -12,10 +12,10 @@ const (
 	anyWords = "#"
 )
 
-// words are the bindings of a topic exchange in a tree, word by word of their routing keys.
+// words is a trie of a topic exchange's bindings, with one level per word of their routing keys.
 type words struct {
 	next map[string]*words
-	// repeats: the node is behind "#", which takes any number of words.
+	// repeats is true for the node of a "#", which matches any number of words.
 	repeats bool
 	// bindings are those whose keys end here.
 	bindings []rmqtopology.Binding
@@ -35,8 +35,8 @@ func (w *words) add(b rmqtopology.Binding) {
 	at.bindings = append(at.bindings, b)
 }
 
-// match returns the bindings that take a routing key. It walks all matching branches side by side, so that keys with many
-// words and patterns with many wildcards take no longer than their product.
+// match returns the bindings that match a routing key. It advances all matching branches together, so its cost is at
+// most the number of words times the number of nodes, however many wildcards the patterns have.
 func (w *words) match(key string) []rmqtopology.Binding {
 	at := map[*words]bool{}
 	reach(at, w)
@@ -58,14 +58,14 @@ func (w *words) match(key string) []rmqtopology.Binding {
 	return out
 }
 
-// reach adds a node, and what is behind it without a further word.
+// reach adds a node to at, with the "#" nodes that directly follow it, because "#" can match zero words.
 func reach(at map[*words]bool, node *words) {
 	for ; node != nil && !at[node]; node = node.next[anyWords] {
 		at[node] = true
 	}
 }
 
-// split is how RabbitMQ takes keys apart: an empty one has no words.
+// split splits a routing key into words as RabbitMQ does: an empty key has none.
 func split(key string) []string {
 	if key == "" {
 		return nil
@@ -87,7 +87,7 @@ func example(pattern string) string {
 	return strings.Join(words, ".")
 }
 
-// takesAll reports whether a topic exchange's binding takes every routing key.
+// takesAll reports whether a topic exchange's binding matches every routing key.
 func takesAll(key string) bool {
 	for _, word := range split(key) {
 		if word != anyWords {

@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// foundTopic is a topic that an account's queues show, with the names of those that belong to it; "" is one that is not there.
+// foundTopic is a topic discovered among an account's queues. A queue's name is "" if the queue does not exist.
 type foundTopic struct {
 	sqstopology.Identity
 	work, deadLetter, parked string
@@ -18,7 +18,7 @@ type foundTopic struct {
 	other string
 }
 
-// parts is how much of a topic is there as its convention names it.
+// parts counts the topic's queues that exist under the convention's names.
 func (t foundTopic) parts() int {
 	n := 0
 	for _, name := range []string{t.work, t.deadLetter, t.parked} {
@@ -29,8 +29,8 @@ func (t foundTopic) parts() int {
 	return n
 }
 
-// topics are the topics of these conventions, in the order of their names. Where several recognise one, it is that which most
-// of its queues have their names by, or else the first. A queue belongs to one topic.
+// topics returns the topics of these conventions, sorted by name. If several conventions match a topic, the convention
+// that names most of its queues wins, and the first wins a tie. A queue belongs to one topic.
 func (v *Region) topics(conventions []topology.Convention, group string) []foundTopic {
 	best := map[string]foundTopic{} // by the work queue's name
 	for _, c := range conventions {
@@ -46,11 +46,11 @@ func (v *Region) topics(conventions []topology.Convention, group string) []found
 	return slices.DeleteFunc(all, func(t foundTopic) bool {
 		alone := t.deadLetter == "" && t.parked == "" && t.other == ""
 		_, _, redrives := v.Queues[t.work].RedriveTarget()
-		return alone && !redrives // a queue, and no topic that can be told
+		return alone && !redrives // nothing suggests that this queue is part of a topic
 	})
 }
 
-// named are the topics that queues are named after under a convention, by the names of their work queues.
+// named groups the queues into topics by the convention's names. The key is the work queue's name.
 func (v *Region) named(c topology.Convention, group string) map[string]foundTopic {
 	if !c.HasConsumerGroups() {
 		group = ""
@@ -83,7 +83,8 @@ func (v *Region) named(c topology.Convention, group string) map[string]foundTopi
 	return topics
 }
 
-// grouped is a topic with the consumer group that the name of the queue it redrives to tells, where no topic has that name.
+// grouped infers a topic's consumer group from the name of its redrive target, unless a separate work queue named
+// TOPIC-GROUP exists.
 func (v *Region) grouped(t foundTopic) foundTopic {
 	target := v.Target(t.work)
 	ending := strings.TrimPrefix(t.DeadLetterQueueName(), t.Topic)
@@ -101,7 +102,7 @@ func (v *Region) grouped(t foundTopic) foundTopic {
 	return foundTopic{Identity: id, work: t.work, deadLetter: target}
 }
 
-// apart leaves out what belongs to another topic: first come topics that have a work queue.
+// apart ensures that each queue belongs to only one topic. Topics that have a work queue take precedence.
 func apart(all []foundTopic) []foundTopic {
 	taken := map[string]bool{}
 	take := func(name *string) {
@@ -124,8 +125,9 @@ func apart(all []foundTopic) []foundTopic {
 	return all
 }
 
-// others gives dead-letter queues that have names of their own to the topics that redrive to them: to that which the queue
-// takes messages of, or else the first. One that is named after a topic without a work queue is the former's.
+// others assigns each dead-letter queue with a custom name to a topic that redrives to it. It prefers a topic that the
+// queue's redrive-allow policy admits, and otherwise picks the first. It also reassigns a queue that is named after a
+// topic without a work queue.
 func (v *Region) others(all []foundTopic) {
 	owner := map[string]*foundTopic{}
 	for i := range all {

@@ -25,7 +25,7 @@ func (v *Region) Manifests() []topology.Manifest {
 		}
 	}
 	names := slices.Sorted(maps.Keys(v.Queues))
-	for _, name := range names { // import makes a topic of a dead-letter queue that redrives in its turn
+	for _, name := range names { // import treats a dead-letter queue with its own redrive policy as a topic
 		if target := v.Target(name); roles[target] == topology.RoleWork && deadLetterName.MatchString(target) {
 			roles[target] = topology.RoleDeadLetter
 		}

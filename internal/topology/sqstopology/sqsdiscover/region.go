@@ -21,7 +21,7 @@ func NewRegion() *Region {
 	return &Region{Queues: map[string]sqstopology.Attributes{}, Tags: map[string]map[string]string{}, URLs: map[string]string{}, Unread: map[string]string{}}
 }
 
-// Target is the name of the queue that a queue redrives to; "" if it is elsewhere or there is none.
+// Target is the name of the queue that a queue redrives to; "" if there is none in this region and account.
 func (v *Region) Target(name string) string {
 	arn, _, _ := v.Queues[name].RedriveTarget()
 	if _, target, err := sqstopology.ParseARN(arn); err == nil && v.Where.ARN(target) == arn {

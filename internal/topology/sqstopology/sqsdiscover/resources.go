@@ -78,11 +78,12 @@ func (v *Region) departs(r Resource) bool {
 	})
 }
 
-// deadLetterName matches the usual names of dead-letter queues. Those of SNS, Lambda and EventBridge have no other sign.
+// deadLetterName matches the usual names of dead-letter queues. The dead-letter queues of SNS, Lambda and EventBridge
+// can be recognised only by name.
 var deadLetterName = regexp.MustCompile(`(?i)dlq|dead[-_]?letter`)
 
-// custom describes each queue that is not taken, after the queue that it redrives to. A queue that redrives is a topic,
-// even if it is also a dead-letter queue.
+// custom describes the queues that are not in taken, under the custom convention. Each queue is listed after its
+// redrive target. A queue that redrives is a topic, even if it is also a dead-letter queue.
 func (v *Region) custom(taken map[string]bool) (groups [][]Resource) {
 	targets := map[string]bool{}
 	for name := range v.Queues {
