@@ -23,7 +23,7 @@ const warningUnmanaged, warningLossy = "kafka-unmanaged-config", "kafka-lossy-co
 
 const warningSizeLimit = string(kafkatopology.RuleSizeLimit)
 
-// Check implements [streams.Driver].
+// Check implements [lifecycle.Driver].
 func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags, found *diag.Diagnostics) error {
 	c := rt.changeOf(ctx, e)
 	if !c.checkable() {

@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Claim implements [streams.Driver].
+// Claim implements [lifecycle.Driver].
 func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	c := rt.changeOf(ctx, e)
 	if c.From != nil && !c.From.Existing &&

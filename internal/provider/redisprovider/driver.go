@@ -27,7 +27,7 @@ func (rt *runtime) Refresh(
 	return state.shared().refreshRetired(ctx, conn)
 }
 
-// Write implements [streams.Driver]. The state records an update whose current queue was written.
+// Write implements [lifecycle.Driver]. The state records an update whose current queue was written.
 func (rt *runtime) Write(
 	ctx context.Context, conn *redisapi.Conn, e edit, diags *diag.Diagnostics,
 ) (written bool, err error) {

@@ -50,7 +50,7 @@ type listModel struct {
 	ConsumerGroup types.String `tfsdk:"consumer_group"`
 }
 
-// listResources are the lists that the provider has.
+// listResources returns the list resources for RabbitMQ.
 func listResources() []func() list.ListResource {
 	byConvention := func(managed tfutil.ManagedResource, form tfutil.IdentityForm, role topology.Role, what string, is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func() list.ListResource {
 		return func() list.ListResource {
@@ -95,8 +95,8 @@ func unlessDerived(name, derived string) string {
 	return name
 }
 
-// recognised returns a function that lists import ids. The argument selects a part of each topic, and reports whether
-// it exists.
+// recognised returns a function that lists import ids. For each recognised topic, the callback returns the id of one of
+// its resources, and whether that resource exists.
 func recognised(is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func(context.Context, *rmqadmin.View, rmqtopology.Identity) ([]tfutil.ImportID, error) {
 	return func(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
 		queues, err := rmqchange.LiveQueues(ctx, admin, like.VHost)
@@ -128,7 +128,7 @@ func (l *listResource) custom(ctx context.Context, _ *rmqadmin.View, like rmqtop
 	return out, nil
 }
 
-// exchanges lists a vhost's exchanges, except built-in ones and those of unfinished changes.
+// exchanges lists a vhost's exchanges, except built-in exchanges and the temporary exchanges of unfinished changes.
 func exchanges(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
 	all, err := admin.Exchanges(ctx, like.VHost)
 	var out []tfutil.ImportID
@@ -205,7 +205,7 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 		return nil
 	}
 	identity := part.identityOf(types.StringNull())
-	if l.Runtime.RabbitMQ.Client.VHostGone(ctx, identity.VHost) { // its lists are empty
+	if l.Runtime.RabbitMQ.Client.VHostGone(ctx, identity.VHost) { // a missing vhost would look empty
 		diags.AddError("Could not list", fmt.Sprintf("Vhost %q does not exist.", identity.VHost))
 		return nil
 	}

@@ -26,7 +26,7 @@ type runtime struct {
 	cfg sqsadmin.Config
 	// defaultTags may be unknown while planning, or have unknown values.
 	defaultTags types.Map
-	// unknown: some part of the configuration is only known after another resource was applied.
+	// unknown is true if some part of the configuration is only known after another resource was applied.
 	unknown bool
 
 	once   sync.Once
@@ -104,7 +104,7 @@ func (rt *runtime) configure(ctx context.Context, object types.Object, version s
 	return diags
 }
 
-// location is where queues are, and the client that reaches them.
+// location is a region and account, with the client for their queues.
 type location struct {
 	client *sqsadmin.Client
 	// where has only the region, account and partition.

@@ -39,7 +39,7 @@ func checkFor(spec sqstopology.Spec, sources []string) deadLetterCheck {
 	}
 }
 
-// newSources has the topic's queue, unless that already redrives to the dead-letter queue. before may be nil.
+// newSources returns the topic's work queue, or nil if it already redrives to the dead-letter queue. before may be nil.
 func newSources(ctx context.Context, before *queueModel, spec sqstopology.Spec) []string {
 	if before != nil && before.queueName() == spec.WorkQueueName() &&
 		before.redriveTarget(ctx) == spec.ARN(spec.DeadLetterQueue) {
@@ -71,7 +71,8 @@ func (p *planning) checkFailureQueues(ctx context.Context, spec sqstopology.Spec
 	}
 	arn, topic := spec.ARN(spec.DeadLetterQueue), served{spec.WorkQueueName(), topology.RoleDeadLetter}
 	live := p.findFailureQueue(ctx, "dead_letter_queue", spec.DeadLetterQueue, topic)
-	// Queues that can redrive now must keep that, retired ones too. One that is excluded already can be imported as it is.
+	// Queues that may redrive now, including retired queues, must stay allowed. A queue that is already excluded can be
+	// imported unchanged.
 	sources := newSources(ctx, p.before, spec)
 	for _, name := range p.before.queueNames(ctx) {
 		target, _, _ := p.rt.refreshed(spec.ARN(name)).RedriveTarget()
@@ -82,7 +83,8 @@ func (p *planning) checkFailureQueues(ctx context.Context, spec sqstopology.Spec
 	}
 	check := checkFor(spec, sources)
 	var dead sqstopology.Attributes
-	// If a literal name gives Terraform no order, the queue may be planned later, and runs the check then.
+	// A literal queue name creates no dependency, so Terraform may plan the dead-letter queue later. That plan then
+	// runs the check.
 	p.rt.claims.Await(ctx, func() bool {
 		p.rt.mu.Lock()
 		defer p.rt.mu.Unlock()
@@ -133,7 +135,7 @@ func (rt *runtime) noteRefreshed(arn string, attributes sqstopology.Attributes) 
 	rt.live[arn] = attributes
 }
 
-// served is a topic's work queue, and the role that another queue has for it.
+// served identifies a dead-letter or parked queue by its topic's work queue and its role.
 type served struct {
 	workQueue string
 	role      topology.Role
@@ -147,7 +149,7 @@ func (rt *runtime) noteServing(topic served, queue string) {
 }
 
 // findFailureQueue claims a dead-letter or parked queue, and returns its live attributes or nil. A missing queue is an
-// error if the plan changes the topic's queues, or has another one for that role. Otherwise it is a warning, because
+// error if the plan changes the topic's queues, or has another queue for that role. Otherwise it is a warning, because
 // another provider may create it.
 func (p *planning) findFailureQueue(ctx context.Context, attribute, queue string, topic served) sqstopology.Attributes {
 	address, diags := p.place.address(queue), &p.resp.Diagnostics
@@ -182,12 +184,12 @@ func (p *planning) findFailureQueue(ctx context.Context, attribute, queue string
 }
 
 // awaitFailureQueues refuses a topic whose dead-letter or parked queue is missing or unfit. It waits for a queue that
-// the same apply is still writing, because a literal name gives Terraform no order.
+// the same apply is still writing, because a literal name creates no dependency in Terraform.
 func (rt *runtime) awaitFailureQueues(ctx context.Context, w write, spec sqstopology.Spec) error {
 	place := w.place
 	for _, queue := range []string{spec.DeadLetterQueue, spec.ParkedQueue} {
 		for deadline := time.Now().Add(tfutil.RouteWait); queue != ""; {
-			rt.Locks.Lock(queueKey(spec.ARN(queue)))() // its write can take a minute
+			rt.Locks.Lock(queueKey(spec.ARN(queue)))() // wait for the queue's write, which can take a minute
 			live, err := place.client.Attributes(ctx, place.address(queue))
 			switch {
 			case errors.Is(err, sqsadmin.ErrNotFound):

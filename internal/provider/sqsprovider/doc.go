@@ -1,5 +1,5 @@
-// Package sqsprovider is Amazon SQS's part of the provider: its configuration, resources and lists. Names and attributes are
-// computed by internal/topology/sqstopology, and SQS is reached through the control plane's package, never from here.
+// Package sqsprovider is Amazon SQS's part of the provider: its configuration, resources and lists. Names and
+// attributes are computed by internal/topology/sqstopology, and SQS is reached only through package sqsadmin.
 //
 // No edit replaces a resource: retired.go explains renames. Start with service.go, then topic.go.
 package sqsprovider

@@ -34,15 +34,15 @@ func formatImportID(arn types.String, params map[string]string) string {
 	return strings.ReplaceAll(tfutil.ImportID{Segments: []string{arn.ValueString()}, Params: params}.String(), "%3A", ":")
 }
 
-// sqsImport is an import id, read.
+// sqsImport is a parsed import id.
 type sqsImport struct {
 	queue string
-	// region and account are "" where the id does not say them.
+	// region and account are "" if the id does not include them.
 	region, account string
 	params          map[string]string
 }
 
-// parseSQSImport reads what names a queue, its name, its URL or its ARN, with the given parameters behind it.
+// parseSQSImport parses an import id: a queue's name, URL or ARN, optionally followed by the given parameters.
 func parseSQSImport(text string, params ...string) (sqsImport, error) {
 	fail := func(why string) (sqsImport, error) {
 		return sqsImport{}, fmt.Errorf("import id %q: %s; use the queue's name, URL or ARN, followed by ?%s if needed", text, why, strings.Join(params, "=...&")+"=...")

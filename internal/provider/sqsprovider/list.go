@@ -16,13 +16,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// listResource finds the resources of one type that an account has in a region, for terraform query: by the names that a
-// convention gives queues, whoever made them.
+// listResource lists an account's resources of one type in a region, for terraform query. It recognises queues by a
+// convention's names, even if Terraform did not create them.
 type listResource struct {
 	configured
 	managed tfutil.ManagedResource
 	form    tfutil.IdentityForm
-	// description is the documentation's.
+	// description is the text for the documentation.
 	description string
 	role        topology.Role
 }
@@ -40,7 +40,7 @@ type sqsListModel struct {
 	ConsumerGroup types.String `tfsdk:"consumer_group"`
 }
 
-// listResources are the lists of queues on SQS.
+// listResources returns the list resources for SQS.
 func listResources() []func() list.ListResource {
 	of := func(managed tfutil.ManagedResource, form tfutil.IdentityForm, role topology.Role, description string) func() list.ListResource {
 		return func() list.ListResource {
@@ -99,7 +99,7 @@ func (l *listResource) List(ctx context.Context, req list.ListRequest, stream *l
 // sqsFound is a queue that a list found.
 type sqsFound struct{ id, name string }
 
-// find looks through the names of the account's queues.
+// find returns the account's queues whose names match the convention and role.
 func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) []sqsFound {
 	var m sqsListModel
 	if diags.Append(config.Get(ctx, &m)...); diags.HasError() {
@@ -132,14 +132,14 @@ func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *dia
 		of.FIFO = types.BoolValue(fifo)
 		if id := of.identityOf(types.StringValue(topic)); role == topology.RoleWork &&
 			!slices.Contains(names, id.DeadLetterQueueName()) && !slices.Contains(names, id.ParkedQueueName()) {
-			continue // a queue, and no topic that can be told
+			continue // nothing suggests that this queue is part of a topic
 		}
 		found = append(found, sqsFound{id: formatImportID(types.StringValue(place.where.ARN(name)), of.params()), name: name})
 	}
 	return found
 }
 
-// result is one resource: what identifies it and, where that is asked for, what an import of it would have in state.
+// result returns a resource's identity and, if requested, the state that an import would give it.
 func (l *listResource) result(ctx context.Context, req list.ListRequest, one sqsFound) list.ListResult {
 	result := req.NewListResult(ctx)
 	result.DisplayName = one.name

@@ -107,7 +107,7 @@ func (p *planning) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQueue)
 }
 
 // refuseRedriven refuses to destroy a dead-letter queue and its topic if another queue still redrives to it, because
-// the topic would be deleted first. Without a topic at stake it only warns: another provider may destroy that queue.
+// the topic would be deleted first. If no topic is destroyed, it only warns: another provider may destroy that queue.
 func (rt *runtime) refuseRedriven(ctx context.Context, place location, name, own string, diags *diag.Diagnostics) {
 	sources, err := place.client.PointingAt(ctx, place.address(name))
 	rt.warnUnchecked(diags, err)

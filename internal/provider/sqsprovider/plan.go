@@ -134,7 +134,7 @@ func (p *planning) planAttributes(ctx context.Context, name string, attributes s
 	p.plan.Attributes = tfutil.StringMap(managed)
 }
 
-// checkWrite refuses what the write of the queue would refuse: a name that is taken, and a shorter retention.
+// checkWrite reports at plan time the errors that the apply would raise: a name that is taken, and a shorter retention.
 func (p *planning) checkWrite(ctx context.Context, queue sqsadmin.Queue) {
 	diags, owned := &p.resp.Diagnostics, p.before.owns(ctx, queue.Name)
 	read := p.place.client.Attributes
@@ -219,7 +219,7 @@ func describeDifferences(want, live sqstopology.Attributes) string {
 	return strings.Join(lines, "\n")
 }
 
-// warnUnchecked warns once that a plan's request failed. A queue that does not exist is no failure.
+// warnUnchecked warns once that a plan's request failed. A queue that does not exist does not count as a failure.
 func (rt *runtime) warnUnchecked(diags *diag.Diagnostics, err error) {
 	if err == nil || errors.Is(err, sqsadmin.ErrNotFound) || rt.Applying.Load() {
 		return

@@ -16,10 +16,10 @@ import (
 )
 
 // foundPolicyKey marks, in the private state, that the access policy in the state was found by an import. Until the
-// configuration has one, another resource may manage it.
+// configuration sets a policy, another resource may manage it.
 const foundPolicyKey = "policy_found"
 
-// markImported records whether an import found a policy. A list has no private state.
+// markImported records whether an import found a policy. A list resource has no private state.
 func markImported(ctx context.Context, found bool, resp *resource.ReadResponse) {
 	if resp.Private != nil {
 		markPolicy(ctx, resp.Private, found, &resp.Diagnostics)
@@ -34,8 +34,9 @@ func markPolicy(ctx context.Context, private tfutil.PrivateState, found bool, di
 	diags.Append(private.SetKey(ctx, foundPolicyKey, []byte(text))...)
 }
 
-// ownsPolicy reports whether the queue's access policy is the resource's: it is configured, or was and is to be removed.
-// Any other one is left alone: an aws_sqs_queue_policy may have attached it.
+// ownsPolicy reports whether the resource manages the queue's access policy. It does if a policy is configured, or was
+// configured and is being removed. Any other policy is left alone, because an aws_sqs_queue_policy may have attached
+// it.
 func ownsPolicy(ctx context.Context, private tfutil.PrivateState, before, planned types.String) bool {
 	if !planned.IsNull() || before.IsNull() {
 		return !planned.IsNull()

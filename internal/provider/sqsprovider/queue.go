@@ -102,7 +102,8 @@ func (rt *runtime) ensure(ctx context.Context, w write) (created bool, err error
 	switch {
 	case missing:
 		if w.before != nil {
-			// IAM may forbid the tag. Only the recovery from a killed apply needs it, and adopt_existing does that too.
+			// IAM may forbid tagging. The tag is needed only to recover from a killed apply, and adopt_existing can
+			// also do that.
 			_ = client.Tag(ctx, w.place.address(w.before.queueName()), map[string]string{successorTag: queue.Name})
 		}
 		if created, err = client.Create(ctx, queue); created {
@@ -173,7 +174,7 @@ func (rt *runtime) deleteQueue(ctx context.Context, place location, name string,
 	return nil
 }
 
-// read refreshes the shared attributes. found is false if the queue is gone, and ok if it could not be read.
+// read refreshes the shared attributes. found is false if the queue is gone, and ok is false if it could not be read.
 func (rt *runtime) read(
 	ctx context.Context, m *queueModel, name string, diags *diag.Diagnostics,
 ) (live sqsadmin.LiveQueue, place location, found, ok bool) {

@@ -14,7 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// SQS cannot rename a queue, and cannot delete one only if it is empty. Clients also use the old URL until they are
+// SQS cannot rename a queue, and has no delete-if-empty operation. Clients also use the old URL until they are
 // redeployed. A rename therefore creates the new queue and retires the old one, which stays until the user removes it.
 
 // successorTag is set on the old queue before the new one is created. If the apply is killed before it saves the state,

@@ -14,16 +14,16 @@ type Claim uint8
 // The claims.
 const (
 	Creates  Claim = 1 << iota
-	Keeps          // also by a replacement of the same name
-	Destroys       // with its resource
+	Keeps          // includes a replacement with the same name
+	Destroys       // the resource is destroyed
 	Leaves         // the old object of a replacement that has another name
 	Takes          // the new object of that replacement
 	Ensures        // creates the object, or uses the one that exists
 	Uses           // sends messages to the object
 )
 
-// Claims are what a plan does to objects, by [ObjectKey]. Terraform plans unrelated resources in any order, several at a time.
-// Each resource compares itself with those before it, so the second of two that conflict finds out.
+// Claims are what a plan does to objects, by [ObjectKey]. Terraform plans unrelated resources in any order, several at
+// a time. Each resource checks the earlier claims, so the second of two conflicting resources detects the conflict.
 type Claims struct {
 	mu   sync.Mutex
 	made map[string]Claim
@@ -50,7 +50,7 @@ func (c *Claims) Has(key string, what Claim) bool {
 	return c.made[key]&what != 0
 }
 
-// claimsQuiet is how long no claim must arrive until the rest of the plan counts as made.
+// claimsQuiet is the time without new claims after which the other resources are assumed to be planned.
 const claimsQuiet = 2 * time.Second
 
 // Await reports whether a condition comes true while Terraform plans other resources. It cannot wait for resources that depend

@@ -15,7 +15,8 @@ func Sentence(err error) string {
 	text := err.Error()
 	first, size := utf8.DecodeRuneInString(text)
 	word, _, _ := strings.Cut(text, " ")
-	if unicode.IsLower(first) && !strings.ContainsAny(word, "._") && !strings.HasPrefix(word, "x-") { // an attribute or argument stays what it is
+	// Attribute and argument names keep their case.
+	if unicode.IsLower(first) && !strings.ContainsAny(word, "._") && !strings.HasPrefix(word, "x-") {
 		text = string(unicode.ToUpper(first)) + text[size:]
 	}
 	if text != "" && !strings.ContainsAny(text[len(text)-1:], ".!?}") {
@@ -24,10 +25,11 @@ func Sentence(err error) string {
 	return text
 }
 
-// attributeForm is how a rule's error begins that is about one attribute: with its name, which says where it is.
+// attributeForm matches an attribute path, such as retry.max_retries, as the first word of a validation error.
 var attributeForm = regexp.MustCompile(`^([a-z]+(?:_[a-z]+)*)(?:\.([a-z_]+))?:?$`)
 
-// attributeOf is the attribute that an error begins with. One word alone may be any word, and is none.
+// attributeOf returns the attribute that an error's text starts with. A word without "." or "_" does not count, because
+// it may be ordinary prose.
 func attributeOf(err error) (path.Path, bool) {
 	word, _, _ := strings.Cut(err.Error(), " ")
 	parts := attributeForm.FindStringSubmatch(word)
@@ -41,7 +43,8 @@ func attributeOf(err error) (path.Path, bool) {
 	return at, true
 }
 
-// AddError adds an error of doing something to an object, at the attribute that it begins with. notes follow it.
+// AddError adds a non-nil err to diags, with notes appended. If the error's text starts with an attribute name, the
+// diagnostic points at that attribute.
 func AddError(diags *diag.Diagnostics, summary string, err error, notes ...string) {
 	if err == nil {
 		return

@@ -1,5 +1,5 @@
-// Package tfutil has what the provider's packages share: what a broker adds to the provider, values of the plugin
-// framework, diagnostics, and what the resources of one run note for each other.
+// Package tfutil has the code that the provider's packages share: broker registration, helpers for plugin framework
+// values, diagnostics, and the state shared by the resources of one run.
 //
 // It knows no broker. Start with [Service].
 package tfutil

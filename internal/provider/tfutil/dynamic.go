@@ -15,9 +15,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// DynamicArguments reads a dynamic attribute that holds an object or a map as
-// AMQP arguments. Types are kept: 5000 is a number, "5000" a string. known is
-// false where any part of it is not known yet.
+// DynamicArguments reads a dynamic attribute that holds an object or a map as AMQP arguments. Types are kept: 5000 is a
+// number, "5000" a string. known is false if any part of it is not known yet.
 func DynamicArguments(value types.Dynamic) (args topology.Arguments, known bool, err error) {
 	if value.IsNull() || value.IsUnderlyingValueNull() {
 		return nil, true, nil
@@ -130,7 +129,7 @@ func FullyKnown(value attr.Value) bool {
 	return true
 }
 
-// AllKnown reports whether every value is known, with all that it holds.
+// AllKnown reports whether every value is known, including nested values.
 func AllKnown(elements []attr.Value) bool {
 	for _, element := range elements {
 		if !FullyKnown(element) {
@@ -149,8 +148,8 @@ func UnknownOf(ctx context.Context, of attr.Type) attr.Value {
 	return value
 }
 
-// DynamicOf reads a JSON object as the dynamic value that an object of the
-// configuration has: an object with the types of its fields.
+// DynamicOf converts a JSON object to the dynamic value that the same object would have in a configuration. Each field
+// keeps its type.
 func DynamicOf(text string) (types.Dynamic, error) {
 	var args topology.Arguments
 	if err := json.Unmarshal([]byte(text), &args); err != nil {
@@ -159,7 +158,7 @@ func DynamicOf(text string) (types.Dynamic, error) {
 	return types.DynamicValue(AttrValue(map[string]any(args))), nil
 }
 
-// AttrValue turns a value of [topology.Arguments] into the one Terraform gives the same expression.
+// AttrValue converts a value of [topology.Arguments] to the Terraform value of the equivalent literal.
 func AttrValue(value any) attr.Value {
 	switch v := value.(type) {
 	case string:

@@ -5,23 +5,23 @@ import (
 	"time"
 )
 
-// ImportBlock is how a configuration takes over what exists.
+// ImportBlock returns the text of an import block for an existing object.
 func ImportBlock(resourceType, importID string) string {
 	return fmt.Sprintf("  import {\n    to = %s.NAME\n    id = %q\n  }", resourceType, importID)
 }
 
-// ExistsCause is why a queue may be there before it was created.
+// ExistsCause explains why a queue may already exist when Terraform tries to create it.
 const ExistsCause = "An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy, " +
 	"or inherits it from a dependent resource, remove that setting: the old queue must be destroyed first."
 
 // WarningForeignFailureQueue acknowledges that a topic shares another topic's dead-letter or parked queue.
 const WarningForeignFailureQueue = "foreign_dead_end"
 
-// RouteWait is how long a topic waits for a dead end that the same apply makes at the same time, because the
-// configuration spells its name instead of referring to it.
+// RouteWait is how long a topic waits for a dead-letter or parked queue that the same apply creates concurrently. That
+// happens if the configuration has the queue's literal name instead of a reference to its resource.
 const RouteWait = 10 * time.Second
 
-// ShiftAdvice is the fix for a queue that passes from one resource to another. Terraform moves no instance to an index
-// that the state has, so a count list cannot be repaired in place.
+// ShiftAdvice is the fix for a queue that passes from one resource to another. Terraform cannot move an instance to an
+// index that is already in the state, so a count list cannot be repaired in place.
 const ShiftAdvice = "If only the address changed, such as a for_each key, add a moved block. If the items of a list " +
 	"have shifted, change count to for_each, and add a moved block from each old index to its key."

@@ -17,7 +17,7 @@ type Gone struct {
 // goneListed is how many objects an error lists. Terraform shows the others as destroyed.
 const goneListed = 20
 
-// Add notes a deleted object, as an error names it.
+// Add records a deleted object. object is the text that errors show.
 func (g *Gone) Add(object string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

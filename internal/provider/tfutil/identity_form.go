@@ -14,22 +14,21 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// IdentityForm is what a resource is identified by: what its import id holds, as attributes of their own. Command lines
-// that know identities (Terraform 1.12 and OpenTofu 1.12 on) can import by it, and a list yields it; older ones go on with
-// the id alone.
+// IdentityForm describes a resource identity, which has one attribute for each part of the import id. Terraform and
+// OpenTofu 1.12 and later can import by identity, and list resources return it. Older versions use only the id.
 type IdentityForm struct {
-	// Segments are the attributes that the import id always has, in its order, and params those that it may have.
+	// Segments are the required parts of the import id, in order. Params are the optional parts.
 	Segments, Params []IdentityPart
 }
 
 // IdentityPart is one attribute of an identity.
 type IdentityPart struct{ Name, Description string }
 
-// InTopic are the attributes by which the parts of a topic may be identified besides its name.
+// InTopic lists the optional identity attributes of a topic's resources.
 var InTopic = []IdentityPart{{Name: "convention", Description: "The naming and argument scheme. Defaults to redeliver, " +
 	"regardless of the provider's convention."}, {Name: "consumer_group", Description: "The consumer group, under the shove convention."}}
 
-// Schema is that of the identity.
+// Schema returns the identity schema.
 func (f IdentityForm) Schema() identityschema.Schema {
 	attributes := map[string]identityschema.Attribute{}
 	for _, part := range f.Segments {
@@ -41,7 +40,7 @@ func (f IdentityForm) Schema() identityschema.Schema {
 	return identityschema.Schema{Attributes: attributes}
 }
 
-// ImportText is the id of an import, which an identity may stand for.
+// ImportText returns the request's import id. If the request has an identity instead, the id is built from it.
 func (f IdentityForm) ImportText(ctx context.Context, req resource.ImportStateRequest, diags *diag.Diagnostics) string {
 	if req.ID != "" || req.Identity == nil {
 		return req.ID
@@ -61,9 +60,9 @@ func (f IdentityForm) ImportText(ctx context.Context, req resource.ImportStateRe
 	return id.String()
 }
 
-// Identify sets the identity of a resource from the id in its state. It is deferred by whatever reads or writes the state:
-// where there is none, there is nothing to identify. A refresh takes the state that it was given, because even what is gone
-// has to be identified.
+// Identify sets a resource's identity from the id in its state, and does nothing if the state is null. Methods that
+// read or write the state defer this call. Read passes the prior state, because a deleted resource also needs an
+// identity.
 func (f IdentityForm) Identify(ctx context.Context, state *tfsdk.State, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
 	if identity == nil || state.Raw.IsNull() {
 		return
@@ -75,7 +74,8 @@ func (f IdentityForm) Identify(ctx context.Context, state *tfsdk.State, identity
 	f.IdentifyAs(ctx, id.ValueString(), identity, diags)
 }
 
-// IdentifyAs sets an identity to what an import id says. The convention is written out, so that no default changes it.
+// IdentifyAs sets an identity from an import id. It always sets the convention, so that the identity does not depend on
+// a default.
 func (f IdentityForm) IdentifyAs(ctx context.Context, text string, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
 	form, params := make([]string, len(f.Segments)), make([]string, len(f.Params))
 	for i, part := range f.Segments {

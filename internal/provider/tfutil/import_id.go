@@ -21,7 +21,7 @@ type ImportID struct {
 	Params   map[string]string
 }
 
-// String writes the identifier. Parameters are in alphabetical order and left out where they are empty.
+// String writes the identifier. Parameters are in alphabetical order and left out if they are empty.
 func (id ImportID) String() string {
 	var b strings.Builder
 	for i, segment := range id.Segments {
@@ -98,7 +98,7 @@ func ParseImportID(text, form string, params ...string) (ImportID, error) {
 	return id, nil
 }
 
-// NamesParams are the parameters of an import id that tell a topic's names from the default.
+// NamesParams returns the import id parameters for a consumer group and a non-default convention.
 func NamesParams(convention, consumerGroup types.String) map[string]string {
 	params := map[string]string{"consumer_group": consumerGroup.ValueString()}
 	if c := convention.ValueString(); c != string(topology.Redeliver) {
@@ -107,7 +107,7 @@ func NamesParams(convention, consumerGroup types.String) map[string]string {
 	return params
 }
 
-// WithParam is the identifier with one more parameter, whose value is written as it is.
+// WithParam returns the identifier with one more parameter, whose value is not percent-encoded.
 func (id ImportID) WithParam(name, value string) string {
 	text := id.String()
 	if strings.Contains(text, "?") {

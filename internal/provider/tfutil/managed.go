@@ -14,7 +14,7 @@ type ManagedResource interface {
 	resource.ResourceWithImportState
 }
 
-// IncludeResource adds what an import of a resource would have in state.
+// IncludeResource imports and reads a resource, and adds the resulting state to a list result.
 func IncludeResource(ctx context.Context, managed ManagedResource, id string, result *list.ListResult) {
 	imported := resource.ImportStateResponse{State: tfsdk.State{Raw: result.Resource.Raw, Schema: result.Resource.Schema}}
 	managed.ImportState(ctx, resource.ImportStateRequest{ID: id}, &imported)

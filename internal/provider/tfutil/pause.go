@@ -9,7 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// PausedAttribute describes a topic's paused. It has no default, so that an older state gives an empty plan.
+// PausedAttribute returns the schema of a topic's paused attribute. It has no default, so that an older state gives an
+// empty plan.
 func PausedAttribute() schema.Attribute {
 	return schema.BoolAttribute{
 		Optional: true,
@@ -43,7 +44,8 @@ func SameExceptPause(state, plan tftypes.Value) bool {
 	return true
 }
 
-// ApplyPause completes an update that only pauses or resumes a topic, and reports whether it did. It asks no broker.
+// ApplyPause completes an update that only pauses or resumes a topic, and reports whether it did. It does not contact
+// the broker.
 func ApplyPause(req resource.UpdateRequest, resp *resource.UpdateResponse) bool {
 	state, plan := req.State.Raw, req.Plan.Raw
 	if !plan.IsFullyKnown() || plan.Equal(state) || !SameExceptPause(state, plan) {

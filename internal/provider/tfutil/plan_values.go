@@ -9,7 +9,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 )
 
-// PlanModels reads what a plan is about. plan is nil where the resource is to be destroyed, state where there is none.
+// PlanModels decodes the configuration, plan and state of a request. plan is nil for a destroy, and state is nil for a
+// create.
 func PlanModels[T any](ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) (config, plan, state *T) {
 	read := func(isNull bool, get func(context.Context, any) diag.Diagnostics) *T {
 		if isNull {
@@ -22,7 +23,7 @@ func PlanModels[T any](ctx context.Context, req resource.ModifyPlanRequest, diag
 	return read(req.Config.Raw.IsNull(), req.Config.Get), read(req.Plan.Raw.IsNull(), req.Plan.Get), read(req.State.Raw.IsNull(), req.State.Get)
 }
 
-// ReplaceChanged asks for a replacement where an attribute is not, or may turn out not to be, what the state has.
+// ReplaceChanged requires a replacement for each attribute whose planned value is unknown or differs from the state.
 func ReplaceChanged(resp *resource.ModifyPlanResponse, values map[string][2]attr.Value) {
 	for name, pair := range values {
 		if !pair[0].Equal(pair[1]) {
@@ -31,9 +32,9 @@ func ReplaceChanged(resp *resource.ModifyPlanResponse, values map[string][2]attr
 	}
 }
 
-// ReplaceUnknown asks for a replacement of an existing queue where its arguments depend on something that is not known
-// yet. They may turn out to be the same, but an apply can do no more than its plan said. The command line marks no
-// dynamic attribute as the reason, so that the arguments are named too.
+// ReplaceUnknown requires the replacement of an existing queue if its arguments depend on an unknown value. They may
+// turn out unchanged, but an apply cannot do more than its plan announced. Terraform never shows a dynamic attribute as
+// forcing a replacement, so the arguments attribute is marked too.
 func ReplaceUnknown(resp *resource.ModifyPlanResponse, values map[string]attr.Value) {
 	for name, value := range values {
 		if !FullyKnown(value) {

@@ -8,15 +8,15 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// IsSecondPlan reports whether what is planned without a state is the create of a replacement: the private state of what
-// it replaces is still there.
+// IsSecondPlan reports whether a plan without prior state is the create half of a replacement. Such a plan still has
+// the private state of the replaced resource.
 func IsSecondPlan(ctx context.Context, private PrivateState) bool {
 	passed, _ := private.GetKey(ctx, passedKey)
 	return len(passed) > 0
 }
 
-// passedKey is where a plan leaves delete_non_empty (delete_in_use of an exchange) for the Delete of a
-// replacement, which sees the state from before the plan only.
+// passedKey is the private state key under which a plan passes delete_non_empty, or an exchange's delete_in_use, to the
+// Delete of a replacement. That Delete sees only the prior state.
 const passedKey = "delete_anyway"
 
 // PrivateState is the part of the framework's private state that is used here.
@@ -34,7 +34,7 @@ func PassToDelete(ctx context.Context, private PrivateState, value types.Bool, d
 	diags.Append(private.SetKey(ctx, passedKey, []byte(text))...)
 }
 
-// DeleteAnyway is what the configuration that led to a Delete said.
+// DeleteAnyway returns the value that [PassToDelete] stored, or the state's value if none was stored.
 func DeleteAnyway(ctx context.Context, private PrivateState, state types.Bool) bool {
 	passed, _ := private.GetKey(ctx, passedKey)
 	switch string(passed) {
@@ -47,7 +47,7 @@ func DeleteAnyway(ctx context.Context, private PrivateState, state types.Bool) b
 	}
 }
 
-// ClearPassed makes a refused Delete forget what its plan passed.
+// ClearPassed removes the value that [PassToDelete] stored. A refused Delete calls it.
 func ClearPassed(ctx context.Context, private PrivateState, diags *diag.Diagnostics) {
 	diags.Append(private.SetKey(ctx, passedKey, []byte("null"))...)
 }
@@ -58,7 +58,7 @@ const importedKey = "imported"
 // NoteImported records in a Read whether the resource is being imported.
 func NoteImported(ctx context.Context, imported bool, resp *resource.ReadResponse) {
 	switch {
-	case resp.Private == nil: // a list, which keeps no state
+	case resp.Private == nil: // called from a list resource, which keeps no state
 	case imported:
 		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, []byte("true"))...)
 	case WasImported(ctx, resp.Private):

@@ -12,23 +12,24 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Run is what the resources of one broker note for each other during one plan or one apply.
+// Run is the state that one broker's resources share during one plan or one apply.
 type Run struct {
 	// convention and consumerGroup are the provider's defaults; either may be unknown while planning.
 	convention, consumerGroup types.String
 
 	Locks KeyedLocks
 
-	// Refreshed: this run reads what is there, so that it is a plan. applying: it writes.
+	// Refreshed is set once this run refreshes a resource, which marks it as a plan. Applying is set once it writes.
 	Refreshed, Applying atomic.Bool
 
 	noted sync.Mutex
-	// seen are the objects that the state has, as far as they were refreshed.
+	// seen has the objects in the state that were refreshed so far.
 	seen map[string]bool
-	// created are the objects that this run made, to tell "two resources with one name" from "it was there".
+	// created has the objects that this run created. It distinguishes two resources with the same name from an object
+	// that already existed.
 	created map[string]bool
-	// adopted are the objects that this run took over, and does not delete: under create_before_destroy a replacement adopts
-	// the very object that its predecessor is then told to destroy.
+	// adopted are the objects that this run adopted and must not delete. Under create_before_destroy a replacement
+	// adopts the same object that its predecessor is then told to destroy.
 	adopted sync.Map
 }
 
@@ -49,14 +50,15 @@ func (rt *Run) Names(convention, group, hadConvention, hadGroup types.String) (t
 	return convention, group
 }
 
-// AsksLive reports whether a plan may ask the broker. An apply plans every resource again, and need not ask: it is told by
-// what it writes and, before that, by an existing resource that this run did not refresh. What an apply creates before
-// its first write cannot be told from a plan, and is looked at again: at most as many resources as go side by side.
+// AsksLive reports whether a plan may query the broker. An apply plans every resource again, and can skip the queries.
+// A run is recognised as an apply once it writes, or if it plans an existing resource without a refresh. A create
+// before the first write looks like a plan, so it repeats its queries. That affects at most as many resources as
+// Terraform runs in parallel.
 func (rt *Run) AsksLive(exists bool) bool {
 	return !rt.Applying.Load() && (!exists || rt.Refreshed.Load())
 }
 
-// See notes that the state has objects.
+// See records that these objects are in the state.
 func (rt *Run) See(keys ...string) {
 	rt.noted.Lock()
 	defer rt.noted.Unlock()
@@ -65,7 +67,7 @@ func (rt *Run) See(keys ...string) {
 	}
 }
 
-// WasSeen reports whether the state has an object, as far as it was refreshed.
+// WasSeen reports whether an object is in the part of the state that was refreshed so far.
 func (rt *Run) WasSeen(key string) bool {
 	rt.noted.Lock()
 	defer rt.noted.Unlock()
@@ -108,7 +110,7 @@ type KeyedLocks struct {
 	locks map[string]*sync.Mutex
 }
 
-// Lock takes the locks of all keys, in one order so that two callers never wait for each other, and returns their release.
+// Lock locks all keys, in sorted order to avoid deadlocks, and returns a function that unlocks them.
 func (k *KeyedLocks) Lock(keys ...string) (release func()) {
 	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
 	held := make([]*sync.Mutex, 0, len(keys))
@@ -145,10 +147,10 @@ func Defaulted(configured, fallback, state types.String) types.String {
 	}
 }
 
-// RuntimeOf finds the runtime of a broker's resources in what the provider hands to all.
+// RuntimeOf finds a broker's runtime, of type T, in the provider data that every resource receives.
 func RuntimeOf[T any](data any, found *T, diags *diag.Diagnostics) {
 	if data == nil {
-		return // validation runs without a configured provider, and nothing else does
+		return // only validation runs without a configured provider
 	}
 	runtimes, _ := data.([]any)
 	for _, rt := range runtimes {

@@ -14,10 +14,10 @@ import (
 
 // Service is what one broker adds to the provider.
 type Service struct {
-	// Name is the provider's attribute that configures it, and Schema that attribute.
+	// Name and Schema describe the provider attribute that configures the broker.
 	Name   string
 	Schema func() schema.Attribute
-	// Configure reads the attribute and returns what the broker's resources find with [runtimeOf].
+	// Configure reads the attribute and returns the runtime, which the broker's resources get with [RuntimeOf].
 	Configure func(context.Context, types.Object, Setup) (runtime any, diags diag.Diagnostics)
 
 	Resources     []func() resource.Resource
@@ -26,7 +26,7 @@ type Service struct {
 	Actions       []func() action.Action
 }
 
-// Setup is what every broker's part of the provider starts with.
+// Setup has the provider-wide settings that every broker's Configure receives.
 type Setup struct {
 	Version                   string
 	Convention, ConsumerGroup types.String

@@ -11,10 +11,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// textValidator accepts what check does.
+// textValidator validates a string with the function check.
 type textValidator struct {
 	description string
-	// summary is that of the diagnostic.
+	// summary is the diagnostic's summary.
 	summary string
 	check   func(string) error
 }
@@ -39,10 +39,10 @@ var Duration = textValidator{"a duration such as 500ms, 5s, 2m, 1h30m or 1d", "I
 	return err
 }}
 
-// DurationText is an attribute's list of validators with [duration] in it.
+// DurationText returns a list of validators that contains only [Duration].
 func DurationText() []validator.String { return []validator.String{Duration} }
 
-// NameOf accepts what RabbitMQ takes as the name of a queue or exchange; kind says of which.
+// NameOf validates a RabbitMQ queue or exchange name. kind names the object in errors.
 func NameOf(kind string) []validator.String {
 	return []validator.String{textValidator{
 		"a valid RabbitMQ name: UTF-8, at most 255 bytes, not starting with amq.", "Invalid name",
@@ -50,7 +50,7 @@ func NameOf(kind string) []validator.String {
 	}}
 }
 
-// VhostName accepts what can be a virtual host.
+// VhostName validates the name of a virtual host.
 func VhostName() []validator.String {
 	return []validator.String{textValidator{"the name of a virtual host", "Invalid vhost", rmqtopology.ValidateVHost}}
 }

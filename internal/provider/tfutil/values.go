@@ -15,14 +15,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// StringsOf are the texts of a set.
+// StringsOf converts a Terraform set to a slice of strings.
 func StringsOf(ctx context.Context, set types.Set) []string {
 	var out []string
 	set.ElementsAs(ctx, &out, false)
 	return out
 }
 
-// MapOf are the texts of a map.
+// MapOf converts a Terraform map to a Go map. It returns nil if the map is null or unknown.
 func MapOf(ctx context.Context, m types.Map) map[string]string {
 	if m.IsNull() || m.IsUnknown() {
 		return nil
@@ -32,7 +32,7 @@ func MapOf(ctx context.Context, m types.Map) map[string]string {
 	return out
 }
 
-// StringSet is a set of texts.
+// StringSet converts strings to a Terraform set.
 func StringSet(values []string) types.Set {
 	elements := make([]attr.Value, len(values))
 	for i, v := range values {
@@ -41,7 +41,7 @@ func StringSet(values []string) types.Set {
 	return types.SetValueMust(types.StringType, elements)
 }
 
-// StringMap is a map of texts.
+// StringMap converts a Go map to a Terraform map.
 func StringMap(values map[string]string) types.Map {
 	elements := make(map[string]attr.Value, len(values))
 	for key, v := range values {
@@ -50,7 +50,7 @@ func StringMap(values map[string]string) types.Map {
 	return types.MapValueMust(types.StringType, elements)
 }
 
-// OptionalText is null where there is no text.
+// OptionalText converts text to a Terraform string, which is null if text is empty.
 func OptionalText(text string) types.String {
 	if text == "" {
 		return types.StringNull()
@@ -58,7 +58,7 @@ func OptionalText(text string) types.String {
 	return types.StringValue(text)
 }
 
-// Durations reads a list of durations; known is false where any is not known yet.
+// Durations reads a list of durations; known is false if any is not known yet.
 func Durations(ctx context.Context, list types.List) (delays []time.Duration, known bool, err error) {
 	if list.IsUnknown() {
 		return nil, false, nil
@@ -81,7 +81,7 @@ func Durations(ctx context.Context, list types.List) (delays []time.Duration, kn
 	return delays, true, nil
 }
 
-// WarningsAttribute acknowledges warnings by their ids.
+// WarningsAttribute returns the schema of the attribute that suppresses warnings by id.
 func WarningsAttribute(ids ...string) schema.Attribute {
 	list := make([]string, len(ids))
 	for i, id := range ids {

@@ -27,7 +27,7 @@ func (rt *Runtime) ReportMissing(
 	var found bool
 	if needs.Kind == rmqtopology.BindingToExchange {
 		_, err = view.Exchange(ctx, needs.VHost, needs.Name)
-		// comes with the vhost
+		// The amq.* exchanges are created with the vhost.
 		found = err == nil || errors.Is(err, rmqadmin.ErrVHostGone) && strings.HasPrefix(needs.Name, "amq.")
 	} else {
 		_, found, err = view.FindQueue(ctx, needs.VHost, needs.Name)
@@ -55,15 +55,16 @@ func BindingID(vhost string, b rmqtopology.Binding) string {
 	return tfutil.ImportID{Segments: []string{vhost, b.Source, b.DestinationType, b.Destination}, Params: params}.String()
 }
 
-// atSwitch returns a queue's binding as it is during a running or interrupted migration.
+// atSwitch returns a queue's binding as it is during a running or interrupted migration, when its destination is the
+// switch exchange.
 func atSwitch(b rmqtopology.Binding) rmqtopology.Binding {
 	b.Destination, b.DestinationType = rmqtopology.Queue{Name: b.Destination}.Migrating().Switch,
 		rmqtopology.BindingToExchange
 	return b
 }
 
-// FindBinding reports whether a binding exists, at its queue or at the switch. The error is [rmqadmin.ErrNotFound]
-// if its vhost is gone.
+// FindBinding reports whether a binding exists, at its queue or at a migration's switch exchange. The error is
+// [rmqadmin.ErrNotFound] if its vhost is gone.
 func FindBinding(ctx context.Context, admin BrokerReader, vhost string, b rmqtopology.Binding) (bool, error) {
 	source, _, err := admin.ExchangeBindings(ctx, vhost, b.Source)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // Change is an update of a topic, a ladder, or a dead-letter or parked queue. Terraform never replaces these within a
-// VHost, because it would delete the old queue first. Plan and apply derive the same steps from a change.
+// vhost, because it would delete the old queue first. Plan and apply derive the same steps from a change.
 type Change struct {
 	VHost string
 	// Before has the state's objects, and After the plan's.
@@ -84,8 +84,8 @@ func (c Change) updates() []journal.Step {
 	return steps
 }
 
-// moves returns a step for each queue that the resource gives up. It leaves out those that j already has, unless
-// delete_non_empty has changed since.
+// moves returns a step for each queue that the resource no longer has. It leaves out the steps that j already has,
+// unless delete_non_empty has changed since.
 func (c Change) moves(j *journal.Journal) []journal.Step {
 	var steps []journal.Step
 	names := QueueNames(c.After.Queues)
@@ -116,8 +116,8 @@ func (c Change) refreshed(pending []journal.Step) []journal.Step {
 	return steps
 }
 
-// successor returns the queue that takes over from an old one. For a hold queue that is the shortest tier that does not
-// return a retry earlier, or else the longest.
+// successor returns the queue that takes over from an old queue. For a hold queue that is the shortest tier with at
+// least the old delay, or else the longest.
 func (c Change) successor(name string) rmqtopology.Queue {
 	var old rmqtopology.Queue
 	if i := slices.Index(QueueNames(c.Before.Queues), name); i >= 0 {
@@ -144,7 +144,7 @@ func (c Change) inherited() []rmqtopology.Binding {
 	return bindings
 }
 
-// released returns the bindings that the resource gives up.
+// released returns the bindings that the resource no longer has.
 func (c Change) released() []rmqtopology.Binding { return Without(c.inherited(), c.After.Bindings) }
 
 // OldExchanges returns the convention's exchanges that the resource no longer needs.
@@ -153,7 +153,8 @@ func (c Change) OldExchanges() []string { return c.exchangesOnlyIn(c.Before, c.A
 // newExchanges returns the convention's exchanges that the state does not have.
 func (c Change) newExchanges() []string { return c.exchangesOnlyIn(c.After, c.Before) }
 
-// exchangesOnlyIn returns the unshared exchanges that a has or an interrupted change has built, except those of b.
+// exchangesOnlyIn returns the unshared exchanges that are in a or were created by an interrupted change, and are not in
+// b.
 func (c Change) exchangesOnlyIn(a, b rmqtopology.Objects) []string {
 	names := slices.DeleteFunc(slices.Clone(c.built), func(name string) bool {
 		return slices.Contains(ExchangeNames(b.Exchanges), name)

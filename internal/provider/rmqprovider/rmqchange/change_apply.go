@@ -211,7 +211,7 @@ func (rt *Runtime) updateQueues(
 	return waiting, nil
 }
 
-// lockAndRecreate recreates a queue while no other resource changes it or the hold queues that it pins.
+// lockAndRecreate recreates a queue while no other resource changes it or the queues that dead-letter to it by name.
 func (rt *Runtime) lockAndRecreate(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) error {
 	sources, err := rt.RabbitMQ.Client.DeadLetteringByName(ctx, vhost, s.From)
 	if err != nil {

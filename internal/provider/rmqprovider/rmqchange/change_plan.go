@@ -52,7 +52,8 @@ func (rt *Runtime) PlanChange(ctx context.Context, c Change, diags *diag.Diagnos
 	return len(steps) > 0
 }
 
-// warnOfReturns warns if a queue takes its bindings back from a successor that stays. Both have them for a moment.
+// warnOfReturns warns if a reverted move returns bindings to the old queue while the new queue also stays. Both queues
+// are bound for a moment, which duplicates messages.
 func (c Change) warnOfReturns(j *journal.Journal, diags *diag.Diagnostics) {
 	names := QueueNames(c.After.Queues)
 	for _, s := range j.Steps(func(s journal.Step) bool {
@@ -243,8 +244,8 @@ func (rt *Runtime) CheckAddedBindings(ctx context.Context, c Change, exists, fai
 	rt.WarnOfDuplicates(ctx, c.VHost, added, QueueNames(c.Before.Queues), failures, diags)
 }
 
-// WarnOfDuplicates warns if a new binding duplicates retries or dead letters. old lists the queues that the
-// destinations succeed. failures is true if the bindings route to a dead-letter or parked queue.
+// WarnOfDuplicates warns if a new binding duplicates retries or dead letters. old lists the queues that the bindings'
+// destinations replace. failures is true if the bindings route to a dead-letter or parked queue.
 func (rt *Runtime) WarnOfDuplicates(
 	ctx context.Context, vhost string, added []rmqtopology.Binding, old []string, failures bool, diags *diag.Diagnostics,
 ) {

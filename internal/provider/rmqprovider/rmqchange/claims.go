@@ -24,9 +24,9 @@ const (
 	Leaves   = tfutil.Leaves
 	takes    = tfutil.Takes   // a rename with adopt_existing
 	ensures  = tfutil.Ensures // a convention's exchange, or an object with adopt_existing
-	// adoptable: the resource has adopt_existing, and the queue has no other arguments than planned.
+	// adoptable: the resource has adopt_existing, and the queue's arguments match the plan.
 	adoptable = tfutil.Ensures << 1
-	// Recreates: the queue gets other arguments.
+	// Recreates: the queue is recreated with different arguments.
 	Recreates = adoptable << 1
 
 	// Provides: the object exists after the apply.

@@ -74,7 +74,7 @@ func TakeOver(
 					return err
 				}
 			} else if reverts && !j.Releases(b) {
-				// Its owner still uses the original, so this is a copy that no resource would release.
+				// The binding's resource still uses the original, so no resource would remove this copy.
 				steps = append(steps, journal.Step{Kind: journal.Unbind, Binding: &bindings[i]})
 			}
 		}
@@ -105,7 +105,7 @@ func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin
 	if len(users) > 0 && !inUse {
 		return errors.New(CannotRecreate(want, users))
 	}
-	// an interruption would lose the bindings
+	// Ignore cancellation, because an interruption would lose the bindings.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
 	if err := admin.DeleteExchange(ctx, want.VHost, want.Name); err != nil {

@@ -69,8 +69,8 @@ func (p Planned) checkDeadLetterType(
 	return nil
 }
 
-// WarnOfMissingTiers warns if the convention's library uses hold queues that the ladder lacks. Adding them unasked
-// would change the manifests of existing topics.
+// WarnOfMissingTiers warns if the convention's library uses hold queues that the ladder lacks. Adding them
+// automatically would change the manifests of existing topics.
 func WarnOfMissingTiers(spec rmqtopology.Spec, acknowledged []string, diags *diag.Diagnostics) {
 	if spec.MissingTiers() == 0 || slices.Contains(acknowledged, WarningMissingHoldQueues) {
 		return

@@ -191,7 +191,7 @@ func (rt *Runtime) CheckDeadLetterSources(
 	}
 	used := func() bool {
 		by = slices.DeleteFunc(by, func(name string) bool { return rt.Claims.DestroysQueue(o.VHost, name) })
-		// its own topic usually goes with it
+		// The queue's own topic is usually destroyed with it.
 		return slices.ContainsFunc(by, func(name string) bool { return MigratedFrom(name) != topic })
 	}
 	blocked := rt.BlocksDestroy(ctx, used)

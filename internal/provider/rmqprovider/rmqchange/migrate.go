@@ -33,7 +33,7 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 	report, err := migration.Run(ctx, o)
 	if err == nil {
 		warnOfMoved(vhost, s.From, report, diags)
-		return writePolicy(ctx, false) // a run that found the queue as wanted has not written it
+		return writePolicy(ctx, false) // Run skips the policy if the queue already matched
 	}
 	if migration.IsRefusal(err) && !report.Resumed {
 		return fmt.Errorf("%w%s. The queue was not changed", err, overrideHint(err))
@@ -62,7 +62,8 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 		overrideHint(err))
 }
 
-// leavesQueueDetached reports whether a failed migration should be wound up at once. These errors would only recur.
+// leavesQueueDetached reports whether a failed migration should be cleaned up at once. It is false for the errors
+// below, which would only recur.
 func leavesQueueDetached(err error) bool {
 	var (
 		undone     *migration.UndoneError

@@ -17,7 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// RollbackTimeout bounds the cleanup after a failure. It does not end with Ctrl-C.
+// RollbackTimeout bounds the cleanup after a failure. Ctrl-C does not cancel the cleanup.
 const RollbackTimeout = 60 * time.Second
 
 // CreateRequest lists the objects that a resource creates.
@@ -26,7 +26,7 @@ type CreateRequest struct {
 	Objects rmqtopology.Objects
 	// Adopt takes over existing queues that differ only in ignored arguments.
 	Adopt bool
-	// Merge copies other matching policies into the queues' own.
+	// Merge copies other matching policies into the queues' own policies.
 	Merge  bool
 	Ignore []string
 	// ResourceType and ImportID are for the import block in an error.

@@ -95,7 +95,7 @@ func (rt *Runtime) ReadQueueProgress(
 	}, diags)
 }
 
-// ReadSteps reports whether one of a resource's pending steps can run now. It warns of those that still wait.
+// ReadSteps reports whether one of a resource's pending steps can run now. It warns of the steps that still wait.
 func (rt *Runtime) ReadSteps(
 	ctx context.Context, j *journal.Journal, vhost string, own func(journal.Step) bool, diags *diag.Diagnostics,
 ) (ready bool, err error) {
@@ -113,7 +113,7 @@ func (rt *Runtime) ReadSteps(
 	return ready, nil
 }
 
-// FinishSteps runs the pending steps that involve the named objects, as far as they no longer wait. It saves the others
+// FinishSteps runs the pending steps that involve the named objects, unless they are still blocked. It saves the others
 // on the broker, also after an error or an interruption.
 func (rt *Runtime) FinishSteps(ctx context.Context, vhost string, names []string, diags *diag.Diagnostics) error {
 	j, err := rt.Journal(ctx, vhost)
@@ -195,7 +195,8 @@ func (f *finisher) steps(kinds ...journal.Kind) []journal.Step {
 	})
 }
 
-// mayRun skips another configuration's step if this provider's user lacks the permissions. Its owner's plan shows it.
+// mayRun is false for another configuration's step if this provider's user lacks the permissions to run it. The plan of
+// that configuration shows the step.
 func (f *finisher) mayRun(ctx context.Context, s journal.Step) bool {
 	return !s.Inherited || checkRecordPermissions(ctx, f.rt.RabbitMQ.Client, f.vhost, s) == nil
 }

@@ -205,7 +205,7 @@ func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 	differ := false
 	for _, q := range p.Objects.Queues {
 		if p.Have[q.Name] != nil || rt.WasSeen(tfutil.ObjectKey("queue", p.VHost, q.Name)) {
-			continue // the resource's own, or that of another address, which may be destroyed first
+			continue // managed by this resource, or by another that may be destroyed first
 		}
 		live, found, err := view.FindQueue(ctx, p.VHost, q.Name)
 		if err != nil {

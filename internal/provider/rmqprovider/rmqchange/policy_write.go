@@ -104,7 +104,8 @@ func DroppedByPolicy(
 	after := q.PlannedCapacity(policies)
 	q.Policy = nil
 	before := q.Capacity(policies)
-	// A classic queue applies a policy's new limit before its new overflow (measured on 3.10): it has to refuse already.
+	// A classic queue applies a policy's new limit before its new overflow (measured on 3.10), so it is safe only if it
+	// already rejects publishes when full.
 	after.Refuses = after.Refuses && before.Refuses
 	if after.Refuses || !after.Below(before) {
 		return "", nil
@@ -114,7 +115,7 @@ func DroppedByPolicy(
 		return "", err
 	}
 	messages := depths[0].Total
-	if messages <= after.Messages { // only a limit in bytes is left, and running messages do not count for it
+	if messages <= after.Messages { // only the byte limit remains, which ignores unacked messages
 		messages -= depths[0].Unacknowledged
 	}
 	if depths[0].Exists && !depths[0].Known {
