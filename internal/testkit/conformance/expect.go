@@ -17,16 +17,16 @@ const (
 	discarded fate = "discarded"
 )
 
-// ending is what is to come of a story.
+// ending is the expected result of a story.
 type ending struct {
-	// counts are the retry counts of the handler's calls, and waits what is between them.
+	// counts are the retry counts of the handler's calls, and waits are the delays between the calls.
 	counts []int
 	waits  []wait
 	fate   fate
 	stats  redeliver.Stats
 }
 
-// expect tells a story to its end, independently of the engine.
+// expect computes a story's ending, independently of the engine.
 func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) ending {
 	e := ending{stats: redeliver.Stats{Delivered: 1}}
 	budget := cfg.EffectiveMaxRetries(doc.Retry.MaxRetries)
@@ -65,7 +65,7 @@ func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) end
 				finally()
 			}
 		case redeliver.OutcomeDefer:
-			if v.sequenced { // a message that is in order is retried instead
+			if v.sequenced { // a sequenced message is retried instead
 				e.pause(v.retryWait(count, o.Delay()))
 				e.stats.Retried++
 				count++
@@ -88,7 +88,7 @@ func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) end
 			case count >= budget:
 				e.stats.Exhausted++
 				finally()
-			case s.old, s.seen && v.holds(): // in place nobody writes the header, and nobody believes it
+			case s.old, s.seen && v.holds(): // in-place retries neither write nor trust the header
 				e.stats.TooOld++
 				finally()
 			default:

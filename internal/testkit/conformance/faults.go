@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// faults are scenes in which something is missing or ends, for brokers with queues that are published to and with
-// connections.
+// faults are scenes in which a queue is missing or a session is lost. They apply to brokers that have connections, and
+// on which the consumer publishes to queues.
 func faults() []scene {
 	return []scene{
 		{name: "hold queue missing", skip: func(v variant) bool { return !v.holds() }, act: holdQueueMissing},
@@ -51,8 +51,8 @@ func holdQueueMissing(w *world) {
 	w.checkStats(got, want.stats)
 }
 
-// checkAtLeast checks a counter whose value depends on how long something took,
-// and then sets it to the least that it may be.
+// checkAtLeast checks the lower bound of a timing-dependent counter. It then sets the counter to that bound, so that
+// the stats can be compared exactly.
 func (w *world) checkAtLeast(what string, got *uint64, least uint64) {
 	w.t.Helper()
 	if *got < least {
@@ -61,8 +61,8 @@ func (w *world) checkAtLeast(what string, got *uint64, least uint64) {
 	*got = least
 }
 
-// deadLetterQueueMissing: a message that is given up has nowhere to go. If the work queue dead-letters at least once, it
-// is rejected, and the broker keeps it. Otherwise it waits until the queue is there.
+// deadLetterQueueMissing dead-letters a message while its dead-letter queue is missing. If the work queue dead-letters
+// at least once, the message is rejected and the broker keeps it. Otherwise it waits until the queue exists.
 func deadLetterQueueMissing(w *world) {
 	s := story{id: "a", outcomes: says(redeliver.Reject(errBoom))}
 	w.Remove(w.doc.DeadLetter.Name)
@@ -98,7 +98,7 @@ func deadLetterQueueMissing(w *world) {
 	}
 }
 
-// checkSetAside is checkAtLeast for the failures to set messages aside in a queue.
+// checkSetAside is checkAtLeast for the failures to dead-letter or park messages in a queue.
 func (w *world) checkSetAside(got *redeliver.Stats, queue string) {
 	w.t.Helper()
 	if got.SetAsideFailures[queue] != got.SetAsideFailed {
@@ -108,8 +108,8 @@ func (w *world) checkSetAside(got *redeliver.Stats, queue string) {
 	got.SetAsideFailures = map[string]uint64{queue: got.SetAsideFailed}
 }
 
-// parkedQueueMissing: a message that cannot be parked is dead-lettered where the
-// strategy republishes, and waits until the queue is there where it does not.
+// parkedQueueMissing parks a message while the parked queue is missing. If the strategy republishes, the message is
+// dead-lettered. Otherwise it waits until the queue exists.
 func parkedQueueMissing(w *world) {
 	s := story{id: "a", outcomes: says(redeliver.Park(errBoom))}
 	w.Remove(w.doc.Parked.Name)
@@ -137,8 +137,8 @@ func parkedQueueMissing(w *world) {
 	w.checkStats(got, want.stats)
 }
 
-// afterLoss is the retry count of a message that was lost with a session: where
-// the broker counts, that spends a retry.
+// afterLoss returns a message's retry count after a lost session. The loss spends a retry if the broker counts
+// deliveries.
 func (v variant) afterLoss() int {
 	if v.counts() {
 		return 1
@@ -159,8 +159,8 @@ func lostWhileHeld(w *world) {
 	})
 }
 
-// lostWhileHandled: the outcome of a handler whose session was lost is dropped,
-// and the message is handed out again.
+// lostWhileHandled checks that a handler's outcome is dropped if its session was lost, and that the message is
+// redelivered.
 func lostWhileHandled(w *world) {
 	begun, goOn := make(chan struct{}), make(chan struct{})
 	c := w.Consume(redeliver.Config{OnEvent: w.note}, redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {

@@ -18,7 +18,7 @@ func journals() []scene {
 	}
 }
 
-// recordHeaders are messages with headers. Only a topic with hold queues reads the count from one.
+// recordHeaders are messages with headers. Only a topic with hold queues reads the retry count from a header.
 func recordHeaders(doc topology.Manifest) []story {
 	all := textHeaders(doc)
 	if len(doc.HoldQueues) > 0 {

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// steps is by how much the clock of a broker in memory moves between two looks, and longest for how long at most.
+	// steps is how far the in-memory clock advances between two checks of a condition, and longest is the limit for one
+	// wait.
 	steps   = 10 * time.Millisecond
 	longest = 10 * time.Minute
 )

@@ -62,7 +62,7 @@ func ordered() []scene {
 	})
 }
 
-// inOrder checks that calls happened in an order, among others.
+// inOrder checks that the handler got these messages in this order. Other calls may come between them.
 func (w *world) inOrder(ids ...string) {
 	w.t.Helper()
 	next := 0
@@ -76,8 +76,7 @@ func (w *world) inOrder(ids ...string) {
 	}
 }
 
-// failAll: what follows on a message that failed for good is dead-lettered, and
-// no handler sees it.
+// failAll checks that the successors of a permanently failed message are dead-lettered without reaching a handler.
 func failAll(w *world, cfg redeliver.Config) {
 	ack := says(redeliver.Ack())
 	all := []story{

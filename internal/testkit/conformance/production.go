@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// production are what happens on an ordinary bad day, with the default configuration.
+// production returns scenes of common production failures, with the default configuration.
 func production() []scene {
 	return []scene{
 		{name: "failing messages keep nobody back", skip: waitsElsewhere, act: healthyAmongFailing},
@@ -22,14 +22,15 @@ func production() []scene {
 	}
 }
 
-// waitsElsewhere: no more messages wait in the consumer than it has workers, or its window cannot grow because that would
-// change their order.
+// waitsElsewhere reports whether retries cannot pile up in the consumer. Either it holds no more waiting messages than
+// it has workers, or its prefetch window cannot grow without reordering them.
 func waitsElsewhere(v variant) bool {
 	spec := v.spec()
 	return spec.Sequenced || v.fifo || spec.Retry.Strategy == topology.BrokerDelayed
 }
 
-// healthyAmongFailing: more messages wait for a retry than were delivered at first, and the others are handled meanwhile.
+// healthyAmongFailing checks that healthy messages are handled while more retries wait than the initial prefetch window
+// holds.
 func healthyAmongFailing(w *world) {
 	const failing, healthy = 150, 30
 	c := w.Consume(redeliver.Config{OnEvent: w.note}, redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
@@ -59,7 +60,7 @@ func healthyAmongFailing(w *world) {
 
 func neverRetried(s *rmqtopology.Spec) { s.Retry.MaxRetries, s.Retry.Delays = 0, nil }
 
-// restart: a consumer ends while it has messages that no handler has seen, and that would be given up if they came again.
+// restart stops a consumer that holds prefetched messages, for which a redelivery would exceed the retry limit.
 func restart(w *world) {
 	const messages = 40
 	for i := range messages {
@@ -107,7 +108,8 @@ func slower(s *rmqtopology.Spec) {
 	s.Retry.HoldFrom, s.Retry.DelayMin, s.Retry.DelayMax = times*s.Retry.HoldFrom, times*s.Retry.DelayMin, times*s.Retry.DelayMax
 }
 
-// outage: what the handler needs is away for a while. Few messages are retried meanwhile, and all are handled after it.
+// outage makes the handler's dependency fail for a while. Few messages may be retried meanwhile, and all must be
+// handled afterwards.
 func outage(w *world) {
 	const messages, tried = 200, 220
 	for i := range messages {

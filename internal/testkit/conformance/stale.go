@@ -9,7 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Outdater is a broker whose consumers can have another manifest than its queues.
+// Outdater is a broker that can give its consumers a manifest that no longer matches its queues.
 type Outdater interface {
 	// Outdate gives later consumers the manifest of this topic.
 	Outdate(old rmqtopology.Spec)

@@ -23,37 +23,37 @@ const (
 	maxSize = 1000
 )
 
-// story is one message, and what a handler says about it at each call.
+// story is one message and the outcomes that the handler returns for it.
 type story struct {
-	// id is the message's.
+	// id is the message id.
 	id string
-	// says is what the handler returns, call by call; the last one over and over.
+	// outcomes are the handler's results, one for each call. The last outcome repeats.
 	outcomes []redeliver.Outcome
 	headers  map[string]any
 	priority uint8
 	key      string
-	// old messages are older than give_up_after by the publisher's timestamp, those that were seen by the convention's header
-	// and without a timestamp. Oversized ones no handler sees.
+	// old gives the message a timestamp older than give_up_after. seen marks a message that has no timestamp, and is
+	// that old by the convention's first-seen header. oversized makes the body too large to reach a handler.
 	old, seen, oversized bool
 	// millis: the publisher's timestamp counts milliseconds.
 	millis bool
-	// firstCount is the retry count of the first call where a publisher forged it.
+	// firstCount returns the expected retry count of the first call, if the publisher forged a count.
 	firstCount func(v variant) int
-	// hops: on a real broker the number of hold queues that it waits in depends on how busy that is.
+	// hops means that, on a real broker, the number of hold queues that the message passes depends on the load.
 	hops bool
-	// loose: what is set aside says how much time was left.
+	// loose means that the dead-lettered or parked message records a remaining time, which differs between runs.
 	loose bool
 }
 
 func (s story) says(call int) redeliver.Outcome { return s.outcomes[min(call, len(s.outcomes)-1)] }
 
-// storyOf is the id of the story of a message. Its body says so, because not every broker keeps a message's id.
+// storyOf returns the id of a message's story. It reads the body, because not every broker keeps message ids.
 func storyOf(m *redeliver.Message) string {
 	parts := strings.SplitN(string(m.Body), `"`, 3)
 	return parts[min(1, len(parts)-1)]
 }
 
-// message is the story's message, as far as the broker has such properties.
+// message builds the story's message with the properties that the broker supports.
 func (s story) message(v variant, now time.Time) redeliver.Message {
 	m := redeliver.Message{
 		ID: s.id, Body: []byte(`"` + s.id + `"`), Headers: s.headers, Priority: s.priority, ContentType: "application/json",
@@ -110,7 +110,7 @@ func stories(v variant, doc topology.Manifest) []story {
 	return append(all, v.own(doc)...)
 }
 
-// aged are messages that say how old they are.
+// aged are messages whose age is in a timestamp or a header.
 func aged(doc topology.Manifest) []story {
 	retry, ack := redeliver.Retry(errBoom), redeliver.Ack()
 	all := []story{{id: "too old", outcomes: says(retry), old: true}, {id: "too old, in milliseconds", outcomes: says(retry), old: true, millis: true}}
@@ -121,7 +121,7 @@ func aged(doc topology.Manifest) []story {
 	return all
 }
 
-// attributes are messages of Amazon SQS with attributes: whatever they say, the service counts.
+// attributes are Amazon SQS messages with attributes. No attribute overrides the service's receive count.
 func attributes(doc topology.Manifest) []story {
 	all := map[string]any{
 		"text": "ä", "whole": int64(-1), "half": 0.5, "bytes": []byte{0, 255}, "long": redeliver.Attribute{Type: "Number", Text: "12345678901234567890"},
@@ -149,7 +149,8 @@ func forgeries(doc topology.Manifest) []story {
 		return h
 	}
 	from := int64(doc.Headers.RetryCountFrom)
-	// counted is the first count: what the header says, clamped. The broker's own is not believed before a redelivery.
+	// counted returns the first retry count: the header's value, clamped. The broker's count is trusted only on a
+	// redelivery.
 	counted := func(header int) func(variant) int {
 		return func(v variant) int {
 			if v.holds() && doc.Headers.RetryCount != "" {

@@ -23,17 +23,17 @@ type Broker interface {
 	Consume(cfg redeliver.Config, handler redeliver.Handler) Consumer
 	// Publish publishes messages to the topic.
 	Publish(msgs ...redeliver.Message)
-	// Disconnect takes the consumers' connections away, once.
+	// Disconnect drops the consumers' current connections.
 	Disconnect()
-	// Remove deletes a queue, and Restore makes it again.
+	// Remove deletes a queue, and Restore recreates it.
 	Remove(queue string)
 	Restore(queue string)
 	// Until lets time pass until a condition holds.
 	Until(condition func() (holds bool, state string))
-	// Messages are the messages that are ready in a queue, and Depth is how many they are.
+	// Messages returns the ready messages of a queue, and Depth returns their number.
 	Messages(queue string) []redeliver.Message
 	Depth(queue string) int
-	// Exact says that time is what the broker says it is: a message is there the moment that it is due.
+	// Exact reports whether the clock is simulated, so that a message arrives exactly when it is due.
 	Exact() bool
 }
 
@@ -45,7 +45,7 @@ type Consumer interface {
 	Close() error
 }
 
-// Open makes a broker with the queues of a topic of RabbitMQ. The others do so for their brokers.
+// Open creates a broker with the queues of a RabbitMQ topic. The other types do the same for their brokers.
 type (
 	Open      func(t *testing.T, spec rmqtopology.Spec) Broker
 	OpenSQS   func(t *testing.T, spec sqstopology.Spec) Broker
@@ -54,12 +54,10 @@ type (
 	OpenKafka func(t *testing.T, spec kafkatopology.Spec) Broker
 )
 
-// Run runs the suite on the brokers that open makes. Where those are real, twin
-// makes one in memory of the same version, on which everything happens too: what
-// is seen on both has to be the same. twin is nil where open's are in memory.
-// since43 says whether the brokers are of version 4.3 or later, which some
-// topics need. On a real broker, the quick tier runs every strategy on a quorum queue, and one other library's
-// convention for each queue type.
+// Run runs the suite on the brokers that open creates. If they are real, twin creates an in-memory broker of the same
+// version, and each scene must give the same results on both. Otherwise twin is nil. since43 says whether the brokers
+// are of version 4.3 or later, which some topics need. On a real broker, the quick tier runs every strategy on a quorum
+// queue, and one other library's convention for each queue type.
 func Run(t *testing.T, since43 bool, open, twin Open) {
 	all := variants()
 	if twin != nil {
@@ -85,7 +83,7 @@ func Run(t *testing.T, since43 bool, open, twin Open) {
 	}
 }
 
-// RunSQS is Run for Amazon SQS. It has no connections: what can be missing or end there is redeliver/sqs's to test.
+// RunSQS is Run for Amazon SQS. It omits the fault scenes: SQS has no connections, and redeliver/sqs tests its faults.
 // The quick tier runs other libraries' conventions only in memory.
 func RunSQS(t *testing.T, open, twin OpenSQS) {
 	for _, v := range sqsVariants() {
@@ -157,8 +155,7 @@ func RunKafka(t *testing.T, open, twin OpenKafka) {
 	}
 }
 
-// stage is what a scene is played on: a topic, and how to get a broker that has
-// its queues.
+// stage is a scene's fixture: a manifest, and functions that open brokers with its queues.
 type stage struct {
 	doc        topology.Manifest
 	open, twin func() Broker
@@ -176,7 +173,7 @@ func newStage[S any](t *testing.T, spec S, doc topology.Manifest, err error, ope
 	return s
 }
 
-// run plays the scenes, each on the stage that is set for its topic.
+// run runs each scene as a subtest, on the stage that set returns for its topic.
 func (v variant) run(t *testing.T, scenes []scene, set func(t *testing.T, spec rmqtopology.Spec) stage) {
 	t.Run(v.name, func(t *testing.T) {
 		t.Parallel()
@@ -196,14 +193,14 @@ func (v variant) run(t *testing.T, scenes []scene, set func(t *testing.T, spec r
 	})
 }
 
-// scene is one case on one topic.
+// scene is one test case on one topic.
 type scene struct {
 	name string
-	// skip leaves out topics that have nothing to do with it.
+	// skip excludes the variants to which the scene does not apply.
 	skip func(v variant) bool
 	// topic changes the topic.
 	topic func(s *rmqtopology.Spec)
-	// act lets it happen, and looks at the end.
+	// act runs the scene and checks the result.
 	act func(w *world)
 }
 

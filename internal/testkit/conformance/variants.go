@@ -19,21 +19,22 @@ type variant struct {
 	convention topology.Convention
 	queueType  topology.QueueType
 	strategy   topology.Strategy
-	// unit scales the delays: those of a convention that knows whole seconds only are not as short as others can be.
+	// unit scales the delays. It is larger for a convention that supports only whole seconds.
 	unit    time.Duration
 	since43 bool
-	// via is how what failed for good reaches the dead-letter queue on Amazon SQS. fifo: its queues are FIFO queues.
+	// via is how a permanently failed message reaches the dead-letter queue on Amazon SQS. fifo selects FIFO queues.
 	via  sqstopology.DeadLetterVia
 	fifo bool
 	// existing: the topic is bound to a stream that is managed elsewhere.
 	existing bool
 	// freeHandBack: a deferral or a shutdown spends no delivery.
 	freeHandBack bool
-	// own are stories that only this kind of broker can tell. newIDs: it gives messages ids of its own.
+	// own returns the stories that are specific to this broker. newIDs means that the broker assigns its own message
+	// ids.
 	own    func(doc topology.Manifest) []story
 	newIDs bool
 
-	// can is what the broker does for the topic of a scene, and sequenced says that its messages are in order.
+	// can holds the broker's capabilities for the scene's topic, and sequenced means that the topic is sequenced.
 	can       topology.Capabilities
 	sequenced bool
 }
@@ -57,7 +58,7 @@ func variants() []variant {
 }
 
 func sqsVariants() []variant {
-	const second = 500 * time.Millisecond // so that the tiers have whole ones, as SQS has
+	const second = 500 * time.Millisecond // makes the delays whole seconds, as SQS requires
 	return []variant{
 		{name: "standard/redrive", via: sqstopology.ViaRedrive, unit: second},
 		{name: "standard/send", via: sqstopology.ViaSend, unit: second},
@@ -96,10 +97,10 @@ func (v variant) tick() time.Duration {
 	return v.unit
 }
 
-// delays are the tiers.
+// delays returns the delay of each retry tier.
 func (v variant) delays() []time.Duration { return []time.Duration{2 * v.tick(), 6 * v.tick()} }
 
-// delayMin, delayMax and holdFrom are what broker_delayed and hybrid have.
+// delayMin, delayMax and holdFrom are the settings of the broker_delayed and hybrid strategies.
 func (v variant) delayMin() time.Duration { return 2 * v.tick() }
 func (v variant) delayMax() time.Duration { return 5 * v.tick() }
 func (v variant) holdFrom() time.Duration { return 4 * v.tick() }
@@ -124,7 +125,7 @@ func (v variant) spec() rmqtopology.Spec {
 	return s
 }
 
-// sqsSpec is a topic on Amazon SQS, which has a name of its own: accounts are not made for a test.
+// sqsSpec returns a topic on Amazon SQS. Its name is unique, because tests share an account.
 func (v variant) sqsSpec(common rmqtopology.Spec) sqstopology.Spec {
 	s := sqstopology.Spec{
 		Identity: sqstopology.Identity{
@@ -176,7 +177,7 @@ func (v variant) redisSpec(common rmqtopology.Spec) redistopology.Spec {
 	return s
 }
 
-// kafkaSpec is a topic on Apache Kafka, which has a name of its own: tests share a cluster.
+// kafkaSpec returns a topic on Apache Kafka. Its name is unique, because tests share a cluster.
 func (v variant) kafkaSpec(common rmqtopology.Spec) kafkatopology.Spec {
 	names := topology.Names{Topic: "conformance-" + strings.ToLower(rand.Text()), Convention: v.convention}
 	s := kafkatopology.Spec{
@@ -200,7 +201,7 @@ func (v variant) holds() bool {
 	return v.strategy == topology.Republish || v.strategy == topology.Hybrid
 }
 
-// counts says that a retry is one that the broker counts.
+// counts reports whether the broker counts the retries.
 func (v variant) counts() bool {
 	return v.can.Counts != topology.CountsNothing && v.strategy != topology.Republish && !v.sequenced
 }
@@ -211,7 +212,7 @@ type place uint8
 const (
 	// again: in the consumer, and then the message is handed to a handler of the same process.
 	again place = iota
-	// requeued: in the consumer, and then the message is given back and delivered again.
+	// requeued: in the consumer, and then the message is requeued and redelivered.
 	requeued
 	// delayed: in the work queue.
 	delayed
@@ -223,7 +224,8 @@ const (
 type wait struct {
 	place place
 	lasts time.Duration
-	// queues is how many hold queues it is spent in, and hops how often the message came home too early.
+	// queues is how many hold queues the message passes, and hops is how often it returns to the work queue before it
+	// is due.
 	queues, hops int
 }
 
@@ -275,13 +277,13 @@ func (v variant) wait(in place, tier, asked time.Duration) wait {
 		}
 		w.hops++
 		if v.strategy == topology.Hybrid && remaining < v.holdFrom() {
-			w.lasts = lasts // the rest is waited in the consumer
+			w.lasts = lasts // the message waits out the rest in the consumer
 			return w
 		}
 	}
 }
 
-// hop is the delay of the hold queue for a wait that has so long to go.
+// hop returns the delay of the hold queue that is used for the remaining wait.
 func (v variant) hop(remaining time.Duration) time.Duration {
 	delays := v.delays()
 	for _, delay := range delays {

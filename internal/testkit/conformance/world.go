@@ -19,7 +19,7 @@ import (
 // waitForEvent bounds the wait for an event that needs no time to pass.
 const waitForEvent = 30 * time.Second
 
-// world is one topic on one broker, and what is seen there.
+// world is one topic on one broker, with the calls and events observed during a scene.
 type world struct {
 	Broker
 	t   *testing.T
@@ -28,23 +28,23 @@ type world struct {
 
 	mu    sync.Mutex
 	seen  seen
-	ended map[string]fate // of messages whose end was told
-	// events are those that were told; told is closed and replaced with each.
+	ended map[string]fate // by message id, once an event has reported the fate
+	// events are the consumer's events so far. told is closed and replaced on each event.
 	events []redeliver.Event
 	told   chan struct{}
 }
 
-// seen is what happened to messages, by their ids.
+// seen records what happened to each message, by id.
 type seen struct {
 	doc    topology.Manifest
 	newIDs bool
-	// calls are those of the handler.
+	// calls are the handler's calls.
 	calls map[string][]call
-	// order is that of all calls.
+	// order lists the message id of every call, in call order.
 	order []string
 	// setAside are the messages that were found in dead-letter and parked queues.
 	setAside map[string]redeliver.Message
-	// loose are messages that are not the same each time.
+	// loose marks the messages that differ between runs.
 	loose map[string]bool
 }
 
@@ -63,7 +63,7 @@ func newWorld(t *testing.T, v variant, doc topology.Manifest, b Broker) *world {
 	}
 }
 
-// consume runs a consumer whose handler does what stories say.
+// consume runs a consumer whose handler returns the stories' outcomes.
 func (w *world) consume(cfg redeliver.Config, all ...story) Consumer {
 	byID := make(map[string]story)
 	for _, s := range all {
@@ -87,7 +87,7 @@ func (w *world) publish(s story) {
 	w.Publish(s.message(w.v, w.Now()))
 }
 
-// called notes a call, and returns how many there were of the message before.
+// called records a handler call, and returns the number of earlier calls for the message.
 func (w *world) called(m *redeliver.Message) int {
 	at, id := w.Now(), storyOf(m)
 	w.mu.Lock()
@@ -169,8 +169,7 @@ func (w *world) untilEnded(all ...story) {
 	})
 }
 
-// tell publishes stories' messages, lets them happen, and looks whether each
-// ends as is expected.
+// tell publishes and consumes the stories' messages, and checks that each ends as expected.
 func (w *world) tell(cfg redeliver.Config, all ...story) {
 	w.t.Helper()
 	c := w.consume(cfg, all...)
@@ -190,7 +189,7 @@ func (w *world) tell(cfg redeliver.Config, all ...story) {
 	w.checkStats(c.Stats(), sum)
 }
 
-// collect finds the messages that were set aside, in the queues where they belong.
+// collect finds the dead-lettered and parked messages in their expected queues.
 func (w *world) collect(want map[string]ending) {
 	w.t.Helper()
 	ids := map[fate][]string{}
@@ -277,13 +276,13 @@ func (w *world) checkStats(got, want redeliver.Stats) {
 		}
 		want.Hopped, want.Republished, want.Delivered = got.Hopped, got.Republished, got.Delivered
 	}
-	got.InFlight = 0 // what waits with a real service is in flight, and not yet forgotten
+	got.InFlight = 0 // with a real service, waiting messages may still count as in flight
 	if have, expected := fmt.Sprintf("%+v", got), fmt.Sprintf("%+v", want); have != expected {
 		w.t.Errorf("stats\n got %s\nwant %s", have, expected)
 	}
 }
 
-// compare says where the same scene was not the same on the broker in memory.
+// compare reports the differences from the same scene on the in-memory broker.
 func (s *seen) compare(t *testing.T, memory *seen) {
 	t.Helper()
 	for _, id := range slices.Sorted(maps.Keys(s.calls)) {
@@ -309,16 +308,16 @@ func (s *seen) compare(t *testing.T, memory *seen) {
 func (s *seen) same(t *testing.T, what string, got, memory redeliver.Message) {
 	t.Helper()
 	a, b := s.comparable(got), s.comparable(memory)
-	if a.Headers[topology.HeaderDeliveryCount] == int64(0) { // basic.get of 3.10 says so whatever else is true
+	if a.Headers[topology.HeaderDeliveryCount] == int64(0) { // basic.get on 3.10 always reports 0
 		delete(a.Headers, topology.HeaderDeliveryCount)
 		delete(b.Headers, topology.HeaderDeliveryCount)
 	}
-	if fmt.Sprintf("%#v", a) != fmt.Sprintf("%#v", b) { // with the types of everything
+	if fmt.Sprintf("%#v", a) != fmt.Sprintf("%#v", b) { // %#v also compares types
 		t.Errorf("%s:\n  here      %s\n  in memory %s", what, describe(a), describe(b))
 	}
 }
 
-// comparable is a message without what differs from run to run.
+// comparable returns a message without the fields that differ between runs.
 func (s *seen) comparable(m redeliver.Message) redeliver.Message {
 	m.Timestamp, m.FirstSeen = time.Time{}, time.Time{}
 	if s.newIDs {

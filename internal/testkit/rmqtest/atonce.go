@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// AtOnce lets n tests of a package run beside each other, unless -parallel says otherwise. Tests that wait for a broker hardly
-// compute, so that the number of processors, which is the default, is far too low. TestMain calls it.
+// AtOnce lets n tests of a package run in parallel, unless -parallel is given. The default is the number of processors,
+// which is far too low for tests that mostly wait for a broker. TestMain calls it.
 func AtOnce(n int) {
 	flag.Parse()
 	asked := false

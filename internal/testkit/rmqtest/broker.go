@@ -15,35 +15,35 @@ import (
 )
 
 const (
-	// startTimeout bounds one start of a node, where the caller's context does not end earlier. A node
-	// needs 4 to 12 s on an idle machine; the rest is for machines that run a test suite meanwhile.
+	// startTimeout bounds one start of a node. A node needs 4 to 12 s on an idle machine; the margin is for machines
+	// that are busy with a test suite.
 	startTimeout = 3 * time.Minute
 	// stopTimeout is how long a node may take to stop after TERM before it is killed.
 	stopTimeout = 30 * time.Second
 	// controlTimeout bounds a run of rabbitmqctl.
 	controlTimeout = 5 * time.Minute
-	// startAttempts is how often a start is tried when something else took one of the ports in between.
+	// startAttempts is how many times a start is tried if another process takes one of the picked ports.
 	startAttempts = 5
 )
 
-// StatisticsInterval is how old the counts of a node are at most: a fifth of RabbitMQ's default, because most tests that
-// wait do so for counts. [Options.DefaultStatistics] keeps the default.
+// StatisticsInterval is the maximum age of a node's message counts. It is a fifth of RabbitMQ's default, because tests
+// mostly wait for counts. [Options.DefaultStatistics] keeps the default.
 const StatisticsInterval = time.Second
 
 // Options says which node [Start] starts. The zero value is the installed server without extras.
 type Options struct {
-	// Version is the RabbitMQ series to run, such as "4.3". Empty means the server that is installed on
-	// this machine, whatever its version, or the current major series where only Docker is there.
-	// A series that is not installed comes from Docker, or else from Debian into a cached directory tree,
-	// which takes a minute or two once and needs root.
+	// Version is the RabbitMQ series to run, such as "4.3". Empty means the installed server, whatever its version, or
+	// the current major series if only Docker is available. A series that is not installed runs in Docker. Without
+	// Docker, it is installed from Debian into a cached directory tree, which needs root and takes a minute or two
+	// once.
 	Version string
 
-	// Config holds extra lines of rabbitmq.conf, such as "consumer_timeout = 5000". In them "{dir}" is the directory of
-	// Files as the node sees it, and "{secure_ip}" and "{secure_port}" are where a TLS listener can be, such as
+	// Config holds extra lines of rabbitmq.conf, such as "consumer_timeout = 5000". "{dir}" expands to the directory of
+	// Files as the node sees it. "{secure_ip}" and "{secure_port}" expand to an address for a TLS listener, as in
 	// "listeners.ssl.1 = {secure_ip}:{secure_port}": see [Broker.SecureAddress].
 	Config []string
 
-	// Files are written beside the configuration before the node starts, by their names.
+	// Files maps file names to contents. The files are written beside the configuration before the node starts.
 	Files map[string]string
 
 	// Settings holds settings of the rabbit application that rabbitmq.conf has no name for, with Erlang values, such as
@@ -70,7 +70,7 @@ type Options struct {
 	Install bool
 }
 
-// erlArgs are the Erlang VM's arguments that make the settings.
+// erlArgs returns the settings as arguments of the Erlang VM.
 func (o Options) erlArgs() string {
 	settings := o.Settings
 	if !o.DefaultStatistics {
@@ -98,14 +98,14 @@ type Broker struct {
 	stopped bool
 }
 
-// starting is held while a node starts. That is all computing: two at once take as long as one after the other, and many at
-// once run out of time.
+// starting lets one node start at a time. A start is CPU-bound, so concurrent starts save no time, and many at once
+// time out.
 var starting = make(chan struct{}, 1)
 
 // Start starts a private node and waits until it serves both AMQP and the management API. The context
 // bounds the start only: the node runs until Stop is called or this process ends, however it ends.
 //
-// Where starting needs something that is not on this machine, the error says what to install.
+// If a prerequisite is missing, the error says what to install.
 func Start(ctx context.Context, opts Options) (*Broker, error) {
 	if opts.Progress == nil {
 		opts.Progress = io.Discard
@@ -137,7 +137,7 @@ func Start(ctx context.Context, opts Options) (*Broker, error) {
 	return b, nil
 }
 
-// brokerOf describes a node of this process.
+// brokerOf returns the Broker for a node that this process started.
 func brokerOf(n *node) *Broker {
 	b := newBroker("127.0.0.1:"+strconv.Itoa(n.ports.amqp), "127.0.0.1:"+strconv.Itoa(n.ports.management), nodeUser, n.password)
 	b.node = n
@@ -170,8 +170,8 @@ func (b *Broker) AMQPURLAs(vhost, user, password string) string {
 // Address returns the host and the port of the broker's AMQP listener.
 func (b *Broker) Address() string { return b.amqp.Host }
 
-// SecureAddress returns the host and the port of the TLS listener that Options.Config has, or "" when the broker is not
-// ours.
+// SecureAddress returns the host and the port of the TLS listener in Options.Config, or "" if this process did not
+// start the broker.
 func (b *Broker) SecureAddress() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -194,8 +194,8 @@ func (b *Broker) Password() string { return b.password }
 // Version returns the version that the broker reports, such as "3.10.8".
 func (b *Broker) Version() string { return b.version }
 
-// Dir returns the directory that holds the node's configuration, data and log (console.log), or "" when
-// the broker is not ours. Stop removes it.
+// Dir returns the directory that holds the node's configuration, data and log (console.log), or "" if this process did
+// not start the broker. Stop removes the directory.
 func (b *Broker) Dir() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -205,7 +205,8 @@ func (b *Broker) Dir() string {
 	return b.node.dir.path
 }
 
-// errNotOurs is what Kill, Halt, Restart and Control answer on a broker that was stopped or was never ours.
+// errNotOurs is returned by Kill, Halt, Restart and Control if the broker was stopped, or this process did not start
+// it.
 var errNotOurs = errors.New("this broker was stopped already, or it was not started by this process: use a Dedicated one")
 
 // Stop ends the node and its epmd, waits for them, and removes its directory. It does nothing when the node
@@ -267,8 +268,8 @@ func (b *Broker) Restart(ctx context.Context) error {
 	return nil
 }
 
-// Control runs rabbitmqctl on the node, which has to run, and returns what it prints: for what the management API
-// cannot do, such as raising an alarm. It takes some seconds, most of them to start.
+// Control runs rabbitmqctl on a running node and returns its output. Use it for tasks that the management API cannot
+// do, such as raising an alarm. It takes some seconds, mostly to start rabbitmqctl.
 func (b *Broker) Control(ctx context.Context, args ...string) (string, error) {
 	b.mu.Lock()
 	n := b.node

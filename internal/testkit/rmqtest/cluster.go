@@ -15,13 +15,13 @@ import (
 	"time"
 )
 
-// Nodes are the nodes of one cluster. Each is a [Broker] of its own, for Kill, Halt and Restart; Stop ends the
-// cluster's epmd too, so it is for the end.
+// Nodes are the nodes of one cluster. Each is a [Broker] that can be killed, halted and restarted separately. Call Stop
+// only at the end, because it also stops the cluster's epmd.
 type Nodes []*Broker
 
-// Cluster starts nodes that are one cluster and that only this test uses, and stops them when the test ends. It skips
-// the test where [Shared] would, and with Docker, whose containers would need a network of their own to find one
-// another. Options mean what they mean for [Dedicated].
+// Cluster starts a cluster for this test alone, and stops it when the test ends. It skips the test if [Shared] would,
+// or if the nodes would run in Docker, whose containers need their own network to find one another. The options are the
+// same as for [Dedicated].
 //
 // A client connects to any node. A queue is led by the node through which it was declared.
 func Cluster(t testing.TB, size int, opts Options) Nodes {
@@ -60,8 +60,8 @@ func (c Nodes) Addresses() []string {
 	return list
 }
 
-// Leader returns the node that leads a queue: where it is alive, or else where it was. It asks the first node that
-// answers, and waits for a queue whose leader is not known yet.
+// Leader returns the node that leads a queue, or its last leader if the queue is down. It asks the first node that
+// answers, and waits if the leader is not known yet.
 func (c Nodes) Leader(t testing.TB, vhost, queue string) *Broker {
 	t.Helper()
 	var leader *Broker
@@ -122,7 +122,7 @@ func tryCluster(ctx context.Context, src native, size int, opts Options) (starte
 			return nil, err
 		}
 		nodes = append(nodes, n)
-		// The nodes find one another through the epmd of the first, and are let in by its cookie.
+		// All nodes use the first node's epmd for discovery, and its cookie for authentication.
 		first := nodes[0]
 		n.name, n.cookie, n.password, n.ports.epmd = nodeName(i+1), first.cookie, first.password, first.ports.epmd
 		if err := n.configure(); err != nil {
@@ -155,7 +155,7 @@ func tryCluster(ctx context.Context, src native, size int, opts Options) (starte
 	return started, nil
 }
 
-// awaitMembers waits until a node sees so many running nodes in its cluster.
+// awaitMembers waits until the node sees size running nodes in its cluster.
 func (b *Broker) awaitMembers(ctx context.Context, size int) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

@@ -14,8 +14,8 @@ const (
 	lockName   = "owner.lock"
 )
 
-// workDir is a node's own directory under the temporary directory. Its owner holds a lock in it for as
-// long as it lives, so that the directories of owners that were killed can be told and removed.
+// workDir is a node's directory under the temporary directory. The owning process holds a file lock in it, so that the
+// directories of killed processes can be recognized and removed.
 type workDir struct {
 	path string
 	lock *os.File
@@ -28,7 +28,7 @@ func newWorkDir(ctx context.Context) (*workDir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making a directory for a RabbitMQ node: %w", err)
 	}
-	// Locked first and renamed then: a sweep in another process must not find the lock file unlocked.
+	// Lock before renaming: a sweep in another process must not find the lock file unlocked.
 	lock, err := os.Create(filepath.Join(path, lockName+".new"))
 	if err == nil {
 		err = errors.Join(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB),
@@ -58,8 +58,8 @@ func (d *workDir) remove() error {
 	return nil
 }
 
-// sweep removes what owners that did not end cleanly left in parent. It is housekeeping: what cannot be
-// removed (another user's, say) stays.
+// sweep removes the node directories in parent whose owning processes have died. It ignores a directory that it cannot
+// remove, such as another user's.
 func sweep(ctx context.Context, parent string) {
 	locks, err := filepath.Glob(filepath.Join(parent, dirPattern, lockName))
 	if err != nil {

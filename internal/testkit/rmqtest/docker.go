@@ -63,11 +63,11 @@ func (docker) seen(*workDir) string { return containerDir }
 
 func (docker) epmdCommand(*node) *exec.Cmd { return nil }
 
-// tied is false: the client has to outlive us long enough to close the container's standard input.
+// tied is false: the docker client must outlive this process long enough to close the container's standard input.
 func (docker) tied() bool { return false }
 
-// containerScript runs the broker until it ends, is told to by TERM, or standard input ends: the client
-// closes that when we are gone, so that a container does not outlive us.
+// containerScript runs the broker until it exits, TERM arrives, or standard input closes. The docker client closes
+// standard input when this process ends, so the container does not outlive it.
 const containerScript = `exec 3<&0
 docker-entrypoint.sh rabbitmq-server &
 server=$!
@@ -82,7 +82,7 @@ done
 exit $code`
 
 func (s docker) serverCommand(n *node) (*exec.Cmd, error) {
-	// docker run refuses to overwrite the file of the container before.
+	// docker run refuses to overwrite the previous container's id file.
 	if err := os.Remove(n.dir.file(idName)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("starting a RabbitMQ container: %w", err)
 	}
@@ -91,7 +91,7 @@ func (s docker) serverCommand(n *node) (*exec.Cmd, error) {
 		return nil, err
 	}
 	cmd := exec.Command("docker", s.runArgs(n.dir, volume, n.ports, n.opts)...)
-	// A pipe that is never written to: its end is the sign that we are gone.
+	// Nothing is written to this pipe. Its EOF tells the container that this process has ended.
 	if _, err := cmd.StdinPipe(); err != nil {
 		return nil, fmt.Errorf("starting a RabbitMQ container: %w", err)
 	}
@@ -154,7 +154,7 @@ func (docker) end(n *node, verb ...string) error {
 	}
 	cmdErr := runDocker(context.Background(), append(verb, id)...)
 	if n.server.wait(stopTimeout) {
-		return nil // gone, whether by our doing or just before
+		return nil // the container has exited, possibly before the command
 	}
 	return errors.Join(cmdErr, n.server.kill())
 }

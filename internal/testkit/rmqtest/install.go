@@ -15,8 +15,7 @@ import (
 //go:embed scripts/apt-install.sh
 var aptInstallScript string
 
-// aptInstall installs Debian packages without starting any service. It runs as root, or through sudo where
-// that asks for no password.
+// aptInstall installs Debian packages without starting any service. It needs root, or sudo without a password.
 func aptInstall(ctx context.Context, progress io.Writer, packages ...string) error {
 	if _, err := exec.LookPath("apt-get"); err != nil {
 		return fmt.Errorf("without apt-get %s cannot be installed here: start Docker", strings.Join(packages, " "))
@@ -35,8 +34,8 @@ func aptInstall(ctx context.Context, progress io.Writer, packages ...string) err
 	return nil
 }
 
-// runScript runs a command line and ends all its processes with ctx. It shows the command's output only if
-// that fails: apt's says nothing that a reader of test results wants to know.
+// runScript runs a command line, and terminates its process group when ctx ends. It shows the output only if the
+// command fails, because apt's output would clutter the test results.
 func runScript(ctx context.Context, progress io.Writer, line []string) error {
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

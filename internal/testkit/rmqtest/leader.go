@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// HalfDeclare leaves a quorum queue without a leader, as a client does that is killed while it declares one. It cuts
-// requests off until that happens. arguments is a JSON object.
+// HalfDeclare leaves a quorum queue without a leader, as if a client were killed while declaring it. It cancels declare
+// requests midway until that happens. arguments is a JSON object.
 func HalfDeclare(t testing.TB, b *Broker, vhost, queue, arguments string) {
 	t.Helper()
 	for try := range 2000 {

@@ -10,8 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// waitTimeout bounds every wait for something that the broker is about to do. It is long, because it only
-// matters for tests that fail.
+// waitTimeout bounds every wait for the broker. It can be long, because only failing tests reach it.
 const waitTimeout = 90 * time.Second
 
 // Dial opens a connection to a vhost as the administrator, and closes it when the test ends.
@@ -35,7 +34,7 @@ func Channel(t testing.TB, b *Broker, vhost string) *amqp091.Channel {
 	return ch
 }
 
-// withChannel runs do with a channel that is closed again at once: helpers are called in loops.
+// withChannel runs do with a channel and closes the connection right afterwards, because tests call helpers in loops.
 func withChannel(t testing.TB, b *Broker, vhost string, do func(ch *amqp091.Channel)) {
 	t.Helper()
 	conn, err := amqp091.Dial(b.AMQPURL(vhost))
@@ -103,8 +102,8 @@ func Drain(t testing.TB, b *Broker, vhost, queue string) []amqp091.Delivery {
 	return take(t, b, vhost, queue, -1)
 }
 
-// takeAttempts is how often a queue is asked that does not answer the broker in time, on a machine that is busy with tests:
-// RabbitMQ 3.10 closes the connection then (541), and puts back what it may have taken out.
+// takeAttempts is how many times take tries. On a busy machine, a queue may time out inside the broker. RabbitMQ 3.10
+// then closes the connection (541) and requeues any message that it took.
 const takeAttempts = 3
 
 // take takes up to limit messages; any number when limit is negative.
@@ -139,7 +138,7 @@ func tryTake(t testing.TB, b *Broker, vhost, queue string, limit int) (got []amq
 			}
 			got = append(got, d)
 		}
-		// An acknowledgement has no answer, but the broker closes a channel after all that was sent on it.
+		// An ack has no reply, but the broker processes everything sent on a channel before it confirms the close.
 		if err := ch.Close(); err != nil {
 			t.Fatalf("acknowledging the messages of queue %q: %v", queue, err)
 		}
@@ -179,8 +178,8 @@ func WaitDepth(t testing.TB, b *Broker, vhost, queue string, want int) {
 	})
 }
 
-// WaitFor polls a condition until it holds, and fails the test with the condition's last description of
-// what is wrong when it does not in time.
+// WaitFor polls a condition until it holds. On timeout, it fails the test with the last state that the condition
+// returned.
 func WaitFor(t testing.TB, condition func() (ok bool, state string)) {
 	t.Helper()
 	deadline := time.NewTimer(waitTimeout)

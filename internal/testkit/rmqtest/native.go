@@ -10,10 +10,10 @@ import (
 // serverProgram is the server itself. The rabbitmq-server in /usr/sbin is a wrapper that changes the user.
 const serverProgram = "/usr/lib/rabbitmq/bin/rabbitmq-server"
 
-// controlProgram is the one that talks to a node; the rabbitmqctl in /usr/sbin is a wrapper too.
+// controlProgram is the real rabbitmqctl. The rabbitmqctl in /usr/sbin is a wrapper too.
 const controlProgram = "/usr/lib/rabbitmq/bin/rabbitmqctl"
 
-// rootWorkDir is where a node in a directory tree of its own sees its directory.
+// rootWorkDir is the mount point of a node's directory inside a chroot.
 const rootWorkDir = "/mnt"
 
 // native runs Debian's rabbitmq-server: the installed one, or one in a directory tree built by ensureRoot.
@@ -56,14 +56,14 @@ func (s native) controlCommand(n *node, args ...string) (*exec.Cmd, error) {
 	return s.command(n, controlProgram, append([]string{"--node", n.name}, args...)...), nil
 }
 
-// enterRoot runs a program in the tree $1 with the node's directory $2 as $3. The mounts are made in a
-// mount namespace that ends with the program, so that none is left behind. The management plugin does not
-// boot without /proc, and without the machine's own name in /etc/hosts a connection now and then waits 5 s for DNS.
+// enterRoot runs a program chrooted to $1, with the node's directory $2 mounted at $3. The mount namespace ends with
+// the program, so no mount is left behind. The management plugin does not boot without /proc. Without the machine's own
+// name in /etc/hosts, a connection sometimes waits 5 s for DNS.
 const enterRoot = `root=$1 && mount --rbind /proc "$root/proc" && mount --bind /etc/hosts "$root/etc/hosts" &&
 	mount --bind "$2" "$root$3" && shift 3 && exec chroot "$root" "$@"`
 
-// command returns a command that ends up being the program itself: everything on the way execs, which
-// process relies on.
+// command returns a command in which each wrapper execs the next, so that the child becomes the program itself. The
+// type process relies on this.
 func (s native) command(n *node, program string, args ...string) *exec.Cmd {
 	work := s.seen(n.dir)
 	line := append([]string{program}, args...)

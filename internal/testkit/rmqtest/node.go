@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	// nodeUser is the administrator of every private node. Not guest, which a broker in a container admits
-	// from inside the container only.
+	// nodeUser is the administrator of every private node. It is not guest, because guest cannot connect from outside a
+	// container.
 	nodeUser = "redeliver"
 	// consoleLog holds everything the node prints. The node logs to its console.
 	consoleLog = "console.log"
-	// tailBytes is how much of it is quoted in an error.
+	// tailBytes is how much of the log an error quotes.
 	tailBytes = 4 << 10
-	// pollInterval is the pause between two looks at a condition that is waited for.
+	// pollInterval is the pause between two checks of a condition.
 	pollInterval = 50 * time.Millisecond
-	// pollTimeout bounds one look: who took the node's port may accept and never answer.
+	// pollTimeout bounds one check: another process on the node's port may accept and never answer.
 	pollTimeout = 3 * time.Second
 )
 
@@ -42,7 +42,7 @@ type node struct {
 	opts     Options
 
 	server *process // nil before boot
-	epmd   *process // nil where the source brings its own; the nodes of a cluster have one together
+	epmd   *process // nil if the source provides epmd; shared by the nodes of a cluster
 }
 
 // startNode makes a directory, picks ports and boots a node. On failure it leaves nothing behind.
@@ -73,7 +73,7 @@ func newNode(ctx context.Context, src source, opts Options) (*node, error) {
 	return n, nil
 }
 
-// nodeName is the name of the i-th node of a cluster, from 1, or of the only one.
+// nodeName returns the name of the i-th node of a cluster, counted from 1. A single node is number 1.
 func nodeName(i int) string { return fmt.Sprintf("n%d@localhost", i) }
 
 // configure writes the files that the node reads.
@@ -132,8 +132,8 @@ func (n *node) boot(ctx context.Context) error {
 	return nil
 }
 
-// bootEpmd starts the node's epmd, unless it runs or the source brings its own, and waits until it listens.
-// Left to itself the node would start one as a daemon and leave it behind.
+// bootEpmd starts the node's epmd and waits until it listens, unless epmd already runs or the source provides it.
+// Otherwise the node would start epmd as a daemon and leave it behind.
 func (n *node) bootEpmd(ctx context.Context) error {
 	cmd := n.src.epmdCommand(n)
 	if cmd == nil || (n.epmd != nil && !n.epmd.exited()) {
@@ -184,7 +184,7 @@ func askEpmd(ctx context.Context, port int) bool {
 func (n *node) awaitReady(ctx context.Context) error {
 	amqp, _, _ := n.src.listeners(n.ports)
 	url := fmt.Sprintf("http://127.0.0.1:%d/api/health/checks/port-listener/%s", n.ports.management, portOf(amqp))
-	var epmdDone <-chan struct{} // nil, which never delivers, where the source brings its own
+	var epmdDone <-chan struct{} // stays nil, and never fires, if the source provides epmd
 	if n.epmd != nil {
 		epmdDone = n.epmd.done
 	}
@@ -221,8 +221,8 @@ func exitError(p *process) error {
 	return errors.New("exit status 0")
 }
 
-// explain adds the end of the log to a failed start, and tells a taken port from other reasons. mark is
-// where this start's part of the log begins.
+// explain adds the end of the log to the error of a failed start, and wraps errPortTaken if a port was in use. mark is
+// the log offset at which this start began.
 func (n *node) explain(err error, mark int64) error {
 	if errors.Is(err, context.Canceled) {
 		return err // the node did nothing wrong
@@ -267,8 +267,8 @@ func (n *node) kill() error {
 	return n.src.killServer(n)
 }
 
-// close ends everything and removes the directory. It does not ask the server to shut down first: its data
-// goes with it, and asking takes six seconds.
+// close ends the node's processes and removes its directory. It kills the server, because a clean shutdown takes six
+// seconds and the data is deleted anyway.
 func (n *node) close() error {
 	err := n.kill()
 	if n.epmd != nil {

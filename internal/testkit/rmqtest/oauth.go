@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// resourceServer is the name by which tokens address a node, and with which their scopes begin.
+	// resourceServer is the audience of the tokens and the prefix of their scopes.
 	resourceServer = "rabbitmq"
 	issuerKey      = "issuer"
 	issuerKeyFile  = "issuer.pem"
@@ -36,7 +36,7 @@ func NewIssuer(t testing.TB) *Issuer {
 	return &Issuer{t: t, key: key}
 }
 
-// Options are those of a node that accepts the issuer's tokens beside its own users.
+// Options returns the options for a node that accepts the issuer's tokens as well as its own users.
 func (i *Issuer) Options() Options {
 	i.t.Helper()
 	der, err := x509.MarshalPKIXPublicKey(&i.key.PublicKey)

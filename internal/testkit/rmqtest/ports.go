@@ -10,7 +10,7 @@ import (
 // ports are the five ports of a node, all on 127.0.0.1.
 type ports struct {
 	amqp, management, distribution, epmd int
-	// secure is for a TLS listener, where the configuration has one.
+	// secure is for a TLS listener, if one is configured.
 	secure int
 }
 

@@ -11,23 +11,21 @@ import (
 	"time"
 )
 
-// process is a child that dies with us.
+// process is a child process that dies with this process.
 //
-// On Linux the kernel sends it SIGKILL when we end, even by SIGKILL (PR_SET_PDEATHSIG). Two things make
-// that work. The signal is tied to the thread that forked the child, not to the process, so one goroutine
-// keeps its thread from fork to wait. And the setting survives exec but not fork, so every program between
-// us and the Erlang VM has to exec the next one: unshare, sh and chroot do, and the rabbitmq-server script
-// does when it believes systemd started it (RUNNING_UNDER_SYSTEMD). A watchdog would need no such care, but
-// would be one more process that somebody has to end.
+// On Linux the kernel sends the child SIGKILL when this process ends, even by SIGKILL (PR_SET_PDEATHSIG). This has two
+// requirements. First, the signal is tied to the thread that forked the child, so one goroutine keeps its thread from
+// fork to wait. Second, the setting survives exec but not fork, so every wrapper around the Erlang VM must exec the
+// next. unshare, sh and chroot do, and so does the rabbitmq-server script if RUNNING_UNDER_SYSTEMD is set. A watchdog
+// would avoid both, but would be one more process to clean up.
 type process struct {
 	cmd  *exec.Cmd
 	done chan struct{} // closed when the child was waited for
 	err  error         // of Wait; valid after done
 }
 
-// startProcess starts cmd in a process group of its own, so that a Ctrl-C in the terminal reaches us and
-// not the broker. With tied, it dies with us. What it prints is appended to logFile, and copied to extra
-// unless that is nil.
+// startProcess starts cmd in its own process group, so that Ctrl-C in the terminal does not reach the broker. If tied
+// is set, the child dies with this process. Its output is appended to logFile, and copied to extra unless that is nil.
 func startProcess(cmd *exec.Cmd, tied bool, logFile string, extra io.Writer) (*process, error) {
 	output, err := os.OpenFile(logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -44,7 +42,7 @@ func startProcess(cmd *exec.Cmd, tied bool, logFile string, extra io.Writer) (*p
 	if tied {
 		dieWithParent(cmd.SysProcAttr)
 	}
-	// A grandchild may hold our pipe for the node's output open; the node's own end is what counts.
+	// A grandchild may keep the output pipe open after the node exits, and must not block Wait.
 	cmd.WaitDelay = 5 * time.Second
 
 	p := &process{cmd: cmd, done: make(chan struct{})}

@@ -4,6 +4,6 @@ package rmqtest
 
 import "syscall"
 
-// dieWithParent does nothing: only Linux has it, and only Docker runs brokers elsewhere, whose containers
-// notice our end by themselves.
+// dieWithParent does nothing, because only Linux has a parent-death signal. On other systems brokers run in Docker, and
+// a container stops by itself when this process ends.
 func dieWithParent(*syscall.SysProcAttr) {}

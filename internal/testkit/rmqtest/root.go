@@ -18,8 +18,8 @@ import (
 //go:embed scripts/build-root.sh
 var buildRootScript string
 
-// suites tells which release of Debian has which series of RabbitMQ. A suite that is not released yet moves
-// on in time; ensureRoot notices.
+// suites maps each RabbitMQ series to the Debian release that ships it. An unreleased suite may move to a newer series,
+// which ensureRoot detects.
 var suites = map[string]string{
 	"3.10": "bookworm",
 	"4.0":  "trixie",
@@ -75,8 +75,8 @@ func complete(root string) bool {
 	return err == nil && string(stamp) == buildRootScript
 }
 
-// buildRoot builds the tree beside its final place and renames it when done. Its caller holds the lock, so
-// what an earlier build left there is nobody's.
+// buildRoot builds the tree beside its final place and renames it when done. The caller holds the lock, so the
+// leftovers of an earlier build are safe to remove.
 func buildRoot(ctx context.Context, suite, series, root string, progress io.Writer) error {
 	if _, err := exec.LookPath("debootstrap"); err != nil {
 		if err := aptInstall(ctx, progress, "debootstrap"); err != nil {
@@ -100,7 +100,7 @@ func buildRoot(ctx context.Context, suite, series, root string, progress io.Writ
 		err = os.WriteFile(filepath.Join(building, stampName), []byte(buildRootScript), 0o644)
 	}
 	if err == nil {
-		err = os.RemoveAll(root) // one that another version of the script built
+		err = os.RemoveAll(root) // a tree from another version of the script
 	}
 	if err == nil {
 		err = os.Rename(building, root)

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// The environment that announces a broker to tests. The withbroker command sets all three.
+// These environment variables describe the shared broker to tests. The withbroker command sets all three.
 const (
 	// EnvAMQPURL is the shared broker's AMQP URL, with an administrator's credentials.
 	EnvAMQPURL = "REDELIVER_TEST_AMQP_URL"
@@ -19,7 +19,7 @@ const (
 	EnvVersion = "REDELIVER_TEST_BROKER_VERSION"
 )
 
-// needBroker skips a test without a broker, and where only quick tests are to be run.
+// needBroker skips the test under -short, or if the environment names no broker.
 func needBroker(t testing.TB) {
 	t.Helper()
 	if testing.Short() || os.Getenv(EnvAMQPURL) == "" || os.Getenv(EnvManagementURL) == "" {
@@ -27,9 +27,8 @@ func needBroker(t testing.TB) {
 	}
 }
 
-// Shared returns the broker that the environment announces, and skips the test without one. All tests use
-// it at once: call [VHost] for a place of one's own, and use [Dedicated] for anything that others would
-// notice.
+// Shared returns the broker that the environment names, and skips the test if there is none. All tests use it
+// concurrently: call [VHost] for isolation, and use [Dedicated] for anything that would affect other tests.
 func Shared(t testing.TB) *Broker {
 	t.Helper()
 	needBroker(t)
@@ -70,9 +69,8 @@ func parseBrokerURL(name, raw, scheme string) (*url.URL, error) {
 	return u, nil
 }
 
-// Dedicated starts a node that only this test uses, and stops it when the test ends. It skips the test
-// where [Shared] would. Unless opts.Version says otherwise the node is of the shared broker's series, so
-// that a run on one version is about that version alone.
+// Dedicated starts a node for this test alone, and stops it when the test ends. It skips the test if [Shared] would.
+// opts.Version defaults to the shared broker's series, so that one run tests one version.
 func Dedicated(t testing.TB, opts Options) *Broker {
 	t.Helper()
 	needBroker(t)
@@ -87,9 +85,8 @@ func Dedicated(t testing.TB, opts Options) *Broker {
 	return b
 }
 
-// AtLeast returns a broker of a series, such as "4.3", or of a newer one: the shared broker where it is, or else a
-// dedicated node where one can be started without anything being built or downloaded. Elsewhere it skips the test,
-// which the run on that series covers.
+// AtLeast returns a broker of the given series, such as "4.3", or newer. If the shared broker is too old, it starts a
+// dedicated node. If that would need a build or a download, it skips the test, which the run on that series covers.
 func AtLeast(t testing.TB, series string) *Broker {
 	t.Helper()
 	if b := Shared(t); HasVersion(b, series) {
@@ -101,7 +98,7 @@ func AtLeast(t testing.TB, series string) *Broker {
 	return Dedicated(t, Options{Version: series})
 }
 
-// stopAtEnd stops a node when the test ends, and shows the end of its log where the test failed.
+// stopAtEnd stops a node when the test ends, and shows the end of its log if the test failed.
 func stopAtEnd(t testing.TB, b *Broker) {
 	t.Helper()
 	n := b.node

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// source is a place that a node's program comes from, and knows how to run it. There are two: native (the
-// installed server, or one in a directory tree of its own) and docker.
+// source provides the RabbitMQ server and the commands that run it. There are two: native (the installed server, or a
+// server in a chroot) and docker.
 type source interface {
 	// String names the source in messages.
 	String() string
@@ -26,7 +26,7 @@ type source interface {
 	serverCommand(n *node) (*exec.Cmd, error)
 	// controlCommand returns the command that runs rabbitmqctl on a running node.
 	controlCommand(n *node, args ...string) (*exec.Cmd, error)
-	// tied tells whether the server command is to be killed by the kernel when we end.
+	// tied reports whether the kernel should kill the server command when this process ends.
 	tied() bool
 	// stopServer stops a running node and waits for it; killServer kills it. Data stays.
 	stopServer(n *node) error
@@ -35,8 +35,8 @@ type source interface {
 	clean(n *node) error
 }
 
-// findSource decides where the program for opts comes from, and installs or builds it where that is asked
-// for. The installed server comes first: it starts fastest and needs no privileges.
+// findSource chooses the source for opts, and installs or builds the server if opts asks for that. It prefers the
+// installed server, which starts fastest and needs no privileges.
 func findSource(ctx context.Context, opts Options) (source, error) {
 	installed := installedVersion()
 	if installed != "" && (opts.Version == "" || inSeries(installed, opts.Version)) {

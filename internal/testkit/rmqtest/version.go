@@ -17,7 +17,7 @@ func HasVersion(b *Broker, want string) bool {
 
 var seriesForm = regexp.MustCompile(`^\d+(\.\d+){0,2}$`)
 
-// checkSeries refuses what is not a series: it becomes part of a directory's and an image's name.
+// checkSeries validates a series, because it becomes part of a directory name and an image name.
 func checkSeries(s string) error {
 	if !seriesForm.MatchString(s) {
 		return fmt.Errorf("%q is not a RabbitMQ series: want one like \"4.3\"", s)

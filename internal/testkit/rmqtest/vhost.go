@@ -15,8 +15,8 @@ import (
 // cleanupTimeout bounds the removal of what a test made, after its own context has ended.
 const cleanupTimeout = time.Minute
 
-// VHost creates a vhost for this test alone, in which the administrator may do everything, and deletes it
-// with all it holds when the test ends. Its name is not the same twice.
+// VHost creates a uniquely named vhost in which the administrator has all permissions, and deletes it when the test
+// ends.
 func VHost(t testing.TB, b *Broker) string {
 	t.Helper()
 	name := uniqueName(t.Name())
@@ -35,8 +35,8 @@ func VHost(t testing.TB, b *Broker) string {
 	return name
 }
 
-// awaitEverywhere waits until a vhost runs on every node of a cluster. A node that had not finished its own start when
-// the vhost was created never hears of it (seen on 3.10: connections are refused because "vhost is down"), and is told.
+// awaitEverywhere waits until a vhost runs on every node of a cluster, and starts it on nodes that missed it. A node
+// misses a vhost that is created while it boots (seen on 3.10: connections are refused because "vhost is down").
 func awaitEverywhere(t testing.TB, b *Broker, path string) {
 	t.Helper()
 	WaitFor(t, func() (bool, string) {
@@ -76,8 +76,8 @@ func permit(t testing.TB, b *Broker, vhost, user, configure, write, read string)
 	mustRequest(t, b, http.MethodPut, path, map[string]string{"configure": configure, "write": write, "read": read})
 }
 
-// deleteAtEnd deletes an object when the test ends. A dedicated broker may be stopped or down by then, on
-// purpose: its objects go with it.
+// deleteAtEnd deletes an object when the test ends. It tolerates a dedicated broker that the test stopped or killed,
+// because that broker's data is deleted anyway.
 func deleteAtEnd(t testing.TB, b *Broker, path string) {
 	t.Helper()
 	t.Cleanup(func() {

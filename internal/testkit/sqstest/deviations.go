@@ -5,7 +5,7 @@ import "testing"
 // Rule is a rule of Amazon SQS that an emulator breaks.
 type Rule string
 
-// The rules. What each says is in [Deviation.AWS].
+// These are the rules. [Deviation.AWS] describes each of them.
 const (
 	// RedriveAllowed: a queue that a redrive-allow policy does not name cannot redrive.
 	RedriveAllowed Rule = "redrive-allow policy is enforced"
@@ -21,17 +21,17 @@ const (
 	CountsOnce Rule = "a receive counts once"
 	// LongPollReturns: a long poll returns as soon as there are messages.
 	LongPollReturns Rule = "a long poll returns with what there is"
-	// Depths: the approximate counts tell what is there.
+	// Depths: the approximate counts match the queue's contents.
 	Depths Rule = "approximate counts"
 	// SystemAttributeNames: ReceiveMessage knows MessageSystemAttributeNames.
 	SystemAttributeNames Rule = "MessageSystemAttributeNames"
-	// RedriveValidated: a redrive policy is refused that names a queue of the other type, or none.
+	// RedriveValidated: a redrive policy is refused if its target is missing or of the other queue type.
 	RedriveValidated Rule = "redrive policy is validated"
 	// BatchErrors: a batch that is wrong as a whole is answered with a typed error.
 	BatchErrors Rule = "typed errors of batches"
 	// MoveTasks: messages can be moved by a task.
 	MoveTasks Rule = "message-move tasks"
-	// DeadLetterSource: a message that was redriven says from where.
+	// DeadLetterSource: a redriven message names its source queue.
 	DeadLetterSource Rule = "DeadLetterQueueSourceArn"
 	// DeadLetterSources: the queues that redrive to a queue can be listed.
 	DeadLetterSources Rule = "ListDeadLetterSourceQueues"
@@ -39,7 +39,7 @@ const (
 	EntryFails Rule = "an entry of a batch fails by itself"
 )
 
-// Deviation is where an emulator is not like AWS.
+// Deviation is a difference between an emulator and AWS.
 type Deviation struct {
 	Emulator Name
 	Rule     Rule
@@ -62,8 +62,7 @@ func (s *Service) deviation(rule Rule) (Deviation, bool) {
 	return Deviation{}, false
 }
 
-// SkipDeviation skips a test that cannot hold on an emulator which breaks a rule. Where the emulator obeys it, the test
-// goes on.
+// SkipDeviation skips the test if the emulator breaks the rule.
 func (s *Service) SkipDeviation(t testing.TB, rule Rule) {
 	t.Helper()
 	if d, ok := s.deviation(rule); ok {
@@ -71,8 +70,8 @@ func (s *Service) SkipDeviation(t testing.TB, rule Rule) {
 	}
 }
 
-// Deviations are all that are known; each is proven in deviations_test.go. Not among them is that no emulator refuses a
-// receive at 120,000 messages in flight, which would take that many messages to prove.
+// Deviations returns the known deviations, each proven in deviations_test.go. One is omitted because its proof needs
+// too many messages: no emulator refuses a receive at 120,000 messages in flight.
 func Deviations() []Deviation {
 	const (
 		allow     = "a queue can redrive only into a queue whose redrive-allow policy names it"

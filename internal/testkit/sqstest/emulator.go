@@ -23,15 +23,15 @@ const (
 // emulator is how an emulator is run.
 type emulator struct {
 	name Name
-	// account is that of its queues.
+	// account is the AWS account id of its queues.
 	account string
 	// script is its program: below npm/, moto/ or elasticmq/ of this package.
 	script string
-	// apiOptions help clients of the AWS SDK where the emulator does not understand them.
+	// apiOptions adapt the SDK requests that the emulator does not understand.
 	apiOptions []func(*middleware.Stack) error
 }
 
-// emulators are all of them.
+// emulators returns every supported emulator.
 func emulators() []*emulator {
 	return []*emulator{
 		{name: LocalAWSSQS, account: "000000000000", script: "local.mjs", apiOptions: []func(*middleware.Stack) error{askTheOldWay}},
@@ -50,7 +50,8 @@ func find(name Name) (*emulator, error) {
 	return nil, fmt.Errorf("there is no emulator %q", name)
 }
 
-// askTheOldWay asks for a message's system attributes by their older name too: local-aws-sqs knows no other.
+// askTheOldWay also requests system attributes through the deprecated AttributeNames, the only such parameter that
+// local-aws-sqs supports.
 func askTheOldWay(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("askTheOldWay",
 		func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// mostOfTest is how much of a test's name a queue's name has: SQS allows 80 characters, and the names that are derived
-// from a topic's need some.
+// mostOfTest is the maximum length of the test's name within a queue name. SQS allows 80 characters, and the names
+// derived from a topic add some.
 const mostOfTest = 30
 
 // UniqueName is a name for a topic or a queue that no other test has: letters, digits and hyphens, short enough for

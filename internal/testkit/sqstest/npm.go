@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 )
 
-// stampFile is what scripts/npm-install.sh leaves below npm/: the lock file that was installed.
+// stampFile is a copy of the installed lock file, which scripts/npm-install.sh writes below npm/.
 const stampFile = "node_modules/.installed"
 
-// Install installs the emulators where that was not done yet. Only one process does at a time.
+// Install installs the emulators if they are missing. Only one process installs at a time.
 func Install(ctx context.Context) error {
 	if installed() == nil {
 		return nil
@@ -29,7 +29,7 @@ func Install(ctx context.Context) error {
 	return nil
 }
 
-// installed says what is missing.
+// installed returns an error if the npm packages are missing or outdated.
 func installed() error {
 	dir, err := npmDir()
 	if err != nil {
@@ -49,7 +49,8 @@ func installed() error {
 	return nil
 }
 
-// npmDir finds npm/ of this package from the working directory, which for a test is its package's.
+// npmDir finds this package's npm/ by searching upward from the working directory, which in a test is the tested
+// package's directory.
 func npmDir() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {

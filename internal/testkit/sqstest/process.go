@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	// startTimeout bounds a start. It takes seconds; the rest is for machines that run a test suite meanwhile.
+	// startTimeout bounds a start. A start takes seconds; the margin is for machines that are busy with a test suite.
 	startTimeout = 3 * time.Minute
 	// stopTimeout is how long an emulator may take to end by itself.
 	stopTimeout = 10 * time.Second
-	// ready is how an emulator's program says that it serves, followed by its port.
+	// ready starts the line that an emulator prints once it is serving. The port follows.
 	ready = "ready "
 )
 
-// process is an emulator's process. It ends when its standard input does: when stop closes that, or when this process
-// has ended, however it did.
+// process is an emulator's process. It exits when its standard input closes: in stop, or when this process ends for any
+// reason.
 type process struct {
 	cmd   *exec.Cmd
 	stdin io.Closer
@@ -74,7 +74,7 @@ func startProcess(ctx context.Context, dir string, command []string) (*process, 
 	return nil, "", fmt.Errorf("%s: %w\n%s", cmd, err, p.log)
 }
 
-// read reads what the program prints: that it serves, and then its log.
+// read sends the port of the ready line to serves, and copies all other output to the log.
 func (p *process) read(out io.Reader, serves chan<- string) {
 	lines := bufio.NewScanner(out)
 	for lines.Scan() {
@@ -102,7 +102,7 @@ func (p *process) stop() error {
 	return nil
 }
 
-// nodeIn is the Node that runs the programs: the one that is installed beside them, or the machine's. fauxqs needs 22.5.
+// nodeIn returns the Node binary that is installed in dir, or else the system's. fauxqs needs Node 22.5.
 func nodeIn(dir string) string {
 	if path := filepath.Join(dir, "node_modules", "node-"+runtime.GOOS+"-x64", "bin", "node"); exists(path) {
 		return path
@@ -135,7 +135,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// String is what was kept.
+// String returns the retained text.
 func (t *tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// region is that of every emulator; the credentials are believed.
+	// region is the region of every emulator. The emulators accept any credentials.
 	region    = "us-east-1"
 	accessKey = "test"
 	secretKey = "test"
@@ -27,7 +27,7 @@ type Service struct {
 	endpoint string
 }
 
-// Start starts an emulator, which has to be installed: see [Install]. Whoever starts one stops it.
+// Start starts an emulator, which must be installed: see [Install]. The caller must stop it.
 func Start(ctx context.Context, name Name) (*Service, error) {
 	e, err := find(name)
 	if err != nil {
@@ -67,7 +67,7 @@ var shared = map[Name]func() (*Service, error){
 }
 
 func startShared(name Name) (*Service, error) {
-	ctx := context.Background() // not the first test's: others use it after that
+	ctx := context.Background() // the emulator outlives the first test
 	if err := Install(ctx); err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func Faux(t testing.TB) *Service {
 	return use(t, FauxQS)
 }
 
-// envMoto is where moto is installed: scripts/moto.sh says it.
+// envMoto is the variable that holds moto's location, as printed by scripts/moto.sh.
 const envMoto = "REDELIVER_TEST_MOTO"
 
 // Moto returns moto, which has no code in common with the others. It skips the test unless "make test-full" has installed moto.
@@ -128,7 +128,7 @@ func use(t testing.TB, name Name) *Service {
 	return s
 }
 
-// showLog shows the end of the emulator's log where the test fails.
+// showLog shows the end of the emulator's log if the test fails.
 func (s *Service) showLog(t testing.TB) {
 	t.Helper()
 	t.Cleanup(func() {
@@ -138,7 +138,7 @@ func (s *Service) showLog(t testing.TB) {
 	})
 }
 
-// Name is the emulator's.
+// Name returns the emulator's name.
 func (s *Service) Name() Name { return s.emulator.name }
 
 // Endpoint is the address, such as "http://127.0.0.1:21234".
@@ -150,7 +150,7 @@ func (s *Service) Region() string { return region }
 // Account is the account that queues belong to.
 func (s *Service) Account() string { return s.emulator.account }
 
-// Credentials are believed, whatever they are; tests that write them somewhere write these.
+// Credentials returns dummy credentials for tests that must configure some. The emulators accept any.
 func (s *Service) Credentials() (accessKeyID, secretAccessKey string) { return accessKey, secretKey }
 
 // QueueURL is the address of a queue.
@@ -170,7 +170,7 @@ func (s *Service) Config() aws.Config {
 	}
 }
 
-// Client is a client of the AWS SDK. Where the emulator needs help to say what AWS says (see emulator.go), it gives it.
+// Client returns an AWS SDK client with the workarounds that the emulator needs (see emulator.go).
 func (s *Service) Client(t testing.TB, options ...func(*sqs.Options)) *sqs.Client {
 	t.Helper()
 	return sqs.NewFromConfig(s.Config(), options...)

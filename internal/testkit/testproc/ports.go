@@ -13,7 +13,8 @@ import (
 
 const (
 	firstPort = 20000
-	// lastPort is used where the kernel does not say where its own range begins; that is Linux's default.
+	// lastPort is the highest port to pick if the kernel's ephemeral range is unknown. Linux's default range begins
+	// just above it.
 	lastPort = 32767
 	// defaultDistributionPort lies in our range and belongs to a RabbitMQ service, running or not.
 	defaultDistributionPort = 25672

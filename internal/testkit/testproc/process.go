@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// patience bounds every wait. Only a failure uses it up.
+// patience bounds every wait. Only a failing test waits this long.
 const patience = 90 * time.Second
 
 // Process is a running server.
@@ -82,7 +82,7 @@ func (p *Process) Await(ctx context.Context, ready func() error) error {
 	}
 }
 
-// AwaitLog waits until the process has printed a text so many times.
+// AwaitLog waits until the process has printed text the given number of times.
 func (p *Process) AwaitLog(ctx context.Context, text string, times int) error {
 	return p.Await(ctx, func() error {
 		if strings.Count(p.Log(), text) < times {

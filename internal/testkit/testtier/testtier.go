@@ -1,6 +1,6 @@
-// Package testtier says how much of the tests a run is for.
+// Package testtier selects which tests a run includes. There are three tiers:
 //
-//   - go test -short: what needs no broker and no emulator, and takes less than a second.
+//   - go test -short: tests that need no broker or emulator, and take less than a second.
 //   - make test: every resource and strategy, on a real broker. Conventions, kill points and loads are sampled.
 //   - make test-full, which sets [EnvFull]: everything.
 //
@@ -19,18 +19,18 @@ import (
 )
 
 const (
-	// EnvFull is "1" where everything is to be run.
+	// EnvFull is the variable that selects the full tier if it is "1".
 	EnvFull = "REDELIVER_TEST_FULL"
 	// envLeftOut names a directory that gets one file for each test that [Full] skips.
 	envLeftOut = "REDELIVER_TEST_LEFT_OUT"
-	// EnvSeed repeats the random choices of an earlier run, whose log has the number.
+	// EnvSeed is the variable that sets the random seed. To repeat a run, use the seed in its log.
 	EnvSeed = "REDELIVER_TEST_SEED"
 )
 
-// IsFull tells whether everything is to be run.
+// IsFull reports whether this run is in the full tier.
 func IsFull() bool { return os.Getenv(EnvFull) == "1" }
 
-// Full skips a test unless everything is to be run.
+// Full skips a test outside the full tier.
 func Full(t testing.TB) {
 	t.Helper()
 	if !IsFull() {
@@ -43,7 +43,7 @@ func Full(t testing.TB) {
 	}
 }
 
-// Slow skips a test that takes more than a second where only quick ones are to be run.
+// Slow skips a test under -short. Call it in tests that take more than a second.
 func Slow(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
@@ -51,7 +51,7 @@ func Slow(t testing.TB) {
 	}
 }
 
-// Size returns full where everything is to be run, and quick otherwise.
+// Size returns full in the full tier, and quick otherwise.
 func Size(quick, full int) int {
 	if IsFull() {
 		return full
@@ -59,8 +59,8 @@ func Size(quick, full int) int {
 	return quick
 }
 
-// Sample returns all of these where everything is to be run, and otherwise n of them, in their order. Which they are
-// differs from run to run; the log has the seed.
+// Sample returns all elements in the full tier, and otherwise n random elements in their original order. It logs the
+// seed.
 func Sample[T any](t testing.TB, n int, all []T) []T {
 	t.Helper()
 	if IsFull() || n >= len(all) {
@@ -85,8 +85,8 @@ func Cases[T any](t testing.TB, n int, all map[string]T) map[string]T {
 	return cases
 }
 
-// Rand makes a test's random choices, for any number of goroutines. They depend on the run's seed, which the log has, and
-// on the test's name.
+// Rand returns a generator that is safe for concurrent use. It is seeded with the test's name and the run's seed, which
+// it logs.
 func Rand(t testing.TB) *rand.Rand {
 	t.Helper()
 	seed, err := strconv.ParseUint(os.Getenv(EnvSeed), 10, 64)
@@ -105,7 +105,7 @@ func RandWithSeed(t testing.TB, seed uint64) *rand.Rand {
 	return rand.New(&lockedSource{source: rand.NewPCG(seed, name.Sum64())})
 }
 
-// ownSeed is the seed of a package whose tests are run without one.
+// ownSeed is the test binary's seed if EnvSeed is not set.
 var ownSeed = sync.OnceValue(rand.Uint64)
 
 type lockedSource struct {

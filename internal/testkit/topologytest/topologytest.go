@@ -1,4 +1,4 @@
-// Package topologytest has what the tests of the topology packages share.
+// Package topologytest has helpers for the tests of the topology packages.
 package topologytest
 
 import (
@@ -13,14 +13,14 @@ import (
 	"time"
 )
 
-// OddNames may be topics under every convention.
+// OddNames are unusual topic names that every convention accepts.
 var OddNames = []string{
 	"orders", "orders@eu", "orders/eu", "50%", "orders#1", "what?", "a;b", "with space", " ", "tab\there", `"quoted"`, "it's",
 	"bestellungen-größer", "注文", "🛒", "a`b", "[x](y)", "{{x}}", "a|b", "^a$", `back\slash`, "Amq.x", "...", "-dlq", ".dlq",
 	"x-dlq-x", "x-hold-5s-x", "x-hold-s", "x-hold-5", "\u2028", "\ufffd", "a\x7fb", strings.Repeat("x", 200),
 }
 
-// Refused fails unless err is an error that says everything in essentials.
+// Refused fails the test unless err's text contains every string in essentials.
 func Refused(t *testing.T, err error, essentials ...string) {
 	t.Helper()
 	if err == nil {
@@ -50,7 +50,7 @@ func Durations(t testing.TB, text string) []time.Duration {
 // update is the flag -update.
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// Golden compares text with a file, or writes the file.
+// Golden compares text with a file. With -update, it writes the file instead.
 func Golden(t *testing.T, path string, text []byte) {
 	t.Helper()
 	if *update {
@@ -84,7 +84,7 @@ func firstDifference(a, b []byte) int {
 	return min(len(al), len(bl)) + 1
 }
 
-// PlainMermaid fails where a line of a picture is none that a picture may have.
+// PlainMermaid fails the test if a line of the diagram is outside the allowed subset of Mermaid.
 func PlainMermaid(t *testing.T, picture string) {
 	t.Helper()
 	for line := range strings.Lines(picture) {
@@ -94,7 +94,7 @@ func PlainMermaid(t *testing.T, picture string) {
 	}
 }
 
-// mermaidLine is every line that a picture may have. Labels hold no character that ends them or means something.
+// mermaidLine matches the allowed lines of a diagram. Labels must not contain delimiters or other Mermaid syntax.
 var mermaidLine = regexp.MustCompile(`^(flowchart LR|` +
 	`  n\d+(\["` + label + `"\]|\{\{"` + label + `"\}\}|\(\["` + label + `"\]\))|` +
 	`  n\d+ -->(\|"` + label + `"\|)? n\d+|` +
@@ -103,7 +103,7 @@ var mermaidLine = regexp.MustCompile(`^(flowchart LR|` +
 
 const label = `([^"\[\]{}()<>#;&|\x60\\:%\x00-\x1f]|#\d+;|<br/>)*`
 
-// FixedPoint decodes text, and fails unless the encoding of what it says decodes to the same and encodes to the same.
+// FixedPoint decodes text, and fails the test unless the value and its encoding survive another round trip unchanged.
 func FixedPoint[M interface{ Encode() []byte }](t *testing.T, text []byte, decode func([]byte) (M, error)) (M, error) {
 	t.Helper()
 	m, err := decode(text)

@@ -6,7 +6,7 @@ import (
 	"net/http"
 )
 
-// Error is an error as the service answers it.
+// Error is an error response of the service.
 type Error struct {
 	// Shape is the error's name in the AWS JSON protocol, and Query its legacy code, which the SDK prefers.
 	Shape, Query string
@@ -41,7 +41,7 @@ func AccessDenied(action, arn string) *Error {
 	}
 }
 
-// invalid says what is wrong with a parameter.
+// invalid returns the error for an invalid parameter.
 func invalid(format string, args ...any) *Error {
 	return &Error{Shape: "com.amazon.coral.service#InvalidParameterValueException", Query: "InvalidParameterValue", Message: fmt.Sprintf(format, args...)}
 }
@@ -84,7 +84,7 @@ func malformedHandle(handle string) *Error {
 	return named("ReceiptHandleIsInvalid", reason)
 }
 
-// write answers an error.
+// write sends the error as an HTTP response.
 func (e *Error) write(w http.ResponseWriter) {
 	status, fault := e.Status, "Sender"
 	if status == 0 {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// defaultRate is how many messages a second a task moves that was not told.
+// defaultRate is how many messages a task moves per second if the request sets no rate.
 const defaultRate = 500
 
 // cancelTakes is how long a cancelled task goes on. A recorded task moved six more messages, at one a second.
@@ -164,7 +164,7 @@ func (s *Service) listMoves(c *call) (any, *Error) {
 				shown[name] = value
 			}
 		}
-		if t.status == running { // a finished one has no handle
+		if t.status == running { // a finished task has no handle
 			shown["TaskHandle"] = t.handle
 		}
 		list = append(list, shown)

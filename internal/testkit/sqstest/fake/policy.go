@@ -7,13 +7,14 @@ import (
 	"testing"
 )
 
-// rights are what an IAM policy allows, and what was asked for beyond that. They are guarded by the service's lock.
+// rights holds the actions that an IAM policy allows, and the requests that were denied. It is guarded by the service's
+// lock.
 type rights struct {
 	allowed []string // "sqs:ReceiveMessage arn:..."
 	denied  []string
 }
 
-// Enforce has the service do nothing that an IAM policy does not allow by a statement without a condition.
+// Enforce makes the service deny every request that no unconditional statement of the IAM policy allows.
 func (s *Service) Enforce(t testing.TB, document string) {
 	t.Helper()
 	var policy struct {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// What a queue does where its attributes do not say.
+// These are the defaults and time limits of a queue.
 const (
 	defaultVisibility = 30 * time.Second
 	defaultRetention  = 4 * 24 * time.Hour
@@ -32,7 +32,7 @@ type queue struct {
 	dedupByGroup bool
 	// messages are in the order in which they came.
 	messages []*message
-	// sent are the ids of messages by their deduplication id, and attempts the receives by their attempt id.
+	// sent holds message ids by deduplication id, and attempts holds receives by attempt id.
 	sent     map[string]duplicate
 	attempts map[string]attempt
 }
@@ -55,11 +55,11 @@ type message struct {
 	sent   time.Time
 	first  time.Time
 	count  int
-	// received is when it was received last, and visible from when on it may be received again.
+	// received is the time of the last receive, and visible is the earliest time of the next.
 	received, visible time.Time
 }
 
-// inFlight says whether somebody received it and may still be working on it.
+// inFlight reports whether the message was received and is still invisible.
 func (m *message) inFlight(now time.Time) bool { return m.count > 0 && m.visible.After(now) }
 
 // handle is the handle of its last receive.
@@ -75,7 +75,8 @@ func (q *queue) seconds(attribute string, otherwise time.Duration) time.Duration
 	return time.Duration(n) * time.Second
 }
 
-// redrive is where messages go that were received too often, and what is too often; ok is false where they go nowhere.
+// redrive returns the target and the maxReceiveCount of the redrive policy. ok is false if the queue has no such
+// policy.
 func (q *queue) redrive() (arn string, most int, ok bool) {
 	var policy struct {
 		Target string      `json:"deadLetterTargetArn"`
@@ -99,10 +100,10 @@ func (q *queue) expire(now time.Time) {
 	q.messages = slices.DeleteFunc(q.messages, func(m *message) bool { return m.sent.Before(oldest) })
 }
 
-// Message is a message in a queue, as a test looks at it.
+// Message is a snapshot of a queued message, for tests to inspect.
 type Message struct {
 	ID, Body, Group string
-	// Receives is how often it was received, and Visible from when on it can be.
+	// Receives is the receive count, and Visible is the earliest time of the next receive.
 	Receives int
 	Visible  time.Time
 	// Source is the ARN of the queue that redrove it.
@@ -165,7 +166,7 @@ func (s *Service) createQueue(c *call) (any, *Error) {
 	return map[string]string{"QueueUrl": q.url}, nil
 }
 
-// onQueue is what most requests begin with.
+// onQueue is the QueueUrl parameter that most requests have.
 type onQueue struct {
 	QueueURL string `json:"QueueUrl"`
 }

@@ -34,7 +34,7 @@ type received struct {
 	MessageAttributes map[string]json.RawMessage `json:",omitempty"`
 }
 
-// attempt is what a receive of a FIFO queue was answered.
+// attempt records the result of a receive from a FIFO queue.
 type attempt struct {
 	at       time.Time
 	messages []*message
@@ -64,11 +64,11 @@ func (s *Service) receive(c *call) (any, *Error) {
 		return nil, nil
 	}
 	for {
-		// A queue that is deleted meanwhile is found no more.
+		// The queue may have been deleted during the wait.
 		if q, err = s.find(in.QueueURL); err != nil {
 			return nil, err
 		}
-		s.serveAbandoned() // they were first
+		s.serveAbandoned() // older polls receive first
 		now := time.Now()
 		got, full := s.pick(q, &in, now)
 		switch {
@@ -87,10 +87,10 @@ func (s *Service) receive(c *call) (any, *Error) {
 	}
 }
 
-// abandoned says that nobody waits for the answer any more.
+// abandoned reports whether the client has cancelled the request.
 func (c *call) abandoned() bool { return c.ctx.Err() != nil }
 
-// wait lets others go on until something has changed, or until a time. s.mu is held.
+// wait releases s.mu until a queue changes, the deadline passes or the request is cancelled. The caller holds s.mu.
 func (s *Service) wait(c *call, until time.Time) {
 	changed := s.changed
 	s.mu.Unlock()
@@ -104,7 +104,7 @@ func (s *Service) wait(c *call, until time.Time) {
 	}
 }
 
-// next is when the next message becomes visible, or limit where none does before.
+// next returns the time at which the next message becomes visible, or limit if that is earlier.
 func (q *queue) next(now, limit time.Time) time.Time {
 	for _, m := range q.messages {
 		if m.visible.After(now) && m.visible.Before(limit) {
@@ -114,7 +114,7 @@ func (q *queue) next(now, limit time.Time) time.Time {
 	return limit
 }
 
-// pick receives what can be received. It is full where too much is in flight. s.mu is held.
+// pick receives the available messages. full reports that the in-flight limit is reached. s.mu is held.
 func (s *Service) pick(q *queue, in *receiving, now time.Time) (got []*message, full bool) {
 	q.expire(now)
 	timeout := q.seconds("VisibilityTimeout", defaultVisibility)
@@ -209,7 +209,7 @@ func (s *Service) redrive(q *queue, m *message) bool {
 	return true
 }
 
-// remember keeps what a receive was answered, under its attempt id.
+// remember stores the result of a receive under its attempt id.
 func (q *queue) remember(in *receiving, got []*message, now time.Time) []*message {
 	if !q.fifo() || in.ReceiveRequestAttemptID == "" || len(got) == 0 {
 		return got
@@ -222,7 +222,8 @@ func (q *queue) remember(in *receiving, got []*message, now time.Time) []*messag
 	return got
 }
 
-// repeated is what was answered to the attempt of an id, where nothing has become of it yet.
+// repeated returns the messages of an earlier receive with this attempt id, if all are still in flight from that
+// receive.
 func (q *queue) repeated(id string, now time.Time) []*message {
 	a, ok := q.attempts[id]
 	if !ok || now.Sub(a.at) >= remembered {
@@ -236,7 +237,7 @@ func (q *queue) repeated(id string, now time.Time) []*message {
 	return a.messages
 }
 
-// show is what a receive answers.
+// show converts messages to the response of ReceiveMessage.
 func (s *Service) show(q *queue, got []*message, in *receiving) []received {
 	asked := append(slices.Clone(in.MessageSystemAttributeNames), in.AttributeNames...)
 	list := make([]received, len(got))

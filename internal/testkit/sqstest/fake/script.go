@@ -5,37 +5,38 @@ import (
 	"maps"
 )
 
-// ErrLost is what a client sees of an answer that was lost on its way.
+// ErrLost is the error that a client gets if a response is lost.
 var ErrLost = errors.New("connection reset by peer")
 
-// script is what goes wrong. It is guarded by the service's lock.
+// script holds the injected failures and the request counts. It is guarded by the service's lock.
 type script struct {
 	failures []failure
 	lost     map[string]int
 	entries  map[string]func(body string) *Error
 	requests map[string]int
 	handled  map[string]int
-	// empty receives follow after the next full ones.
+	// full counts the receives that still work, and empty counts the following receives that return nothing.
 	full, empty int
 	taskRate    int
 }
 
-// failure lets the next requests for an action fail.
+// failure makes the next requests for an action fail.
 type failure struct {
 	action string
 	left   int // negative is for ever
 	err    *Error
 }
 
-// Fail answers the next requests for an action with an error, and does not carry them out; for ever where times is
-// negative. The action is such as "ReceiveMessage".
+// Fail rejects the next requests for an action, such as "ReceiveMessage", with err. times is the number of requests, or
+// negative for all of them.
 func (s *Service) Fail(action string, times int, err *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.script.failures = append(s.script.failures, failure{action, times, err})
 }
 
-// ReceiveNothing lets the next full receives work, and answers so many after them with no messages.
+// ReceiveNothing schedules empty receives. full is the number of receives that work first, and empty is the number that
+// then return no messages.
 func (s *Service) ReceiveNothing(full, empty int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,14 +59,14 @@ func (s *Service) SlowTasks(rate int) {
 	s.script.taskRate = rate
 }
 
-// Mend takes back what Fail, Lose and FailEntries said.
+// Mend removes the failures that Fail, Lose and FailEntries injected.
 func (s *Service) Mend() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.script.failures, s.script.lost, s.script.entries = nil, nil, nil
 }
 
-// Lose carries out the next requests for an action, but the client does not hear of it: see [ErrLost].
+// Lose carries out the next requests for an action, but drops their responses: see [ErrLost].
 func (s *Service) Lose(action string, times int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,8 +76,8 @@ func (s *Service) Lose(action string, times int) {
 	s.script.lost[action] += times
 }
 
-// FailEntries lets entries of batches fail: fail is called with the body of each entry's message ("" where there is none),
-// and says with which error; nil lets it succeed. It may not call the service.
+// FailEntries makes entries of batches fail. fail gets the body of each entry's message, or "" if there is no message,
+// and returns the entry's error or nil. It must not call the service.
 func (s *Service) FailEntries(action string, fail func(body string) *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,14 +87,14 @@ func (s *Service) FailEntries(action string, fail func(body string) *Error) {
 	s.script.entries[action] = fail
 }
 
-// Requests are how many requests there were, by action: those that failed too.
+// Requests returns the number of requests by action, including failed requests.
 func (s *Service) Requests() map[string]int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.script.requests)
 }
 
-// Entries are how many messages requests were about, by action: those that ReceiveMessage returned, and the entries of
+// Entries returns the number of messages by action: the messages that ReceiveMessage returned, and the entries of
 // batches.
 func (s *Service) Entries() map[string]int {
 	s.mu.Lock()

@@ -23,7 +23,7 @@ type sending struct {
 	MessageDeduplicationID  *string `json:"MessageDeduplicationId"`
 }
 
-// sent is what the service says of a message that it took.
+// sent is the response for an accepted message.
 type sent struct {
 	ID               string `json:"Id,omitempty"`
 	MessageID        string `json:"MessageId"`
@@ -109,6 +109,6 @@ func (s *Service) name() (id, sequence string) {
 }
 
 func sum(body string) string {
-	hash := md5.Sum([]byte(body)) // the protocol's, which the SDK checks
+	hash := md5.Sum([]byte(body)) // the protocol requires MD5, and the SDK checks it
 	return hex.EncodeToString(hash[:])
 }

@@ -27,11 +27,11 @@ const (
 )
 
 const (
-	// endpoint is what the client of this process thinks it talks to.
+	// endpoint is the placeholder address of the in-process client.
 	endpoint = "http://sqs.test"
 )
 
-// Service is the double. It is an http.Handler and, for the client of this process, a transport.
+// Service is the test double. It is an http.Handler, and also the transport of the in-process client.
 type Service struct {
 	mu     sync.Mutex
 	queues map[string]*queue
@@ -40,9 +40,9 @@ type Service struct {
 	rights *rights // nil allows everything
 	// inFlight is how many messages of a standard queue may be in flight.
 	inFlight int
-	// number counts what needs a name of its own.
+	// number is the counter for unique ids.
 	number uint64
-	// changed is closed, and made anew, when there may be something to receive.
+	// changed is closed and replaced when a message may have become available.
 	changed chan struct{}
 	// deleted is when each queue name was last deleted.
 	deleted map[string]time.Time
@@ -63,7 +63,7 @@ func New() *Service {
 	}
 }
 
-// LimitInFlight changes how many messages of a standard queue may be in flight, which are 120,000.
+// LimitInFlight sets how many messages of a standard queue may be in flight. The default is 120,000.
 func (s *Service) LimitInFlight(most int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,7 +96,7 @@ func (s *Service) CreateQueue(t testing.TB, name string, attributes map[string]s
 // QueueARN is the resource name of a queue.
 func QueueARN(name string) string { return "arn:aws:sqs:" + Region + ":" + Account + ":" + name }
 
-// Do carries out a request of a client of this process.
+// Do serves a request of the in-process client.
 func (s *Service) Do(r *http.Request) (*http.Response, error) {
 	answer := httptest.NewRecorder()
 	if lost := s.serve(answer, r); lost {
@@ -153,7 +153,7 @@ func actions() map[string]action {
 	}
 }
 
-// serve answers a request. It returns true where the answer is lost.
+// serve answers a request. It returns true if the response is to be dropped.
 func (s *Service) serve(w http.ResponseWriter, r *http.Request) (lost bool) {
 	var body bytes.Buffer
 	if r.Body != nil {
@@ -186,7 +186,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) (lost bool) {
 	return s.isLost(c.action)
 }
 
-// notify wakes who waits for messages. s.mu is held.
+// notify wakes the waiting long polls. s.mu is held.
 func (s *Service) notify() {
 	close(s.changed)
 	s.changed = make(chan struct{})

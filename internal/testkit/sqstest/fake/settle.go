@@ -89,7 +89,7 @@ func batch[E any](s *Service, c *call, entries []E, about func(E) (id, body stri
 	return answer, nil
 }
 
-// byHandle is the message that a handle belongs to, of whichever receive; nil where it is no longer there.
+// byHandle returns the message of a receipt handle, even an outdated handle, or nil if the message is gone.
 func (q *queue) byHandle(handle string) *message {
 	id, _, _ := strings.Cut(handle, "#")
 	for _, m := range q.messages {
@@ -100,7 +100,7 @@ func (q *queue) byHandle(handle string) *message {
 	return nil
 }
 
-// settled is the message that a handle settles; nil where it is no longer there, or was received again since.
+// settled returns the message that a handle settles, or nil if the message is gone or was received again.
 func (q *queue) settled(handle string) (*message, *Error) {
 	if !strings.Contains(handle, "#") {
 		return nil, malformedHandle(handle)
@@ -118,7 +118,7 @@ func (q *queue) settled(handle string) (*message, *Error) {
 	return m, nil
 }
 
-// deleteMessage: a standard handle that has expired deletes all the same, and deleting twice is a success.
+// deleteMessage deletes a message. On a standard queue an expired handle still works, and deleting twice succeeds.
 func (s *Service) deleteMessage(q *queue, in settling) *Error {
 	m, err := q.settled(in.ReceiptHandle)
 	if err != nil || m == nil {
@@ -129,7 +129,7 @@ func (s *Service) deleteMessage(q *queue, in settling) *Error {
 	return nil
 }
 
-// changeVisibility: a message is invisible for 12 hours at most, from its receive on.
+// changeVisibility sets a message's visibility timeout, which must end within 12 hours of its receive.
 func (s *Service) changeVisibility(q *queue, in settling) *Error {
 	if in.VisibilityTimeout == nil {
 		return missing("VisibilityTimeout")
