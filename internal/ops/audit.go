@@ -28,7 +28,7 @@ type Finding struct {
 	topology.Finding
 }
 
-// NewAudit returns the result of an audit of so many queues.
+// NewAudit returns the result of an audit. queues is the number of queues that were checked.
 func NewAudit(queues int, findings []topology.Finding, notes, unchecked []string) Audit {
 	a := Audit{
 		Queues: queues, Findings: make([]Finding, len(findings)), Ignored: []Finding{},

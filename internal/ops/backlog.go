@@ -7,7 +7,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Backlog is a topic's work as an autoscaler needs it, and its JSON.
+// Backlog is a topic's pending work, in the JSON form that an autoscaler reads.
 type Backlog struct {
 	// Due counts the messages that need a worker now. It is at least 1 while any message is unsettled, so that a
 	// consumer stays for the retries. It is 0 while the topic is paused.

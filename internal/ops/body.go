@@ -7,7 +7,7 @@ import (
 )
 
 // bodyOf returns the variables body and payload of an expression. They differ only for an Amazon SNS envelope: payload
-// is its message, and body has the fields of both. The envelope's own field wins if both have a name.
+// is the inner message, and body has the fields of both. If a field is in both, the envelope's value wins.
 func bodyOf(msg *Message) (body, payload any) {
 	body = contentOf(msg)
 	envelope, _ := body.(map[string]any)
@@ -27,8 +27,9 @@ func bodyOf(msg *Message) (body, payload any) {
 	return both, payload
 }
 
-// bodyValue returns the value at a path such as customer.id, or nil. A body that is no object has its own value.
-// Otherwise, a command without the schema flags would select every binary body as one that lacks the field.
+// bodyValue returns the value at a path such as customer.id, or nil if the field is missing. If the body is not a JSON
+// object, it returns a placeholder text instead of nil. Otherwise, a command without the schema flags would select
+// every binary body as lacking the field.
 func bodyValue(msg *Message, path string) any {
 	value, payload := bodyOf(msg)
 	_, isObject := payload.(map[string]any)

@@ -29,13 +29,13 @@ type Created struct {
 	Note string `json:"note,omitempty"`
 }
 
-// StartingError marks an error of a client's own that a broker causes while it starts.
+// StartingError wraps a client-specific error that occurs while a broker is starting.
 type StartingError struct{ Err error }
 
 func (e StartingError) Error() string { return e.Err.Error() }
 func (e StartingError) Unwrap() error { return e.Err }
 
-// MayBeStarting reports whether waiting for the broker can end an error. A container's port accepts and closes
+// MayBeStarting reports whether err may go away once the broker has started. A container's port accepts and closes
 // connections until the broker listens.
 func MayBeStarting(err error) bool {
 	closedEarly := err != nil && strings.Contains(err.Error(), "server closed idle connection") // unexported in net/http

@@ -38,7 +38,7 @@ type Discovered struct {
 	Unlisted []topology.Manifest
 	// Notes name the queues that could not be read, with the reasons.
 	Notes []string
-	// Where is the place in words.
+	// Where describes the place, for use in messages.
 	Where string
 }
 
@@ -83,8 +83,9 @@ func (d Discovered) unlisted(name string) []topology.Manifest {
 // FailedQueue returns the manifest through which to operate on the dead-letter or parked queue that a name selects.
 // topics are the result of [Discovered.Topics].
 //
-// The name of a dead-letter or parked queue selects that queue with all of its messages, whichever role is asked for. So
-// does the name of an idle queue that stands alone. Any other name selects its topic's messages in its topic's queue.
+// The name of a dead-letter or parked queue selects all messages of that queue, regardless of role. So does the name of
+// an idle queue that has no related queues. Any other name selects only its topic's messages, in the topic's queue with
+// that role.
 func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role topology.Role) (topology.Manifest, error) {
 	hasQueues := func(m topology.Manifest) bool { return len(m.QueueNames()) > 1 }
 	if unlisted := d.unlisted(name); unlisted != nil && !slices.ContainsFunc(topics, hasQueues) {

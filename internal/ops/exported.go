@@ -23,7 +23,7 @@ func ReadExported(from io.Reader) (Exported, error) {
 	return e, err
 }
 
-// Take selects a message as often as the export has it.
+// Take reports whether the export has an unmatched copy of the message, and marks that copy as matched.
 func (e Exported) Take(msg *Message) bool {
 	key := fingerprint(msg.Record())
 	if e[key] == 0 {
@@ -46,7 +46,7 @@ func (e Exported) Note() []string {
 		"another queue."}
 }
 
-// fingerprint covers all of a record but the counts that a scan changes.
+// fingerprint hashes a record, except for the delivery counts and receive time that a scan changes.
 func fingerprint(r jsonl.Record) (sum [sha256.Size]byte) {
 	r.Headers, r.Properties = maps.Clone(r.Headers), maps.Clone(r.Properties)
 	delete(r.Headers, topology.HeaderDeliveryCount)

@@ -9,12 +9,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Failed is Peek, Move and Purge of a [Topic], on any broker. M is a message as the broker stores it.
+// Failed implements Peek, Move and Purge of a [Topic] for any broker. M is the broker's type for a stored message.
 type Failed[M any] struct {
 	Manifest topology.Manifest
 	// Open opens the topic's dead-letter or parked queue.
 	Open func(context.Context, topology.ManifestQueue) (transfer.Queue[M], error)
-	// Message says how a stored message of that queue failed.
+	// Message converts a stored message of that queue, and parses how it failed.
 	Message func(topology.ManifestQueue, M) Message
 	// Edited returns a copy of a stored message with another body, and with mark as its [topology.HeaderEdited].
 	Edited func(q topology.ManifestQueue, from M, body []byte, mark string) M
@@ -44,7 +44,7 @@ func (f Failed[M]) open(ctx context.Context, role topology.Role) (openQueue[M], 
 	return q, err
 }
 
-// own selects the topic's messages; nil selects those of other topics too.
+// own returns a filter for the topic's messages, or nil if messages of other topics are included.
 func (q openQueue[M]) own(otherTopics bool) func(M) bool {
 	if d := q.Manifest.Discovery; otherTopics || d != nil && d.WholeQueue {
 		return nil
@@ -136,7 +136,7 @@ func (f Failed[M]) Move(ctx context.Context, role topology.Role, o MoveOptions) 
 	return out, err
 }
 
-// refuse names a flag that the broker lacks.
+// refuse returns an error that names the flag if the broker does not support an option of the target.
 func refuse(can transfer.Abilities, to transfer.Target) error {
 	switch can.Lacks(to) {
 	case transfer.OptionExchange:

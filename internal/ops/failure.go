@@ -7,8 +7,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// followRoutes uses the discovered routes for what a framework's headers leave open: the queue behind a route, and
-// whether a failure without a time came after a reject.
+// followRoutes completes a framework's failure headers from the discovered routes. It finds the queue that a recorded
+// route reaches, and decides whether a failure without a timestamp came after a reject.
 func (msg *Message) followRoutes(m topology.Manifest) {
 	if m.Discovery == nil || m.Discovery.Router == nil {
 		return
@@ -45,7 +45,8 @@ func (msg *Message) followRoutes(m topology.Manifest) {
 	}
 }
 
-// blamesDeath reports whether the reason is the broker's, and no move has changed the message's queue since.
+// blamesDeath reports whether the message's reason comes from the broker's x-death header, and the message has not been
+// moved since.
 func (msg *Message) blamesDeath() bool {
 	return msg.Headers[topology.HeaderDeath] != nil && len(msg.Deaths) > 0 && msg.Reason == msg.Deaths[0].Reason
 }

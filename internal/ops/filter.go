@@ -13,12 +13,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Filter says whether a message is wanted.
+// Filter reports whether a message is selected.
 type Filter func(*Message) bool
 
-// Filters say which messages are wanted: those that match all that are set. A value is for one run.
+// Filters selects the messages that match every field that is set. It keeps state, so use a new value for each run.
 type Filters struct {
-	// Headers are NAME=VALUE. Reason is a part of why a message failed, and Where an expression.
+	// Headers are NAME=VALUE pairs. Reason is a substring of the failure reason, and Where is an expression.
 	Headers       []string
 	Reason, Where string
 	// Search is a text anywhere in a message. CorrelationID must match exactly.
@@ -28,20 +28,20 @@ type Filters struct {
 	// Groups are ids from a [Summary], and Keys are values of [Message.Key]. A message matches a list if it matches any entry.
 	Groups, Keys []string
 
-	// misfits are the messages that the expression could not be evaluated on, and misfit is why the first one was none.
+	// misfits counts the messages on which the expression failed, and misfit is the first such error.
 	misfits int
 	misfit  error
-	// named: a message was in Groups or Keys.
+	// named records that a message has matched Groups or Keys.
 	named bool
 }
 
-// evaluationTimeout is how long an expression may take on one message. Nothing but the end of the command ends one that
-// takes longer.
+// evaluationTimeout is how long an expression may take on one message. An evaluation cannot be interrupted, so after a
+// timeout it keeps running until the command exits.
 const evaluationTimeout = 3 * time.Second
 
 var errTooLong = errors.New("it took longer than " + evaluationTimeout.String())
 
-// Filter is nil if nothing is set. An expression that does not come to an end calls end.
+// Filter returns the combined filter, or nil if no field is set. The filter calls end if the expression times out.
 func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filter, error) {
 	all, err := f.selections()
 	if err != nil {
@@ -154,7 +154,7 @@ func (f *Filters) selections() (all []Filter, err error) {
 	return all, nil
 }
 
-// scope is what an expression may use.
+// scope holds the variables of an expression.
 type scope struct {
 	Body        any            `expr:"body"`
 	Payload     any            `expr:"payload"`
@@ -186,8 +186,8 @@ func scopeOf(msg *Message, now time.Time) scope {
 	return s
 }
 
-// expression is a filter that is written as an expression. What it cannot be evaluated on, such as a field of a body that is
-// no object, is not wanted, and counted.
+// expression compiles Where into a filter. If evaluation fails on a message, for example on a field of a body that is
+// not an object, the message is skipped and counted in misfits.
 func (f *Filters) expression(ctx context.Context, end context.CancelCauseFunc, now time.Time) (Filter, error) {
 	program, err := expr.Compile(f.Where, append(exactFunctions(), expr.Env(scope{}), expr.AsBool())...)
 	if err != nil {
@@ -195,7 +195,7 @@ func (f *Filters) expression(ctx context.Context, end context.CancelCauseFunc, n
 	}
 	machine := vm.VM{}
 	return func(msg *Message) bool {
-		if ctx.Err() != nil { // the machine may still be at it
+		if ctx.Err() != nil { // a timed-out evaluation may still be using the VM
 			return false
 		}
 		limited, cancel := context.WithTimeoutCause(ctx, evaluationTimeout, errTooLong)
@@ -219,7 +219,8 @@ func (f *Filters) expression(ctx context.Context, end context.CancelCauseFunc, n
 	}, nil
 }
 
-// MisfitView is how many messages the expression could not be evaluated on, and why not on the first of them, as JSON.
+// MisfitView is the JSON for evaluation errors: the number of messages on which the expression failed, and the first
+// error.
 type MisfitView struct {
 	Failed int    `json:"where_failed,omitempty"`
 	Error  string `json:"where_error,omitempty"`

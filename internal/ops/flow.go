@@ -10,7 +10,8 @@ import (
 const (
 	// FlowWindow is how long a work queue can go without progress before that is a problem.
 	FlowWindow = time.Minute
-	// ManyMessages is the number of failed or waiting messages that a few bad messages or a race do not explain.
+	// ManyMessages is the threshold from which failed or waiting messages indicate a problem. A smaller number can come
+	// from a few bad messages or a race.
 	ManyMessages = 10
 )
 
@@ -19,7 +20,7 @@ func (q *Queue) Reportf(format string, args ...any) {
 	q.Problems = append(q.Problems, fmt.Sprintf("work queue %q ", q.Name)+fmt.Sprintf(format, args...))
 }
 
-// Stallf is [Queue.Reportf] for a problem that a pause explains.
+// Stallf is [Queue.Reportf] for a problem that is expected while the topic is paused.
 func (q *Queue) Stallf(format string, args ...any) {
 	q.Stalls = append(q.Stalls, fmt.Sprintf("work queue %q ", q.Name)+fmt.Sprintf(format, args...))
 }

@@ -31,8 +31,8 @@ const (
 
 // Group is the messages that failed in the same way. Only the fields that they are grouped by are set.
 type Group struct {
-	// ID is a hash of those fields. Unless they are the default ones, a colon and their names follow, so that the id
-	// alone selects the group.
+	// ID is a hash of the grouping fields. If they are not the default fields, a colon and their names follow, so that
+	// the id alone selects the group.
 	ID string `json:"id"`
 	// Cause is the consumer's rule or the broker's reason.
 	Cause string `json:"cause"`
@@ -44,7 +44,7 @@ type Group struct {
 	Source string `json:"source"`
 	// RoutingKey has # in place of ids.
 	RoutingKey string `json:"routing_key"`
-	// Type is the message type. Headers lacks a header that the messages lack.
+	// Type is the message type. Headers omits a header that the messages do not have.
 	Type    string            `json:"type,omitempty"`
 	Headers map[string]string `json:"headers,omitempty"`
 	// Body has the values of fields such as body.tenant. It lacks a field that is missing or null.
@@ -67,7 +67,7 @@ var defaultGrouping = grouping{fields: []string{ByCause, ByError, ByKey, ByQueue
 // namedField matches a header, or a path through the objects of a body.
 var namedField = regexp.MustCompile(`(?s)^(header:.+|body(\.[^.\[]+)+)$`)
 
-// newGrouping checks the fields. Their order does not matter, and none means the default ones.
+// newGrouping validates the fields. Their order does not matter, and an empty list selects the default fields.
 func newGrouping(by []string) (grouping, error) {
 	var fields, escaped []string
 	for _, field := range by {
@@ -108,10 +108,10 @@ func isHex(text string, length int) bool {
 	return len(text) == length && strings.Trim(text, "0123456789abcdef") == ""
 }
 
-// of returns the empty group that a message belongs to.
+// of returns the group that a message belongs to, with a count of zero.
 func (by grouping) of(msg *Message) Group {
 	var g Group
-	var more []string // values that count in full
+	var more []string // values that are hashed without truncation
 	for _, field := range by.fields {
 		switch field {
 		case ByCause:
@@ -125,7 +125,7 @@ func (by grouping) of(msg *Message) Group {
 		case ByQueue:
 			g.Source = clip(msg.OriginalQueue, groupText)
 		case ByKey:
-			if g.RoutingKey = routingKeyOf(msg); g.RoutingKey != msg.OriginalQueue { // a queue's name is no id
+			if g.RoutingKey = routingKeyOf(msg); g.RoutingKey != msg.OriginalQueue { // do not mask a queue's name
 				g.RoutingKey = maskKey(g.RoutingKey)
 			}
 		case ByType:

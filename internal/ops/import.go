@@ -31,7 +31,8 @@ type ImportTarget struct {
 type Importer interface {
 	// Target is the name of the queue, or of the topic if an exchange spreads messages over its shards.
 	Target() string
-	// Check returns why a record cannot be published. note is a sentence about what its copy would lack, or "".
+	// Check returns an error if a record cannot be published. note describes any data that the published copy would
+	// lose.
 	Check(r *jsonl.Record) (note string, err error)
 	// ID returns the id that a checked record had when it was exported.
 	ID(r *jsonl.Record) string
@@ -45,7 +46,8 @@ type Importer interface {
 
 // LossCounter is an [Importer] whose target can drop messages under AcceptLoss.
 type LossCounter interface {
-	// Losses counts and describes what the target has dropped while it confirmed that many messages.
+	// Losses counts and describes the messages that the target dropped during the import. published is the number of
+	// messages that it confirmed.
 	Losses(ctx context.Context, published int) (lost int, notes []string)
 }
 
@@ -197,7 +199,7 @@ func (i *importRun) flush(ctx context.Context) error {
 	return nil
 }
 
-// Target is the target of a run that publishes to a queue.
+// Target returns the [transfer.Target] for an import to queue.
 func (to ImportTarget) Target(queue string) transfer.Target {
 	return transfer.Target{Queue: queue, Replay: to.Replay, AcceptLoss: to.AcceptLoss}
 }

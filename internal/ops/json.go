@@ -24,8 +24,8 @@ func decodeJSON(text []byte) (value any, err error) {
 	return MapScalars(value, exactNumber), err
 }
 
-// exactNumber converts a JSON number to a float, unless that could round an integer. Such an integer becomes an int,
-// or text if expressions have no literal for it.
+// exactNumber converts a JSON number to a float, unless that could round an integer. Such an integer becomes an int, or
+// a string if it overflows int, because expressions have no literal for it.
 func exactNumber(scalar any) any {
 	n, isNumber := scalar.(json.Number)
 	if !isNumber {
@@ -68,7 +68,7 @@ func PlainJSON(value any) ([]byte, error) {
 	return bytes.TrimSpace(out.Bytes()), err
 }
 
-// exactFunctions replace the functions of expressions that would round or respell a value.
+// exactFunctions overrides the built-in expression functions that would round or reformat a value.
 func exactFunctions() []expr.Option {
 	withoutExponent := func(scalar any) any {
 		if f, ok := scalar.(float64); ok {

@@ -10,7 +10,7 @@ import (
 // A group's id depends on one message only, so these rules judge each word by its neighbours. In doubt they keep two
 // errors apart, because a wrong merge replays the wrong messages.
 const (
-	// named are the nouns that a name follows.
+	// named matches the nouns that usually precede a name, as in "customer Smith".
 	named = `(?:customer|client|user|username|tenant|account|merchant|seller|buyer|supplier|vendor|recipient|sender|` +
 		`member|employee|patient|guest|driver|owner|contact|company|organi[sz]ation|partner|shop|store|product|` +
 		`item|sku|order|invoice|coupon|city|file|name|named|id)`
@@ -21,10 +21,10 @@ const (
 var (
 	// variables are UUIDs, email addresses, words with a digit, and long hexadecimal words.
 	variables = regexp.MustCompile(`(?i)` + uuidPattern + `|[\w.+-]+@` + hostPattern + `|[a-z]*\d[a-z\d]*|\b[a-f]{8,}\b`)
-	// compounds are what remains of signed numbers, decimals, addresses and times.
+	// compounds matches signed numbers, decimals, addresses and times whose digits are already masked.
 	compounds = regexp.MustCompile(`(\B-)?#([-+.,:/]#)*`)
 
-	// names has each name as its only group that matches.
+	// names matches a name in its context. The only capture group that takes part in a match holds the name.
 	names = regexp.MustCompile(strings.Join([]string{
 		`\b(?i:` + named + `)[ :=]+(?:"([^"]+)"|'([^']+)')`,
 		`\b(?i:` + named + `)=([^\s,;)]+)`,
@@ -33,7 +33,8 @@ var (
 		`\b(?:for|[uU]nknown|such) ` + named + ` (\p{L}[\p{L}_.-]*)(?:$|[:,;])`,
 		`\b[a-z]{2,4}_([a-z]*[A-Z]{2,}[a-z][A-Za-z]{5,})\b`,
 	}, "|"))
-	// notNames are words after such a noun that name a part or a state of it.
+	// notNames matches words that follow a noun of named but describe an attribute or a state, as in "customer
+	// address".
 	notNames = regexp.MustCompile(`(?i)^(` + named + `|not|no|is|has|does|was|address|e-?mail|phone|card|balance|status|` +
 		`state|type|number|total|amount|price|quantity|currency|country|date|profile|record|data|token|key|secret|` +
 		`password|session|role|limit|quota|size|format|service|api|database|error|timeout|pending|` +

@@ -17,7 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// BodyShown is how many bytes of a body are shown unless all is asked for.
+// BodyShown is how many bytes of a body are shown unless the user asks for the full body.
 const BodyShown = 2048
 
 // Message is a message of a dead-letter queue or a parked queue.
@@ -35,7 +35,8 @@ type Message struct {
 	schemas []Schema
 }
 
-// fields returns the headers and a guessed body, so that a selection does not depend on the guess.
+// fields returns the headers, plus the field that was guessed to be the body, so that filters do not depend on the
+// guess.
 func (msg *Message) fields() map[string]any {
 	if msg.BodyField == "" {
 		return msg.Headers
@@ -64,7 +65,7 @@ func (msg *Message) Key() string {
 	return hex.EncodeToString(hash.Sum(nil)[:keyLength/2])
 }
 
-// NewMessage is a message of the manifest's topic. If it does not say when it failed, the time it was first seen stands in.
+// NewMessage returns a message of the manifest's topic. FailedAt defaults to FirstSeen.
 func NewMessage(m topology.Manifest, dead redeliver.DeadMessage) Message {
 	dead.Topic = m.Topic
 	msg := Message{DeadMessage: dead}
@@ -119,7 +120,8 @@ type BodyView struct {
 	BodyTruncated bool            `json:"body_truncated,omitempty"`
 }
 
-// representable says whether JSON has a form for a time: a publisher that counts in milliseconds is in the year 58,000.
+// representable reports whether JSON can encode a time. A timestamp in milliseconds, read as seconds, is around the
+// year 58,000.
 func representable(t time.Time) bool { return t.Year() >= 0 && t.Year() <= 9999 }
 
 func timeOrNil(t time.Time) *time.Time {
@@ -129,7 +131,7 @@ func timeOrNil(t time.Time) *time.Time {
 	return &t
 }
 
-// NewMessageView is a message as JSON, with the beginning of its body unless full.
+// NewMessageView returns the JSON form of a message. It truncates the body unless full is set.
 func NewMessageView(msg *Message, full bool) MessageView {
 	v := MessageView{
 		ID: msg.ID, Key: msg.Key(), Reason: msg.Reason, Cause: msg.Cause, Attempts: msg.Attempts, Deaths: msg.DeathCount, OriginalQueue: msg.OriginalQueue,
@@ -165,8 +167,8 @@ func newBodyView(body []byte, full bool) BodyView {
 	return v
 }
 
-// bodyLevels is how deeply a body may nest to be shown as JSON. Indentation grows with the square of it, and both
-// encoding/json and jq give up on a whole document that is too deep.
+// bodyLevels is the maximum nesting depth of a body that is shown as JSON. Indentation grows quadratically with depth,
+// and both encoding/json and jq reject a whole document if a part is too deep.
 const bodyLevels = 100
 
 // Embeddable says whether a body is JSON that can be part of the output.
@@ -175,10 +177,10 @@ func Embeddable(body []byte) bool {
 		return false
 	}
 	tokens := json.NewDecoder(bytes.NewReader(body))
-	tokens.UseNumber() // else one beyond a float64 ends the reading
+	tokens.UseNumber() // otherwise a number that overflows float64 stops the decoder
 	for level := 0; level <= bodyLevels; {
 		switch token, err := tokens.Token(); {
-		case err != nil: // its end
+		case err != nil: // end of input
 			return true
 		case token == json.Delim('['), token == json.Delim('{'):
 			level++
@@ -189,7 +191,8 @@ func Embeddable(body []byte) bool {
 	return false
 }
 
-// CutText is as much of a text as is shown, whole characters.
+// CutText truncates text to [BodyShown] bytes at a character boundary, unless full is set. It reports whether it
+// truncated.
 func CutText(text string, full bool) (string, bool) {
 	if full || len(text) <= BodyShown {
 		return text, false
@@ -201,8 +204,8 @@ func CutText(text string, full bool) (string, bool) {
 	return strings.Clone(text), true
 }
 
-// texts are headers as expressions and JSON take them, at any depth: bytes as text, and a time that JSON has no form for as
-// its number.
+// texts converts header values, at any depth, for expressions and JSON. Bytes become strings, and a time that JSON
+// cannot encode becomes a number.
 func texts(headers map[string]any) map[string]any {
 	out := make(map[string]any, len(headers))
 	for name, value := range headers {

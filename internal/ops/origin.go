@@ -193,7 +193,8 @@ type originReplay struct {
 	noTarget      error
 }
 
-// firstScan applies the caller's filter. It selects the messages of one topic, and remembers those of the others.
+// firstScan returns the filter of the first scan. Among the messages that the caller's filter matches, it selects the
+// given topic's, and records the other topics' for later scans.
 func (r *originReplay) firstScan(topic *topology.Manifest) Filter {
 	return func(msg *Message) bool {
 		switch origin := r.origins.of(msg.OriginalQueue); {
@@ -232,8 +233,8 @@ func (r *originReplay) leave(msg *Message) {
 	r.total.Fail(msg.ID, err, false, same)
 }
 
-// openOrigin opens a topic with source as its parked queue. It keeps its dead-letter queue, because the guards follow the
-// route there.
+// openOrigin opens a topic with source as its parked queue. The topic keeps its real dead-letter queue, because the
+// loss guards check the route to that queue.
 func openOrigin(ctx context.Context, open Opener, m topology.Manifest, source topology.ManifestQueue) (Topic, error) {
 	m.Parked = &topology.ManifestTarget{ManifestQueue: source, RoutingKey: source.Name}
 	return open(ctx, m)

@@ -7,7 +7,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/mergepatch"
 )
 
-// patcher returns the function that patches a stored message, or nil. A message that needs no change gets no mark.
+// patcher returns the function that patches a stored message, or nil without a patch. An unchanged message is not
+// marked as edited.
 func (q openQueue[M]) patcher(o MoveOptions) func(M) (M, error) {
 	if o.Patch == nil {
 		return nil

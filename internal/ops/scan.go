@@ -63,7 +63,8 @@ func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peek
 	return got, err
 }
 
-// purged describes a scan. A purge without a filter promises only the ready messages, so unacked ones are not missed.
+// purged converts a scan's result. A purge without a filter covers only ready messages, so unacked messages do not
+// count as missed.
 func (o PurgeOptions) purged(p Peeked) Purged {
 	out := Purged{Messages: p.Matched, Unacked: p.Unacked, Others: p.Others, Missed: p.Missed, Lost: p.Lost, Notes: p.Notes}
 	if o.Filter == nil && p.Unacked != nil {
@@ -80,7 +81,7 @@ func (k KeyCounts) add(msg *Message) bool {
 	return true
 }
 
-// Take selects a message as often as it was added.
+// Take reports whether a copy of the message is left, and decrements its count.
 func (k KeyCounts) Take(msg *Message) bool {
 	key := msg.Key()
 	if k[key] == 0 {

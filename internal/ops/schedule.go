@@ -9,10 +9,11 @@ import (
 
 // Retry is one retry of a message that always fails.
 type Retry struct {
-	// Number counts retries from 1. Where is where its delay is waited.
+	// Number counts retries from 1. Where names the place in which the message waits.
 	Number int    `json:"retry"`
 	Where  string `json:"waits_in"`
-	// The delay before it, and when it happens after the message's first delivery: at the earliest, without jitter, at the latest.
+	// Delay is the wait before this retry, and At is the retry's time since the first delivery, both without jitter.
+	// DelayMin, DelayMax, Earliest and Latest are their bounds with jitter.
 	Delay     topology.Duration `json:"delay"`
 	DelayMin  topology.Duration `json:"delay_min"`
 	DelayMax  topology.Duration `json:"delay_max"`
@@ -29,7 +30,8 @@ func Schedule(m topology.Manifest, handling time.Duration) []Retry {
 	var earliest, at, latest time.Duration
 	for n := range m.Retry.MaxRetries {
 		where, delay, least, most := retryWait(m, n)
-		// The message is as old as its handling, when the consumer decides whether to give up.
+		// The consumer decides whether to give up after the handler returns, so the message's age includes the handling
+		// time.
 		earliest, at, latest = earliest+handling, at+handling, latest+handling
 		limit := time.Duration(m.Retry.GiveUpAfter)
 		r := Retry{

@@ -24,7 +24,7 @@ func CutRegistryHeader(body []byte) (rest []byte, found bool) {
 	return body[size:], true
 }
 
-// Decoded returns the content of a compressed or binary body, or nil if the body is its own content.
+// Decoded returns the content of a compressed or binary body, or nil if no decoding applies.
 func (msg *Message) Decoded() *Decoded {
 	body, unzipped := msg.Body, Decode(msg.Body)
 	if unzipped != nil {

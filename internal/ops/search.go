@@ -12,7 +12,7 @@ import (
 var (
 	// jsonSpellings are the parts of JSON that languages write differently: strings, and numbers with an exponent.
 	jsonSpellings = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d+(?:\.\d+)?[eE][-+]?\d+`)
-	// escapeOrExponent finds the signs of such a spelling.
+	// escapeOrExponent matches a backslash or an exponent. Text without either needs no normalizing.
 	escapeOrExponent = regexp.MustCompile(`\\|\d[eE][-+]?\d`)
 )
 
@@ -22,7 +22,7 @@ func search(text string) (Filter, error) {
 	if wanted == "" {
 		return nil, Invalidf("the search has only spaces, so it would select every message: enter some text")
 	}
-	mayBeCopied := escapeOrExponent.MatchString(wanted) // from a body as it is stored
+	mayBeCopied := escapeOrExponent.MatchString(wanted) // the user may have pasted raw JSON
 	has := func(text string) bool {
 		return strings.Contains(folded(respelled(text)), wanted) || mayBeCopied && strings.Contains(folded(text), wanted)
 	}
@@ -80,10 +80,10 @@ func folded(text string) string {
 	return out.String()
 }
 
-// correlationHeader matches the headers that stand in for the property, which only AMQP has.
+// correlationHeader matches the headers that carry a correlation id. Only AMQP has a property for it.
 var correlationHeader = regexp.MustCompile(`(?i)^(x-|kafka_|ce[-_]|jms|nservicebus\.|mt-)?correlation[-_]?id$`)
 
-// correlationID returns the property, or else the first such header by name.
+// correlationID returns the AMQP property, or else the value of the alphabetically first correlation header.
 func (msg *Message) correlationID() string {
 	first, fields := "", msg.fields()
 	for name := range fields {

@@ -20,7 +20,7 @@ func URLSetting(flag, url string, envName func(string) string) (map[string]strin
 // Unread is a stream that discovery could not read, with the reason.
 type Unread struct{ Stream, Reason string }
 
-// UnreadNotes are the notes of [Discovered].
+// UnreadNotes formats unreadable streams for [Discovered.Notes].
 func UnreadNotes(unread []Unread) (notes []string) {
 	for _, u := range unread {
 		notes = append(notes, fmt.Sprintf("queue %q: %s", u.Stream, u.Reason))

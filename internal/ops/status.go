@@ -38,16 +38,16 @@ type Status struct {
 type Queue struct {
 	Role topology.Role `json:"role"`
 	Name string        `json:"name"`
-	// Delay is that of a hold queue.
+	// Delay is set for a hold queue.
 	Delay *topology.Duration `json:"delay,omitempty"`
 	// Missing: the queue does not exist. State describes a queue that exists and is broken.
 	Missing bool   `json:"missing,omitempty"`
 	State   string `json:"state,omitempty"`
-	// Messages are all of them: Ready, Unacked, and those that wait for something else.
+	// Messages is the total: Ready, Unacked, and messages in any other state.
 	Messages *int64 `json:"messages"`
 	Ready    *int64 `json:"ready"`
 	Unacked  *int64 `json:"unacknowledged"`
-	// Delayed are those that were sent with a delay.
+	// Delayed counts the messages that were sent with a delay.
 	Delayed   *int64 `json:"delayed,omitempty"`
 	Consumers *int   `json:"consumers"`
 	// In, Out and Acked are messages per second.
@@ -66,15 +66,17 @@ type Queue struct {
 	Manifest topology.ManifestQueue `json:"-"`
 	// Objects are further names under which an audit reports the queue.
 	Objects []string `json:"-"`
-	// DelaysRetries: the broker delays retries in it, which only its total counts.
+	// DelaysRetries says that the broker delays retries inside this queue. Only Messages counts them.
 	DelaysRetries bool `json:"-"`
-	// CountsWaiting: retries that wait are not among Unacked, so a high number does not mean that consumers are full.
+	// CountsWaiting says that Unacked excludes waiting retries, so a high Unacked does not mean that consumers are
+	// full.
 	CountsWaiting bool `json:"-"`
 	// Migration describes an unfinished migration.
 	Migration string `json:"-"`
 	// Problems are the reasons why a work queue's messages are blocked or were lost, a sentence each.
 	Problems []string `json:"-"`
-	// Stalls are the signs that its consumers make no progress, a sentence each. A pause explains them.
+	// Stalls are the signs that its consumers make no progress, a sentence each. They are expected while the topic is
+	// paused.
 	Stalls []string `json:"-"`
 }
 
@@ -197,13 +199,14 @@ func waiting(q Queue) int64 {
 	return max(0, n)
 }
 
-// hasBacklog reports whether messages are ready although consumers have some.
+// hasBacklog reports whether a queue has ready messages while its consumers hold unacked messages.
 func hasBacklog(q Queue) bool {
 	return q.Ready != nil && q.Unacked != nil && q.Consumers != nil && *q.Ready > 0 && *q.Unacked > 0 && *q.Consumers > 0
 }
 
-// isAtBound reports whether about as many messages are unacked as wait in a consumer by default, and stay so for more than
-// ten seconds. The number of consumers says nothing: RabbitMQ also counts replaced ones that still have messages.
+// isAtBound reports whether the unacked messages are near a consumer's default limit of waiting messages, and would
+// take over ten seconds to ack at the current rate. It ignores the number of consumers, because RabbitMQ also counts
+// replaced consumers that still hold messages.
 func isAtBound(q Queue) bool {
 	return hasBacklog(q) && !q.CountsWaiting && *q.Unacked >= redeliver.DefaultMaxWaiting*9/10 &&
 		(q.Acked == nil || *q.Acked*10 < float64(*q.Unacked))

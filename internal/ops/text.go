@@ -18,12 +18,12 @@ func Count[T int | int64](n T) string {
 	return digits
 }
 
-// MessageCount writes how many messages.
+// MessageCount formats a count such as "1 message" or "1,200 messages".
 func MessageCount[T int | int64](n T) string {
 	return Count(n) + " " + Plural(n, "message", "messages")
 }
 
-// Plural is the word that goes with so many.
+// Plural returns one if n is 1, and many otherwise.
 func Plural[T int | int64](n T, one, many string) string {
 	if n == 1 {
 		return one
@@ -61,7 +61,8 @@ func PolicyText(m topology.Manifest) string {
 	return fmt.Sprintf("%s, at most %d %s", m.Retry.Strategy, m.Retry.MaxRetries, Plural(m.Retry.MaxRetries, "retry", "retries"))
 }
 
-// Await waits for an answer, or until ctx is done: what reads it, or works it out, goes with the process.
+// Await runs read in a goroutine and waits for its result, or until ctx is done. In that case, read keeps running until
+// it returns or the process exits.
 func Await[T any](ctx context.Context, read func() (T, error)) (T, error) {
 	type answer struct {
 		value T

@@ -10,14 +10,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Topic is the topic of a manifest on its broker. It is safe for concurrent use. Roles are those of the dead-letter queue and
-// the parked queue.
+// Topic is the topic of a manifest on its broker. It is safe for concurrent use. A role parameter selects the
+// dead-letter queue or the parked queue.
 type Topic interface {
 	// Verify compares the broker with the manifest.
 	Verify(ctx context.Context) (verify.Report, error)
-	// Status is how the topic's queues are now. It takes no message.
+	// Status returns the current state of the topic's queues. It reads no message.
 	Status(ctx context.Context) (Status, error)
-	// Peek reads messages of a queue and leaves them there. With an error the notes hold all the same.
+	// Peek reads messages of a queue and leaves them there. The result's notes are valid even after an error.
 	Peek(ctx context.Context, role topology.Role, o PeekOptions) (Peeked, error)
 	// Move moves messages of a queue to another place.
 	Move(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error)
@@ -27,7 +27,7 @@ type Topic interface {
 	Importer(ctx context.Context, role topology.Role, to ImportTarget) (Importer, error)
 }
 
-// InvalidError says that what was asked for is wrong in itself, whatever the broker's state.
+// InvalidError says that a request is invalid regardless of the broker's state.
 type InvalidError struct{ error }
 
 func (e *InvalidError) Unwrap() error { return e.error }
@@ -49,9 +49,9 @@ func FailedQueue(m topology.Manifest, role topology.Role) (topology.ManifestQueu
 
 // PeekOptions say which messages are read.
 type PeekOptions struct {
-	// Limit is how many messages are wanted at most; 0 is all.
+	// Limit is the maximum number of messages; 0 is no limit.
 	Limit int
-	// Filter says which; nil wants all.
+	// Filter selects the messages; nil selects all.
 	Filter Filter
 	// AcceptLoss peeks even if that may lose a message. OtherTopics also reads messages of other topics that share the queue.
 	AcceptLoss, OtherTopics bool
@@ -76,16 +76,16 @@ type Peeked struct {
 	Lost int
 	// Others is how many were skipped because they are another topic's.
 	Others int
-	// Unacked is how many messages were delivered to others before, who have not settled them; nil if that is not known.
+	// Unacked is how many messages other consumers held unacked before the scan, or nil if that is unknown.
 	Unacked  *int64
 	Messages []Message
-	// Notes say what the broker cannot promise, a sentence each.
+	// Notes state the broker's limits on the result, a sentence each.
 	Notes []string
 }
 
-// MoveOptions say what is moved where.
+// MoveOptions select the messages and the target of a move.
 type MoveOptions struct {
-	// Replay moves messages to where the topic takes them from, unless a target is named, and has them begin again unless
+	// Replay returns messages to the topic's work queue, unless a target is named. It resets their retry counts unless
 	// KeepCount is set.
 	Replay, KeepCount bool
 	// Queue, or Exchange with RoutingKey, is the target. Some brokers take a RoutingKey without an Exchange.
@@ -93,22 +93,22 @@ type MoveOptions struct {
 	Limit                       int
 	Rate                        float64
 	Filter                      Filter
-	// DryRun moves nothing and counts what would be. AcceptLoss moves even if that may lose a message. OtherTopics also moves
-	// messages of other topics that share the queue.
+	// DryRun only counts the messages that would move. AcceptLoss moves even if that may lose a message. OtherTopics
+	// also moves messages of other topics that share the queue.
 	DryRun, AcceptLoss, OtherTopics bool
-	// Progress is called a few times a second; nil is not.
+	// Progress, if set, is called a few times a second.
 	Progress func(transfer.Report)
 	// Patch, if set, edits each copy's body. Patched, if set, then receives each message's id with its changes.
 	Patch   *mergepatch.Patch
 	Patched func(id string, changes []mergepatch.Change)
-	// Observer is that of [transfer.Selection].
+	// Observer is passed on as [transfer.Selection.Observer].
 	Observer transfer.Observer
 }
 
-// Moved is what became of messages that were to be moved.
+// Moved is the result of a move.
 type Moved struct {
 	transfer.Report
-	// Unacked is how many messages were delivered to others when it began; nil if that is not known.
+	// Unacked is how many messages other consumers held when the move began, or nil if that is unknown.
 	Unacked *int64
 	// Unseen says which messages the run did not reach though it should have, and what to do; "" if there are none.
 	Unseen string
@@ -118,11 +118,12 @@ type Moved struct {
 // NotMoved is the result of a run that was refused before it began.
 func NotMoved() Moved { return Moved{Report: transfer.Report{Left: -1}} }
 
-// PurgeOptions say who is asked before messages are discarded.
+// PurgeOptions select the messages of a purge, and say how it is confirmed.
 type PurgeOptions struct {
 	// OtherTopics also discards messages of other topics that share the queue.
 	OtherTopics bool
-	// Confirm is asked with what would be discarded, and keeps it by an error, which Purge returns. Nil discards at once.
+	// Confirm, if set, first receives the counts of the messages to discard. If it returns an error, Purge discards
+	// nothing and returns that error.
 	Confirm func(Purged) error
 	// Filter, if set, selects the messages. The others are requeued as in a peek, and AcceptLoss skips the peek's guards.
 	Filter     Filter
@@ -131,16 +132,17 @@ type PurgeOptions struct {
 	Counted bool
 	// Progress, if set, is called a few times a second. With Filter and Confirm there are two scans.
 	Progress func(transfer.Report)
-	// Observer is that of [transfer.Selection].
+	// Observer is passed on as [transfer.Selection.Observer].
 	Observer transfer.Observer
 }
 
-// Purged is what was discarded.
+// Purged is the result of a purge.
 type Purged struct {
-	// Messages is how many; Approximate says that the broker does not count exactly.
+	// Messages is how many messages were discarded. Approximate says that the broker does not count exactly.
 	Messages    int
 	Approximate bool
-	// Unacked is how many messages were delivered to others when it began; nil if that is not known. Kept of them stay.
+	// Unacked is how many messages other consumers held when the purge began, or nil if that is unknown. Kept is how
+	// many of them stay in the queue.
 	Unacked *int64
 	Kept    int64
 	// Others are how many stay because they are another topic's.
@@ -148,11 +150,11 @@ type Purged struct {
 	// Missed and Notes are those of the scan, if there was a filter.
 	Missed int
 	Notes  []string
-	// Lost is how many messages the broker dropped that were to stay.
+	// Lost is how many unselected messages the broker dropped.
 	Lost int
 }
 
-// OthersNote tells of messages that a run left because they are another topic's; nil if there are none.
+// OthersNote returns a note that n messages of other topics were skipped, or nil if n is 0.
 func OthersNote(n int) []string {
 	if n == 0 {
 		return nil

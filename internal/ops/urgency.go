@@ -33,7 +33,7 @@ func (s Status) urgency() int {
 	return 4
 }
 
-// Problems counts the problems other than dead letters and parked messages, which have one sentence for each queue.
+// Problems counts the entries of Needs, except those that report dead letters or parked messages (one for each queue).
 func (s Status) Problems() int {
 	return len(s.Needs) - int(min(1, s.Messages(topology.RoleDeadLetter))+min(1, s.Messages(topology.RoleParked)))
 }

@@ -19,7 +19,7 @@ type PeekView struct {
 	MisfitView
 }
 
-// NewPeekView is what Peek read as JSON, with the beginnings of bodies unless full.
+// NewPeekView returns the JSON form of a peek's result. It truncates bodies unless full is set.
 func NewPeekView(m topology.Manifest, queue string, p Peeked, misfits MisfitView, full bool) PeekView {
 	v := PeekView{
 		VHost: m.VHost, Topic: m.Topic, Queue: queue, Found: p.Found, Scanned: p.Scanned, Lost: p.Lost, Unacked: p.Unacked,
@@ -45,7 +45,7 @@ type MoveView struct {
 	Missed   int    `json:"missed,omitempty"`
 	Lost     int    `json:"lost,omitempty"`
 	Left     *int   `json:"left,omitempty"`
-	// Unacked is how many messages were delivered to others when it began.
+	// Unacked is how many messages other consumers held when the move began.
 	Unacked  *int64        `json:"handed_out,omitempty"`
 	Failures []failureView `json:"failures"`
 	Notes    []string      `json:"notes"`
@@ -73,7 +73,7 @@ func NewMoveView(m topology.Manifest, queue string, o MoveOptions, r Moved, misf
 	return v
 }
 
-// failureView is a reason why messages failed or are doubtful.
+// failureView is a reason why messages failed or are unconfirmed.
 type failureView struct {
 	Error     string `json:"error"`
 	MessageID string `json:"message_id"`
@@ -81,7 +81,7 @@ type failureView struct {
 	Doubtful  bool   `json:"doubtful,omitempty"`
 }
 
-// PurgeView is what was purged as JSON.
+// PurgeView is the result of a purge as JSON.
 type PurgeView struct {
 	VHost   string   `json:"vhost"`
 	Topic   string   `json:"topic"`
@@ -100,7 +100,7 @@ type QueueRow struct {
 	Topic string `json:"topic"`
 	Queue
 
-	// CountsDelayed is that of [Status].
+	// CountsDelayed is a copy of [Status.CountsDelayed].
 	CountsDelayed bool `json:"-"`
 }
 

@@ -143,7 +143,8 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) work {
 
 var errPreview = errors.New("only a preview")
 
-// previewPurge starts a purge and declines its confirmation, so that it meets the purge's refusals before it scans.
+// previewPurge starts a purge and declines its confirmation. A purge that would be refused thus fails here too, before
+// the scan.
 func previewPurge(ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions) (result, error) {
 	var would ops.Purged
 	seen := 0
@@ -198,7 +199,7 @@ func (s *Server) purgeExported(r *http.Request) (jobView, *refusal) {
 // act starts an action on the selection of a job, and uses that selection up. The caller holds s.jobs.mu.
 func (s *Server) act(j *job, user string, a action, rate float64) (jobView, *refusal) {
 	selected, to := j.view.selected, j.view.To
-	total := selected.Size() // with those that a dry run refused, which count towards a limit too
+	total := selected.Size() // includes messages that the dry run refused, which also count towards a limit
 	next := jobView{Action: a, To: to, Total: total, confirmed: true, asked: j.view.asked, user: user}
 	view, refused := s.start(j.target, next,
 		func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {

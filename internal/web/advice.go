@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// rewordings turn the command's advice into the page's. Flags of redeliver ui stay, and so does advice
-// about what only the command can do.
+// rewordings replace flags in the command's advice with the page's fields. They keep the flags of redeliver ui, and
+// advice on tasks that only the command can do.
 var rewordings = []struct {
 	command *regexp.Regexp
 	page    string

@@ -4,15 +4,14 @@
 //	guard.go     the token, the Host and Origin checks, and the response headers
 //	proxy.go     the public URL, and the user that a reverse proxy names
 //	log.go       what the action log records, and its recent actions
-//	cache.go     a value that all tabs share, reloaded only while one asks for it
+//	cache.go     a value that all tabs share, reloaded only while a tab asks for it
 //	poll.go      the topics, their statuses and their history
 //	overview.go  the list of topics
 //	topic.go     one topic, with its drift and audit findings
 //	job.go       background work on a queue: progress, cancel, and one job per queue
 //	scan.go      the jobs that only read: groups and messages
-//	search.go    the filter of a job, with its text search
 //	action.go    replay, export and purge, each after its preview
-//	advice.go    the advice of the command, in the words of the page
+//	advice.go    the command's advice, reworded for the page
 //	redact.go    credentials in error messages
 //	assets/      plain ES modules and CSS; start with app.js
 //

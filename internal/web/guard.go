@@ -52,13 +52,14 @@ func (s *Server) isOwnOrigin(origin string, r *http.Request) bool {
 		public != nil && origin == public.Scheme+"://"+public.Host
 }
 
-// tokenHeader leaves Authorization to a proxy. A cookie would not do, because a browser sends it to every port of a
-// host. The page sends this header even without a token, which a form on another site cannot do.
+// tokenHeader carries the token, so that a proxy can use Authorization. A cookie would be unsafe, because a browser
+// sends it to every port of a host. The page sends this header even without a token, because a cross-site form cannot
+// set it.
 const tokenHeader = "X-Redeliver-Token" //nolint:gosec // a header's name
 
 func sameSecret(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 
-// authorize applies to the API.
+// authorize wraps the API's handler, and rejects the requests that admit refuses.
 func (s *Server) authorize(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if refused := s.admit(r); refused != nil {
@@ -69,7 +70,8 @@ func (s *Server) authorize(next http.Handler) http.Handler {
 	})
 }
 
-// noToken is a text whose start api.js knows.
+// noToken is the error for a missing or outdated token. api.js recognises it by its first words, so change both
+// together.
 const noToken = "the token is missing or from an earlier run: open the link that redeliver ui printed"
 
 const linkAdvice = "open the link that redeliver ui printed, or pass a proxy's address as --public-url"

@@ -66,11 +66,12 @@ type jobView struct {
 	State   jobState  `json:"state"`
 	Error   string    `json:"error,omitempty"`
 	Ended   time.Time `json:"ended,omitzero"`
-	// To is the target queue of a replay, unless that is the topic's.
+	// To is the target queue of a replay, or empty for the topic's work queue.
 	To string `json:"to,omitempty"`
 	// MarksDone says that the broker deletes no message: a purge only marks it.
 	MarksDone bool `json:"marks_done,omitempty"`
-	// Done of Total is the progress: messages scanned, or for a confirmed action, previewed messages handled.
+	// Done and Total give the progress. They count scanned messages or, for a confirmed action, the messages of its
+	// preview.
 	Done  int `json:"done"`
 	Total int `json:"total"`
 	result
@@ -92,13 +93,13 @@ type result struct {
 	Notes       []string      `json:"notes"`
 	Groups      []ops.Group   `json:"groups,omitempty"`
 	Messages    []messageView `json:"messages,omitempty"`
-	// More says that further messages match, which a list that continues this one returns.
+	// More says that further messages match. A request with After set to this job's id lists them.
 	More bool `json:"more,omitempty"`
 	// Missed is how many messages the job should have read and did not. Lost is how many it made the broker drop.
 	Missed int `json:"missed"`
 	Lost   int `json:"lost"`
 
-	listed   ops.KeyCounts // the messages of a list and of those that it continues, until it is replaced or expired
+	listed   ops.KeyCounts // the messages of this and earlier pages, until the list is replaced or expires
 	selected ops.KeyCounts // of a preview or an export, until it is used, replaced or expired
 	file     *spool        // of a complete export, until it is saved
 }
@@ -118,8 +119,8 @@ type jobs struct {
 	running sync.WaitGroup
 }
 
-// start runs a job unless its queue has one: a scan hides the messages that it has read from any other job. The caller
-// holds s.jobs.mu.
+// start runs a job, unless another job is running on its queue. A scan hides the messages that it has read from any
+// other job. The caller holds s.jobs.mu.
 func (s *Server) start(t target, view jobView, run work) (jobView, *refusal) {
 	js := &s.jobs
 	if s.ctx.Err() != nil {

@@ -26,7 +26,7 @@ type actionsView struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-// recentActions does not ask the broker.
+// recentActions returns the latest entries of the action log. It sends no request to the broker.
 func (s *Server) recentActions(r *http.Request) (actionsView, *refusal) {
 	v := actionsView{pollView: s.pollView(r, reading[snapshot]{At: time.Now()})}
 	if s.cfg.Actions == nil {

@@ -62,7 +62,8 @@ func (s *snapshot) find(id string) (*topicState, *refusal) {
 	return s.byID[id], nil
 }
 
-// alwaysWhole reports whether the page treats a queue only as a whole: it has no topic, or only its name links it to one.
+// alwaysWhole reports whether jobs always cover all messages of a queue. They do if the queue has no topic, or if only
+// its name links it to a topic.
 func alwaysWhole(m topology.Manifest, queue string) bool {
 	return m.Discovery != nil && (m.Discovery.WholeQueue || slices.Contains(m.Discovery.ByName, queue))
 }
@@ -74,7 +75,7 @@ func (s *snapshot) target(m topology.Manifest, req jobRequest) (target, error) {
 	if err != nil || !t.whole {
 		return t, err
 	}
-	for _, found := range s.places { // not by key, which may leave the region to the configuration
+	for _, found := range s.places { // no map lookup, because a key may omit the configured region
 		if m.Discovery == nil || len(found.Manifests) == 0 || ops.PlaceOf(found.Manifests[0]) != t.place {
 			continue
 		}

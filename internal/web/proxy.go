@@ -41,7 +41,8 @@ func (s *Server) fromProxy(r *http.Request) bool {
 	return s.cfg.ProxySecret != "" && sameSecret(r.Header.Get(SecretHeader), s.cfg.ProxySecret)
 }
 
-// user returns the name that the proxy vouches for, or "". If there are two names, the client has sent one of them.
+// user returns the name that the proxy vouches for, or "". It ignores a repeated header, because one of the values came
+// from the client.
 func (s *Server) user(r *http.Request) string {
 	if names := r.Header.Values(s.cfg.UserHeader); len(names) == 1 && s.fromProxy(r) {
 		return names[0]

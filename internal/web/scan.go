@@ -14,7 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// What the page receives at most.
+// These are the limits on the data that the page receives.
 const (
 	maxGroups   = 500
 	maxMessages = 500

@@ -22,7 +22,7 @@ import (
 //go:embed assets
 var assets embed.FS
 
-// Source is the brokers.
+// Source gives access to the brokers.
 type Source interface {
 	Open(ctx context.Context, m topology.Manifest) (ops.Topic, error)
 	Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error)
@@ -44,7 +44,7 @@ type Config struct {
 	Topics func(context.Context) (Topics, error)
 	// Interval is the shortest pause between two polls of the broker.
 	Interval time.Duration
-	// AllowWrites enables replay and purge. AcceptLoss is that of [ops.PeekOptions].
+	// AllowWrites enables replay and purge. AcceptLoss has the same meaning as in [ops.PeekOptions].
 	AllowWrites, AcceptLoss bool
 	// Hostname is a name to answer to, besides localhost and loopback addresses. Remote adds all other IP addresses.
 	Hostname string

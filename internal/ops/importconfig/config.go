@@ -1,5 +1,5 @@
-// Package importconfig writes Terraform configuration for topics that a live broker has. What recognises them is in a package
-// for each broker.
+// Package importconfig writes Terraform configuration for the topics on a live broker. A separate package for each
+// broker recognises the topics.
 package importconfig
 
 import (
@@ -23,12 +23,12 @@ type File struct {
 	file   *hclwrite.File
 	labels map[string]bool
 	blocks int
-	// Topics are those that were recognised, and Notes say what the configuration does not have.
+	// Topics lists the recognised topics, and Notes describe what the configuration omits.
 	Topics, Notes []string
 	// Adopted are the queues in the configuration, and Skipped the queues that were read and left out.
 	Adopted []string
 	Skipped []Skipped
-	// Where says for people, and Place for programs, what was read.
+	// Where describes the location that was read, such as a vhost or region. Place is its machine-readable form.
 	Where string
 	Place map[string]any
 }
@@ -43,14 +43,14 @@ type Skipped struct {
 
 // Options say which topics are looked for.
 type Options struct {
-	// Conventions are their names; nil is all that the broker's names can have.
+	// Conventions names the conventions to look for; nil means all that the broker supports.
 	Conventions []string
-	// Group is the consumer group, and Prefix what names begin with on a broker without vhosts.
+	// Group is the consumer group. Prefix limits the search by queue name on a broker without vhosts.
 	Group, Prefix string
 }
 
-// Chosen are the conventions that are looked for, of those that are possible. why names the broker, and says
-// why others are not.
+// Chosen returns the requested conventions, which must be among possible. why is part of the error message: it names
+// the broker, and says why it supports no others.
 func (o Options) Chosen(possible []topology.Convention, why string) ([]topology.Convention, error) {
 	if len(o.Conventions) == 0 {
 		return possible, nil
@@ -71,7 +71,7 @@ func (o Options) Chosen(possible []topology.Convention, why string) ([]topology.
 	return chosen, nil
 }
 
-// NewFile has nothing in it.
+// NewFile returns an empty file.
 func NewFile() *File {
 	return &File{file: hclwrite.NewEmptyFile(), labels: map[string]bool{}}
 }
@@ -79,7 +79,7 @@ func NewFile() *File {
 // String is the configuration.
 func (f *File) String() string { return string(hclwrite.Format(f.file.Bytes())) }
 
-// Note adds what the configuration of a topic does not have.
+// Note records something that a topic's configuration omits.
 func (f *File) Note(topic, format string, args ...any) {
 	f.Notes = append(f.Notes, fmt.Sprintf("topic %q: ", topic)+fmt.Sprintf(format, args...))
 }
@@ -89,7 +89,7 @@ func (f *File) Skip(queue, reason string) {
 	f.Skipped = append(f.Skipped, Skipped{Queue: queue, Reason: reason})
 }
 
-// Label is the name of a topic's resources: a word that no other topic has.
+// Label returns a unique Terraform name for a topic's resources.
 func (f *File) Label(topic string) string { return f.LabelOf("topic", topic) }
 
 // LabelOf is a resource name that no other object of this kind has.
@@ -111,7 +111,8 @@ func (f *File) LabelOf(kind, name string) string {
 	return label
 }
 
-// Import begins a resource, behind the block that imports it.
+// Import appends an import block and a resource block, and returns the resource's body. It omits the import block if id
+// is empty.
 func (f *File) Import(kind, label, id string) *hclwrite.Body {
 	body := f.file.Body()
 	if f.blocks > 0 {
@@ -127,7 +128,7 @@ func (f *File) Import(kind, label, id string) *hclwrite.Body {
 	return body.AppendNewBlock("resource", []string{kind, label}).Body()
 }
 
-// Scheme writes under which naming scheme a resource has its names.
+// Scheme sets a resource's convention and consumer_group attributes.
 func (f *File) Scheme(body *hclwrite.Body, convention topology.Convention, group string) {
 	body.SetAttributeValue("convention", Text(string(convention)))
 	if group != "" {
@@ -135,7 +136,7 @@ func (f *File) Scheme(body *hclwrite.Body, convention topology.Convention, group
 	}
 }
 
-// Text is a text as a value.
+// Text converts a string to a cty value.
 func Text(s string) cty.Value { return cty.StringVal(s) }
 
 // SetText sets an attribute unless its value is empty.
@@ -156,7 +157,7 @@ func SetTexts(body *hclwrite.Body, attribute string, values []string) {
 	}
 }
 
-// Durations are delays as a value.
+// Durations converts delays to a cty tuple of strings.
 func Durations(delays []time.Duration) cty.Value {
 	values := make([]cty.Value, len(delays))
 	for i, d := range delays {
@@ -165,7 +166,7 @@ func Durations(delays []time.Duration) cty.Value {
 	return cty.TupleVal(values)
 }
 
-// Value is a value of an argument, whose type is kept.
+// Value converts an argument's value to a cty value of the matching type.
 func Value(value any) cty.Value {
 	switch v := value.(type) {
 	case string:
@@ -203,11 +204,11 @@ func Traversal(root string, rest ...string) hcl.Traversal {
 	return out
 }
 
-// Encoded is text as a part of an import id.
+// Encoded escapes text for use in an import id.
 func Encoded(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
 
-// ImportID is an import id with what has to be said of the names behind it. own are further names and values, alternating,
-// for what the convention does not derive.
+// ImportID returns head with a query string for the consumer group and the convention. own adds alternating keys and
+// values, for names that the convention does not derive.
 func ImportID(head string, convention topology.Convention, group string, own ...string) string {
 	if convention == topology.Redeliver {
 		convention = ""

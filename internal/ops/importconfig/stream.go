@@ -15,11 +15,12 @@ import (
 type Streams struct {
 	*File
 	broker string
-	// labels has the written dead-letter and parked queues, and skipped the reasons why objects are left out.
+	// labels maps each written dead-letter or parked queue to its resource name. skipped maps each omitted object to
+	// the reason.
 	labels, skipped map[string]string
 }
 
-// NewStreams starts the file of a broker. where is the place in words.
+// NewStreams starts the file of a broker. where sets [File.Where].
 func NewStreams(broker, where string, unread []ops.Unread) *Streams {
 	w := &Streams{File: NewFile(), broker: broker, labels: map[string]string{}, skipped: map[string]string{}}
 	w.Where, w.Place = where, map[string]any{}

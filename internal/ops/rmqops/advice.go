@@ -14,16 +14,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// envAMQPURL names the AMQP URL that applications have, with credentials in it.
+// envAMQPURL is the variable in which applications keep their AMQP URL, including credentials.
 const envAMQPURL = "AMQP_URL"
 
-// elseAccept ends a refusal for a risk of loss.
+// elseAccept ends the error message of an operation that was refused because it may lose messages.
 const elseAccept = "or accept the loss with --accept-loss"
 
-// elseAs is what to do without a permission.
+// elseAs is the advice for a missing permission.
 const elseAs = `grant the permissions from "redeliver permissions --role operator MANIFEST", or choose another user with --username`
 
-// advised is an error of AMQP with what to do about it, in the command's words.
+// advised adds advice to an AMQP error, in terms of the command's flags.
 func advised(m topology.Manifest, queue topology.ManifestQueue, err error) error {
 	var dialled *amqp.DialError
 	code := amqp.ReplyCode(err)

@@ -1,5 +1,5 @@
-// Package rmqops operates topics on RabbitMQ: the management API tells how queues are, and messages are read and moved over
-// AMQP.
+// Package rmqops operates topics on RabbitMQ. It reads the state of queues from the management API, and reads and moves
+// messages over AMQP.
 //
 //	broker.go    the connections, which all topics share
 //	status.go    Verify and Status
@@ -23,7 +23,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Access is how the broker is reached, and as whom.
+// Access holds the broker's addresses and credentials.
 type Access struct {
 	Config rmqadmin.Config
 	// AMQP is how a vhost is reached over AMQP.
@@ -36,10 +36,11 @@ type Broker struct {
 
 	mu     sync.Mutex
 	access *Access          // nil until it is needed
-	client *rmqadmin.Client // as access
+	client *rmqadmin.Client // nil until it is needed
 }
 
-// New is the broker that find says how to reach. It is called when a topic is opened, and again only after an error.
+// New returns a broker that gets its connection settings from find. find is called when a topic is first opened, and
+// again only after an error.
 func New(find func(context.Context) (Access, error)) *Broker { return &Broker{find: find} }
 
 // Open binds a manifest to the broker.
@@ -88,8 +89,8 @@ func (b *Broker) reach(ctx context.Context) (Access, error) {
 	return *b.access, nil
 }
 
-// Admin is the client of the management API. A broker that does not answer, or does not know the user, is said here and
-// not of every object.
+// Admin returns the client of the management API. It pings the broker, so that an outage or a failed login is reported
+// once and not for every object.
 func (b *Broker) Admin(ctx context.Context) (*rmqadmin.Client, error) {
 	access, err := b.reach(ctx)
 	if err != nil {
@@ -99,11 +100,11 @@ func (b *Broker) Admin(ctx context.Context) (*rmqadmin.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = client.Ping(ctx) // which asks until it was answered once
+	_, err = client.Ping(ctx) // sends no request after its first success
 	return client, err
 }
 
-// shared makes the client once. That takes no request.
+// shared returns the client, and creates it on first use. It sends no request.
 func (b *Broker) shared(cfg rmqadmin.Config) (*rmqadmin.Client, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -34,7 +34,8 @@ func WriteConfig(ctx context.Context, broker *Broker, vhost string, o importconf
 	return WriteSnapshotConfig([]definitions.Snapshot{snapshot}, o)
 }
 
-// WriteSnapshotConfig writes one configuration for one or more vhosts. One without a name is the default vhost.
+// WriteSnapshotConfig writes one configuration for one or more vhosts. A snapshot without a vhost name stands for the
+// default vhost.
 func WriteSnapshotConfig(vhosts []definitions.Snapshot, o importconfig.Options) (*importconfig.File, error) {
 	chosen, err := o.Chosen(topology.ConventionsAndCustom(), "RabbitMQ")
 	if err != nil {
@@ -68,7 +69,8 @@ type configWriter struct {
 	*importconfig.File
 	v      *rmqdiscover.Index
 	custom *adopt.VHost
-	// owned are the queues and exchanges of the configuration. addresses has those that others can refer to by name.
+	// owned holds the queues and exchanges that the configuration manages. addresses holds the resources whose name
+	// attribute other resources can refer to.
 	owned     map[destination]bool
 	addresses map[destination]address
 	// policies finds policies by queue, and policyLabels has the names of their resources.

@@ -20,7 +20,7 @@ var customTypes = map[topology.Role]string{
 	topology.RoleWork: typeTopic, topology.RoleHold: typeLadder, topology.RoleDeadLetter: typeDeadLetter, topology.RoleParked: typeParked,
 }
 
-// leftOut says why no resource can have a queue; "" if one can.
+// leftOut returns the reason why no resource can manage a queue, or "".
 func (w *configWriter) leftOut(name string) string {
 	if why := w.custom.Unmanageable(name); why != "" {
 		return why
@@ -123,7 +123,8 @@ func (w *configWriter) customTopic(body *hclwrite.Body, t adopt.Topic) {
 	body.SetAttributeValue("retry", cty.ObjectVal(retry))
 }
 
-// sideQueue names a dead-letter or parked queue. Topics do not refer to each other, which could be a cycle.
+// sideQueue returns the expression for a dead-letter or parked queue's name. If that queue is a topic's work queue, it
+// returns a literal, because references between topics could form a cycle.
 func (w *configWriter) sideQueue(name string) hclwrite.Tokens {
 	if w.addresses[destination{name: name}].kind == typeTopic {
 		return text(name)

@@ -107,7 +107,7 @@ func (w *configWriter) binding(b separateBinding) {
 	w.arguments(body, "arguments", b.Arguments)
 }
 
-// routeBindings returns the binding resources that a topic's dead letters can take.
+// routeBindings returns the binding resources through which a topic's dead letters can be routed.
 func (w *configWriter) routeBindings(t adopt.Topic, bindings []separateBinding) []hclwrite.Tokens {
 	route, routed := w.custom.Route(t.Topic)
 	var needed []hclwrite.Tokens

@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// skipsPolicy says why no policy resource can have a policy, or "" if one can.
+// skipsPolicy returns the reason why no policy resource can manage a policy, or "".
 func skipsPolicy(p rmqtopology.Policy) string {
 	all := p.Name + p.Pattern + topology.CanonicalJSON(p.Definition)
 	switch {

@@ -21,7 +21,7 @@ const (
 	typePolicy     = "redeliver_rabbitmq_policy"
 )
 
-// topic writes everything that belongs to a topic, and what imports it.
+// topic writes a topic's resources and their import blocks.
 func (w *configWriter) topic(t rmqdiscover.Topic) {
 	label := w.Label(t.Topic)
 	for _, note := range t.Notes {
@@ -53,7 +53,7 @@ func (w *configWriter) topic(t rmqdiscover.Topic) {
 	}
 }
 
-// resource begins a resource with the attributes of the identity, behind what imports it.
+// resource writes an import block, and begins its resource with the attributes that identify the topic.
 func (w *configWriter) resource(t rmqdiscover.Topic, kind, label, topicAttribute, name string) *hclwrite.Body {
 	made := w.Import(kind, label, importIDOf(t.Identity, name))
 	made.SetAttributeValue(topicAttribute, importconfig.Text(t.Topic))
@@ -155,7 +155,7 @@ func (w *configWriter) work(t rmqdiscover.Topic, label string) {
 	}
 }
 
-// beyond writes what the queues have beyond the contract.
+// beyond writes the arguments and policy settings that the queues have in addition to their convention's.
 func (w *configWriter) beyond(body *hclwrite.Body, t rmqdiscover.Topic, queues []rmqtopology.Queue) {
 	extra, left := w.v.Extra(queues)
 	if len(extra) > 0 {
@@ -170,7 +170,8 @@ func (w *configWriter) beyond(body *hclwrite.Body, t rmqdiscover.Topic, queues [
 	}
 }
 
-// importIDOf is the identifier that a part of a topic is imported by; name is its own where it is not derived.
+// importIDOf returns the import id of one of a topic's resources. name is the queue's name, if the convention does not
+// derive it.
 func importIDOf(id rmqtopology.Identity, name string) string {
 	return importconfig.ImportID(importconfig.Encoded(id.VHost)+"/"+importconfig.Encoded(id.Topic), id.Convention, id.ConsumerGroup, "name", name)
 }

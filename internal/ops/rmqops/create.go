@@ -17,7 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/standin"
 )
 
-// Addresses implements [ops.Creator]. A proxy counts, because it has a loopback of its own.
+// Addresses implements [ops.Creator]. It also lists a proxy, because a loopback address then refers to the proxy's
+// machine.
 func (b *Broker) Addresses(ctx context.Context, _ topology.Manifest) (hosts []string, _ error) {
 	access, err := b.reach(ctx)
 	if err == nil {
@@ -138,7 +139,8 @@ func (c creation) topics(ctx context.Context, manifests []topology.Manifest) err
 	return nil
 }
 
-// wanted leaves out a custom topic that works, because its routes may differ from the guessed ones.
+// wanted returns the objects that the manifests need. It skips a custom topic that already matches its manifest,
+// because the real routes may differ from the guessed routes.
 func (c creation) wanted(ctx context.Context, manifests []topology.Manifest) (all rmqtopology.Objects, _ error) {
 	view := c.client.FreshView()
 	for _, m := range manifests {

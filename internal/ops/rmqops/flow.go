@@ -31,8 +31,9 @@ func reportFlow(queues []ops.Queue, histories []rmqadmin.History) {
 			}
 		}
 	}
-	// A consumer acks a failed message after it has copied it to a hold queue, so the other acks are successes.
-	// Publishers send delayed messages to hold queues too, which only the direct publishes tell apart.
+	// A consumer acks a failed message after copying it to a hold queue, so only acks beyond those copies are
+	// successes. Publishers also send delayed messages to hold queues. Only direct publishes to the work queue
+	// distinguish an outage from that case.
 	if n := min(published, acked); n >= ops.ManyMessages && max(acked-held, held-acked)*10 <= n {
 		queues[0].ReportOutage(fmt.Sprintf("its consumers acked %s in the last minute and sent %s to hold queues",
 			ops.MessageCount(acked), ops.Count(held)))

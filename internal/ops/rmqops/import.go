@@ -31,7 +31,7 @@ type importer struct {
 	move  rmqtransfer.Options
 	// limits are those of the target queues that drop their oldest messages.
 	limits map[string]rmqtopology.Capacity
-	// atStart has the counts of the target queues that may lose messages under AcceptLoss.
+	// atStart has the initial message counts of the target queues that may lose messages under AcceptLoss.
 	atStart   map[string]int
 	risks     []error    // those that do not depend on the number of messages
 	conn      *amqp.Conn // for counts: the broker may block the publisher's connection
@@ -90,7 +90,7 @@ func (i *importer) inspect(ctx context.Context, t *topic, source rmqtransfer.Que
 		}
 		_, limited := i.limits[q.Name]
 		if i.to.AcceptLoss && (limited || live.Setting(rmqtopology.ArgMessageTTL) != nil) && !live.DeadLetters() {
-			counts, _ := i.count(ctx, q.Name) // without a count, the next one fails too
+			counts, _ := i.count(ctx, q.Name) // if this count fails, the next count fails too
 			i.atStart[q.Name] = counts.Messages
 		}
 	}
@@ -111,8 +111,8 @@ func (i *importer) count(ctx context.Context, queue string) (amqp091.Queue, erro
 	return q, amqp.Said(err)
 }
 
-// restore gives a copy its dead-letter history back. It leaves out what would deliver the copy elsewhere, and the counts
-// of the old delivery.
+// restore adds the original headers, with the dead-letter history, to a copy. It omits CC and BCC, which would also
+// route the copy elsewhere, and the old delivery counts.
 func restore(of *amqp091.Delivery, made *amqp091.Publishing) {
 	all := maps.Clone(of.Headers)
 	for _, name := range []string{topology.HeaderCC, topology.HeaderBCC, topology.HeaderDeliveryCount, topology.HeaderAcquiredCount} {
@@ -129,7 +129,7 @@ func (i *importer) Target() string {
 	return i.move.RoutingKey
 }
 
-// copyOf is what is published for a delivery, and its routing key.
+// copyOf returns the routing key and the message to publish for a delivery.
 func (i *importer) copyOf(d *amqp091.Delivery) (key string, msg amqp091.Publishing) {
 	key, msg = i.move.RoutingKey, amqp.Copy(d, nil, nil)
 	if i.move.Route != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// messageOf is a delivery, with how it failed.
+// messageOf converts a delivery, and parses how it failed.
 func messageOf(m topology.Manifest, d *amqp091.Delivery) ops.Message {
 	msg := ops.NewMessage(m, consumer.ParseDead(rmqtransport.MessageOf(d), m.Headers))
 	msg.Record = func() jsonl.Record { return recordOf(d) }
@@ -46,7 +46,8 @@ func (t *topic) open(q topology.ManifestQueue) (rmqtransfer.Queue, error) {
 	return rmqtransfer.Open(rmqtransfer.Config{Dial: broker.Dial, Management: t.management}, t.m, q), nil
 }
 
-// management returns an empty view, so that the guards of a long-lived process see the current limits and routes.
+// management returns a view with an empty cache, so that the guards of a long-lived process see the current limits and
+// routes.
 func (t *topic) management(ctx context.Context) (rmqtransfer.Management, error) {
 	client, err := t.Admin(ctx)
 	if err != nil {
@@ -74,7 +75,8 @@ func (q advisedQueue) Purge(ctx context.Context) (transfer.Report, error) {
 	return r, q.advise(err)
 }
 
-// Purge implements [ops.Topic]. It adds the ways to purge a queue that cannot be scanned safely.
+// Purge implements [ops.Topic]. If the queue cannot be scanned safely, the error names the flags that purge it without
+// a scan.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
 	purged, err := t.Failed.Purge(ctx, role, o)
 	switch {

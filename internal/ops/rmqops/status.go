@@ -112,7 +112,8 @@ func status(ctx context.Context, client statsReader, m topology.Manifest) (ops.S
 	return s, nil
 }
 
-// waitsOnBroker reports whether long retries are known to leave the consumer. Otherwise they may be unacked.
+// waitsOnBroker reports whether long retries are known to wait on the broker. Otherwise they may wait unacked in the
+// consumer.
 func waitsOnBroker(m topology.Manifest) bool {
 	return m.Discovery == nil && m.Retry.Strategy != topology.InPlace
 }

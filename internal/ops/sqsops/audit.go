@@ -66,7 +66,7 @@ type auditReader struct {
 	region *Region
 	mu     sync.Mutex
 	queues map[string]sqstopology.Attributes
-	// denied has error messages.
+	// denied has the error message for each queue that the credentials may not read.
 	denied map[string]string
 }
 

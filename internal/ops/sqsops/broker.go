@@ -1,5 +1,5 @@
-// Package sqsops operates topics on Amazon SQS: the control plane tells how queues are, and messages are received, sent and
-// deleted.
+// Package sqsops operates topics on Amazon SQS. It reads the state of queues from the control plane, and receives,
+// sends and deletes messages.
 //
 //	broker.go    the clients, one for each region
 //	status.go    Verify and Status
@@ -28,16 +28,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// maxRetries is how often a request of the control plane is sent again: somebody waits for it.
+// maxRetries is how often a control-plane request is retried. It is low because a user is waiting.
 const maxRetries = 3
 
-// Access is how Amazon SQS is reached. What it leaves out comes from where the AWS SDK looks for it.
+// Access holds the connection settings of Amazon SQS. Empty settings come from the AWS SDK's default sources.
 type Access struct {
 	// Region is the region of all topics; "" is each manifest's own.
 	Region, Profile, Endpoint string
 	// Prefix limits discovery to the queues whose names start with it, and their dead-letter queues.
 	Prefix string
-	// Version is the product's.
+	// Version is the version of redeliver.
 	Version string
 }
 
@@ -56,7 +56,7 @@ type Region struct {
 	Admin  *sqsadmin.Client
 }
 
-// New looks for nothing of AWS before a topic is opened.
+// New returns a broker. It loads no AWS configuration until a topic is opened.
 func New(access Access) *Broker { return &Broker{access: access, regions: map[string]*Region{}} }
 
 // Open binds a manifest to its region.
@@ -85,8 +85,8 @@ func (b *Broker) AWSConfig(ctx context.Context, m topology.Manifest) (aws.Config
 // Close does nothing: the SDK's connections end by themselves.
 func (b *Broker) Close() {}
 
-// Region makes the clients of a region once. That takes no request. "" is the region that access names, or else that of the
-// environment or the profile.
+// Region returns a region's clients, and creates them on first use without sending a request. An empty name means
+// [Access.Region], or else the region of the environment or the profile.
 func (b *Broker) Region(ctx context.Context, name string) (*Region, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -117,14 +117,14 @@ func (b *Broker) Region(ctx context.Context, name string) (*Region, error) {
 	return r, nil
 }
 
-// Attributes reads a queue. What to do about an error is said in the command's words.
+// Attributes reads a queue's attributes. An error has advice in terms of the command's flags.
 func (r *Region) Attributes(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
 	live, err := r.Admin.Attributes(ctx, sqsadmin.Address{Name: q.Name, URL: q.URL, ARN: q.ARN})
 	r.Admin.Relocate(live.Attributes, q.ARN)
 	return live, advise(ctx, q.ARN, err)
 }
 
-// advise replaces the provider's advice in an error.
+// advise replaces an error's advice, which is written for the Terraform provider, with the command's.
 func advise(ctx context.Context, arn string, err error) error {
 	var refused *sqsadmin.Error
 	if errors.As(err, &refused) {
@@ -135,7 +135,7 @@ func advise(ctx context.Context, arn string, err error) error {
 	return err
 }
 
-// Advice is what to do where a queue cannot be read.
+// Advice returns what to do about an error in reading a queue, or "".
 func Advice(ctx context.Context, arn string, err error) string {
 	denied, _ := sqsapi.Denied(err)
 	switch {

@@ -93,7 +93,7 @@ func (w *configWriter) write(groups [][]sqsdiscover.Resource) {
 
 // resource writes a resource and the block that imports it.
 func (w *configWriter) resource(r sqsdiscover.Resource, label string) {
-	topic := "" // which the import id needs if the queue's name does not tell it
+	topic := "" // the import id needs the topic if the queue's name does not imply it
 	if r.Failure.Name != "" {
 		topic = r.ID.Topic
 	}
@@ -165,7 +165,7 @@ func (w *configWriter) refer(body *hclwrite.Body, attribute, queue string) {
 	body.SetAttributeRaw(attribute, name)
 }
 
-// settings writes those of a queue's settings that are not what they are by default.
+// settings writes the queue settings that differ from their defaults.
 func settings(body *hclwrite.Body, q sqstopology.QueueSettings) {
 	if q.ZeroVisibility {
 		importconfig.SetText(body, "visibility_timeout", topology.FormatDuration(0))

@@ -41,7 +41,7 @@ func (r *Region) Read(ctx context.Context, prefix string, withTags bool) (*sqsdi
 	return v, nil
 }
 
-// list finds the URLs of queues, which tell the account too.
+// list finds the URLs of queues, and takes the account from them.
 func (r *Region) list(ctx context.Context, v *sqsdiscover.Region, prefix string) error {
 	in := &sqs.ListQueuesInput{MaxResults: aws.Int32(1000)}
 	if prefix != "" {

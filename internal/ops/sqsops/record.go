@@ -47,7 +47,7 @@ func recordOf(m *types.Message) jsonl.Record {
 	return r
 }
 
-// What SQS accepts.
+// These patterns describe the values that SQS accepts.
 var (
 	validText   = regexp.MustCompile(`^[\t\n\r -\x{D7FF}\x{E000}-\x{FFFD}\x{10000}-\x{10FFFF}]+$`)
 	validName   = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
@@ -57,7 +57,7 @@ var (
 	validGroup  = regexp.MustCompile(`^[!-~]{1,128}$`)
 )
 
-// entryOf is the reverse of recordOf, as far as a sender can set it.
+// entryOf is the reverse of recordOf, for the fields that a sender can set.
 func entryOf(r *jsonl.Record) (entry, error) {
 	e := entry{MessageBody: new(string(r.Body)), MessageAttributes: map[string]types.MessageAttributeValue{}}
 	switch {

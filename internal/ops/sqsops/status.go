@@ -34,7 +34,7 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 	}, manifests)
 }
 
-// queueReads has one read for each queue.
+// queueReads ensures that each queue is read only once.
 type queueReads struct {
 	mu      sync.Mutex
 	byQueue map[string]func() (sqsadmin.LiveQueue, error)
