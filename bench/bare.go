@@ -13,8 +13,7 @@ import (
 // errClosed is why a bare loop ends early.
 var errClosed = errors.New("the broker closed the channel or the connection")
 
-// bareFlush is how long the bare loop that acknowledges many at a time leaves
-// the last ones unacknowledged.
+// bareFlush is how long ackMultiple waits before it acks an incomplete batch.
 const bareFlush = 2 * time.Millisecond
 
 // consume subscribes a bare loop. Its connection is closed when ctx is done, and
@@ -47,10 +46,9 @@ func unlessDone(ctx context.Context, err error) error {
 	return err
 }
 
-// ackMultiple is the fastest simple loop: one goroutine that acknowledges
-// everything so far a few times in each prefetch window, and another one that
-// does it when nothing comes. (One goroutine that selects between deliveries and
-// a ticker is slower: the ticker is started and stopped with every wait.)
+// ackMultiple is the fastest simple loop. One goroutine sends a multiple ack a few times per prefetch window, and a
+// second acks the rest when deliveries pause. A single goroutine that selects between deliveries and a ticker is
+// slower, because every wait starts and stops the ticker.
 func ackMultiple(prefetch int) loop {
 	return func(ctx context.Context, t *topic, m *meter) error {
 		ch, deliveries, err := t.consume(ctx, prefetch)
@@ -88,7 +86,7 @@ type batch struct {
 	mu      sync.Mutex
 	last    uint64
 	pending int
-	looked  uint64 // what last was when flushIdle looked
+	looked  uint64 // the value of last at the previous flushIdle
 }
 
 func (b *batch) add(tag uint64) error {
@@ -107,7 +105,7 @@ func (b *batch) flushIdle() {
 	defer b.mu.Unlock()
 	if b.pending > 0 && b.last == b.looked {
 		b.pending = 0
-		_ = b.ch.Ack(b.last, true) // the deliveries end where it fails
+		_ = b.ch.Ack(b.last, true) // the deliveries end if it fails
 	}
 	b.looked = b.last
 }
@@ -171,7 +169,7 @@ func publishThenAck(prefetch int) loop {
 			if err == nil {
 				err = pending.add(ctx, c)
 			}
-			// Deliveries are numbered from 1, so the window says which one the confirm was for.
+			// Delivery tags count from 1, so the confirm was for the delivery one window earlier.
 			if confirmed := d.DeliveryTag - window; err == nil && d.DeliveryTag > window && confirmed%every == 0 {
 				err = ch.Ack(confirmed, true)
 			}
@@ -183,8 +181,8 @@ func publishThenAck(prefetch int) loop {
 	}
 }
 
-// leaveSomeUnacked acks each message except every failingEvery-th. It adds a channel whenever those fill most of the
-// newest one, because RabbitMQ searches a channel's unacked messages for every ack.
+// leaveSomeUnacked acks each message except every failingEvery-th. It opens another channel whenever unacked messages
+// fill most of the newest channel's prefetch, because RabbitMQ searches a channel's unacked messages for every ack.
 func leaveSomeUnacked(ctx context.Context, t *topic, m *meter) error {
 	const prefetch, crowded = 200, 128
 	conn, err := t.place.dial("bare consumer")

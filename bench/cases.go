@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// comparison is what takes turns, and the figures that come of it.
+// comparison is two runners that alternate, and the figures computed from their samples.
 type comparison struct {
 	ours, bare runner
 	figures    []figure
@@ -21,9 +21,9 @@ type comparison struct {
 type figure struct {
 	name, unit string
 	of         func(sample) float64
-	// excess says that the value is by how much ours exceeds the bare loop's, and not ours.
+	// excess reports the figure as our value minus the bare loop's.
 	excess bool
-	// goal is the least ratio, or with excess the greatest value, that is good enough; 0 is none.
+	// goal is the minimum ratio or, with excess, the maximum value. 0 means no goal.
 	goal float64
 }
 
@@ -47,17 +47,18 @@ const (
 	bareHandlers = 8
 	// window is how many publishings the bare loops have in flight.
 	window = 256
-	// retryPrefetch and retryWorkers are those of the consumer whose every message is retried.
+	// retryPrefetch and retryWorkers configure the consumer that retries every message.
 	retryPrefetch, retryWorkers = 1000, 8
-	// One of failingEvery messages always fails, and waits. failingWindow is more than what a consumer then has beside those.
+	// One in failingEvery messages always fails and waits for a retry. failingWindow exceeds the number of other
+	// messages that a consumer then holds.
 	failingEvery, failingWindow = 20, 300
-	// heldDeliveries is how many deliveries are held at a time, by so many workers and goroutines.
+	// heldDeliveries is how many deliveries are held at a time, and heldWorkers is the number of workers or goroutines.
 	heldDeliveries, heldWorkers = 10_000, 8
 	// longHold is a delay that does not pass while the benchmark runs.
 	longHold = 15 * time.Minute
 )
 
-// The schedules of the topics that are consumed.
+// inPlace and republished set the retry schedules of the consumed topics.
 func inPlace(s *rmqtopology.Spec) { s.Retry.Delays = []time.Duration{longHold} }
 
 func republished(s *rmqtopology.Spec) {
@@ -65,7 +66,7 @@ func republished(s *rmqtopology.Spec) {
 	s.HoldDelays = []time.Duration{longHold}
 }
 
-// comparisons are all that there is to measure, in the order in which it is.
+// comparisons returns all comparisons, in the order in which they run.
 func comparisons() []comparison {
 	list := []comparison{{
 		ours:    settling(inPlace, failingWindow, consumer(redeliver.Config{}, redeliver.Ack())),

@@ -12,8 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-// holder takes all deliveries of a topic's work queue, says when it holds them,
-// and keeps them until ctx is done.
+// holder takes all deliveries of a topic's work queue, closes held once it has them, and keeps them until ctx is done.
 type holder func(ctx context.Context, t *topic, held chan<- struct{}) error
 
 // holding measures what it costs to hold many deliveries at a time.
@@ -43,7 +42,7 @@ func holding(h holder) runner {
 	}
 }
 
-// holdOurs holds them as messages that wait, in place, to be retried.
+// holdOurs holds the deliveries in our consumer, as messages that wait for an in-place retry.
 func holdOurs(ctx context.Context, t *topic, held chan<- struct{}) error {
 	n := t.place.held
 	cfg := redeliver.Config{Workers: heldWorkers, MaxHeld: n, Prefetch: n + heldWorkers}
@@ -64,7 +63,7 @@ func holdOurs(ctx context.Context, t *topic, held chan<- struct{}) error {
 	})
 }
 
-// holdBare holds them in a slice.
+// holdBare holds the deliveries in a slice.
 func holdBare(ctx context.Context, t *topic, held chan<- struct{}) error {
 	n := t.place.held
 	_, deliveries, err := t.consume(ctx, n+heldWorkers)
@@ -84,7 +83,7 @@ func holdBare(ctx context.Context, t *topic, held chan<- struct{}) error {
 // settleMemory collects garbage, so that a run does not pay for the one before.
 func settleMemory() {
 	runtime.GC()
-	runtime.GC() // what pools keep survives one collection
+	runtime.GC() // sync.Pool contents survive one collection
 }
 
 // memory is what the process uses, in bytes: heap and stacks.

@@ -4,17 +4,14 @@
 //	make bench
 //	bin/withbroker -- bin/bench -only ack_coalesced_p1000_w8 -messages 50000 -runs 3 -cpuprofile bin/cpu
 //
-// Absolute figures say little about another machine, or about this one an hour
-// later: every figure is set against the bare loop's. The two take turns (ours,
-// bare, ours, bare, ...), each run on a queue of its own that was filled before,
-// and a figure's ratio is the median of the ratios of its pairs.
+// Absolute figures vary between machines and from hour to hour, so every figure is compared with the bare loop's. The
+// two loops alternate, and each run has its own prefilled queue. A figure's ratio is the median of the ratios of its
+// pairs of runs.
 //
-// The rates are rates of settlements that the queue has taken, not of calls that
-// returned. A quorum queue sends a consumer with prefetch p message n + p when it
-// has taken the n-th settlement, and not before. So a queue is filled with n + p
-// messages, and the time runs from the first delivery to the one of message
-// n + p. Then p more are published: when they too have come, every message
-// before them was settled, and one that came twice would show in the count.
+// The rates count settlements that the queue has processed, not calls that returned. With prefetch p, a quorum queue
+// delivers message n + p only after it has processed the n-th settlement. So a queue is filled with n + p messages, and
+// the time runs from the first delivery to the last. Then p more messages are published. Their arrival proves that
+// every earlier message was settled, and a duplicate would show in the count.
 //
 // See cases.go for what is compared with what.
 package main
@@ -96,7 +93,7 @@ func (o options) validate() error {
 	}
 }
 
-// run measures, prints the table to out and tells of progress on messages.
+// run measures, prints the table to out and writes progress to messages.
 func run(ctx context.Context, o options, out, messages io.Writer) error {
 	selected := selectCases(o.only)
 	if len(selected) == 0 {

@@ -29,11 +29,11 @@ type sample struct {
 	goroutines float64
 }
 
-// fewRuns are enough where no rate is held against a goal: allocations and memory hardly vary.
+// fewRuns is the number of runs if no rate is compared with a goal. Allocations and memory vary little.
 const fewRuns = 5
 
-// measure lets the two take turns. Which is first changes with every pair: what a run leaves for the broker to do slows
-// down the next one.
+// measure runs the two runners in pairs. The order alternates, because the broker's leftover work from one run slows
+// down the next.
 func (c comparison) measure(ctx context.Context, p *place, messages io.Writer) ([]row, error) {
 	rows := make([]row, len(c.figures))
 	for i, f := range c.figures {
@@ -71,7 +71,7 @@ func (c comparison) measure(ctx context.Context, p *place, messages io.Writer) (
 	return rows, nil
 }
 
-// profile says where the CPU profile of the next run goes, if it has one.
+// profile sets the file for the next run's CPU profile, if a profile is wanted.
 func (p *place) profile(wanted bool, figure, loop string) {
 	p.profileTo = ""
 	if wanted && p.cpuProfile != "" {
@@ -79,7 +79,7 @@ func (p *place) profile(wanted bool, figure, loop string) {
 	}
 }
 
-// profiled does what is measured, and takes the run's CPU profile meanwhile.
+// profiled calls do, and records a CPU profile if the run has a file for it.
 func (p *place) profiled(do func() error) (err error) {
 	settleMemory()
 	if p.profileTo == "" {
@@ -97,7 +97,7 @@ func (p *place) profiled(do func() error) (err error) {
 	return do()
 }
 
-// reading is what the process had used up at a moment.
+// reading is the process's resource usage at one moment.
 type reading struct {
 	at      time.Time
 	mallocs uint64
@@ -115,7 +115,8 @@ func read() reading {
 	}
 }
 
-// between is what it took to settle some messages, and to handle some more.
+// between computes a sample from two readings. The rate counts settled messages; allocations and CPU time are per
+// handled message.
 func between(from, to reading, settled, handled int) sample {
 	return sample{
 		rate:   float64(settled) / to.at.Sub(from.at).Seconds(),
@@ -124,12 +125,12 @@ func between(from, to reading, settled, handled int) sample {
 	}
 }
 
-// meter counts the deliveries of a run and takes the time.
+// meter counts and times the deliveries of a run.
 type meter struct {
 	count      atomic.Int64
-	timed, all int64 // the time runs until the first; the second ends the run
+	timed, all int64 // the counts at which the timing and the run end
 	begin, end reading
-	// timedDone and allDone are closed when so many have come.
+	// timedDone and allDone are closed when count reaches timed and all, respectively.
 	timedDone, allDone chan struct{}
 }
 
@@ -137,7 +138,7 @@ func newMeter(timed, all int) *meter {
 	return &meter{timed: int64(timed), all: int64(all), timedDone: make(chan struct{}), allDone: make(chan struct{})}
 }
 
-// hit is the handler that does nothing, of both loops.
+// hit counts a delivery. It is the only work that the handlers of both loops do.
 func (m *meter) hit() {
 	switch m.count.Add(1) {
 	case 1:

@@ -15,14 +15,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// place is the vhost that is measured in. Its connection declares and fills
-// queues; those that are measured have connections of their own.
+// place is the vhost in which the benchmark runs. Its connection declares and fills queues; the measured loops have
+// their own connections.
 type place struct {
 	options
 	vhost   string
 	version string // the broker's
 	conn    *amqp091.Connection
-	topics  int // how many there were
+	topics  int // how many topics were declared
 
 	profileTo string // the file for the next run's CPU profile; "" is none
 }
@@ -30,7 +30,7 @@ type place struct {
 func openPlace(o options) (*place, error) {
 	u, err := url.Parse(o.url)
 	if err != nil {
-		return nil, errors.New("the broker's URL is not one") // what it quotes may be a password
+		return nil, errors.New("the broker's URL is not one") // the parse error may quote a password
 	}
 	p := &place{options: o, vhost: strings.TrimPrefix(u.Path, "/")}
 	if p.vhost == "" {
@@ -56,7 +56,7 @@ func (p *place) dial(purpose string) (*amqp091.Connection, error) {
 	return conn, nil
 }
 
-// topic is the topology of one run. Nothing of it was used before.
+// topic is the newly declared topology of one run.
 type topic struct {
 	place    *place
 	ch       *amqp091.Channel

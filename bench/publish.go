@@ -27,7 +27,7 @@ func message(headers amqp091.Table) amqp091.Publishing {
 // confirms are a channel's publishings that are not confirmed yet, in order.
 type confirms struct {
 	ring     []*amqp091.DeferredConfirmation
-	next     int // the place in the ring for the next one, where the oldest is
+	next     int // the next slot to fill, which holds the oldest publishing
 	returned atomic.Int64
 }
 
@@ -45,8 +45,7 @@ func newConfirms(ch *amqp091.Channel, window int) (*confirms, error) {
 	return c, nil
 }
 
-// add waits for the oldest publishing if the window is full, and takes its
-// place.
+// add adds a publishing to the window. If the window is full, it first waits for the oldest confirm.
 func (c *confirms) add(ctx context.Context, d *amqp091.DeferredConfirmation) error {
 	err := c.wait(ctx)
 	c.ring[c.next] = d
@@ -54,7 +53,7 @@ func (c *confirms) add(ctx context.Context, d *amqp091.DeferredConfirmation) err
 	return err
 }
 
-// wait waits for the publishing whose place is next.
+// wait waits for the confirm in the ring's next slot, if there is one.
 func (c *confirms) wait(ctx context.Context) error {
 	oldest := c.ring[c.next]
 	if oldest == nil {
@@ -72,7 +71,7 @@ func (c *confirms) wait(ctx context.Context) error {
 	}
 }
 
-// flush waits for all.
+// flush waits for all pending confirms.
 func (c *confirms) flush(ctx context.Context) error {
 	for range c.ring {
 		if err := c.add(ctx, nil); err != nil {
@@ -82,8 +81,8 @@ func (c *confirms) flush(ctx context.Context) error {
 	return nil
 }
 
-// publish publishes a message n times, mandatory, with so many unconfirmed at a
-// time, and returns when all are confirmed.
+// publish publishes a message n times as mandatory, with at most window unconfirmed, and returns when all are
+// confirmed.
 func publish(ctx context.Context, conn *amqp091.Connection, exchange, key string, msg amqp091.Publishing, n, window int) error {
 	ch, err := conn.Channel()
 	if err != nil {
@@ -106,13 +105,13 @@ func publish(ctx context.Context, conn *amqp091.Connection, exchange, key string
 	return pending.flush(ctx)
 }
 
-// likeHeaders are what a copy carries that waits for its first retry.
+// likeHeaders returns the headers of a copy that waits for its first retry.
 func likeHeaders(h topology.Headers) amqp091.Table {
 	return amqp091.Table{h.RetryCount: int64(1), h.FirstSeen: time.Now().UnixMilli(), h.Error: errBusy.Error()}
 }
 
-// publishing measures the bare loop that publishes, through the exchange and
-// into the hold queue of a topic like those whose messages are retried.
+// publishing measures a bare loop that publishes along the route of a retry: through the topic's exchange into its hold
+// queue.
 func publishing(schedule func(*rmqtopology.Spec)) runner {
 	return func(ctx context.Context, p *place) (s sample, err error) {
 		t, err := p.topic(schedule)

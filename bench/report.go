@@ -18,7 +18,7 @@ type row struct {
 	load       string // the load average when the first run began
 }
 
-// pairs are what f makes of each pair.
+// pairs applies f to each pair of runs.
 func (r row) pairs(f func(ours, bare float64) float64) []float64 {
 	list := make([]float64, len(r.ours))
 	for i := range list {
@@ -31,7 +31,7 @@ func (r row) ratios() []float64 {
 	return r.pairs(func(ours, bare float64) float64 { return ours / bare })
 }
 
-// value is the figure: the median of ours, or of what ours is above the bare.
+// value returns the median of our runs or, with excess, of their differences from the bare runs.
 func (r row) value() float64 {
 	if r.excess {
 		return median(r.pairs(func(ours, bare float64) float64 { return ours - bare }))
@@ -67,7 +67,7 @@ func median(list []float64) float64 {
 	return (sorted[middle-1] + sorted[middle]) / 2
 }
 
-// number writes a figure with the digits that mean something.
+// number formats a figure with two decimals, or with none from a magnitude of 100.
 func number(f float64) string {
 	if f >= 100 || f <= -100 {
 		return strconv.FormatFloat(f, 'f', 0, 64)

@@ -14,10 +14,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-// runTimeout bounds a run: one that takes so long stands still.
+// runTimeout bounds a run. A run that takes this long has stalled.
 const runTimeout = 5 * time.Minute
 
-// warmUpPrefetch is that of the run which is not counted.
+// warmUpPrefetch is the prefetch of the warm-up run.
 const warmUpPrefetch = 1000
 
 // errBusy is why the handlers of retried messages fail.
@@ -53,8 +53,7 @@ func settling(schedule func(*rmqtopology.Spec), prefetch int, l loop) runner {
 	}
 }
 
-// run runs a loop until it has settled all that the meter waits for, of which
-// the tail is published when the time was taken.
+// run runs a loop until the meter has counted all messages. The last tail messages are published after the timing ends.
 func (t *topic) run(ctx context.Context, l loop, m *meter, tail int) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, runTimeout, errors.New("it stands still"))
 	defer cancel()
@@ -95,7 +94,7 @@ func consumer(cfg redeliver.Config, outcome redeliver.Outcome) loop {
 	return consumerOf(cfg, func(uint64) redeliver.Outcome { return outcome })
 }
 
-// someFail has every so many messages fail.
+// someFail retries every failingEvery-th delivery, and acks the others.
 func someFail(n uint64) redeliver.Outcome {
 	if n%failingEvery == 0 {
 		return redeliver.Retry(errBusy)
@@ -103,7 +102,7 @@ func someFail(n uint64) redeliver.Outcome {
 	return redeliver.Ack()
 }
 
-// consumerOf is consumer with an outcome for each delivery, which have numbers from 1.
+// consumerOf is like consumer, but calls outcome with the number of each delivery, counted from 1.
 func consumerOf(cfg redeliver.Config, outcome func(n uint64) redeliver.Outcome) loop {
 	var n atomic.Uint64
 	return func(ctx context.Context, t *topic, m *meter) error {
@@ -114,9 +113,9 @@ func consumerOf(cfg redeliver.Config, outcome func(n uint64) redeliver.Outcome) 
 	}
 }
 
-// consumeWith opens a consumer, tells of it, and runs it until ctx is done.
+// consumeWith opens a consumer, passes it to opened, and runs it until ctx is done.
 func (t *topic) consumeWith(ctx context.Context, cfg redeliver.Config, handle redeliver.HandlerFunc, opened func(*rabbitmq.Consumer)) error {
-	// What is wrong is shown; what is not, would measure the log.
+	// Log only warnings and errors, so that logging does not distort the measurement.
 	cfg.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	c, err := rabbitmq.Open(ctx, rabbitmq.Config{URL: t.place.url, Manifest: t.manifest, Handler: handle, Consumer: cfg})
 	if err != nil {
@@ -132,7 +131,7 @@ func (t *topic) consumeWith(ctx context.Context, cfg redeliver.Config, handle re
 	return nil
 }
 
-// warmUp lets the broker do once what it does slower the first time.
+// warmUp does one unmeasured run, because the broker is slower the first time.
 func warmUp(ctx context.Context, p *place) error {
 	if _, err := settling(inPlace, warmUpPrefetch, ackMultiple(warmUpPrefetch))(ctx, p); err != nil {
 		return fmt.Errorf("warming up: %w", err)

@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
 )
 
-// watched is the loop of this module with metrics and traces on, every message
-// sampled. What is told goes nowhere: exporting costs what an exporter costs.
+// watched is our consumer with metrics and traces on, and every message sampled. The telemetry is discarded, because
+// the cost of exporting depends on the exporter.
 func watched(cfg redeliver.Config) loop {
 	return func(ctx context.Context, t *topic, m *meter) error {
 		telemetry, err := redeliverotel.New(redeliverotel.Config{
@@ -27,7 +27,7 @@ func watched(cfg redeliver.Config) loop {
 	}
 }
 
-// nowhere forgets spans.
+// nowhere is a span processor that discards spans.
 type nowhere struct{}
 
 var _ sdktrace.SpanProcessor = nowhere{}

@@ -74,7 +74,7 @@ func (r request) writes() bool {
 	return r.method != http.MethodGet && !peeks
 }
 
-// send sends a request and returns what was answered.
+// send sends a request and returns the response body.
 func (b *broker) send(ctx context.Context, r request) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, r.method, b.url.String()+r.path, bytes.NewReader(r.body))
 	if err != nil {
@@ -109,7 +109,7 @@ func (b *broker) makeVHost(ctx context.Context, name string) error {
 	return nil
 }
 
-// deleteVHost deletes it, whatever happened to ctx.
+// deleteVHost deletes a vhost, even if ctx is cancelled.
 func (b *broker) deleteVHost(ctx context.Context, name string) error {
 	patient := *b
 	patient.requests.Timeout = 10 * time.Minute // the broker answers after it has deleted every queue
@@ -117,7 +117,7 @@ func (b *broker) deleteVHost(ctx context.Context, name string) error {
 	return err
 }
 
-// proxy is in front of the management API.
+// proxy forwards requests to the management API and records them.
 type proxy struct {
 	server *http.Server
 	url    *url.URL
@@ -170,15 +170,15 @@ func (p *proxy) take() []request {
 
 func (p *proxy) close() { _ = p.server.Close() }
 
-// bareTimes are how long the same requests take that the provider sent.
+// bareTimes are the durations of the provider's requests when they are resent without Terraform.
 type bareTimes struct{ writes, reads, deletes time.Duration }
 
-// behind is the broker behind a proxy.
+// behind returns a copy of the broker that sends its requests through p.
 func (b *broker) behind(p *proxy) *broker {
 	return &broker{url: p.url, user: b.user, amqp: b.amqp, version: b.version, requests: http.Client{Timeout: b.requests.Timeout, Transport: b.requests.Transport}}
 }
 
-// replay sends what an apply wrote, to another vhost, and what a plan without changes read.
+// replay resends the apply's writes and the no-change plan's reads to another vhost, and times them.
 func replay(ctx context.Context, b *broker, senders int, of *measured, vhost string) (times bareTimes, err error) {
 	if times.writes, err = b.sendWrites(ctx, senders, of.vhost, vhost, of.apply, "exchanges", "queues", "bindings", "policies"); err == nil {
 		times.reads, err = b.sendAll(ctx, senders, of.vhost, vhost, of.plan.requests, "")
@@ -186,7 +186,8 @@ func replay(ctx context.Context, b *broker, senders int, of *measured, vhost str
 	return times, err
 }
 
-// sendWrites sends what a phase wrote, kind after kind: sent by several at a time, one must not come before what it needs.
+// sendWrites resends a phase's writes, one kind of object at a time, so that a concurrent request cannot overtake a
+// request that it depends on.
 func (b *broker) sendWrites(ctx context.Context, senders int, from, to string, of phase, kinds ...string) (sum time.Duration, _ error) {
 	writes := slices.DeleteFunc(slices.Clone(of.requests), func(r request) bool { return !r.writes() })
 	for _, kind := range kinds {
@@ -199,7 +200,7 @@ func (b *broker) sendWrites(ctx context.Context, senders int, from, to string, o
 	return sum, nil
 }
 
-// sendAll sends those requests whose path begins so, to another vhost.
+// sendAll resends the requests whose path starts with prefix to another vhost.
 func (b *broker) sendAll(ctx context.Context, senders int, from, to string, requests []request, prefix string) (time.Duration, error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(senders)

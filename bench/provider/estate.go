@@ -16,16 +16,17 @@ import (
 	"time"
 )
 
-// tiers is how many hold queues a topic has, and queuesPerTopic how many queues with them: the work queue, the dead-letter
-// queue and the parked queue too. resourcesPerTopic are what the configuration has.
+// tiers is the number of hold queues of a topic. queuesPerTopic adds the work, dead-letter and parked queues.
+// resourcesPerTopic counts the topic's Terraform resources.
 const (
 	tiers             = 3
 	queuesPerTopic    = 3 + tiers
 	resourcesPerTopic = 4
 )
 
-// configuration is the estate: a module for each topic, in which large ones are written. With for_each on the resources
-// themselves Terraform (1.11) evaluates all instances of one for every reference to it, which takes it minutes here.
+// configuration describes the estate with one module instance per topic, as large configurations do. With for_each on
+// the resources themselves, Terraform (1.11) evaluates all instances of a resource for every reference to it, which
+// takes minutes here.
 const configuration = `
 terraform {
   required_providers {
@@ -44,7 +45,7 @@ module "topic" {
 }
 `
 
-// module is one topic of it.
+// module is the Terraform module for one topic.
 const module = `
 terraform {
   required_providers {
@@ -79,7 +80,7 @@ resource "redeliver_rabbitmq_topic" "this" {
 }
 `
 
-// measured is what an estate's life took.
+// measured holds the cost of applying, planning and destroying an estate.
 type measured struct {
 	vhost                string
 	apply, plan, destroy phase
@@ -121,8 +122,9 @@ func (p phase) kinds() string {
 	return text.String()
 }
 
-// measure applies the estate, plans it again and destroys what is real of it, with a provider that is this program. Through no proxy
-// there is no broker either, and the provider does nothing: then states is a file that an earlier measurement wrote.
+// measure applies the estate, plans it again and destroys it, with program as the provider. If through is nil, program
+// is the idle provider: it uses no broker, the destroy is skipped, and states names the state file of an earlier
+// measurement.
 func measure(ctx context.Context, o options, messages io.Writer, b *broker, dir, program, states string, through *proxy) (_ *measured, err error) {
 	m := &measured{vhost: vhostPrefix + filepath.Base(dir)}
 	t, err := newTerraform(o, b, dir, program, m.vhost, through)
@@ -150,7 +152,7 @@ func measure(ctx context.Context, o options, messages io.Writer, b *broker, dir,
 		{&m.destroyAlone, []string{"destroy", "-auto-approve"}},
 	} {
 		switch {
-		case m.plan.took > 0 && (o.keep || through == nil), // no goal needs terraform's own destroy, the longest of all
+		case m.plan.took > 0 && (o.keep || through == nil), // no goal needs the idle destroy, the slowest step
 			m.destroy.took > 0 && !o.alone:
 			continue
 		case p.into == &m.destroyAlone:
@@ -178,7 +180,7 @@ func copyFile(to, from string) error {
 	return err
 }
 
-// terraform is the command line in a directory of its own.
+// terraform runs the Terraform CLI in its own working directory.
 type terraform struct {
 	program, dir, plugin string
 	parallelism          int

@@ -37,8 +37,9 @@ func serveIdle() error {
 	return tf6server.Serve(provider.Address, func() tfprotov6.ProviderServer { return idle{inner, schema.ResourceSchemas, states} })
 }
 
-// idle is a provider with the schemas of the real one. What is planned and applied is what the real one left in the state
-// for a resource of the same type and name: how large a state is, is much of what it costs terraform.
+// idle is a provider that has the real provider's schemas and does nothing. Plan and apply return the state that the
+// real provider wrote for the same resource type and name, because Terraform's own time depends largely on the size of
+// the state.
 type idle struct {
 	tfprotov6.ProviderServer
 	schemas map[string]*tfprotov6.Schema
@@ -48,7 +49,7 @@ type idle struct {
 // resourceKey names a resource of the estate: by its type, and the topic that it is or belongs to.
 type resourceKey struct{ kind, topic string }
 
-// readStates reads what the real provider left in a state.
+// readStates reads the resources' attributes from the real provider's state file.
 func readStates(path string) (map[resourceKey]json.RawMessage, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -95,7 +96,7 @@ func (p idle) PlanResourceChange(_ context.Context, req *tfprotov6.PlanResourceC
 	return &tfprotov6.PlanResourceChangeResponse{PlannedState: planned, PlannedPrivate: req.PriorPrivate, PlannedIdentity: req.PriorIdentity}, err
 }
 
-// left is what the real provider left for a resource; nothing for one that is to be destroyed.
+// left returns the state that the real provider wrote for a resource, or null if the resource is being destroyed.
 func (p idle) left(kind string, proposed *tfprotov6.DynamicValue) (*tfprotov6.DynamicValue, error) {
 	value, err := proposed.Unmarshal(p.schemas[kind].ValueType())
 	if err != nil || value.IsNull() {

@@ -6,10 +6,10 @@
 //	make bench-provider BENCHFLAGS='-pause-only -retry-delay 20s'
 //	bin/withbroker -- bin/bench-provider -provider bin/terraform-provider-redeliver -topics 50
 //
-// Between the provider and the broker is a proxy that counts requests and remembers them. What an apply wrote is then
-// sent to another vhost, through the same proxy, by as many senders as terraform has walkers, which is the bare time. What terraform itself
-// takes for a configuration of this size is measured with a provider that has the same schemas, leaves the same states and
-// does nothing (idle.go). So the time of an apply is set against the sum of the two.
+// A proxy between the provider and the broker records the requests. The apply's writes are then resent to another
+// vhost, through the same proxy and with Terraform's parallelism, which gives the bare time. Terraform's own time is
+// measured with a provider that has the same schemas and states but does nothing (idle.go). The time of an apply is
+// compared with the sum of the two.
 //
 // It also measures how long consumers pause while an apply migrates a busy queue (pause.go).
 package main
@@ -35,7 +35,7 @@ const exitUsage = 64
 type options struct {
 	provider, terraform, output string
 	topics, parallelism         int
-	// keep leaves the estate to the deletion of its vhost: no destroy is measured.
+	// keep skips the destroy. Deleting the vhost then removes the estate.
 	keep bool
 	// alone measures another destroy, without AMQP endpoints.
 	alone bool
@@ -87,7 +87,7 @@ func main() {
 	}
 }
 
-// run measures everything, prints the table to out, writes the results and tells of progress on messages.
+// run measures everything, prints the table to out, saves the results and writes progress to messages.
 func run(ctx context.Context, o options, out, messages io.Writer) (err error) {
 	b, err := openBroker()
 	if err != nil {
@@ -132,8 +132,8 @@ func run(ctx context.Context, o options, out, messages io.Writer) (err error) {
 	if err := b.makeVHost(ctx, vhost); err != nil {
 		return err
 	}
-	// The queues stay: quorum queues take some processor time when idle, which terraform had to do without while the real
-	// provider was measured, and so it has now.
+	// Keep the queues until the end. Idle quorum queues use some CPU, and Terraform must run under the same load with
+	// the idle provider as with the real provider.
 	defer func() { err = errors.Join(err, b.deleteVHost(ctx, vhost)) }()
 	bare, err := replay(ctx, b.behind(proxy), o.parallelism, real, vhost)
 	if err != nil {

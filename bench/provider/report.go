@@ -10,8 +10,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 )
 
-// The goals: requests of a plan without changes; how many times the bare time of its writes an apply may take besides
-// terraform's own, and how many times its time with AMQP endpoints a destroy without them; and memory.
+// goalRequests limits the requests of a plan without changes, and goalMemory the provider's memory. goalTimes limits
+// two ratios: an apply's time beyond Terraform's own to the bare time of its writes, and a destroy's time without AMQP
+// endpoints to its time with them.
 const (
 	goalRequests = 20
 	goalTimes    = 1.5
@@ -44,7 +45,7 @@ func report(o options, out io.Writer, b *broker, real, idle *measured, bare bare
 		"plan_requests": verdict(figures[0].Value, goalRequests, "%.0f"),
 		"apply_wall":    verdict(figures[1].Value, goalApply, "%.1f"),
 		"peak_memory":   verdict(memory, goalMemory, "%.0f"),
-		// in seconds, as its value
+		// The goal is in seconds, like the figure's value.
 		"destroy_without_amqp": verdict(real.destroyAlone.took.Seconds(), goalTimes*real.destroy.took.Seconds(), "%.1f"),
 	}
 	applied := map[bool]int{}

@@ -1,4 +1,5 @@
-// Package results is what the benchmarks say: bench/results.json and bench/provider.json, and how busy the machine was.
+// Package results writes benchmark results, such as bench/results.json and bench/provider.json, and reads the machine's
+// load.
 package results
 
 import (
@@ -12,16 +13,16 @@ import (
 // Figure is one number.
 type Figure struct {
 	Name string `json:"name"`
-	// Value is what was measured of this module, and Baseline of what it is compared with, in one unit.
+	// Value is this module's measurement, and Baseline is the measurement that it is compared with, in the same unit.
 	Value    float64 `json:"value"`
 	Unit     string  `json:"unit"`
 	Baseline float64 `json:"baseline"`
-	// Ratio is Value to Baseline; where several pairs were measured, the median of their ratios.
+	// Ratio is Value divided by Baseline. If several pairs were measured, it is the median of their ratios.
 	Ratio float64 `json:"ratio"`
 }
 
-// Compare makes a figure of two rates in each round. It takes the median of the ratios within the rounds, so that a
-// change in the machine's load cancels out.
+// Compare builds a figure from one value and one baseline per round. It takes the median of the rounds' ratios, so that
+// a change in the machine's load cancels out.
 func Compare(name string, values, baselines []float64) Figure {
 	ratios := make([]float64, len(values))
 	for i := range values {
@@ -49,7 +50,7 @@ func Write(path string, figures []Figure) error {
 	return nil
 }
 
-// LoadAverage is the machine's over the last minute, "?" where it is not known.
+// LoadAverage returns the machine's one-minute load average, or "?" if it is unknown.
 func LoadAverage() string {
 	text, err := os.ReadFile("/proc/loadavg")
 	if err != nil {

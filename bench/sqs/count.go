@@ -14,8 +14,8 @@ import (
 const (
 	receive    = "receive"
 	remove     = "delete"
-	visibility = "visibility" // a message is given back, at once or after a delay
-	heartbeat  = "heartbeat"  // a message that is here stays invisible
+	visibility = "visibility" // releases a message, at once or after a delay
+	heartbeat  = "heartbeat"  // keeps a held message invisible
 )
 
 // counter is the HTTP client of a consumer: it counts requests by kind.
@@ -65,7 +65,7 @@ func (c *counter) Do(r *http.Request) (*http.Response, error) {
 	return c.client.Do(r)
 }
 
-// reset begins to count again, and read says what was counted since.
+// reset clears the counts that read returns.
 func (c *counter) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,13 +1,12 @@
-// Command sqs counts the requests that a consumer makes on Amazon SQS, which are
-// what it costs there, against an emulator (fauxqs).
+// Command sqs counts the requests of an Amazon SQS consumer, because AWS bills by request. It runs against the emulator
+// fauxqs.
 //
 //	make bench-sqs
 //	bin/bench-sqs -messages 2000
 //
-// A request returns, deletes or changes up to 10 messages, so that 0.1 requests a
-// message is the floor for each of these. Requests are counted on their way to the
-// emulator: those for messages until the work queue is empty, and those of an idle
-// consumer in a minute.
+// A request receives, deletes or changes up to 10 messages, so each kind needs at least 0.1 requests per message.
+// Requests are counted on their way to the emulator: until the work queue is empty for a busy consumer, and for one
+// minute for an idle consumer.
 package main
 
 import (

@@ -25,11 +25,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
 
-// The goals: requests a message at full batches, and requests a minute of a poller that has nothing to do.
+// The goals are requests per message with full batches, and requests per minute of an idle poller.
 const (
 	goalPerMessage = 0.25
 	goalIdle       = 12
-	// floorPart is what a request for 10 messages is of each.
+	// floorPart is one message's share of a request for 10 messages.
 	floorPart = 0.1
 	idleFor   = time.Minute
 )
@@ -42,7 +42,7 @@ type scene struct {
 	lease    time.Duration
 	workers  int
 	handle   redeliver.HandlerFunc
-	// floors are the least requests a message of each kind; nil for the idle run.
+	// floors are the minimum requests per message, by kind of request; nil for the idle run.
 	floors map[string]float64
 	// goal is for all requests together; 0 is none.
 	goal float64
@@ -50,7 +50,7 @@ type scene struct {
 
 func acks(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }
 
-// takes is a handler that takes so long.
+// takes returns a handler that acks after d.
 func takes(d time.Duration) redeliver.HandlerFunc {
 	return func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
 		if err := sleep.For(ctx, d); err != nil {
@@ -77,7 +77,7 @@ func scenes(messages int) []scene {
 			name: "retry_once", messages: messages / 5, workers: 8, handle: retriesOnce,
 			floors: map[string]float64{receive: 2 * floorPart, remove: floorPart, visibility: floorPart, heartbeat: 0},
 		},
-		{ // the handler takes one and a half times the visibility timeout: three halves, two of them extended
+		{ // the handler takes 1.5 visibility timeouts, which needs two extensions
 			name: "slow", messages: 200, workers: 100, lease: 6 * time.Second, handle: takes(9 * time.Second),
 			floors: map[string]float64{receive: floorPart, remove: floorPart, visibility: 0, heartbeat: 2 * floorPart},
 		},
@@ -85,7 +85,7 @@ func scenes(messages int) []scene {
 	}
 }
 
-// figures are what was counted, for each message or, of an idle consumer, in a minute.
+// figures converts the counts to requests per message, or per minute for an idle consumer.
 func (s scene) figures(counts map[string]int) []results.Figure {
 	figure := func(name string, value, floor float64, unit string) results.Figure {
 		f := results.Figure{Name: name, Value: value, Unit: unit, Baseline: floor}
@@ -127,7 +127,7 @@ func (s scene) verdict(f results.Figure) string {
 	}
 }
 
-// play counts the requests of a consumer from its first message to its last, or for a while.
+// play counts the requests of a consumer from its first message to its last, or for a fixed time if it is idle.
 func (s scene) play(ctx context.Context, service *sqstest.Service) (map[string]int, error) {
 	spec := sqstopology.Spec{
 		Identity:      sqstopology.Identity{Topic: "bench-" + strings.ReplaceAll(s.name, "_", "-"), Region: service.Region(), Account: service.Account(), FIFO: s.fifo},
@@ -162,7 +162,7 @@ func (s scene) play(ctx context.Context, service *sqstest.Service) (map[string]i
 		return nil, err
 	}
 	ended := make(chan error, 1)
-	if s.floors == nil { // opening is no part of it
+	if s.floors == nil { // do not count the requests of Open
 		count.reset()
 		time.AfterFunc(idleFor, func() { close(done) })
 	}
@@ -174,7 +174,7 @@ func (s scene) play(ctx context.Context, service *sqstest.Service) (map[string]i
 	if s.floors == nil {
 		return count.read(), errors.Join(c.Close(), <-ended, ctx.Err())
 	}
-	err = errors.Join(c.Close(), <-ended, ctx.Err()) // which sends the last deletes
+	err = errors.Join(c.Close(), <-ended, ctx.Err()) // Close sends the last deletes
 	return count.read(), err
 }
 
