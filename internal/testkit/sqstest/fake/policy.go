@@ -14,7 +14,8 @@ type rights struct {
 	denied  []string
 }
 
-// Enforce makes the service deny every request that no unconditional statement of the IAM policy allows.
+// Enforce makes the service deny every request whose action and resource no statement of the IAM policy lists. It
+// treats each statement as an unconditional Allow.
 func (s *Service) Enforce(t testing.TB, document string) {
 	t.Helper()
 	var policy struct {
