@@ -95,7 +95,6 @@ linters:
         - all
         - -ST1000 # revive's package-comments says the same
         - -QF1008 # an embedded field that is named says where a field comes from
-    # Direct imports, for the editor. internal/suites/imports checks the indirect ones too.
     depguard:
       rules:
         reflection:

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -93,16 +93,9 @@ func (s *session) enqueue(x settlement) {
 	}
 }
 
-// compareIDs orders the ids of entries, which are two numbers without leading zeros.
-func compareIDs(a, b string) int {
-	msA, seqA, _ := strings.Cut(a, "-")
-	msB, seqB, _ := strings.Cut(b, "-")
-	return cmp.Or(len(msA)-len(msB), strings.Compare(msA, msB), len(seqA)-len(seqB), strings.Compare(seqA, seqB))
-}
-
 // settleArgs also sorts the batch into the order of the script's indexes. owns is [turn].owns.
 func (b *Broker) settleArgs(owner string, owns int, batch []settlement) []any {
-	byID := func(x, y settlement) int { return compareIDs(x.Key, y.Key) }
+	byID := func(x, y settlement) int { return redisapi.CompareIDs(x.Key, y.Key) }
 	args := append(make([]any, 0, 7+3*len(batch)), b.queue.Redis.Group, owner, b.deletes(), slices.MinFunc(batch, byID).Key, slices.MaxFunc(batch, byID).Key)
 	usual := 0
 	for i, x := range batch {

@@ -44,7 +44,7 @@ type read struct{ after map[string]string }
 
 func (x *waiter) coveredBy(r *read) bool {
 	id, found := r.after[x.stream]
-	return found && compareIDs(id, x.after) <= 0
+	return found && redisapi.CompareIDs(id, x.after) <= 0
 }
 
 func newWatcher(conn *redisapi.Conn) *watcher {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	topicops "github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -49,7 +49,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	}
 	for _, s := range specs {
 		_, exists := db.Stream(s.DeadLetterQueue)
-		if !exists && !slices.ContainsFunc(db.Unread, func(u topicops.Unread) bool { return u.Stream == s.DeadLetterQueue }) {
+		if !exists && !slices.ContainsFunc(db.Unread, func(u ops.Unread) bool { return u.Stream == s.DeadLetterQueue }) {
 			newDeadLetterQueue(w, s)
 		}
 		topicConfig(w, s)

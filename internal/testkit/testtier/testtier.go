@@ -4,7 +4,7 @@
 //   - make test: every resource and strategy, on a real broker. Conventions, kill points and loads are sampled.
 //   - make test-full, which sets [EnvFull]: everything.
 //
-// Like rmqtest, it must not import any other package of this module.
+// It must not import any other package of this module.
 package testtier
 
 import (
