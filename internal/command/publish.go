@@ -123,7 +123,7 @@ func (a *app) publish(ctx context.Context, m topology.Manifest, template redeliv
 	return a.printPublished(view)
 }
 
-// publishFlags names flags in place of the fields in the library's advice.
+// publishFlags replaces field names in the library's errors with flag names.
 var publishFlags = strings.NewReplacer(" OrderingKey", " --ordering-key", " RoutingKey", " --routing-key",
 	" Exchange ", " --exchange ", "use a key that", "use a --routing-key that")
 

@@ -131,7 +131,7 @@ func CountersOf(s redeliver.Stats) redeliver.Stats {
 // apply changes nothing if it fails.
 func (f *Follower) apply(ctx context.Context, m redeliver.Manifest) error {
 	o, old := f.optionsFor(m), f.shards()
-	if e := old.engines[0]; e.paused == o.paused && brokers.All.SameBinding(e.manifest, o.Manifest) &&
+	if e := old.engines[0]; e.paused == o.paused && brokers.All.SameSubscription(e.manifest, o.Manifest) &&
 		e.cfg.Prefetch == effectiveConfig(o.Config, o.policy()).Prefetch {
 		for _, e := range old.engines {
 			e.setPolicy(o)

@@ -140,7 +140,7 @@ type Monitored struct {
 	Down, Degraded []string
 }
 
-// Publisher publishes copies. A transport whose manifest publishes nothing has none.
+// Publisher publishes copies. A transport has no Publisher if its topic needs no copies.
 type Publisher interface {
 	// Check returns a *redeliver.BindError if copies cannot be published to the targets' exchanges. It detects only the
 	// problems that show without delivering a message.

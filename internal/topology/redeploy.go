@@ -107,9 +107,9 @@ func BoundsAmong(settings map[string]string, keys ...string) (bounds []string) {
 	return bounds
 }
 
-// SameBinding reports whether a consumer can go from one manifest to the other on its present subscription. They may
+// SameSubscription reports whether a consumer can change between two manifests without subscribing again. They may
 // differ in delays and retry limits, and in settings that consumers do not act on.
-func (b Brokers) SameBinding(before, after Manifest) bool {
+func (b Brokers) SameSubscription(before, after Manifest) bool {
 	binding := func(m Manifest) string {
 		v := b.consumerView(m)
 		v.Retry, v.DeliveryLimit, v.Redeliveries = ManifestRetry{Strategy: m.Retry.Strategy}, 0, 0
@@ -190,7 +190,7 @@ func (v consumerView) settings() string {
 	if v.Counts == CountsDeliveries {
 		receives = v.Redeliveries
 	}
-	v.NativeLimit = 0 // it matters only for messages that are near it
+	v.NativeLimit = 0 // it affects only messages that are about to reach that limit
 	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, receives, v.Lease, v.Sequence != nil, v.targets(), v.deadLetter(), v.Trims, v.Other)
 }
 

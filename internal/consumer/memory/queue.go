@@ -88,7 +88,7 @@ func (q *queue) at(due time.Time, m *message, do func()) {
 	})
 }
 
-// hide lets a message be received after a while. The caller dispatches.
+// hide makes a message invisible for a duration. The caller dispatches.
 func (q *queue) hide(m *message, while time.Duration) {
 	if while <= 0 {
 		q.insert(m)

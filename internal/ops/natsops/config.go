@@ -64,7 +64,7 @@ func (w *configWriter) failureQueue(s natsdiscover.Stream) (topics []natsdiscove
 	if err != nil {
 		w.Leave(s.Name, err.Error())
 		for _, c := range s.Consumers {
-			if c.Name != natstopology.ConsumerName(s.Name) { // that one belongs to the queue
+			if c.Name != natstopology.ConsumerName(s.Name) { // skip the queue's own consumer
 				topics = append(topics, natsdiscover.Topic{Name: s.Name + "-" + c.Name, Stream: s, Consumer: c})
 			}
 		}

@@ -26,7 +26,7 @@ var awsPartitions = []awsPartition{
 // PartitionOf is the partition of a region: "aws", "aws-cn", "aws-us-gov" and so on.
 func PartitionOf(region string) string {
 	of := slices.IndexFunc(awsPartitions, func(p awsPartition) bool { return strings.HasPrefix(region, p.regions) })
-	return awsPartitions[of].name // the last one has every region
+	return awsPartitions[of].name // the last prefix always matches
 }
 
 func (id Identity) partition() string {
