@@ -17,6 +17,8 @@ import (
 // checkCoverage compares the driver's generators and exemptions with the provider's schemas.
 func (d Driver) checkCoverage(t *testing.T) {
 	attributes := d.configurableAttributes(t)
+	d.Exempt = maps.Clone(d.Exempt)
+	d.Exempt["*.paused"] = "it changes only the manifest, and suites/following edits it on every broker"
 	exemptions := slices.Sorted(maps.Keys(d.Exempt))
 	for _, attribute := range attributes {
 		_, generated := d.Generators[attribute]
