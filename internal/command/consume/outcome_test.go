@@ -341,7 +341,8 @@ func TestAlertRulesFindTheirMetrics(t *testing.T) {
 	must(t, err)
 	names := regexp.MustCompile(`\b(redeliver|messaging)_[a-z_]+`).FindAllString(string(rules), -1)
 	for _, name := range names {
-		if name != "redeliver_target" && !strings.Contains(metrics, "# TYPE "+name+" ") &&
+		needsConsumer := name == "redeliver_target" || name == "redeliver_policy"
+		if !needsConsumer && !strings.Contains(metrics, "# TYPE "+name+" ") &&
 			!strings.Contains(metrics, ","+name+`="`) {
 			t.Errorf("%s is not in:\n%s", name, metrics)
 		}
