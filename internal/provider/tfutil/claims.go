@@ -24,10 +24,20 @@ const (
 
 // Claims are what a plan does to objects, by [ObjectKey]. Terraform plans unrelated resources in any order, several at
 // a time. Each resource checks the earlier claims, so the second of two conflicting resources detects the conflict.
+//
+// Terraform does not tell a provider which other resources it will plan. [Claims.Await] and [Claims.Persists] guess
+// that from a wait of two seconds. These diagnostics of a plan depend on the guess:
+//
+//   - a dead-letter or parked queue does not exist, and no resource creates it;
+//   - a queue, stream, exchange or vhost is destroyed or renamed while other objects still use it;
+//   - a RabbitMQ policy affects a queue, if the same plan may change either of them;
+//   - a Kafka topic or Redis stream that a resource needs is missing, or its retention or limits do not fit.
 type Claims struct {
 	mu   sync.Mutex
 	made map[string]Claim
 	last time.Time
+	// exclusiveWait is held during [Claims.Persists].
+	exclusiveWait sync.Mutex
 }
 
 // Add notes a claim and returns the earlier ones.
@@ -65,4 +75,19 @@ func (c *Claims) Await(ctx context.Context, condition func() bool) bool {
 		}
 	}
 	return true
+}
+
+// Persists reports whether a condition stays true for two seconds. Only one caller waits at a time, so that Terraform
+// has workers left to plan other resources. Concurrent callers get false.
+func (c *Claims) Persists(ctx context.Context, condition func() bool) bool {
+	if !condition() || !c.exclusiveWait.TryLock() {
+		return false
+	}
+	defer c.exclusiveWait.Unlock()
+	for start := time.Now(); condition(); {
+		if time.Since(start) > claimsQuiet || sleep.For(ctx, 50*time.Millisecond) != nil {
+			return true
+		}
+	}
+	return false
 }

@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // The verbs that diagnostics use for a plan's action on queues.
@@ -150,28 +148,14 @@ const (
 		"-target=ADDRESS."
 )
 
-// otherPlansWait is how long a destroy that is about to be refused waits for the plans of other resources.
-const otherPlansWait = 2 * time.Second
-
 // BlocksDestroy reports whether the plan destroys everything and an object is still used after that. Terraform does not
 // tell a provider which kind of plan it makes. The plan of terraform destroy refreshes nothing and keeps nothing. Other
 // plans look the same at first: Terraform may plan a removed resource before it refreshes any, and -refresh=false
-// refreshes none. Only one resource waits, so that Terraform has workers left for the others. Its error is enough to
-// fail the plan.
+// refreshes none. Of concurrent callers only one gets true, but its error is enough to fail the plan.
 //
-// The result is a guess after otherPlansWait. It decides between an error and a warning for a dead-letter target, an
-// exchange or a vhost that is still used.
+// The result is a guess: see tfutil.Claims. It decides between an error and a warning.
 func (rt *Runtime) BlocksDestroy(ctx context.Context, used func() bool) bool {
-	if !used() || !rt.waitsForPlans.TryLock() {
-		return false
-	}
-	defer rt.waitsForPlans.Unlock()
-	for deadline := time.Now().Add(otherPlansWait); !rt.Refreshed.Load() && !rt.KeepsAny.Load() && used(); {
-		if time.Now().After(deadline) || sleep.For(ctx, otherPlansWait/50) != nil {
-			return true
-		}
-	}
-	return false
+	return rt.Claims.Persists(ctx, func() bool { return used() && !rt.Refreshed.Load() && !rt.KeepsAny.Load() })
 }
 
 // CheckDeadLetterSources reports the queues that dead-letter to a queue that the plan destroys. In a full destroy

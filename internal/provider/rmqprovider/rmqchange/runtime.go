@@ -51,8 +51,6 @@ type Runtime struct {
 	Deleted Deletions
 	// KeepsAny is true once the plan keeps or creates an object, which rules out terraform destroy.
 	KeepsAny atomic.Bool
-	// waitsForPlans is held while [Runtime.BlocksDestroy] waits.
-	waitsForPlans sync.Mutex
 	// refused is true once the plan has failed because queues hold messages.
 	refused atomic.Bool
 	// carried has the bindings of the objects that this run deleted, by object key. A replacement restores them.
