@@ -62,7 +62,7 @@ export REDELIVER_TEST_LEFT_OUT=$work/left-out
 mkdir "$REDELIVER_TEST_LEFT_OUT"
 
 # Many packages run the same two programs.
-if grep -qE '/applysearch/|/(provider|rmqprovider|sqsprovider|compat|command)$' <<<"$packages"; then
+if grep -qE '/applysearch/|/(provider|rmqprovider|sqsprovider|compat|following|interop|command)$' <<<"$packages"; then
 	programs=$work/bin
 	go build -o "$programs/" . ./cmd/redeliver
 	export REDELIVER_SEARCH_PROVIDER=${REDELIVER_SEARCH_PROVIDER:-$programs/terraform-provider-redeliver}

@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // follow has a shell run the command that ends the line with this text. target replaces its placeholder.
@@ -24,7 +25,7 @@ func (b *bundle) follow(r result, text, target string) result {
 		b.t.Fatalf("no command follows %q in:\n%s%s", text, r.out, r.err)
 	}
 	line := strings.Replace(match[1], "--to QUEUE", "--to "+ops.ShellQuote(target), 1)
-	cmd := exec.CommandContext(b.t.Context(), "sh", "-c", ops.ShellQuote(binary)+" "+line)
+	cmd := exec.CommandContext(b.t.Context(), "sh", "-c", ops.ShellQuote(tftest.CommandBinary(b.t))+" "+line)
 	cmd.Dir, cmd.Env = b.dir, b.env
 	out, err := cmd.CombinedOutput()
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {

@@ -2,7 +2,6 @@ package command_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -25,30 +24,9 @@ import (
 
 var update = flag.Bool("update", false, "rewrite golden files")
 
-// binary is the command, built once for all tests.
-var binary string
-
 func TestMain(m *testing.M) {
 	rmqtest.AtOnce(6) // most of their time they wait for the broker's statistics
-	os.Exit(run(m))
-}
-
-func run(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "redeliver-command-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	binary = filepath.Join(dir, "redeliver")
-	build := exec.CommandContext(context.Background(), "go", "build", "-buildvcs=false", "-o", binary,
-		"../../cmd/redeliver")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is shipped
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "building the command: %v\n%s", err, out)
-		return 1
-	}
-	return tftest.Main(m)
+	tftest.Main(m)
 }
 
 // bundle is a directory that the command runs in, and where there is one, a vhost of the test's own.
@@ -105,7 +83,7 @@ type result struct {
 
 // command is a run that has not begun.
 func (b *bundle) command(args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(b.t.Context(), binary, args...)
+	cmd := exec.CommandContext(b.t.Context(), tftest.CommandBinary(b.t), args...)
 	cmd.Dir, cmd.Env = b.dir, b.env
 	cmd.WaitDelay = time.Minute
 	return cmd

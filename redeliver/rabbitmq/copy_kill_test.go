@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -61,12 +62,13 @@ func TestKilledBetweenCopyAndAck(t *testing.T) {
 				t.Fatal(err)
 			}
 			reached := make(chan struct{}, 1)
-			p := newProxyWith(t, w.url(), func(to, from net.Conn, _ <-chan struct{}) {
-				passUntilSettled(to, from, hold, reached)
+			p := tcpproxy.New(t, w.broker.Address(), func(client, server net.Conn) {
+				go passUntilSettled(client, server, hold, reached)
+				passUntilSettled(server, client, hold, reached)
 			})
 			for _, id := range ids(testtier.Size(2, 200)) {
 				w.publish(id)
-				w.killRetrying(p.url, reached)
+				w.killRetrying(p.Rewrite(w.url()), reached)
 				w.waitDepth("orders", deliveries)
 				var successes atomic.Int32
 				l := w.open(redeliver.Config{}, guard(redeliver.HandlerFunc(

@@ -4,20 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"net"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -115,10 +112,10 @@ func TestConsumerTimeout(t *testing.T) {
 func TestBrokerGoneForGood(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	p := newProxy(t, w.url())
-	w.via = p.url
+	p := tcpproxy.New(t, w.broker.Address(), nil)
+	w.via = p.Rewrite(w.url())
 	l := w.consume(redeliver.Config{MaxReconnectAttempts: 3}, acking)
-	p.close()
+	p.Close()
 	err := l.ended()
 	if err == nil || !strings.Contains(err.Error(), "gave up connecting after 3 attempts") || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("Run returned %v", err)
@@ -178,10 +175,10 @@ func TestBlockedPublisher(t *testing.T) {
 func TestDrainOfAHungConnection(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	p := newProxy(t, w.url())
+	p := tcpproxy.New(t, w.broker.Address(), nil)
 	g := newGate()
 	cfg := redeliver.Config{DrainTimeout: 2 * time.Second, Workers: 2, Prefetch: 20}
-	w.via = p.url
+	w.via = p.Rewrite(w.url())
 	l := w.consume(cfg, g.handle)
 	w.publish(ids(20)...)
 	first, second := g.next(t), g.next(t)
@@ -189,7 +186,7 @@ func TestDrainOfAHungConnection(t *testing.T) {
 		got := l.Stats().Delivered
 		return got == 20, fmt.Sprintf("%d messages received", got)
 	})
-	p.hang()
+	p.Stall()
 	begun := time.Now()
 	l.stop()
 	first.answer <- redeliver.Ack()
@@ -202,7 +199,7 @@ func TestDrainOfAHungConnection(t *testing.T) {
 	if !errors.As(err, &left) || len(left.Stranded) < 16 {
 		t.Errorf("error %v, want one that names the messages that could not be given back", err)
 	}
-	p.close()
+	p.Close()
 	w.drained("orders", ids(20)...)
 }
 
@@ -211,121 +208,21 @@ func TestPacketsDropped(t *testing.T) {
 	t.Parallel()
 	underStrategies(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, change)
-		p := newProxy(t, w.url()+"?heartbeat=2")
-		w.via = p.url
+		p := tcpproxy.New(t, w.broker.Address(), nil)
+		w.via = p.Rewrite(w.url()) + "?heartbeat=2"
 		tr := begin(w, true)
 		for range 2 {
 			tr.goOn(100)
 			n := len(tr.live.of(redeliver.EventDisconnected)) // a busy machine can miss heartbeats too
-			p.hang()
+			p.Stall()
 			tr.live.await(redeliver.EventDisconnected, n+1)
 			tr.awaitHealth(redeliver.HealthDown, "is reconnecting")
-			p.recover()
+			p.ResumeNew()
 			tr.awaitUp()
 		}
 		tr.goOn(100)
 		tr.end()
 	})
-}
-
-// proxy is a TCP proxy in front of a broker that can stop passing bytes on.
-type proxy struct {
-	url    string
-	listen net.Listener
-	mu     sync.Mutex
-	hung   chan struct{}
-	conns  []net.Conn
-}
-
-func newProxy(t *testing.T, target string) *proxy {
-	t.Helper()
-	return newProxyWith(t, target, pass)
-}
-
-// newProxyWith calls pass for each direction of each connection.
-func newProxyWith(t *testing.T, target string, pass func(to, from net.Conn, hung <-chan struct{})) *proxy {
-	t.Helper()
-	u, err := url.Parse(target)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &proxy{listen: l, hung: make(chan struct{})}
-	broker := u.Host
-	u.Host = l.Addr().String()
-	p.url = u.String()
-	t.Cleanup(p.close)
-	go func() {
-		for {
-			in, err := l.Accept()
-			if err != nil {
-				return
-			}
-			out, err := net.Dial("tcp", broker)
-			if err != nil {
-				_ = in.Close()
-				continue
-			}
-			p.mu.Lock()
-			p.conns = append(p.conns, in, out)
-			hung := p.hung
-			p.mu.Unlock()
-			go pass(in, out, hung)
-			go pass(out, in, hung)
-		}
-	}()
-	return p
-}
-
-// pass copies bytes until it hangs; then it reads nothing more.
-func pass(to, from net.Conn, hung <-chan struct{}) {
-	buf := make([]byte, 4096)
-	for {
-		n, err := from.Read(buf)
-		select {
-		case <-hung:
-			return
-		default:
-		}
-		if n > 0 {
-			if _, err := to.Write(buf[:n]); err != nil {
-				return
-			}
-		}
-		if err != nil {
-			if errors.Is(err, io.EOF) {
-				_ = to.Close()
-			}
-			return
-		}
-	}
-}
-
-// hang passes nothing on any more, on connections that come later neither.
-func (p *proxy) hang() { close(p.hung) }
-
-// recover passes bytes on again, on new connections.
-func (p *proxy) recover() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.hung = make(chan struct{})
-}
-
-func (p *proxy) close() {
-	_ = p.listen.Close()
-	p.cut()
-}
-
-// cut closes the current connections.
-func (p *proxy) cut() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, c := range p.conns {
-		_ = c.Close()
-	}
 }
 
 // The publishing connection fails at the start. The consumer opens anyway, and publishes later.

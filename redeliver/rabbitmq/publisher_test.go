@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -214,10 +215,11 @@ func (f beforeSend) BeginPublish(_ context.Context, _ string, msg *redeliver.Mes
 func TestPublisherReconnects(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, onClassic)
-	via, want := newProxy(t, w.urlAs(topology.AccessPublisher)), ids(1200)
-	p := w.publisherWith(via.url, redeliver.PublisherConfig{Telemetry: beforeSend(func(id string) {
+	via, want := tcpproxy.New(t, w.broker.Address(), nil), ids(1200)
+	proxyURL := via.Rewrite(w.urlAs(topology.AccessPublisher))
+	p := w.publisherWith(proxyURL, redeliver.PublisherConfig{Telemetry: beforeSend(func(id string) {
 		if id == want[1100] {
-			via.cut()
+			via.Cut()
 		}
 	})})
 	w.mustPublish(p, outgoing(want)...)
@@ -252,8 +254,9 @@ func TestPublisherOutlastsRestart(t *testing.T) {
 func TestPublisherHealth(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	via := newProxy(t, w.urlAs(topology.AccessPublisher))
-	p := w.publisherWith(via.url, redeliver.PublisherConfig{RetryTimeout: -1})
+	via := tcpproxy.New(t, w.broker.Address(), nil)
+	proxyURL := via.Rewrite(w.urlAs(topology.AccessPublisher))
+	p := w.publisherWith(proxyURL, redeliver.PublisherConfig{RetryTimeout: -1})
 	expect := func(want redeliver.HealthStatus) {
 		t.Helper()
 		err := p.Publish(t.Context(), redeliver.Outgoing{})
@@ -265,6 +268,6 @@ func TestPublisherHealth(t *testing.T) {
 	expect(redeliver.HealthDegraded)
 	w.declare()
 	expect(redeliver.HealthOK)
-	via.close()
+	via.Close()
 	expect(redeliver.HealthDown)
 }

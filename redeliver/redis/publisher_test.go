@@ -105,7 +105,7 @@ func TestFailuresToConnect(t *testing.T) {
 	cfg, dropping := o.config(topology.AccessPublisher), newProxy(t, "")
 	options, err := goredis.ParseURL(cfg.URL)
 	must(t, err)
-	cfg.URL = strings.Replace(cfg.URL, o.server.Address(), dropping.address, 1)
+	cfg.URL = strings.Replace(cfg.URL, o.server.Address(), dropping.Address(), 1)
 	if _, err := redis.OpenPublisher(t.Context(), cfg); !errors.Is(err, redeliver.ErrUnreachable) ||
 		strings.Contains(err.Error(), "password") {
 		t.Errorf("after a dropped handshake: %v", err)
@@ -176,7 +176,7 @@ func TestSentinelFailoverLosesNothingThatEveryReplicaHas(t *testing.T) {
 				o.server.NewReplica(t, redistest.Options{Args: []string{"--replica-priority", "0"}})
 			}
 			sentinel, failover := o.server.NewSentinel(t, "")
-			sentinels := newProxy(t, "").address + "," + sentinel // the first one drops the handshake
+			sentinels := newProxy(t, "").Address() + "," + sentinel // the first one drops the handshake
 			url := fmt.Sprintf("redis+sentinel://%s:%s@%s/%s",
 				o.user(topology.AccessPublisher), o.server.Password(), sentinels, redistest.MasterName)
 			p := o.waitingPublisher(url, c.awaited, time.Minute)

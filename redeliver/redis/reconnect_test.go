@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
@@ -20,35 +21,19 @@ import (
 
 // proxy is one address in front of changing servers. An open connection stays with its server.
 type proxy struct {
-	address string
-	// to is where new connections go. If it is "", they are closed at once.
-	to atomic.Pointer[string]
+	*tcpproxy.Proxy
 	// loses, if set, is a command. Its next reply that has an entry is lost with its connection.
 	loses atomic.Pointer[string]
 }
 
 func newProxy(t *testing.T, to string) *proxy {
 	t.Helper()
-	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	must(t, err)
-	t.Cleanup(func() { _ = listener.Close() })
-	p := &proxy{address: listener.Addr().String()}
-	p.to.Store(&to)
-	go func() {
-		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			go p.serve(t.Context(), conn)
-		}
-	}()
+	p := new(proxy)
+	p.Proxy = tcpproxy.New(t, to, p.relay)
 	return p
 }
 
-func (p *proxy) serve(ctx context.Context, client net.Conn) {
-	defer client.Close()
-	server, err := (&net.Dialer{}).DialContext(ctx, "tcp", *p.to.Load())
-	if err != nil {
-		return
-	}
-	defer server.Close()
+func (p *proxy) relay(client, server net.Conn) {
 	var request atomic.Pointer[string]
 	request.Store(new(""))
 	go func() {
@@ -77,7 +62,7 @@ func (p *proxy) serve(ctx context.Context, client net.Conn) {
 func (o *topic) behindProxy() *proxy {
 	p := newProxy(o.t, o.server.Address())
 	for _, role := range []topology.AccessRole{topology.AccessConsumer, topology.AccessPublisher} {
-		o.urls[role] = strings.Replace(o.config(role).URL, o.server.Address(), p.address, 1)
+		o.urls[role] = p.Rewrite(o.config(role).URL)
 	}
 	return p
 }
@@ -184,11 +169,11 @@ func TestEntryThatWasTakenDuringAnOutageIsLost(t *testing.T) {
 	o := newTopic(t, redistest.Options{}, orders())
 	p := o.behindProxy()
 	c, g := o.consumeGated(1)
-	p.to.Store(new(""))
+	p.SetTarget("")
 	o.do("client", "kill", "user", o.user(topology.AccessConsumer))
 	untilHealth(t, c, redeliver.HealthDown, "")
 	o.claim(o.pending()[0].ID, "other", 0)
-	p.to.Store(new(o.server.Address()))
+	p.SetTarget(o.server.Address())
 	if err := <-g.cancelled; !errors.Is(err, redeliver.ErrLeaseLost) {
 		t.Errorf("the handler was cancelled with %v", err)
 	}
@@ -210,7 +195,7 @@ func TestClientsFollowAFailoverBehindOneAddress(t *testing.T) {
 				info := o.do("info", "replication").String()
 				return strings.Contains(info, "role:master"), info
 			})
-			p.to.Store(new(replica.Address()))
+			p.SetTarget(replica.Address())
 			g.finish(t, first)
 			must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
 			g.finish(t, redeliver.Reject(errBoom), redeliver.Ack())

@@ -2,43 +2,19 @@ package dev
 
 import (
 	"bufio"
-	"io"
-	"net"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 )
 
-// port is a container's port: it closes connections until the broker is ready.
-type port struct {
-	net.Listener
-	ready       atomic.Bool
-	connections atomic.Int32
-}
-
-// behind makes the command reach the broker through a new port, under a host name.
-func (f *fixture) behind(host string) *port {
-	listener, err := new(net.ListenConfig).Listen(f.T.Context(), "tcp", "127.0.0.1:0")
-	f.Must(err)
-	f.T.Cleanup(func() { _ = listener.Close() })
-	address := strings.Replace(listener.Addr().String(), "127.0.0.1", host, 1)
+// behind makes the command reach the broker through a new port, under a host name. Like a container's port, the proxy
+// closes connections until it has a target.
+func (f *fixture) behind(host string) *tcpproxy.Proxy {
+	p := tcpproxy.New(f.T, "", nil)
+	address := strings.Replace(p.Address(), "127.0.0.1", host, 1)
 	f.SetEnv(strings.Fields(strings.ReplaceAll(strings.Join(f.env, " "), f.address, address))...)
-	p := &port{Listener: listener}
-	pipe := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from)
-		_ = to.Close()
-	}
-	go func() {
-		for client, err := p.Accept(); err == nil; client, err = p.Accept() {
-			if p.connections.Add(1); !p.ready.Load() {
-				_ = client.Close()
-			} else if broker, err := new(net.Dialer).DialContext(f.T.Context(), "tcp", f.address); err == nil {
-				go pipe(broker, client)
-				go pipe(client, broker)
-			}
-		}
-	}()
 	return p
 }
 
@@ -64,9 +40,9 @@ func TestAHostNameNeedsTheFlag(t *testing.T) {
 	t.Parallel()
 	onEachBroker(t, func(f *fixture) {
 		p := f.behind("compose-broker")
-		p.ready.Store(true)
+		p.SetTarget(f.address)
 		out := f.Run("dev up a", 2, "compose-broker:", "not loopback", "--allow-remote")
-		if n := p.connections.Load(); n > 0 || strings.Contains(out, lookedUp) {
+		if n := p.Accepted(); n > 0 || strings.Contains(out, lookedUp) {
 			f.T.Errorf("the refusal made %d connections, and printed:\n%s", n, out)
 		}
 		f.Run("dev up a --allow-remote", 0, lookedUp, "created ")
@@ -83,11 +59,11 @@ func TestUpWaitsForTheBroker(t *testing.T) {
 		f.Must(cmd.Start())
 		for lines := bufio.NewScanner(stderr); lines.Scan(); {
 			if f.T.Log(lines.Text()); strings.HasPrefix(lines.Text(), "Waiting up to 5m") {
-				p.ready.Store(true)
+				p.SetTarget(f.address)
 			}
 		}
 		f.Must(cmd.Wait())
-		f.Must(p.Close())
+		p.Close()
 		f.Run("dev up a --wait-for-broker 0s", 2, "not ready within")
 	})
 }

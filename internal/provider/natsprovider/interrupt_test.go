@@ -9,21 +9,15 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 )
 
 // cutAt routes the provider through a proxy. The first request that contains the text calls before, and loses its
 // connection instead of being sent.
 func (w *workspace) cutAt(text string, before func()) {
 	w.t.Helper()
-	listener, err := new(net.ListenConfig).Listen(w.t.Context(), "tcp", "127.0.0.1:0")
-	w.Must(err)
-	w.t.Cleanup(func() { _ = listener.Close() })
-	target := strings.TrimPrefix(w.server.Address(), "nats://")
-	w.Provider = strings.Replace(w.Provider, target, listener.Addr().String(), 1)
 	var once sync.Once
 	relay := func(client, server net.Conn) {
-		defer client.Close()
-		defer server.Close()
 		go io.Copy(client, server) //nolint:errcheck // it ends with the connection
 		for buffer, cut := make([]byte, 1<<16), false; ; {
 			n, err := client.Read(buffer)
@@ -36,13 +30,8 @@ func (w *workspace) cutAt(text string, before func()) {
 			_, _ = server.Write(buffer[:n])
 		}
 	}
-	go func() {
-		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			if server, err := new(net.Dialer).DialContext(w.t.Context(), "tcp", target); err == nil {
-				go relay(client, server)
-			}
-		}
-	}()
+	target := strings.TrimPrefix(w.server.Address(), "nats://")
+	w.Provider = tcpproxy.New(w.t, target, relay).Rewrite(w.Provider)
 }
 
 func TestDeleteSurvivesALostConnection(t *testing.T) {

@@ -28,7 +28,7 @@
 // Add a subpackage named after the broker, with only a doc.go and test files. It fills in a [Driver], implements
 // [Broker] with a plain client, and has these two functions:
 //
-//	func TestMain(m *testing.M) { applysearch.Main(m) }
+//	func TestMain(m *testing.M) { tftest.Main(m) }
 //	func TestApply(t *testing.T) { applysearch.Test(t, driver()) }
 //
 // [Test] has four subtests. "coverage" needs no broker, and fails for a configurable attribute that has neither a

@@ -33,17 +33,17 @@ func Test(t *testing.T, d Driver) {
 	})
 	t.Run("cases", func(t *testing.T) {
 		t.Parallel()
-		needPrograms(t)
+		needTerraform(t)
 		d.runCases(t)
 	})
 	t.Run("shifts", func(t *testing.T) {
 		t.Parallel()
-		needPrograms(t)
+		needTerraform(t)
 		d.checkShifts(t)
 	})
 	t.Run("search", func(t *testing.T) {
 		t.Parallel()
-		needPrograms(t)
+		needTerraform(t)
 		d.search(t, readOptions(t))
 	})
 }

@@ -52,7 +52,7 @@ func (d Driver) play(t *testing.T, scenario Scenario, counts *tally, next nextSt
 	if readOptions(t).exploring() {
 		q.maxPause = exploredPause
 	}
-	q.workspace = newWorkspace(t.TempDir(), q.broker)
+	q.workspace = newWorkspace(t, q.broker)
 	if watcher, ok := q.broker.(WriteWatcher); ok {
 		q.watchesWrites = true
 		watcher.WatchWrites(q.written)

@@ -43,7 +43,7 @@ func (d Driver) checkShifts(t *testing.T) {
 	if watcher, ok := broker.(WriteWatcher); ok {
 		watcher.WatchWrites(func() {})
 	}
-	w := newWorkspace(t.TempDir(), broker)
+	w := newWorkspace(t, broker)
 	run := func(e Estate, command string, args ...string) result {
 		if err := w.configure(e); err != nil {
 			t.Fatal(err)

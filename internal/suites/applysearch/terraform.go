@@ -12,9 +12,10 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // runTimeout ends a Terraform run that hangs.
@@ -22,23 +23,28 @@ const runTimeout = 4 * time.Minute
 
 // workspace is the directory in which one scenario runs Terraform.
 type workspace struct {
-	dir, config string
-	env         []string
+	dir, config, commandPath string
+	env                      []string
 	// transcript has the output of the current step.
 	transcript strings.Builder
 }
 
-func newWorkspace(dir string, b Broker) *workspace {
-	env := []string{
-		"HOME=" + dir, "PATH=" + os.Getenv("PATH"), "TF_CLI_CONFIG_FILE=" + cliConfigPath(), "CHECKPOINT_DISABLE=1",
-		"TF_IN_AUTOMATION=1", "TF_INPUT=0", "AWS_EC2_METADATA_DISABLED=true",
-		// These save processor time: the processes are short, and the plugin's socket is private.
-		"GOGC=400", "TF_DISABLE_PLUGIN_TLS=1", "TF_LOG_SDK=OFF", "TF_LOG_PROVIDER_REDELIVER=OFF",
-		// A killed provider leaves its socket behind.
-		"TMPDIR=" + programs.dir,
+// needTerraform skips the test if no Terraform was selected.
+func needTerraform(t *testing.T) {
+	t.Helper()
+	if testing.Short() || os.Getenv("TF_ACC_TERRAFORM_PATH") == "" {
+		t.Skip("no TF_ACC_TERRAFORM_PATH: run make test")
 	}
-	const header = "terraform {\n  required_providers {\n    redeliver = { source = %q }\n  }\n}\n%s\n"
-	return &workspace{dir: dir, env: append(env, b.Env()...), config: fmt.Sprintf(header, provider.Address, b.Config())}
+}
+
+func newWorkspace(t *testing.T, b Broker) *workspace {
+	t.Helper()
+	const header = "terraform {\n  required_providers {\n    redeliver = { source = \"redeliver/redeliver\" }\n  }\n}\n"
+	dir := t.TempDir()
+	return &workspace{
+		dir: dir, config: header + b.Config() + "\n", commandPath: tftest.CommandBinary(t),
+		env: append(tftest.IsolatedEnv(t, dir), b.Env()...),
+	}
 }
 
 func (w *workspace) configure(e Estate) error {
@@ -229,6 +235,6 @@ func (w *workspace) verify(ctx context.Context, d Deployment) (ok bool, output s
 	}
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	out, exit := w.command(ctx, commandPath(), args...).CombinedOutput()
+	out, exit := w.command(ctx, w.commandPath, args...).CombinedOutput()
 	return exit == nil, string(out), nil
 }

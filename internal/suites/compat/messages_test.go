@@ -47,7 +47,7 @@ func (r release) checkCommands(t *testing.T, broker string, env, selector []stri
 		{"dlq", "list", topic},
 		{"dlq", "inspect", topic, limit},
 		{"dlq", "summary", topic, limit},
-		{"dlq", "export", topic, filepath.Join(programs, fmt.Sprintf("%s-%s.jsonl", r, broker)), limit},
+		{"dlq", "export", topic, filepath.Join(t.TempDir(), fmt.Sprintf("%s-%s.jsonl", r, broker)), limit},
 		{"dlq", "replay", topic, "--dry-run", limit},
 		{"dlq", "replay", topic, limit},
 		{"parked", "import", topic, exported},

@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // TestOfflineOutput is about the commands that ask no broker.
@@ -99,10 +100,7 @@ func checkRabbitMQOutput(t *testing.T, broker *rmqtest.Broker, vhost string, env
 // cli is the command redeliver.
 func cli(t *testing.T, env []string, args ...string) *exec.Cmd {
 	t.Helper()
-	if err := buildCommand(); err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.CommandContext(t.Context(), filepath.Join(programs, "redeliver"), args...)
+	cmd := exec.CommandContext(t.Context(), tftest.CommandBinary(t), args...)
 	cmd.Env = append(environment(), env...)
 	return cmd
 }
@@ -129,7 +127,11 @@ func (r release) checkOutput(t *testing.T, list string, env []string, commands [
 			t.Fatal(err)
 		}
 		name := strings.ReplaceAll(strings.Join(args, " "), r.fixture()+"/", "")
-		name = strings.ReplaceAll(name, programs+"/", "")
+		for _, arg := range args {
+			if filepath.IsAbs(arg) { // a temporary file
+				name = strings.ReplaceAll(name, arg, filepath.Base(arg))
+			}
+		}
 		now = append(now, fmt.Sprintf("%s: exit code %d", name, cmd.ProcessState.ExitCode()))
 		printed := stdout.Bytes()
 		if len(printed) == 0 { // the error is the last line

@@ -1,7 +1,6 @@
 package compat_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -9,11 +8,9 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -227,23 +224,7 @@ func manifestsOf(t *testing.T, c *tftest.CLI) map[string]string {
 	return state.Outputs.Manifests.Value
 }
 
-// programs is where the command is built, once for all tests.
-var programs string
-
 func TestMain(m *testing.M) {
-	var err error
-	if programs, err = os.MkdirTemp("", "redeliver-compat-"); err != nil {
-		panic(err)
-	}
-	defer os.RemoveAll(programs)
 	rmqtest.AtOnce(6)
 	tftest.Main(m)
 }
-
-var buildCommand = sync.OnceValue(func() error {
-	build := exec.CommandContext(context.Background(), "go", "build", "-o", programs+"/", "../../../cmd/redeliver")
-	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("building the command: %w\n%s", err, out)
-	}
-	return nil
-})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 var confluent = pythonConsumer("confluent")
@@ -68,7 +69,7 @@ output "manifest" { value = redeliver_kafka_topic.t.manifest }`)
 	}
 	theirs := confluent(t, w.url, w.topic, w.manifest.Contract().WorkQueue.Kafka.Group, app.URL+"/theirs")
 	commands := map[string][]string{"/theirs": theirs, "/ours": slices.Concat(w.env, []string{
-		filepath.Join(w.product, "redeliver"), "consume", filepath.Join(w.dir, "manifest.json"), "--url", app.URL + "/ours",
+		tftest.CommandBinary(w.t), "consume", filepath.Join(w.dir, "manifest.json"), "--url", app.URL + "/ours",
 	})}
 	var old *testproc.Process
 	for _, member := range []string{"/theirs", "/ours", "/theirs"} {

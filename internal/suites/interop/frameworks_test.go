@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -84,8 +85,6 @@ func TestFrameworks(t *testing.T) {
 
 // check runs "redeliver consume" with default flags, and counts in the application and at the broker.
 func (w workload) check(t *testing.T, server string) {
-	bin, err := product()
-	must(t, err)
 	var messages []redeliver.Outgoing
 	var want []string
 	for id := range w.orders {
@@ -115,7 +114,7 @@ func (w workload) check(t *testing.T, server string) {
 	}
 	must(t, app.Await(t.Context(), ping))
 
-	sidecar := serve(t, b.env, filepath.Join(bin, "redeliver"), "consume", b.file, "--url", url+w.route)
+	sidecar := serve(t, b.env, tftest.CommandBinary(t), "consume", b.file, "--url", url+w.route)
 	b.drain(t, sidecar, patience+time.Duration(w.orders)*w.job, w.dead)
 	must(t, ping()) // gunicorn first runs any abandoned requests in its queue.
 	got := handlerRun.FindAllString(app.Log(), -1)

@@ -10,13 +10,14 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 const envInterop = "REDELIVER_TEST_INTEROP"
 
 func TestMain(m *testing.M) {
 	rmqtest.AtOnce(4)
-	m.Run()
+	tftest.Main(m)
 }
 
 // parallel starts every test. It skips the test outside "make test-interop", because the libraries take minutes to
@@ -80,12 +81,3 @@ func tool(name string, args ...string) error {
 	}
 	return nil
 }
-
-// product builds the provider and the command, and returns their directory.
-var product = sync.OnceValues(func() (string, error) {
-	dir, err := filepath.Abs("../../../bin/interop")
-	if err != nil {
-		return "", err
-	}
-	return dir, tool("go", "build", "-o", dir+"/", "../../..", "../../../cmd/redeliver")
-})

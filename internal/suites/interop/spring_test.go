@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 var spring = built("spring", func(cache string) ([]string, error) {
@@ -93,7 +95,7 @@ func TestSpringAMQPWithOneErrorKey(t *testing.T) {
 	l.failOnSchedule(w, program, "failing")
 	l.deadLetter(w, program)
 
-	_, err := w.try(filepath.Join(w.product, "redeliver"), "dlq", "replay", "manifest.json")
+	_, err := w.try(tftest.CommandBinary(w.t), "dlq", "replay", "manifest.json")
 	if err == nil || !strings.Contains(err.Error(), "--to-exchange") {
 		t.Fatalf("the replay was not refused with advice: %v", err)
 	}

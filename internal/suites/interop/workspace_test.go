@@ -8,10 +8,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -21,9 +23,10 @@ const patience = 90 * time.Second
 // workspace is a directory with a Terraform configuration.
 type workspace struct {
 	broker
-	t            *testing.T
-	dir, product string
-	manifest     redeliver.Manifest
+	t        *testing.T
+	dir      string
+	baseEnv  []string
+	manifest redeliver.Manifest
 }
 
 // apply runs Terraform on resources, which must have an output "manifest".
@@ -40,12 +43,8 @@ func apply(t *testing.T, b broker, resources string) *workspace {
 
 func newWorkspace(t *testing.T, b broker, resources string) *workspace {
 	t.Helper()
-	bin, err := product()
-	must(t, err)
-	w := &workspace{broker: b, t: t, dir: t.TempDir(), product: bin}
-	w.write("terraformrc", fmt.Sprintf(`provider_installation {
-  dev_overrides { "redeliver/redeliver" = %q }
-}`, bin))
+	w := &workspace{broker: b, t: t, dir: t.TempDir()}
+	w.baseEnv = tftest.IsolatedEnv(t, w.dir)
 	w.write("main.tf", fmt.Sprintf(`terraform {
   required_providers { redeliver = { source = "redeliver/redeliver" } }
 }
@@ -66,11 +65,9 @@ func (w *workspace) write(name, text string) {
 func (w *workspace) command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = w.dir
-	cmd.Env = append([]string{
-		"HOME=" + w.dir, "PATH=" + os.Getenv("PATH"), "AWS_EC2_METADATA_DISABLED=true", "GOGC=400",
-		"TF_CLI_CONFIG_FILE=terraformrc", "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "TF_INPUT=0",
+	cmd.Env = slices.Concat(w.baseEnv, []string{
 		"INTEROP_URL=" + w.url, "INTEROP_TOPIC=" + w.topic, "INTEROP_MANIFEST=manifest.json",
-	}, w.env...)
+	}, w.env)
 	return cmd
 }
 
@@ -97,7 +94,7 @@ func (w *workspace) terraform(command string, args ...string) string {
 
 func (w *workspace) redeliver(args ...string) string {
 	w.t.Helper()
-	out, err := w.try(filepath.Join(w.product, "redeliver"), args...)
+	out, err := w.try(tftest.CommandBinary(w.t), args...)
 	must(w.t, err)
 	return out
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -93,17 +94,23 @@ func (b *realBroker) Failed() (failed []redeliver.Message, err error) {
 }
 
 func (b *realBroker) Open(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (Instance, error) {
-	p, err := newProxy(ctx, b.Address)
+	p, err := tcpproxy.Listen(ctx, b.Address, nil)
 	if err != nil {
 		return nil, err
 	}
-	c, err := b.Topic.Open(ctx, p.listener.Addr().String(), cfg, h)
+	c, err := b.Topic.Open(ctx, p.Address(), cfg, h)
 	if err != nil {
-		p.Kill()
+		p.Close()
 		return nil, err
 	}
-	return struct {
-		Consumer
-		*proxy
-	}{c, p}, nil
+	return proxiedConsumer{c, p}, nil
 }
+
+// proxiedConsumer is an [Instance] that reaches the broker through its own proxy.
+type proxiedConsumer struct {
+	Consumer
+	proxy *tcpproxy.Proxy
+}
+
+func (c proxiedConsumer) Disconnect() { c.proxy.Cut() }
+func (c proxiedConsumer) Kill()       { c.proxy.Close() }

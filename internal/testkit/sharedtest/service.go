@@ -6,14 +6,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"net"
 	"net/url"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -29,8 +28,8 @@ type Service struct {
 	Topics   []Topic
 
 	t     *testing.T
+	proxy *tcpproxy.Proxy
 	mu    sync.Mutex
-	conns map[net.Conn]bool
 	// awaited are the ids of the messages that no handler has had.
 	awaited map[string]bool
 }
@@ -51,37 +50,13 @@ type Topic struct {
 // New starts the proxy to a broker.
 func New(t *testing.T, brokerURL string) *Service {
 	t.Helper()
-	s := &Service{t: t, conns: map[net.Conn]bool{}, awaited: map[string]bool{}}
+	s := &Service{t: t, awaited: map[string]bool{}}
 	s.Settings.Logger = slog.New(slog.DiscardHandler)
 	u, err := url.Parse(brokerURL)
 	s.must(err)
-	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	s.must(err)
-	t.Cleanup(func() { _ = listener.Close() })
-	go func(broker string) {
-		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			go s.pass(client, broker)
-		}
-	}(u.Host)
-	u.Host = listener.Addr().String()
-	s.URL = u.String()
+	s.proxy = tcpproxy.New(t, u.Host, nil)
+	s.URL = s.proxy.Rewrite(brokerURL)
 	return s
-}
-
-func (s *Service) pass(client net.Conn, address string) {
-	defer client.Close()
-	broker, err := (&net.Dialer{}).DialContext(context.Background(), "tcp", address)
-	if err != nil {
-		return
-	}
-	defer broker.Close()
-	s.locked(func() { s.conns[client] = true })
-	defer s.locked(func() { delete(s.conns, client) })
-	go func() {
-		defer client.Close()
-		_, _ = io.Copy(client, broker)
-	}()
-	_, _ = io.Copy(broker, client)
 }
 
 func (s *Service) locked(do func()) {
@@ -144,7 +119,7 @@ func (s *Service) atMost(limit int, what string, count func() int) (n int) {
 // WantConnections waits until at most so many connections are open.
 func (s *Service) WantConnections(limit int) {
 	s.t.Helper()
-	s.t.Log(s.atMost(limit, "connections are open", func() int { return len(s.conns) }), "connections are open")
+	s.t.Log(s.atMost(limit, "connections are open", s.proxy.Open), "connections are open")
 }
 
 // WantUndisturbed checks that topics work, and have never lost a subscription.
@@ -177,11 +152,7 @@ func (s *Service) Check(connections int, harm func(topic string)) {
 	})
 	s.WantUndisturbed(others)
 	for range 2 {
-		s.locked(func() {
-			for conn := range s.conns {
-				_ = conn.Close()
-			}
-		})
+		s.proxy.Cut()
 		s.Flow(others, 20)
 		s.WantConnections(connections)
 	}

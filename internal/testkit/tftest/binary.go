@@ -5,46 +5,83 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
-// built is the provider's binary, made once for all tests of a package. Main removes it.
-var built struct {
-	once sync.Once
-	dir  string
-	err  error
-}
+const module = "github.com/redeliver/terraform-provider-redeliver"
 
-// ProviderBinary returns the path of the provider's binary, which is alone in its directory.
-// It builds the provider unless REDELIVER_SEARCH_PROVIDER names a built one.
+// binDir has the binaries that the tests of a package share. [Main] creates and removes it.
+var binDir string
+
+var (
+	providerBinary = binary(module, "REDELIVER_SEARCH_PROVIDER")
+	commandBinary  = binary(module+"/cmd/redeliver", "REDELIVER_SEARCH_COMMAND")
+)
+
+// ProviderBinary returns the path of the provider. It builds the provider unless REDELIVER_SEARCH_PROVIDER names one.
 func ProviderBinary(t *testing.T) string {
 	t.Helper()
-	const name = "terraform-provider-redeliver"
-	built.once.Do(func() {
-		built.dir, built.err = os.MkdirTemp("", "redeliver-provider-") //nolint:usetesting // it outlives the test
-		if built.err == nil {
-			built.err = linkOrBuild(filepath.Join(built.dir, name))
-		}
-	})
-	if built.err != nil {
-		t.Fatal(built.err)
-	}
-	return filepath.Join(built.dir, name)
+	return providerBinary(t)
 }
 
-func linkOrBuild(path string) error {
-	if existing := os.Getenv("REDELIVER_SEARCH_PROVIDER"); existing != "" {
-		if _, err := os.Stat(existing); err != nil || !filepath.IsAbs(existing) {
-			return fmt.Errorf("REDELIVER_SEARCH_PROVIDER: %s is not the absolute path of a program", existing)
+// CommandBinary returns the path of the command. It builds the command unless REDELIVER_SEARCH_COMMAND names one.
+func CommandBinary(t *testing.T) string {
+	t.Helper()
+	return commandBinary(t)
+}
+
+// binary returns a function that puts a main package's program into binDir on its first call.
+func binary(pkg, variable string) func(*testing.T) string {
+	install := sync.OnceValues(func() (string, error) {
+		file := filepath.Join(binDir, path.Base(pkg))
+		if existing := os.Getenv(variable); existing != "" {
+			if _, err := os.Stat(existing); err != nil || !filepath.IsAbs(existing) {
+				return "", fmt.Errorf("%s: %s is not the absolute path of a program", variable, existing)
+			}
+			return file, os.Symlink(existing, file)
 		}
-		return os.Symlink(existing, path)
+		build := exec.CommandContext(context.Background(), "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", file, pkg)
+		if out, err := build.CombinedOutput(); err != nil {
+			return "", fmt.Errorf("building %s: %w\n%s", pkg, err, out)
+		}
+		return file, nil
+	})
+	return func(t *testing.T) string {
+		t.Helper()
+		if binDir == "" {
+			t.Fatal("TestMain must call tftest.Main")
+		}
+		file, err := install()
+		testkit.Must(t, err)
+		return file
 	}
-	const module = "github.com/redeliver/terraform-provider-redeliver"
-	out, err := exec.CommandContext(context.Background(), "go", "build", "-o", path, module).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("building the provider: %w\n%s", err, out)
+}
+
+// useProviderBinary writes a CLI configuration into dir, and returns the variable with which Terraform starts
+// [ProviderBinary].
+func useProviderBinary(t *testing.T, dir string) string {
+	t.Helper()
+	const format = "provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n"
+	file := filepath.Join(dir, "cli.tfrc")
+	testkit.Must(t, os.WriteFile(file, fmt.Appendf(nil, format, filepath.Dir(ProviderBinary(t))), 0o600))
+	return "TF_CLI_CONFIG_FILE=" + file
+}
+
+// IsolatedEnv returns an environment in which Terraform starts [ProviderBinary]. It inherits only PATH, so a process
+// finds none of the user's brokers or credentials. Its home directory is dir.
+func IsolatedEnv(t *testing.T, dir string) []string {
+	t.Helper()
+	return []string{
+		"HOME=" + dir, "PATH=" + os.Getenv("PATH"), useProviderBinary(t, dir), "CHECKPOINT_DISABLE=1",
+		"TF_IN_AUTOMATION=1", "TF_INPUT=0", "AWS_EC2_METADATA_DISABLED=true",
+		// These save processor time: the processes are short, and the plugin's socket is private.
+		"GOGC=400", "TF_DISABLE_PLUGIN_TLS=1", "TF_LOG_SDK=OFF", "TF_LOG_PROVIDER_REDELIVER=OFF",
+		// A killed provider leaves its socket behind.
+		"TMPDIR=" + binDir,
 	}
-	return nil
 }

@@ -3,7 +3,6 @@ package tftest
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -60,9 +59,7 @@ func (c *CLI) Setenv(variables ...string) {
 	if c.ownProcess {
 		return
 	}
-	dir := filepath.Dir(ProviderBinary(c.t))
-	c.Write("cli.tfrc", fmt.Sprintf("provider_installation {\n  dev_overrides { \"redeliver/redeliver\" = %q }\n  direct {}\n}\n", dir))
-	c.Env = append(c.Env, "TF_CLI_CONFIG_FILE="+filepath.Join(c.Dir, "cli.tfrc"))
+	c.Env = append(c.Env, useProviderBinary(c.t, c.Dir))
 	c.ownProcess = true
 }
 

@@ -25,7 +25,11 @@ func Main(m *testing.M) int {
 	if err := provider.QuietLogs(); err != nil {
 		panic(err) // outside of a test
 	}
-	defer func() { _ = os.RemoveAll(built.dir) }()
+	var err error
+	if binDir, err = os.MkdirTemp("", "redeliver-bin-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(binDir)
 	return m.Run()
 }
 

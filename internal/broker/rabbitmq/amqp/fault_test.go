@@ -3,20 +3,18 @@ package amqp
 import (
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
@@ -441,11 +439,11 @@ func TestBlackHole(t *testing.T) {
 	b := rmqtest.Shared(t)
 	vhost := rmqtest.VHost(t, b)
 	declare(t, b, vhost, "orders", quorum)
-	hole := newProxy(t, b)
-	f := publish(t, Options{Dial: dialerTo(t, hole.url(b, vhost))}, hurried)
+	hole := tcpproxy.New(t, b.Address(), nil)
+	f := publish(t, Options{Dial: dialerTo(t, hole.Rewrite(b.AMQPURL(vhost)))}, hurried)
 	f.send("", "orders", "before")
 	f.await(1)
-	hole.swallow()
+	hole.Stall()
 	large := amqp091.Publishing{Body: make([]byte, 90<<10)}
 	for _, id := range ids("", 300) {
 		f.sendMessage("", "orders", id, large)
@@ -456,7 +454,7 @@ func TestBlackHole(t *testing.T) {
 			t.Errorf("%s: %v", id, err)
 		}
 	}
-	hole.open()
+	hole.Resume()
 	for i := 0; ; i++ {
 		id := "after" + strconv.Itoa(i)
 		f.send("", "orders", id)
@@ -465,69 +463,4 @@ func TestBlackHole(t *testing.T) {
 			break
 		}
 	}
-}
-
-// proxy forwards connections to a broker until it swallows what they send.
-type proxy struct {
-	listener net.Listener
-	mu       sync.Mutex
-	gate     chan struct{} // closed while bytes pass
-}
-
-func newProxy(t *testing.T, b *rmqtest.Broker) *proxy {
-	t.Helper()
-	broker, err := url.Parse(b.AMQPURL("/"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &proxy{gate: make(chan struct{})}
-	close(p.gate)
-	if p.listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { p.listener.Close() })
-	go func() {
-		for {
-			client, err := p.listener.Accept()
-			if err != nil {
-				return
-			}
-			server, err := net.Dial("tcp", broker.Host)
-			if err != nil {
-				client.Close()
-				return
-			}
-			go p.pass(server, client)
-			go p.pass(client, server)
-		}
-	}()
-	return p
-}
-
-func (p *proxy) pass(to, from net.Conn) {
-	defer to.Close()
-	defer from.Close()
-	buf := make([]byte, 32<<10)
-	for {
-		n, err := from.Read(buf)
-		if err != nil {
-			return
-		}
-		p.mu.Lock()
-		gate := p.gate
-		p.mu.Unlock()
-		<-gate
-		if _, err := to.Write(buf[:n]); err != nil && !errors.Is(err, io.EOF) {
-			return
-		}
-	}
-}
-
-func (p *proxy) swallow() { p.mu.Lock(); p.gate = make(chan struct{}); p.mu.Unlock() }
-func (p *proxy) open()    { p.mu.Lock(); close(p.gate); p.mu.Unlock() }
-
-func (p *proxy) url(b *rmqtest.Broker, vhost string) string {
-	u, _ := url.Parse(b.AMQPURL(vhost))
-	u.Host = p.listener.Addr().String()
-	return u.String()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 )
 
 // stalling is a publisher whose connection has confirmed one message for queue a, and is no longer read. RabbitMQ 3.10
@@ -15,8 +16,8 @@ import (
 func stalling(t *testing.T, b *rmqtest.Broker, vhost string, beforeRedial func(context.Context)) *fates {
 	t.Helper()
 	declare(t, b, vhost, "a", nil)
-	hole := newProxy(t, b)
-	first, later := dialerTo(t, hole.url(b, vhost)), dialer(t, b, vhost)
+	hole := tcpproxy.New(t, b.Address(), nil)
+	first, later := dialerTo(t, hole.Rewrite(b.AMQPURL(vhost))), dialer(t, b, vhost)
 	var dialed atomic.Bool
 	f := publish(t, Options{PerKey: true, Window: 1, Dial: func(ctx context.Context) (*Conn, error) {
 		if !dialed.Swap(true) {
@@ -28,8 +29,8 @@ func stalling(t *testing.T, b *rmqtest.Broker, vhost string, beforeRedial func(c
 	f.send("", "a", "before")
 	f.await(1)
 	f.want([]string{"before"}, nil)
-	hole.swallow()
-	t.Cleanup(hole.open)
+	hole.Stall()
+	t.Cleanup(hole.Resume)
 	return f
 }
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -18,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -153,9 +152,9 @@ func TestLockOfADeadPeer(t *testing.T) {
 	testtier.Full(t)
 	y := newYard(t, rmqtest.Shared(t), rmqtopology.Classic)
 	ids := y.fill(10)
-	r := newRelay(t, y.b.Address())
+	r := tcpproxy.New(t, y.b.Address(), nil)
 	o := y.options()
-	o.Client = y.client(y.b.ManagementURL(), r.address)
+	o.Client = y.client(y.b.ManagementURL(), r.Address())
 	ctx, crash := context.WithCancel(t.Context())
 	t.Cleanup(crash)
 	m := newRun(o, exact{o.Client})
@@ -171,7 +170,7 @@ func TestLockOfADeadPeer(t *testing.T) {
 		<-held.Done()
 		learned <- time.Since(began)
 	}()
-	r.silence()
+	r.Stall()
 	next := y.options()
 	var waited time.Duration
 	next.Progress = func(p Progress) {
@@ -190,54 +189,5 @@ func TestLockOfADeadPeer(t *testing.T) {
 	var gone *LockLostError
 	if !errors.As(context.Cause(held), &gone) {
 		t.Errorf("%v", context.Cause(held))
-	}
-}
-
-// relay passes on what goes to the broker and comes from there, until it is silenced: its connections stay open.
-type relay struct {
-	address string
-	silent  atomic.Bool
-}
-
-func (r *relay) silence() { r.silent.Store(true) }
-
-func newRelay(t *testing.T, to string) *relay {
-	t.Helper()
-	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	must(t, err)
-	t.Cleanup(func() { _ = listener.Close() })
-	r := &relay{address: listener.Addr().String()}
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			server, err := net.Dial("tcp", to)
-			if err != nil {
-				_ = client.Close()
-				continue
-			}
-			t.Cleanup(func() { _, _ = client.Close(), server.Close() })
-			go r.pass(client, server)
-			go r.pass(server, client)
-		}
-	}()
-	return r
-}
-
-func (r *relay) pass(to io.Writer, from io.Reader) {
-	piece := make([]byte, 64<<10)
-	for {
-		n, err := from.Read(piece)
-		if err != nil {
-			return
-		}
-		if r.silent.Load() {
-			continue
-		}
-		if _, err := to.Write(piece[:n]); err != nil {
-			return
-		}
 	}
 }

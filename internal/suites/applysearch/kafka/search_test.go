@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 const (
@@ -21,7 +22,7 @@ const (
 	ladder, parked = holdLadder + ".orders", parkedQueue + ".orders"
 )
 
-func TestMain(m *testing.M) { search.Main(m) }
+func TestMain(m *testing.M) { tftest.Main(m) }
 
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{

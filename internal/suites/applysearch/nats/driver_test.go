@@ -9,9 +9,10 @@ import (
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
-func TestMain(m *testing.M) { search.Main(m) }
+func TestMain(m *testing.M) { tftest.Main(m) }
 
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 )
 
 // proxy stands between the provider and the server, and reports each write before the provider gets its answer.
@@ -28,21 +30,8 @@ func newProxy(t *testing.T, server string) *proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = listener.Close() })
-	target := u.Host
-	u.Host = listener.Addr().String()
-	p := &proxy{url: u.String()}
-	go func() {
-		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			if server, err := new(net.Dialer).DialContext(t.Context(), "tcp", target); err == nil {
-				p.relay(client, server)
-			}
-		}
-	}()
+	p := new(proxy)
+	p.url = tcpproxy.New(t, u.Host, p.relay).Rewrite(server)
 	return p
 }
 
@@ -57,7 +46,7 @@ func (p *proxy) relay(client, server net.Conn) {
 			replies.Store(words[2], true)
 		}
 	})
-	go copyFrames(client, server, func(words []string, payload []byte) {
+	copyFrames(client, server, func(words []string, payload []byte) {
 		if _, ok := replies.LoadAndDelete(words[1]); ok && !bytes.Contains(payload, []byte(`"err_code"`)) {
 			p.written()
 		}

@@ -9,11 +9,12 @@ import (
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestMain(m *testing.M) {
 	rmqtest.AtOnce(4)
-	search.Main(m)
+	tftest.Main(m)
 }
 
 func TestApply(t *testing.T) {

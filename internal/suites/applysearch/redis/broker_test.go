@@ -18,6 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	library "github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 )
@@ -46,17 +47,7 @@ func open(t *testing.T, _ search.Estate) search.Broker {
 			t.Fatal(err)
 		}
 	}
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = listener.Close() })
-	go func() {
-		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			go b.proxy(t.Context(), client, server.Address())
-		}
-	}()
-	b.url = strings.Replace(server.URL(), server.Address(), listener.Addr().String(), 1)
+	b.url = tcpproxy.New(t, server.Address(), b.relay).Rewrite(server.URL())
 	return b
 }
 
@@ -71,12 +62,7 @@ func (t tap) Write(p []byte) (int, error) {
 	return t.Writer.Write(p)
 }
 
-func (b *broker) proxy(ctx context.Context, client net.Conn, address string) {
-	defer client.Close()
-	server, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return
-	}
+func (b *broker) relay(client, server net.Conn) {
 	var writing atomic.Bool
 	go func() {
 		defer server.Close()

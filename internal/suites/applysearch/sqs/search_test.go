@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 const (
@@ -19,7 +20,7 @@ const (
 	parked       = parkedQueue + ".orders"
 )
 
-func TestMain(m *testing.M) { search.Main(m) }
+func TestMain(m *testing.M) { tftest.Main(m) }
 
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{
