@@ -17,8 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// previewLife is how long a preview can be confirmed.
-const previewLife = 10 * time.Minute
+// previewTTL is how long a preview can be confirmed.
+const previewTTL = 10 * time.Minute
 
 // jobRequest asks for a scan, or for the preview of an action. Without Groups, Keys and Search it selects all
 // messages.
@@ -34,13 +34,13 @@ type jobRequest struct {
 	Search string `json:"search"`
 	// By has the fields that a summary groups by: see [ops.Summarize].
 	By []string `json:"by"`
-	// After is the id of a message list. The new list continues it.
+	// After is the id of an earlier job that listed messages. The new list continues that job's list.
 	After string `json:"after"`
 	// To is the queue that a replay sends to, instead of the topic's work queue.
 	To string `json:"to"`
 }
 
-// confirmation is the optional body of a confirmation. It cannot change what the preview selected, or its target.
+// confirmation is the optional body of a confirmation. It cannot change the preview's selection or target.
 type confirmation struct {
 	// Rate is the most messages that a replay sends in a second; 0 is no limit.
 	Rate float64 `json:"rate"`
@@ -53,75 +53,77 @@ func decodeBody[T any](r *http.Request) (body T, err error) {
 	return body, err
 }
 
-func invalid(err error) (jobView, *refusal) {
-	return jobView{}, &refusal{http.StatusBadRequest, "invalid request: " + err.Error()}
+func badRequest(err error) (jobView, *apiError) {
+	return jobView{}, &apiError{http.StatusBadRequest, "invalid request: " + err.Error()}
 }
 
-func readOnly(a action) *refusal {
-	return &refusal{http.StatusForbidden, "this page is read-only: restart redeliver ui with --allow-writes to " + string(a)}
+func readOnlyError(a action) *apiError {
+	return &apiError{
+		http.StatusForbidden, "this page is read-only: restart redeliver ui with --allow-writes to " + string(a),
+	}
 }
 
-func (s *Server) startJob(r *http.Request) (jobView, *refusal) {
+func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 	req, err := decodeBody[jobRequest](r)
 	if err != nil {
-		return invalid(err)
+		return badRequest(err)
 	}
 	if req.Action.writes() && !s.cfg.AllowWrites {
-		return jobView{}, readOnly(req.Action)
+		return jobView{}, readOnlyError(req.Action)
 	}
 	if req.Role != topology.RoleDeadLetter && req.Role != topology.RoleParked {
-		return invalid(fmt.Errorf("role %q: use dead_letter or parked", req.Role))
+		return badRequest(fmt.Errorf("role %q: use dead_letter or parked", req.Role))
 	}
-	polled := s.poller.current().Value
-	topic, refused := polled.find(req.Topic)
-	if refused != nil {
-		return jobView{}, refused
+	snap := s.poller.current().Value
+	topic, apiErr := snap.find(req.Topic)
+	if apiErr != nil {
+		return jobView{}, apiErr
 	}
-	t, err := polled.target(topic.manifest, req)
+	t, err := snap.target(topic.manifest, req)
 	if err != nil {
-		return invalid(err)
+		return badRequest(err)
 	}
-	// Only an expression needs the second argument.
+	// Only a filter expression, which the page does not offer, needs the second argument.
 	filter, err := (&ops.Filters{Groups: req.Groups, Keys: req.Keys, Search: req.Search}).Filter(s.ctx, nil)
 	switch {
 	case err != nil:
-		return invalid(err)
+		return badRequest(err)
 	case req.To != "" && req.Action != actionReplay:
-		return invalid(fmt.Errorf("action %q has no target queue: remove it", req.Action))
+		return badRequest(fmt.Errorf("action %q has no target queue: remove it", req.Action))
 	case req.To == t.name:
-		return invalid(fmt.Errorf("the target %q is the source queue: choose another queue", req.To))
+		return badRequest(fmt.Errorf("the target %q is the source queue: choose another queue", req.To))
 	}
 	s.jobs.mu.Lock()
 	defer s.jobs.mu.Unlock()
-	view := jobView{Action: req.Action, To: req.To, asked: req}
-	var run work
+	view := jobView{Action: req.Action, To: req.To, request: req}
+	var run jobFunc
 	switch req.Action {
 	case actionSummary:
 		run = s.summarize(t, filter, req.By)
 	case actionMessages:
-		listed, refused := s.jobs.listedBy(req.After, t.queueID)
-		if refused != nil {
-			return jobView{}, refused
+		listedKeys, apiErr := s.jobs.keysListedBy(req.After, t.queueID)
+		if apiErr != nil {
+			return jobView{}, apiErr
 		}
-		run = s.listMessages(t, filter, listed)
+		run = s.listMessages(t, filter, listedKeys)
 	case actionReplay, actionExport, actionPurge:
 		run, view.Preview = s.preview(t, req, filter), true
 	default:
-		return invalid(fmt.Errorf("action %q: use summary, messages, replay, export or purge", req.Action))
+		return badRequest(fmt.Errorf("action %q: use summary, messages, replay, export or purge", req.Action))
 	}
 	return s.start(t, view, run)
 }
 
-// preview records the selected messages. The action later touches only those, whatever has arrived since.
-func (s *Server) preview(t target, req jobRequest, filter ops.Filter) work {
+// preview records the selected messages. The action later touches only these messages, whatever has arrived since.
+func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (r result, err error) {
-		selected := ops.KeyCounts{}
+		selectedKeys := ops.KeyCounts{}
 		o := s.peekOptions(func(msg *ops.Message) bool {
-			wanted := filter == nil || filter(msg)
-			if wanted {
-				selected[msg.Key()]++
+			isMatch := filter == nil || filter(msg)
+			if isMatch {
+				selectedKeys[msg.Key()]++
 			}
-			return wanted
+			return isMatch
 		}, progress)
 		switch req.Action {
 		case actionReplay:
@@ -130,12 +132,12 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) work {
 			r, err = previewPurge(ctx, topic, t.role, o)
 		default:
 			o.Each = func(*ops.Message) error { return nil }
-			var got ops.Peeked
-			got, err = topic.Peek(ctx, t.role, o)
-			r = peeked(got)
+			var report ops.Peeked
+			report, err = topic.Peek(ctx, t.role, o)
+			r = peekResult(report)
 		}
 		if err == nil && r.Count > 0 {
-			r.selected = selected
+			r.selectedKeys = selectedKeys
 		}
 		return r, err
 	}
@@ -146,86 +148,87 @@ var errPreview = errors.New("only a preview")
 // previewPurge starts a purge and declines its confirmation. A purge that would be refused thus fails here too, before
 // the scan.
 func previewPurge(ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions) (result, error) {
-	var would ops.Purged
-	seen := 0
-	got, err := topic.Purge(ctx, role, ops.PurgeOptions{
+	var dryRun ops.Purged
+	scanCount := 0
+	report, err := topic.Purge(ctx, role, ops.PurgeOptions{
 		AcceptLoss: o.AcceptLoss, Progress: o.Progress,
-		Filter:  func(msg *ops.Message) bool { seen++; return o.Filter(msg) },
-		Confirm: func(p ops.Purged) error { would = p; return errPreview },
+		Filter:  func(msg *ops.Message) bool { scanCount++; return o.Filter(msg) },
+		Confirm: func(p ops.Purged) error { dryRun = p; return errPreview },
 	})
 	if errors.Is(err, errPreview) {
-		got, err = would, nil
+		report, err = dryRun, nil
 	}
-	r := purged(got)
-	r.Found, r.Scanned = seen+got.Others+got.Missed, seen+got.Others
+	r := purgeResult(report)
+	r.Found, r.Scanned = scanCount+report.Others+report.Missed, scanCount+report.Others
 	return r, err
 }
 
-func purged(p ops.Purged) result {
+func purgeResult(p ops.Purged) result {
 	return result{Count: p.Messages, Missed: p.Missed, Lost: p.Lost, Notes: append(ops.OthersNote(p.Others), p.Notes...)}
 }
 
 // confirm runs the action of a preview, once. The request carries no selection of its own.
-func (s *Server) confirm(r *http.Request) (jobView, *refusal) {
+func (s *Server) confirm(r *http.Request) (jobView, *apiError) {
 	c, err := decodeBody[confirmation](r)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return invalid(err)
+		return badRequest(err)
 	}
 	if err := transfer.ValidatePace(0, c.Rate); err != nil {
-		return invalid(err)
+		return badRequest(err)
 	}
-	return s.withJob(r, func(j *job) (jobView, *refusal) {
-		if !j.view.Preview || j.view.selected == nil {
+	return s.withJob(r, func(j *job) (jobView, *apiError) {
+		if !j.view.Preview || j.view.selectedKeys == nil {
 			const text = "this preview is incomplete, expired or already used: preview the action again"
-			return jobView{}, &refusal{http.StatusConflict, text}
+			return jobView{}, &apiError{http.StatusConflict, text}
 		}
-		return s.act(j, s.user(r), j.view.Action, c.Rate)
+		return s.startAction(j, s.user(r), j.view.Action, c.Rate)
 	})
 }
 
 // purgeExported purges the messages of a saved export, once.
-func (s *Server) purgeExported(r *http.Request) (jobView, *refusal) {
+func (s *Server) purgeExported(r *http.Request) (jobView, *apiError) {
 	if !s.cfg.AllowWrites {
-		return jobView{}, readOnly(actionPurge)
+		return jobView{}, readOnlyError(actionPurge)
 	}
-	return s.withJob(r, func(j *job) (jobView, *refusal) {
-		if v := j.view; !v.confirmed || v.selected == nil || v.file != nil {
-			return jobView{}, &refusal{http.StatusConflict, "this export was not saved or has expired: export again"}
+	return s.withJob(r, func(j *job) (jobView, *apiError) {
+		if v := j.view; !v.isConfirmed || v.selectedKeys == nil || v.file != nil {
+			return jobView{}, &apiError{http.StatusConflict, "this export was not saved or has expired: export again"}
 		}
-		return s.act(j, s.user(r), actionPurge, 0)
+		return s.startAction(j, s.user(r), actionPurge, 0)
 	})
 }
 
-// act starts an action on the selection of a job, and uses that selection up. The caller holds s.jobs.mu.
-func (s *Server) act(j *job, user string, a action, rate float64) (jobView, *refusal) {
-	selected, to := j.view.selected, j.view.To
-	total := selected.Size() // includes messages that the dry run refused, which also count towards a limit
-	next := jobView{Action: a, To: to, Total: total, confirmed: true, asked: j.view.asked, user: user}
-	view, refused := s.start(j.target, next,
+// startAction starts an action on the selection of a job, and clears that selection, so that it is used only once. The
+// caller holds s.jobs.mu.
+func (s *Server) startAction(j *job, user string, a action, rate float64) (jobView, *apiError) {
+	selectedKeys, to := j.view.selectedKeys, j.view.To
+	total := selectedKeys.Size() // includes messages that the dry run refused, which also count towards a limit
+	next := jobView{Action: a, To: to, Total: total, isConfirmed: true, request: j.view.request, user: user}
+	view, apiErr := s.start(j.target, next,
 		func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
-			o := s.peekOptions(maps.Clone(selected).Take, progress)
+			o := s.peekOptions(maps.Clone(selectedKeys).Take, progress)
 			o.Limit = total
-			topic = s.cfg.Actions.Topic(topic, s.logged(j.target, next))
+			topic = s.cfg.Actions.Topic(topic, s.actionLogRequest(j.target, next))
 			switch a {
 			case actionReplay:
 				return replay(ctx, topic, j.role, o, ops.MoveOptions{Queue: to, Rate: rate})
 			case actionPurge:
-				got, err := topic.Purge(ctx, j.role, ops.PurgeOptions{
+				report, err := topic.Purge(ctx, j.role, ops.PurgeOptions{
 					Filter: o.Filter, Counted: true, AcceptLoss: o.AcceptLoss, Progress: progress,
 				})
-				return purged(got), err
+				return purgeResult(report), err
 			default:
 				r, err := export(ctx, topic, j.role, o)
 				if err == nil {
-					r.selected = selected
+					r.selectedKeys = selectedKeys
 				}
 				return r, err
 			}
 		})
-	if refused == nil {
-		j.release()
+	if apiErr == nil {
+		j.clearResults()
 	}
-	return view, refused
+	return view, apiErr
 }
 
 // replay replays the messages that o selects. move has the target, the rate and whether it is a dry run.
@@ -234,21 +237,22 @@ func replay(
 ) (result, error) {
 	move.Replay, move.Filter, move.Limit = true, o.Filter, o.Limit
 	move.AcceptLoss, move.Progress = o.AcceptLoss, o.Progress
-	got, err := topic.Move(ctx, role, move)
+	report, err := topic.Move(ctx, role, move)
 	r := result{
-		Found: got.Found, Scanned: got.Scanned(), Count: got.Moved, Failed: got.Failed, Unconfirmed: got.Doubtful,
-		Missed: got.Report.Missed, Lost: got.Lost, Notes: got.Notes,
+		Found: report.Found, Scanned: report.Scanned(), Count: report.Moved, Failed: report.Failed,
+		Unconfirmed: report.Doubtful,
+		Missed:      report.Report.Missed, Lost: report.Lost, Notes: report.Notes,
 	}
-	if got.Unacked != nil {
-		r.Found += int(*got.Unacked)
+	if report.Unacked != nil {
+		r.Found += int(*report.Unacked)
 		if r.Count < o.Limit || o.Limit == 0 { // as in a peek
-			r.Missed += int(*got.Unacked)
+			r.Missed += int(*report.Unacked)
 		}
 	}
-	if got.Unseen != "" {
-		r.Notes = append(r.Notes, got.Unseen)
+	if report.Unseen != "" {
+		r.Notes = append(r.Notes, report.Unseen)
 	}
-	for _, f := range got.Failures {
+	for _, f := range report.Failures {
 		if err != nil && strings.Contains(err.Error(), f.Err.Error()) {
 			continue
 		}
@@ -260,13 +264,13 @@ func replay(
 // spool is a temporary file. It is unlinked at once if the system allows that, so that even a crash leaves nothing behind.
 type spool struct {
 	*os.File
-	size   int64
-	linked bool
+	size        int64
+	needsRemove bool
 }
 
 func (f *spool) discard() {
 	_ = f.Close() // its content is no longer needed
-	if f.linked {
+	if f.needsRemove {
 		_ = os.Remove(f.Name()) // the system clears its temporary directory eventually
 	}
 }
@@ -277,41 +281,42 @@ func export(ctx context.Context, topic ops.Topic, role topology.Role, o ops.Peek
 	if err != nil {
 		return result{}, fmt.Errorf("%w: set TMPDIR to a writable directory", err)
 	}
-	file := &spool{File: temp, linked: os.Remove(temp.Name()) != nil}
-	got, err := ops.Export(ctx, topic, role, o, file)
-	if err == nil && got.Matched < o.Limit {
-		err = fmt.Errorf("only %s of the %s in the preview could be read: export again", ops.Count(got.Matched), ops.MessageCount(o.Limit))
+	file := &spool{File: temp, needsRemove: os.Remove(temp.Name()) != nil}
+	report, err := ops.Export(ctx, topic, role, o, file)
+	if err == nil && report.Matched < o.Limit {
+		err = fmt.Errorf("only %s of the %s in the preview could be read: export again", ops.Count(report.Matched),
+			ops.MessageCount(o.Limit))
 	}
 	if err == nil {
 		file.size, err = file.Seek(0, io.SeekCurrent)
 	}
-	r := result{Missed: got.Missed, Lost: got.Lost, Notes: got.Notes}
+	r := result{Missed: report.Missed, Lost: report.Lost, Notes: report.Notes}
 	if err != nil {
 		file.discard()
 		return r, err
 	}
-	r.Count, r.file = got.Matched, file
+	r.Count, r.file = report.Matched, file
 	return r, nil
 }
 
 // download serves a complete export until it is saved. Its Content-Length makes the browser reject a transfer that
 // breaks off.
 func (s *Server) download(w http.ResponseWriter, r *http.Request) {
-	job, refused := s.showJob(r)
-	if refused == nil && job.file == nil {
-		refused = &refusal{http.StatusConflict, "this job has no complete export, or it was already saved: export again"}
+	job, apiErr := s.showJob(r)
+	if apiErr == nil && job.file == nil {
+		apiErr = &apiError{http.StatusConflict, "this job has no complete export, or it was already saved: export again"}
 	}
-	if refused != nil {
-		refused.write(w)
+	if apiErr != nil {
+		apiErr.write(w)
 		return
 	}
 	w.Header().Set("Content-Type", "application/jsonl")
 	http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(job.file, 0, job.file.size))
 }
 
-// saved records that the browser has the whole file of an export.
-func (s *Server) saved(r *http.Request) (jobView, *refusal) {
-	return s.withJob(r, func(j *job) (jobView, *refusal) {
+// markSaved records that the browser has the whole file of an export.
+func (s *Server) markSaved(r *http.Request) (jobView, *apiError) {
+	return s.withJob(r, func(j *job) (jobView, *apiError) {
 		j.removeFile()
 		return j.view, nil
 	})

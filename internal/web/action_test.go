@@ -39,7 +39,7 @@ func TestInvalidRequestsScanNothing(t *testing.T) {
 		p.overview()
 		topic := `{"topic":"` + topicID(p.manifests[0]) + `",`
 		for _, body := range []string{
-			"", "[]", strings.Repeat(" ", maxRequest) + topic + `"role":"dead_letter","action":"summary"}`,
+			"", "[]", strings.Repeat(" ", maxRequestBytes) + topic + `"role":"dead_letter","action":"summary"}`,
 			topic + `"role":"work","action":"purge"}`, topic + `"role":"parked","action":"purge"}`, topic + `"role":"dead_letter","action":"move"}`,
 			topic + `"role":"dead_letter","action":"purge","group":["x"]}`, topic + `"role":"dead_letter","action":"purge","keys":[""]}`,
 		} {
@@ -71,7 +71,7 @@ func TestActionTouchesOnlyWhatItsPreviewShowed(t *testing.T) {
 				p.refused(p.post(preview, "confirm"), http.StatusConflict)
 
 				expired := p.job(p.request(0, jobRequest{Action: a}))
-				time.Sleep(previewLife + time.Second)
+				time.Sleep(previewTTL + time.Second)
 				p.refused(p.post(expired, "confirm"), http.StatusConflict)
 				p.refused(p.post(p.job(p.request(0, jobRequest{Action: a, Keys: []string{strings.Repeat("0", 32)}})), "confirm"), http.StatusConflict)
 			})
@@ -177,13 +177,13 @@ func TestQueueKeepsOnePreviewAndOneListUntilTheyExpire(t *testing.T) {
 			keys, messages := 0, 0
 			p.server.jobs.mu.Lock()
 			for _, j := range p.server.jobs.all {
-				keys, messages = keys+len(j.view.selected), messages+len(j.view.Messages)
+				keys, messages = keys+len(j.view.selectedKeys), messages+len(j.view.Messages)
 			}
 			p.server.jobs.mu.Unlock()
 			if keys != want || messages != want {
 				t.Errorf("%d keys and %d messages are kept, want %d", keys, messages, want)
 			}
-			time.Sleep(previewLife + time.Second)
+			time.Sleep(previewTTL + time.Second)
 		}
 	})
 }
@@ -208,7 +208,7 @@ func TestWholeQueue(t *testing.T) {
 		idle := p.manifests[2]
 		guess, _ := ops.Discovered{}.FailedQueue(idle.Topic, []topology.Manifest{idle}, topology.RoleDeadLetter)
 		p.manifests, p.scans = append(p.manifests, guess), 0
-		time.Sleep(slowInterval)
+		time.Sleep(slowPollInterval)
 		if job := p.job(p.request(4, jobRequest{Action: actionPurge})); !strings.Contains(job.Error, "may be a work queue") || p.scans > 0 {
 			t.Errorf("after %d scans: %+v", p.scans, job)
 		}
@@ -224,11 +224,11 @@ func TestBodiesAreText(t *testing.T) {
 	deep := strings.Repeat("[", 5000) + strings.Repeat("]", 5000)
 	for body, want := range map[string]string{
 		`{"n":9007199254740993}`: "{\n  \"n\": 9007199254740993\n}", zipped.String(): "hello", deep: deep,
-		"x" + strings.Repeat("é", maxBody): "x" + strings.Repeat("é", maxBody/2-1),
+		"x" + strings.Repeat("é", maxBodyBytes): "x" + strings.Repeat("é", maxBodyBytes/2-1),
 	} {
 		var msg ops.Message
 		msg.Body = []byte(body)
-		if v := newMessageView(&msg); *v.BodyText != want || v.BodyTruncated != (len(body) > maxBody) {
+		if v := newMessageView(&msg); *v.BodyText != want || v.BodyTruncated != (len(body) > maxBodyBytes) {
 			t.Errorf("%.40q is shown as %.40q", body, *v.BodyText)
 		}
 	}

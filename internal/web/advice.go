@@ -9,8 +9,8 @@ import (
 // rewordings replace flags in the command's advice with the page's fields. They keep the flags of redeliver ui, and
 // advice on tasks that only the command can do.
 var rewordings = []struct {
-	command *regexp.Regexp
-	page    string
+	pattern     *regexp.Regexp
+	replacement string
 }{
 	{regexp.MustCompile(` \((move --to [^)]*|--to)\)`), ""},
 	{regexp.MustCompile(`such as --to `), "such as the target queue "},
@@ -19,18 +19,18 @@ var rewordings = []struct {
 	{regexp.MustCompile(`run the command again`), "try again"},
 }
 
-// reword adapts a note or an error to the page, which has fields where the command has flags.
+// reword adapts a note or an error to the page, which has form fields instead of the command's flags.
 func (t target) reword(text string) string {
 	if fact, _, found := strings.Cut(text, "; --other-topics"); found {
-		return fact + ". " + t.wholeHint()
+		return fact + ". " + t.wholeQueueHint()
 	}
 	for _, r := range rewordings {
-		text = r.command.ReplaceAllString(text, r.page)
+		text = r.pattern.ReplaceAllString(text, r.replacement)
 	}
 	return text
 }
 
-func (t target) wholeHint() string {
+func (t target) wholeQueueHint() string {
 	if t.manifest.Discovery == nil {
 		return fmt.Sprintf("To see all messages, run redeliver ui with the queue name %q.", t.name)
 	}

@@ -3,7 +3,7 @@
 //	server.go    the configuration, the routes and the lifetime
 //	guard.go     the token, the Host and Origin checks, and the response headers
 //	proxy.go     the public URL, and the user that a reverse proxy names
-//	log.go       what the action log records, and its recent actions
+//	log.go       the entries of the action log, and the list of recent actions
 //	cache.go     a value that all tabs share, reloaded only while a tab asks for it
 //	poll.go      the topics, their statuses and their history
 //	overview.go  the list of topics
@@ -15,7 +15,7 @@
 //	redact.go    credentials in error messages
 //	assets/      plain ES modules and CSS; start with app.js
 //
-// A GET request never reads a message. Only a job does, and only a POST request starts one.
+// A GET request never reads a message. Only a job does, and only a POST request starts a job.
 //
 // The package imports no broker client and never asks which broker it is on.
 package web

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// maxRequest is the size limit of a request body in bytes.
-const maxRequest = 1 << 20
+// maxRequestBytes is the size limit of a request body in bytes.
+const maxRequestBytes = 1 << 20
 
 var securityHeaders = map[string]string{
 	"Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
@@ -21,22 +21,23 @@ var securityHeaders = map[string]string{
 	"X-Content-Type-Options":       "nosniff",
 }
 
-// guard applies to every request. The Host check defeats DNS rebinding. It accepts any port, so that an SSH tunnel works.
+// guard sets the security headers, limits the body size and checks the Host of every request. The Host check defeats
+// DNS rebinding. It accepts any port, so that an SSH tunnel works.
 func (s *Server) guard(next http.Handler) http.Handler {
 	return http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for name, value := range securityHeaders {
 			w.Header().Set(name, value)
 		}
-		host, public := hostname(r), s.cfg.PublicURL
-		if !s.answersTo(host) && (public == nil || !strings.EqualFold(host, public.Hostname())) {
-			(&refusal{http.StatusForbidden, "this server does not answer to that host name: " + linkAdvice}).write(w)
+		host, publicURL := hostname(r), s.cfg.PublicURL
+		if !s.isAllowedHost(host) && (publicURL == nil || !strings.EqualFold(host, publicURL.Hostname())) {
+			(&apiError{http.StatusForbidden, "this server does not answer to that host name: " + linkAdvice}).write(w)
 			return
 		}
 		next.ServeHTTP(w, r)
-	}), maxRequest)
+	}), maxRequestBytes)
 }
 
-func (s *Server) answersTo(host string) bool {
+func (s *Server) isAllowedHost(host string) bool {
 	if ip := net.ParseIP(host); ip != nil {
 		return ip.IsLoopback() || s.cfg.Remote
 	}
@@ -47,9 +48,9 @@ func hostname(r *http.Request) string { return (&url.URL{Host: r.Host}).Hostname
 
 // isOwnOrigin accepts the public origin with any Host, because a proxy may replace that header.
 func (s *Server) isOwnOrigin(origin string, r *http.Request) bool {
-	public := s.cfg.PublicURL
-	return origin == "http://"+r.Host && s.answersTo(hostname(r)) ||
-		public != nil && origin == public.Scheme+"://"+public.Host
+	publicURL := s.cfg.PublicURL
+	return origin == "http://"+r.Host && s.isAllowedHost(hostname(r)) ||
+		publicURL != nil && origin == publicURL.Scheme+"://"+publicURL.Host
 }
 
 // tokenHeader carries the token, so that a proxy can use Authorization. A cookie would be unsafe, because a browser
@@ -62,36 +63,36 @@ func sameSecret(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a),
 // authorize wraps the API's handler, and rejects the requests that admit refuses.
 func (s *Server) authorize(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if refused := s.admit(r); refused != nil {
-			refused.write(w)
+		if apiErr := s.admit(r); apiErr != nil {
+			apiErr.write(w)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// noToken is the error for a missing or outdated token. api.js recognises it by its first words, so change both
+// noTokenMessage is the error for a missing or outdated token. api.js recognises it by its first words, so change both
 // together.
-const noToken = "the token is missing or from an earlier run: open the link that redeliver ui printed"
+const noTokenMessage = "the token is missing or from an earlier run: open the link that redeliver ui printed"
 
 const linkAdvice = "open the link that redeliver ui printed, or pass a proxy's address as --public-url"
 
-func (s *Server) admit(r *http.Request) *refusal {
+func (s *Server) admit(r *http.Request) *apiError {
 	origin, site, token := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site"), r.Header.Get(tokenHeader)
 	switch {
 	case origin != "" && !s.isOwnOrigin(origin, r), site != "" && site != "same-origin":
-		return &refusal{http.StatusForbidden, "the request comes from another origin: " + linkAdvice}
-	case s.fromProxy(r) && s.user(r) == "":
-		return &refusal{http.StatusForbidden, "the proxy did not name one user: make it set " + s.cfg.UserHeader}
-	case s.fromProxy(r) && token != "", sameSecret(token, s.token),
+		return &apiError{http.StatusForbidden, "the request comes from another origin: " + linkAdvice}
+	case s.isFromProxy(r) && s.user(r) == "":
+		return &apiError{http.StatusForbidden, "the proxy did not name one user: make it set " + s.cfg.UserHeader}
+	case s.isFromProxy(r) && token != "", sameSecret(token, s.token),
 		sameSecret(r.Header.Get("Authorization"), "Bearer "+s.token):
 		return nil
-	case s.cfg.ProxySecret != "" && !s.fromProxy(r):
-		return &refusal{http.StatusForbidden, "the proxy's secret is missing or wrong: open " + s.URL("") +
+	case s.cfg.ProxySecret != "" && !s.isFromProxy(r):
+		return &apiError{http.StatusForbidden, "the proxy's secret is missing or wrong: open " + s.URL("") +
 			", and make the proxy set " + SecretHeader}
 	case token != "": // after a 401, a browser forgets its login at the proxy
-		return &refusal{http.StatusForbidden, noToken}
+		return &apiError{http.StatusForbidden, noTokenMessage}
 	default:
-		return &refusal{http.StatusUnauthorized, noToken}
+		return &apiError{http.StatusUnauthorized, noTokenMessage}
 	}
 }

@@ -57,7 +57,7 @@ func TestGuards(t *testing.T) {
 
 func TestRemoteAcceptsAddressesButNoOtherNames(t *testing.T) {
 	t.Parallel()
-	if s := (&Server{cfg: Config{Remote: true}}); !s.answersTo("192.0.2.1") || s.answersTo("rebound.test") {
+	if s := (&Server{cfg: Config{Remote: true}}); !s.isAllowedHost("192.0.2.1") || s.isAllowedHost("rebound.test") {
 		t.Error("wrong hosts are accepted")
 	}
 }

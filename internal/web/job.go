@@ -16,12 +16,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
-// keptJobs is how many jobs are remembered.
-const keptJobs = 32
+// maxJobs is how many jobs are remembered.
+const maxJobs = 32
 
 var errCancelled = errors.New("cancelled")
 
-// action is what a job does.
+// action is the kind of a job.
 type action string
 
 const (
@@ -34,7 +34,7 @@ const (
 
 func (a action) writes() bool { return a == actionReplay || a == actionPurge }
 
-// jobState is how far a job is.
+// jobState says whether a job is running, or how it ended.
 type jobState string
 
 const (
@@ -53,9 +53,9 @@ type queueID struct {
 // target is a topic's dead-letter or parked queue.
 type target struct {
 	queueID
-	manifest topology.Manifest
-	role     topology.Role
-	whole    bool // all messages of the queue, and not only the topic's
+	manifest     topology.Manifest
+	role         topology.Role
+	isWholeQueue bool // all messages of the queue, and not only the topic's
 }
 
 type jobView struct {
@@ -76,12 +76,12 @@ type jobView struct {
 	Total int `json:"total"`
 	result
 
-	confirmed bool       // a replay, export or purge, and not its preview
-	asked     jobRequest // the request of its preview
-	user      string     // who confirmed it, if known
+	isConfirmed bool       // a replay, export or purge, and not its preview
+	request     jobRequest // the request of its preview
+	user        string     // the user who confirmed the action, if known
 }
 
-// result is what a job found or did, even if it was cancelled or failed.
+// result holds the counts and findings of a job, even if the job was cancelled or failed.
 type result struct {
 	// Found is how many messages the queue had, and Scanned how many were read.
 	Found   int `json:"found"`
@@ -99,13 +99,13 @@ type result struct {
 	Missed int `json:"missed"`
 	Lost   int `json:"lost"`
 
-	listed   ops.KeyCounts // the messages of this and earlier pages, until the list is replaced or expires
-	selected ops.KeyCounts // of a preview or an export, until it is used, replaced or expired
-	file     *spool        // of a complete export, until it is saved
+	listedKeys   ops.KeyCounts // the messages of this and earlier pages, until the list is replaced or expires
+	selectedKeys ops.KeyCounts // the selection of a preview or an export, until it is used, replaced or expired
+	file         *spool        // the file of a complete export, until it is saved
 }
 
-// work is the body of a job.
-type work func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error)
+// jobFunc is the body of a job.
+type jobFunc func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error)
 
 type job struct {
 	target
@@ -121,21 +121,24 @@ type jobs struct {
 
 // start runs a job, unless another job is running on its queue. A scan hides the messages that it has read from any
 // other job. The caller holds s.jobs.mu.
-func (s *Server) start(t target, view jobView, run work) (jobView, *refusal) {
+func (s *Server) start(t target, view jobView, run jobFunc) (jobView, *apiError) {
 	js := &s.jobs
 	if s.ctx.Err() != nil {
-		return view, &refusal{http.StatusServiceUnavailable, "redeliver ui is stopping: start it again"}
+		return view, &apiError{http.StatusServiceUnavailable, "redeliver ui is stopping: start it again"}
 	}
 	if slices.ContainsFunc(js.all, func(j *job) bool { return j.queueID == t.queueID && j.view.State == stateRunning }) {
-		return view, &refusal{http.StatusConflict, fmt.Sprintf("queue %q already has a running job: wait for it or cancel it", t.name)}
+		return view, &apiError{
+			http.StatusConflict, fmt.Sprintf("queue %q already has a running job: wait for it or cancel it", t.name),
+		}
 	}
-	if i := slices.IndexFunc(js.all, func(j *job) bool { return j.view.State != stateRunning }); i >= 0 && len(js.all) >= keptJobs {
+	i := slices.IndexFunc(js.all, func(j *job) bool { return j.view.State != stateRunning })
+	if i >= 0 && len(js.all) >= maxJobs {
 		js.all[i].removeFile()
-		js.all[i].release()
+		js.all[i].clearResults()
 		js.all = slices.Delete(js.all, i, i+1)
 	}
 	ctx, cancel := context.WithCancelCause(s.ctx)
-	view.ID, view.State, view.Whole = rand.Text(), stateRunning, t.whole
+	view.ID, view.State, view.Whole = rand.Text(), stateRunning, t.isWholeQueue
 	if broker, err := brokers.All.Find(t.manifest.Broker); err == nil {
 		view.MarksDone = broker.MarksDone
 	}
@@ -146,13 +149,13 @@ func (s *Server) start(t target, view jobView, run work) (jobView, *refusal) {
 		var r result
 		topic, err := s.cfg.Source.Open(ctx, t.manifest)
 		if err == nil {
-			r, err = run(ctx, topic, func(now transfer.Report) {
+			r, err = run(ctx, topic, func(report transfer.Report) {
 				js.mu.Lock()
 				defer js.mu.Unlock()
-				if view.confirmed {
-					j.view.Done = now.Moved
+				if view.isConfirmed {
+					j.view.Done = report.Moved
 				} else {
-					j.view.Done, j.view.Total = now.Scanned(), now.Found
+					j.view.Done, j.view.Total = report.Scanned(), report.Found
 				}
 			})
 		}
@@ -161,7 +164,7 @@ func (s *Server) start(t target, view jobView, run work) (jobView, *refusal) {
 	return view, nil
 }
 
-func (s *Server) finish(j *job, r result, err error, cancelled bool) {
+func (s *Server) finish(j *job, r result, err error, wasCancelled bool) {
 	s.jobs.mu.Lock()
 	r.Notes = redactAll(r.Notes)
 	for i, note := range r.Notes {
@@ -172,14 +175,14 @@ func (s *Server) finish(j *job, r result, err error, cancelled bool) {
 	switch {
 	case err == nil:
 		j.view.State = stateDone
-	case cancelled:
+	case wasCancelled:
 		j.view.State = stateCancelled
 	default:
 		j.view.State = stateFailed
 	}
 	v := j.view
 	s.jobs.mu.Unlock()
-	if v.confirmed {
+	if v.isConfirmed {
 		line := fmt.Sprintf("%s of queue %q %s: %s of %s, %d failed, %d unconfirmed",
 			v.Action, j.name, v.State, ops.Count(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed)
 		if v.Lost > 0 {
@@ -198,55 +201,55 @@ func (s *Server) finish(j *job, r result, err error, cancelled bool) {
 	}
 }
 
-// retain bounds memory: a queue keeps one selection and one message list, each for previewLife. The caller holds js.mu.
+// retain bounds memory: a queue keeps one selection and one message list, each for previewTTL. The caller holds js.mu.
 func (js *jobs) retain(j *job, r result) {
-	if r.selected == nil && r.Messages == nil {
+	if r.selectedKeys == nil && r.Messages == nil {
 		return
 	}
 	for _, old := range js.all {
 		if old.queueID == j.queueID && (old.view.Action == actionMessages) == (j.view.Action == actionMessages) {
-			old.release()
+			old.clearResults()
 		}
 	}
-	time.AfterFunc(previewLife, func() {
+	time.AfterFunc(previewTTL, func() {
 		js.mu.Lock()
 		defer js.mu.Unlock()
-		j.release()
+		j.clearResults()
 	})
 }
 
-func (j *job) release() { j.view.selected, j.view.listed, j.view.Messages = nil, nil, nil }
+func (j *job) clearResults() { j.view.selectedKeys, j.view.listedKeys, j.view.Messages = nil, nil, nil }
 
-// listedBy returns the messages that a list of a queue has shown; none if id is "". The caller holds js.mu.
-func (js *jobs) listedBy(id string, queue queueID) (ops.KeyCounts, *refusal) {
+// keysListedBy returns the messages that a list of a queue has shown; none if id is "". The caller holds js.mu.
+func (js *jobs) keysListedBy(id string, queue queueID) (ops.KeyCounts, *apiError) {
 	if id == "" {
 		return ops.KeyCounts{}, nil
 	}
 	for _, j := range js.all {
-		if j.view.ID == id && j.queueID == queue && j.view.listed != nil {
-			return j.view.listed, nil
+		if j.view.ID == id && j.queueID == queue && j.view.listedKeys != nil {
+			return j.view.listedKeys, nil
 		}
 	}
-	return nil, &refusal{http.StatusConflict, "this list has expired: list the messages again"}
+	return nil, &apiError{http.StatusConflict, "this list has expired: list the messages again"}
 }
 
 // withJob calls use with the job that a request names, holding s.jobs.mu.
-func (s *Server) withJob(r *http.Request, use func(*job) (jobView, *refusal)) (jobView, *refusal) {
+func (s *Server) withJob(r *http.Request, use func(*job) (jobView, *apiError)) (jobView, *apiError) {
 	s.jobs.mu.Lock()
 	defer s.jobs.mu.Unlock()
 	i := slices.IndexFunc(s.jobs.all, func(j *job) bool { return j.view.ID == r.PathValue("id") })
 	if i < 0 {
-		return jobView{}, &refusal{http.StatusNotFound, "this job has expired: start it again"}
+		return jobView{}, &apiError{http.StatusNotFound, "this job has expired: start it again"}
 	}
 	return use(s.jobs.all[i])
 }
 
-func (s *Server) showJob(r *http.Request) (jobView, *refusal) {
-	return s.withJob(r, func(j *job) (jobView, *refusal) { return j.view, nil })
+func (s *Server) showJob(r *http.Request) (jobView, *apiError) {
+	return s.withJob(r, func(j *job) (jobView, *apiError) { return j.view, nil })
 }
 
-func (s *Server) cancelJob(r *http.Request) (jobView, *refusal) {
-	return s.withJob(r, func(j *job) (jobView, *refusal) {
+func (s *Server) cancelJob(r *http.Request) (jobView, *apiError) {
+	return s.withJob(r, func(j *job) (jobView, *apiError) {
 		j.cancel(errCancelled)
 		return j.view, nil
 	})
@@ -257,7 +260,7 @@ func (js *jobs) latest(queue queueID) (jobView, bool) {
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	for _, j := range slices.Backward(js.all) {
-		if v := j.view; j.queueID == queue && (v.State == stateRunning || v.confirmed && v.Action.writes()) {
+		if v := j.view; j.queueID == queue && (v.State == stateRunning || v.isConfirmed && v.Action.writes()) {
 			return v, true
 		}
 	}

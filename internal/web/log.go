@@ -8,9 +8,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
 )
 
-// logged describes a confirmed job for the action log.
-func (s *Server) logged(t target, v jobView) actionlog.Request {
-	options := map[string][]string{"group": v.asked.Groups, "key": v.asked.Keys, "search": {v.asked.Search}}
+// actionLogRequest describes a confirmed job for the action log.
+func (s *Server) actionLogRequest(t target, v jobView) actionlog.Request {
+	options := map[string][]string{"group": v.request.Groups, "key": v.request.Keys, "search": {v.request.Search}}
 	maps.DeleteFunc(options, func(_ string, values []string) bool { return len(values) == 0 || values[0] == "" })
 	if s.cfg.AcceptLoss {
 		options["accept-loss"] = []string{"true"}
@@ -27,8 +27,8 @@ type actionsView struct {
 }
 
 // recentActions returns the latest entries of the action log. It sends no request to the broker.
-func (s *Server) recentActions(r *http.Request) (actionsView, *refusal) {
-	v := actionsView{pollView: s.pollView(r, reading[snapshot]{At: time.Now()})}
+func (s *Server) recentActions(r *http.Request) (actionsView, *apiError) {
+	v := actionsView{pollView: s.pollView(r, loadResult[snapshot]{At: time.Now()})}
 	if s.cfg.Actions == nil {
 		v.Problem = "actions are not recorded: restart redeliver ui with --action-log"
 		return v, nil

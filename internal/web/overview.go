@@ -20,7 +20,7 @@ type pollView struct {
 	ActionLog  bool      `json:"action_log"`
 }
 
-func (s *Server) pollView(req *http.Request, r reading[snapshot]) pollView {
+func (s *Server) pollView(req *http.Request, r loadResult[snapshot]) pollView {
 	var age time.Duration
 	if !r.At.IsZero() {
 		age = time.Since(r.At)
@@ -48,24 +48,24 @@ type topicRow struct {
 	Paused    bool     `json:"paused,omitempty"`
 	Consumers *int     `json:"consumers"`
 	Acked     *float64 `json:"acked_per_second"`
-	// First and Last are the ends of the history.
+	// First and Last are the oldest and newest samples of the history.
 	First sample `json:"first"`
 	Last  sample `json:"last"`
 }
 
-func (s *Server) overview(r *http.Request) (overviewView, *refusal) {
-	polled := s.poll()
-	v := overviewView{pollView: s.pollView(r, polled), Topics: []topicRow{}}
-	if polled.Value == nil {
+func (s *Server) overview(r *http.Request) (overviewView, *apiError) {
+	lastPoll := s.poll()
+	v := overviewView{pollView: s.pollView(r, lastPoll), Topics: []topicRow{}}
+	if lastPoll.Value == nil {
 		return v, nil
 	}
-	v.Notes = polled.Value.notes
-	for _, t := range polled.Value.topics {
+	v.Notes = lastPoll.Value.notes
+	for _, t := range lastPoll.Value.topics {
 		row := topicRow{
 			ID: t.id, Name: t.manifest.Topic, Location: t.status.Location, Problems: t.status.Needs, Unseen: t.status.Unseen,
 			Paused:    t.status.Paused,
-			Consumers: total(t.status, topology.RoleWork, func(q ops.Queue) *int { return q.Consumers }),
-			Acked:     total(t.status, topology.RoleWork, func(q ops.Queue) *float64 { return q.Acked }),
+			Consumers: sumByRole(t.status, topology.RoleWork, func(q ops.Queue) *int { return q.Consumers }),
+			Acked:     sumByRole(t.status, topology.RoleWork, func(q ops.Queue) *float64 { return q.Acked }),
 			First:     t.history[0], Last: t.history[len(t.history)-1],
 		}
 		for _, q := range t.status.Queues {

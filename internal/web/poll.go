@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// slowInterval is how long discovered topics, drift and audit findings are reused.
-	slowInterval = time.Minute
+	// slowPollInterval is how long discovered topics, drift and audit findings are reused.
+	slowPollInterval = time.Minute
 	// historyLength is how long samples are kept.
 	historyLength = 15 * time.Minute
 )
@@ -23,8 +23,8 @@ const (
 type poller struct {
 	cache[snapshot]
 	cfg          Config
-	discovered   Topics
-	outdated     []string // a note, if the last discovery failed
+	topics       Topics
+	staleNotes   []string // a note, if the last discovery failed
 	discoveredAt time.Time
 }
 
@@ -52,36 +52,39 @@ type sample struct {
 	Parked *int64    `json:"parked"`
 }
 
-func (s *Server) poll() reading[snapshot] { return s.poller.get(s, s.cfg.Interval, s.poller.load) }
+func (s *Server) poll() loadResult[snapshot] { return s.poller.get(s, s.cfg.Interval, s.poller.load) }
 
 // find returns a topic of a snapshot, which may be nil.
-func (s *snapshot) find(id string) (*topicState, *refusal) {
+func (s *snapshot) find(id string) (*topicState, *apiError) {
 	if s == nil || s.byID[id] == nil {
-		return nil, &refusal{http.StatusNotFound, "this topic is not on the broker or in the manifests: choose one from the overview"}
+		return nil, &apiError{
+			http.StatusNotFound, "this topic is not on the broker or in the manifests: choose one from the overview",
+		}
 	}
 	return s.byID[id], nil
 }
 
-// alwaysWhole reports whether jobs always cover all messages of a queue. They do if the queue has no topic, or if only
-// its name links it to a topic.
-func alwaysWhole(m topology.Manifest, queue string) bool {
+// coversWholeQueue reports whether jobs always cover all messages of a queue. They do if the queue has no topic, or if
+// only its name links it to a topic.
+func coversWholeQueue(m topology.Manifest, queue string) bool {
 	return m.Discovery != nil && (m.Discovery.WholeQueue || slices.Contains(m.Discovery.ByName, queue))
 }
 
-// target resolves the queue of a request. A whole queue is resolved by its name, as on the command line.
+// target resolves the queue of a request. If the request covers the messages of all topics, the queue is resolved by
+// its name, as on the command line.
 func (s *snapshot) target(m topology.Manifest, req jobRequest) (target, error) {
 	queue, err := ops.FailedQueue(m, req.Role)
-	t := target{queueID{ops.PlaceOf(m), queue.Name}, m, req.Role, req.Whole || alwaysWhole(m, queue.Name)}
-	if err != nil || !t.whole {
+	t := target{queueID{ops.PlaceOf(m), queue.Name}, m, req.Role, req.Whole || coversWholeQueue(m, queue.Name)}
+	if err != nil || !t.isWholeQueue {
 		return t, err
 	}
-	for _, found := range s.places { // no map lookup, because a key may omit the configured region
-		if m.Discovery == nil || len(found.Manifests) == 0 || ops.PlaceOf(found.Manifests[0]) != t.place {
+	for _, discovery := range s.places { // no map lookup, because a key may omit the configured region
+		if m.Discovery == nil || len(discovery.Manifests) == 0 || ops.PlaceOf(discovery.Manifests[0]) != t.place {
 			continue
 		}
-		topics, err := found.Topics(ops.Name{Text: t.name})
+		topics, err := discovery.Topics(ops.Name{Text: t.name})
 		if err == nil {
-			t.manifest, err = found.FailedQueue(t.name, topics, t.role)
+			t.manifest, err = discovery.FailedQueue(t.name, topics, t.role)
 		}
 		return t, err
 	}
@@ -89,31 +92,34 @@ func (s *snapshot) target(m topology.Manifest, req jobRequest) (target, error) {
 }
 
 func (p *poller) load(ctx context.Context) (snapshot, error) {
-	if time.Since(p.discoveredAt) >= slowInterval {
-		found, err := p.cfg.Topics(ctx)
+	if time.Since(p.discoveredAt) >= slowPollInterval {
+		discovery, err := p.cfg.Topics(ctx)
 		switch {
 		case err == nil:
-			p.discovered, p.outdated = found, nil
+			p.topics, p.staleNotes = discovery, nil
 		case p.discoveredAt.IsZero():
 			return snapshot{}, err
 		default:
-			p.outdated = []string{"The list of topics may be out of date: " + err.Error()}
+			p.staleNotes = []string{"The list of topics may be out of date: " + err.Error()}
 		}
 		p.discoveredAt = time.Now()
 	}
-	manifests := p.discovered.Shown
+	manifests := p.topics.Shown
 	statuses, err := p.cfg.Source.Statuses(ctx, manifests)
 	if err != nil {
 		return snapshot{}, err
 	}
 	previous, now := p.current().Value, time.Now()
-	next := snapshot{byID: map[string]*topicState{}, notes: redactAll(slices.Concat(p.outdated, p.discovered.Notes)), places: p.discovered.Places}
+	next := snapshot{
+		byID: map[string]*topicState{}, notes: redactAll(slices.Concat(p.staleNotes, p.topics.Notes)),
+		places: p.topics.Places,
+	}
 	for i, m := range manifests {
 		t := &topicState{id: topicID(m), manifest: m, status: redactStatus(statuses[i])}
 		if next.byID[t.id] != nil {
 			continue
 		}
-		if old, missing := previous.find(t.id); missing == nil {
+		if old, notFound := previous.find(t.id); notFound == nil {
 			t.history = old.history
 		}
 		for len(t.history) > 0 && now.Sub(t.history[0].At) > historyLength {
@@ -133,7 +139,7 @@ func (p *poller) load(ctx context.Context) (snapshot, error) {
 // topicID stays the same across restarts, and is safe in a URL whatever the names contain.
 func topicID(m topology.Manifest) string {
 	queue := m.WorkQueue.Name + m.WorkQueue.ARN
-	if m.WorkQueue.Name == "" { // a whole queue, which may have the name of its topic
+	if m.WorkQueue.Name == "" { // a queue without a topic, whose name may equal a topic's
 		queue += fmt.Sprintf("%q", m.QueueNames())
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", ops.PlaceOf(m), m.Topic, queue))
@@ -150,10 +156,10 @@ func redactStatus(s ops.Status) ops.Status {
 
 // depth adds up the known message counts of the queues that have a role.
 func depth(s ops.Status, role topology.Role) *int64 {
-	return total(s, role, func(q ops.Queue) *int64 { return q.Messages })
+	return sumByRole(s, role, func(q ops.Queue) *int64 { return q.Messages })
 }
 
-func total[N int | int64 | float64](s ops.Status, role topology.Role, value func(ops.Queue) *N) (sum *N) {
+func sumByRole[N int | int64 | float64](s ops.Status, role topology.Role, value func(ops.Queue) *N) (sum *N) {
 	for _, q := range s.Queues {
 		if n := value(q); q.Role == role && n != nil {
 			if sum == nil {

@@ -86,7 +86,7 @@ func TestFailedRediscoveryKeepsStatusesComing(t *testing.T) {
 	withPage(t, 1, Config{}, func(t *testing.T, p *page) {
 		p.overview()
 		p.lost = errors.New("denied")
-		for _, pause := range []time.Duration{slowInterval, 5 * time.Second} {
+		for _, pause := range []time.Duration{slowPollInterval, 5 * time.Second} {
 			time.Sleep(pause)
 			p.overview()
 		}

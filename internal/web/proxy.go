@@ -11,13 +11,13 @@ import (
 // SecretHeader carries the secret by which a reverse proxy vouches for a user's name.
 const SecretHeader = "X-Redeliver-Proxy-Secret" //nolint:gosec // a header's name
 
-var publicURL = regexp.MustCompile(`^(?i:https?)://([\w.-]+|\[[\da-fA-F:]+\])(:\d+)?(/[\w~-][\w.~-]*)*/?$`)
+var publicURLPattern = regexp.MustCompile(`^(?i:https?)://([\w.-]+|\[[\da-fA-F:]+\])(:\d+)?(/[\w~-][\w.~-]*)*/?$`)
 
 // ParsePublicURL reads the page's address at a proxy. The result has the host as a browser sends it in Origin, and no
 // final slash.
 func ParsePublicURL(text string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimSuffix(text, "/"))
-	if err != nil || !publicURL.MatchString(text) { // the text may have a password, so it is not repeated
+	if err != nil || !publicURLPattern.MatchString(text) { // the text may have a password, so it is not repeated
 		return nil, errors.New("the URL must have only a scheme, a host and a plain ASCII path: " +
 			"write it like https://ops.example.com/redeliver/")
 	}
@@ -27,24 +27,24 @@ func ParsePublicURL(text string) (*url.URL, error) {
 
 // underPrefix also serves the page below the public path, because some proxies remove that path and others keep it.
 func (s *Server) underPrefix(page http.Handler) http.Handler {
-	public := s.cfg.PublicURL
-	if public == nil || public.Path == "" {
+	publicURL := s.cfg.PublicURL
+	if publicURL == nil || publicURL.Path == "" {
 		return page
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/", page)
-	mux.Handle(public.Path+"/", http.StripPrefix(public.Path, page))
+	mux.Handle(publicURL.Path+"/", http.StripPrefix(publicURL.Path, page))
 	return mux
 }
 
-func (s *Server) fromProxy(r *http.Request) bool {
+func (s *Server) isFromProxy(r *http.Request) bool {
 	return s.cfg.ProxySecret != "" && sameSecret(r.Header.Get(SecretHeader), s.cfg.ProxySecret)
 }
 
 // user returns the name that the proxy vouches for, or "". It ignores a repeated header, because one of the values came
 // from the client.
 func (s *Server) user(r *http.Request) string {
-	if names := r.Header.Values(s.cfg.UserHeader); len(names) == 1 && s.fromProxy(r) {
+	if names := r.Header.Values(s.cfg.UserHeader); len(names) == 1 && s.isFromProxy(r) {
 		return names[0]
 	}
 	return ""

@@ -16,10 +16,10 @@ import (
 
 // These are the limits on the data that the page receives.
 const (
-	maxGroups   = 500
-	maxMessages = 500
-	maxBody     = 64 << 10 // bytes
-	maxList     = 16 << 20 // bytes of text in one list
+	maxGroups    = 500
+	maxMessages  = 500
+	maxBodyBytes = 64 << 10 // bytes
+	maxListBytes = 16 << 20 // bytes of text in one list
 )
 
 // messageView has the headers and the body as text: JavaScript would round a large number in JSON.
@@ -56,24 +56,26 @@ func newMessageView(msg *ops.Message) messageView {
 	if d := msg.Decoded(); d != nil {
 		body, v.Encoding = d.Body, d.Encoding
 	}
-	v.Decoded, v.BodyView = nil, ops.BodyView{Size: len(msg.Body), BodyTruncated: len(body) > maxBody}
-	head := body[:min(len(body), maxBody)]
+	v.Decoded, v.BodyView = nil, ops.BodyView{Size: len(msg.Body), BodyTruncated: len(body) > maxBodyBytes}
+	head := body[:min(len(body), maxBodyBytes)]
 	if !utf8.Valid(body) {
 		v.BodyBase64 = base64.StdEncoding.EncodeToString(head)
 		return v
 	}
 	text := strings.ToValidUTF8(string(head), "")
-	if v.BodyText = new(indented(text)); *v.BodyText != text {
+	v.BodyText = new(indentJSON(text))
+	if *v.BodyText != text {
 		v.Unformatted = text
 	}
 	return v
 }
 
-// indented formats JSON, unless deep nesting could make the result huge. Any other text is returned unchanged.
-func indented(text string) string {
+// indentJSON formats JSON, unless deep nesting could make the result huge. Any other text is returned unchanged.
+func indentJSON(text string) string {
 	const maxNested = 1000
 	var out bytes.Buffer
-	if strings.Count(text, "[")+strings.Count(text, "{") > maxNested || json.Indent(&out, []byte(text), "", "  ") != nil || out.Len() > 4*maxBody {
+	if strings.Count(text, "[")+strings.Count(text, "{") > maxNested ||
+		json.Indent(&out, []byte(text), "", "  ") != nil || out.Len() > 4*maxBodyBytes {
 		return text
 	}
 	return out.String()
@@ -83,49 +85,50 @@ func (s *Server) peekOptions(filter ops.Filter, progress func(transfer.Report)) 
 	return ops.PeekOptions{Filter: filter, AcceptLoss: s.cfg.AcceptLoss, Progress: progress}
 }
 
-func peeked(p ops.Peeked) result {
+func peekResult(p ops.Peeked) result {
 	return result{
 		Found: p.Scanned + p.Missed, Scanned: p.Scanned, Count: p.Matched, Missed: p.Missed, Lost: p.Lost,
 		Notes: p.Notes,
 	}
 }
 
-func (s *Server) summarize(t target, filter ops.Filter, by []string) work {
+func (s *Server) summarize(t target, filter ops.Filter, groupBy []string) jobFunc {
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
-		got, err := ops.Summarize(ctx, topic, t.role, s.peekOptions(filter, progress), by...)
-		if len(got.Groups) > maxGroups {
-			got.Notes = append(got.Notes, "Only the "+ops.Count(maxGroups)+" largest groups are shown: "+
+		report, err := ops.Summarize(ctx, topic, t.role, s.peekOptions(filter, progress), groupBy...)
+		if len(report.Groups) > maxGroups {
+			report.Notes = append(report.Notes, "Only the "+ops.Count(maxGroups)+" largest groups are shown: "+
 				"choose another grouping, or search.")
-			got.Groups = got.Groups[:maxGroups]
+			report.Groups = report.Groups[:maxGroups]
 		}
 		return result{
-			Found: got.Scanned + got.Missed, Scanned: got.Scanned, Count: got.Matched, Missed: got.Missed,
-			Lost: got.Lost, Groups: got.Groups, Notes: got.Notes,
+			Found: report.Scanned + report.Missed, Scanned: report.Scanned, Count: report.Matched, Missed: report.Missed,
+			Lost: report.Lost, Groups: report.Groups, Notes: report.Notes,
 		}, err
 	}
 }
 
 // listMessages lists the matching messages that were not listed before. It goes by their keys and not by an offset,
 // because the order of a queue can change between scans.
-func (s *Server) listMessages(t target, filter ops.Filter, before ops.KeyCounts) work {
+func (s *Server) listMessages(t target, filter ops.Filter, earlierKeys ops.KeyCounts) jobFunc {
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
 		var messages []messageView
-		skip, listed, size := maps.Clone(before), maps.Clone(before), 0
-		unlisted := func(msg *ops.Message) bool { return (filter == nil || filter(msg)) && !skip.Take(msg) }
-		o := s.peekOptions(unlisted, progress)
-		o.Limit = maxMessages + 1 // the last one shows that there are more
+		keysToSkip, listedKeys, size := maps.Clone(earlierKeys), maps.Clone(earlierKeys), 0
+		isNewMatch := func(msg *ops.Message) bool { return (filter == nil || filter(msg)) && !keysToSkip.Take(msg) }
+		o := s.peekOptions(isNewMatch, progress)
+		o.Limit = maxMessages + 1 // one extra message shows that there are more
 		o.Each = func(msg *ops.Message) error {
-			if len(messages) < maxMessages && size < maxList {
+			if len(messages) < maxMessages && size < maxListBytes {
 				v := newMessageView(msg)
 				messages, size = append(messages, v), size+v.textSize()
-				listed[v.Key]++
+				listedKeys[v.Key]++
 			}
 			return nil
 		}
-		got, err := topic.Peek(ctx, t.role, o)
-		r := peeked(got)
-		if r.Found = got.Found; err == nil && len(messages) > 0 {
-			r.Count, r.Messages, r.listed, r.More = len(messages), messages, listed, got.Matched > len(messages)
+		report, err := topic.Peek(ctx, t.role, o)
+		r := peekResult(report)
+		r.Found = report.Found
+		if err == nil && len(messages) > 0 {
+			r.Count, r.Messages, r.listedKeys, r.More = len(messages), messages, listedKeys, report.Matched > len(messages)
 		}
 		return r, err
 	}

@@ -29,11 +29,12 @@ type Source interface {
 	Audit(ctx context.Context, place ops.Place) (ops.Audit, error)
 }
 
-// Topics is what the page lists.
+// Topics holds the topics that the page lists.
 type Topics struct {
 	Shown []topology.Manifest
 	Notes []string
-	// Places has everything that was discovered, shown or not. A whole queue is replayed to those topics.
+	// Places has all discovered topics, shown or not, by location such as a vhost or region. The replay of a whole
+	// queue sends each message to its topic among them.
 	Places map[ops.Place]ops.Discovered
 }
 
@@ -67,7 +68,7 @@ type Server struct {
 	cfg   Config
 	token string
 
-	ctx  context.Context // of polls and jobs, which outlive their requests
+	ctx  context.Context // the context of polls and jobs, which outlive their requests
 	stop context.CancelCauseFunc
 
 	poller poller
@@ -90,7 +91,7 @@ func New(ctx context.Context, cfg Config) *Server {
 	api.Handle("POST /api/jobs/{id}/cancel", endpoint(s.cancelJob))
 	api.Handle("POST /api/jobs/{id}/confirm", endpoint(s.confirm))
 	api.HandleFunc("GET /api/jobs/{id}/file", s.download)
-	api.Handle("POST /api/jobs/{id}/saved", endpoint(s.saved))
+	api.Handle("POST /api/jobs/{id}/saved", endpoint(s.markSaved))
 	api.Handle("POST /api/jobs/{id}/purge", endpoint(s.purgeExported))
 
 	mux := http.NewServeMux()
@@ -128,7 +129,7 @@ func (s *Server) Close() {
 	s.jobs.close()
 }
 
-// contentTypes does not come from package mime, which on Windows may call a script text/plain.
+// contentTypes does not come from package mime, which on Windows may report text/plain for JavaScript.
 var contentTypes = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 
 func serveAsset(w http.ResponseWriter, r *http.Request) {
@@ -145,20 +146,20 @@ func serveAsset(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(content) // fails only if the browser has gone
 }
 
-// refusal is an error response.
-type refusal struct {
+// apiError is an error response.
+type apiError struct {
 	status  int
 	Message string `json:"error"`
 }
 
-func (r *refusal) write(w http.ResponseWriter) { writeJSON(w, r.status, r) }
+func (r *apiError) write(w http.ResponseWriter) { writeJSON(w, r.status, r) }
 
 // endpoint serves the result of a function as JSON.
-func endpoint[T any](answer func(*http.Request) (T, *refusal)) http.HandlerFunc {
+func endpoint[T any](handle func(*http.Request) (T, *apiError)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		value, refused := answer(r)
-		if refused != nil {
-			refused.write(w)
+		value, apiErr := handle(r)
+		if apiErr != nil {
+			apiErr.write(w)
 			return
 		}
 		writeJSON(w, http.StatusOK, value)
@@ -168,7 +169,7 @@ func endpoint[T any](answer func(*http.Request) (T, *refusal)) http.HandlerFunc 
 func writeJSON[T any](w http.ResponseWriter, status int, value T) {
 	text, err := json.Marshal(value)
 	if err != nil {
-		(&refusal{http.StatusInternalServerError, "cannot encode the response: " + err.Error()}).write(w)
+		(&apiError{http.StatusInternalServerError, "cannot encode the response: " + err.Error()}).write(w)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -9,8 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// maxRetries is how many retries the schedule shows. topic.js has the same number.
-const maxRetries = 100
+// maxShownRetries is how many retries the schedule shows. topic.js has the same number.
+const maxShownRetries = 100
 
 type topicView struct {
 	pollView
@@ -24,26 +24,26 @@ type topicDetail struct {
 	Location string   `json:"location"`
 	History  []sample `json:"history"`
 	// A discovered topic has no Policy, Schedule or Drift.
-	Discovered bool                    `json:"discovered"`
-	Policy     string                  `json:"policy,omitempty"`
-	Schedule   []ops.Retry             `json:"schedule,omitempty"`
-	Drift      reading[ops.VerifyView] `json:"drift"`
-	Audit      reading[ops.Audit]      `json:"audit"`
+	Discovered bool                       `json:"discovered"`
+	Policy     string                     `json:"policy,omitempty"`
+	Schedule   []ops.Retry                `json:"schedule,omitempty"`
+	Drift      loadResult[ops.VerifyView] `json:"drift"`
+	Audit      loadResult[ops.Audit]      `json:"audit"`
 	// Whole is true for a queue whose jobs always cover all of its messages.
 	Whole map[topology.Role]bool `json:"whole"`
 	// Jobs has each queue's running job, or else its last replay or purge, so that a reloaded page can show it.
 	Jobs map[topology.Role]jobView `json:"jobs"`
 }
 
-func (s *Server) topic(r *http.Request) (topicView, *refusal) {
-	polled := s.poll()
-	v := topicView{pollView: s.pollView(r, polled)}
-	if polled.Value == nil {
+func (s *Server) topic(r *http.Request) (topicView, *apiError) {
+	lastPoll := s.poll()
+	v := topicView{pollView: s.pollView(r, lastPoll)}
+	if lastPoll.Value == nil {
 		return v, nil
 	}
-	t, refused := polled.Value.find(r.PathValue("id"))
-	if refused != nil {
-		return v, refused
+	t, apiErr := lastPoll.Value.find(r.PathValue("id"))
+	if apiErr != nil {
+		return v, apiErr
 	}
 	v.Topic = &topicDetail{
 		Status: t.status, ID: t.id, Location: t.status.Location, History: t.history, Discovered: t.manifest.Discovery != nil,
@@ -51,11 +51,11 @@ func (s *Server) topic(r *http.Request) (topicView, *refusal) {
 	}
 	if !v.Topic.Discovered {
 		m := t.manifest
-		m.Retry.MaxRetries = min(m.Retry.MaxRetries, maxRetries)
+		m.Retry.MaxRetries = min(m.Retry.MaxRetries, maxShownRetries)
 		v.Topic.Policy, v.Topic.Schedule, v.Topic.Drift = t.status.Policy, ops.Schedule(m, 0), s.verify(t)
 	}
 	for _, q := range t.status.Queues {
-		v.Topic.Whole[q.Role] = alwaysWhole(t.manifest, q.Name)
+		v.Topic.Whole[q.Role] = coversWholeQueue(t.manifest, q.Name)
 		if job, found := s.jobs.latest(queueID{ops.PlaceOf(t.manifest), q.Name}); found {
 			v.Topic.Jobs[q.Role] = job
 		}
@@ -63,8 +63,8 @@ func (s *Server) topic(r *http.Request) (topicView, *refusal) {
 	return v, nil
 }
 
-func (s *Server) verify(t *topicState) reading[ops.VerifyView] {
-	return s.drift.of(t.id).get(s, slowInterval, func(ctx context.Context) (ops.VerifyView, error) {
+func (s *Server) verify(t *topicState) loadResult[ops.VerifyView] {
+	return s.drift.forKey(t.id).get(s, slowPollInterval, func(ctx context.Context) (ops.VerifyView, error) {
 		topic, err := s.cfg.Source.Open(ctx, t.manifest)
 		if err != nil {
 			return ops.VerifyView{}, err
@@ -76,21 +76,26 @@ func (s *Server) verify(t *topicState) reading[ops.VerifyView] {
 }
 
 // audit returns the findings about a topic's queues. All topics of a vhost or region share one audit.
-func (s *Server) audit(t *topicState) reading[ops.Audit] {
+func (s *Server) audit(t *topicState) loadResult[ops.Audit] {
 	place := ops.PlaceOf(t.manifest)
-	r := s.audits.of(place).get(s, slowInterval, func(ctx context.Context) (ops.Audit, error) { return s.cfg.Source.Audit(ctx, place) })
+	r := s.audits.forKey(place).get(s, slowPollInterval, func(ctx context.Context) (ops.Audit, error) {
+		return s.cfg.Source.Audit(ctx, place)
+	})
 	if r.Value == nil {
 		return r
 	}
-	own := ops.Audit{Findings: []ops.Finding{}, Notes: redactAll(r.Value.Notes), Unchecked: redactAll(r.Value.Unchecked)}
+	topicAudit := ops.Audit{
+		Findings: []ops.Finding{}, Notes: redactAll(r.Value.Notes), Unchecked: redactAll(r.Value.Unchecked),
+	}
 	for _, f := range r.Value.Findings {
 		if slices.ContainsFunc(t.status.Queues, func(q ops.Queue) bool { return q.Name == f.Object || slices.Contains(q.Objects, f.Object) }) {
-			own.Findings = append(own.Findings, f)
+			topicAudit.Findings = append(topicAudit.Findings, f)
 		}
 	}
-	if n := len(r.Value.Findings) - len(own.Findings); n > 0 {
-		own.Notes = append(own.Notes, "Other queues and policies have "+ops.Count(n)+ops.Plural(n, " finding", " findings")+": run redeliver audit.")
+	if n := len(r.Value.Findings) - len(topicAudit.Findings); n > 0 {
+		topicAudit.Notes = append(topicAudit.Notes,
+			"Other queues and policies have "+ops.Count(n)+ops.Plural(n, " finding", " findings")+": run redeliver audit.")
 	}
-	r.Value = &own
+	r.Value = &topicAudit
 	return r
 }

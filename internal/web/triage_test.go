@@ -15,7 +15,7 @@ import (
 func TestSearchSelectsForEveryAction(t *testing.T) {
 	withPage(t, 1, Config{AllowWrites: true}, func(t *testing.T, p *page) {
 		p.add("rejected", "a", "b", "c", "d", "e")
-		p.dead[0].Body = []byte(strings.Repeat("x", 2*maxBody) + `{"City":"Köln"}`)
+		p.dead[0].Body = []byte(strings.Repeat("x", 2*maxBodyBytes) + `{"City":"Köln"}`)
 		p.dead[1].Headers = map[string]any{"city": []byte("KÖLN")}
 		p.dead[2].LastError = "no depot in Köln"
 		p.dead[3].Body = []byte(`{"city":"Bonn"}`)
@@ -43,7 +43,7 @@ func TestListsShowEachMessageOnceInAnyOrder(t *testing.T) {
 		}
 		p.add("rejected", want...)
 		for i := range p.dead {
-			p.dead[i].Body = make([]byte, maxBody*(1-i%900/450)) // the first list is full before it has maxMessages
+			p.dead[i].Body = make([]byte, maxBodyBytes*(1-i%900/450)) // the first list is full before it has maxMessages
 		}
 		var first, last jobView
 		for last.More = true; last.More; slices.Reverse(p.dead) {
@@ -59,7 +59,7 @@ func TestListsShowEachMessageOnceInAnyOrder(t *testing.T) {
 			t.Errorf("%d messages were listed, %d of them first", len(got), len(first.Messages))
 		}
 		p.refused(p.request(0, jobRequest{Action: actionMessages, After: first.ID}), http.StatusConflict)
-		time.Sleep(previewLife + time.Second)
+		time.Sleep(previewTTL + time.Second)
 		p.refused(p.request(0, jobRequest{Action: actionMessages, After: last.ID}), http.StatusConflict)
 	})
 }
