@@ -30,73 +30,74 @@ import (
 )
 
 // opener reads the connection settings of one kind of broker.
-type opener func(context.Context, opsbrokers.Broker, redeliver.Manifest) (forTopic, error)
+type opener func(context.Context, opsbrokers.Broker, redeliver.Manifest) (brokerFactory, error)
 
-// forTopic applies those settings to a topic. Topics share connections only if they have the very same settings.
-type forTopic func(redeliver.Manifest) sidecar.Broker
+// brokerFactory applies the connection settings to a topic. Topics share connections only if they have the very same
+// settings.
+type brokerFactory func(redeliver.Manifest) sidecar.Broker
 
 var openers = map[string]opener{
-	rmqtopology.Name: onRabbitMQ, sqstopology.Name: onSQS, natstopology.Name: onNATS, redistopology.Name: onRedis,
-	kafkatopology.Name: onKafka,
+	rmqtopology.Name: rabbitMQFactory, sqstopology.Name: sqsFactory, natstopology.Name: natsFactory,
+	redistopology.Name: redisFactory, kafkatopology.Name: kafkaFactory,
 }
 
 // Openers checks the connection settings of each manifest's broker. It connects to nothing.
 func Openers(ctx context.Context, all opsbrokers.Brokers, manifests []redeliver.Manifest,
 ) (out []sidecar.Broker, err error) {
 	type location struct{ broker, vhost, url, domain string }
-	places := map[location]forTopic{}
+	factories := map[location]brokerFactory{}
 	for _, m := range manifests {
-		doc := m.Contract()
-		open, known := openers[doc.Broker]
-		if !known {
-			return nil, fmt.Errorf("this version of redeliver cannot consume from broker %q: upgrade redeliver", doc.Broker)
+		contract := m.Contract()
+		open, ok := openers[contract.Broker]
+		if !ok {
+			return nil, fmt.Errorf("this version of redeliver cannot consume from broker %q: upgrade redeliver", contract.Broker)
 		}
-		place := location{doc.Broker, doc.VHost, doc.WorkQueue.URL, natstopology.DomainOf(doc)}
-		if places[place] == nil {
-			if places[place], err = open(ctx, all[doc.Broker], m); err != nil {
+		key := location{contract.Broker, contract.VHost, contract.WorkQueue.URL, natstopology.DomainOf(contract)}
+		if factories[key] == nil {
+			if factories[key], err = open(ctx, all[contract.Broker], m); err != nil {
 				return nil, err
 			}
 		}
-		out = append(out, places[place](m))
+		out = append(out, factories[key](m))
 	}
 	return out, nil
 }
 
-// tokenReread is how long an access token is used at most before its file is read again.
-const tokenReread = time.Minute
+// tokenReloadInterval is how long an access token is used at most before its file is read again.
+const tokenReloadInterval = time.Minute
 
-func onRabbitMQ(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (forTopic, error) {
-	to, err := b.(*rmqops.Broker).AMQPConfig(ctx, m.VHost())
+func rabbitMQFactory(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (brokerFactory, error) {
+	settings, err := b.(*rmqops.Broker).AMQPConfig(ctx, m.VHost())
 	if err != nil {
 		return nil, err
 	}
-	cfg := rabbitmq.Config{URL: to.URL, Addresses: to.Addresses, TLS: to.TLS}
+	cfg := rabbitmq.Config{URL: settings.URL, Addresses: settings.Addresses, TLS: settings.TLS}
 	var login amqp091.Authentication
-	if to.SASL != nil {
-		if login, err = to.SASL(); err != nil {
+	if settings.SASL != nil {
+		if login, err = settings.SASL(); err != nil {
 			return nil, err
 		}
 	}
-	switch first := login.(type) {
+	switch auth := login.(type) {
 	case *amqp091.ExternalAuth:
-		u, _ := url.Parse(to.URL) // AMQPConfig has checked it
+		u, _ := url.Parse(settings.URL) // AMQPConfig has checked it
 		query := u.Query()
 		query.Set("auth_mechanism", "external")
 		u.RawQuery = query.Encode()
 		cfg.URL = u.String()
 	case *amqp091.PlainAuth:
-		u, _ := url.Parse(to.URL)
-		u.User = url.User(first.Username) // errors name the URL's user
+		u, _ := url.Parse(settings.URL)
+		u.User = url.User(auth.Username) // errors name the URL's user
 		cfg.URL = u.String()
 		cfg.Credentials = func(context.Context) (rabbitmq.Credentials, error) {
-			login, err := to.SASL()
+			login, err := settings.SASL()
 			if err != nil {
 				return rabbitmq.Credentials{}, err
 			}
 			plain := login.(*amqp091.PlainAuth)
 			c := rabbitmq.Credentials{User: plain.Username, Password: plain.Password}
 			if c.User == "" {
-				c.Expires = time.Now().Add(tokenReread)
+				c.Expires = time.Now().Add(tokenReloadInterval)
 			}
 			return c, nil
 		}
@@ -108,11 +109,11 @@ func onRabbitMQ(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) 
 			cfg.Consumer, cfg.Handler = c, h
 			return rabbitmq.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginRabbitMQ(cfg), Publisher: with(rabbitmq.OpenPublisher, cfg)}
+		return sidecar.Broker{Open: open, Login: loginRabbitMQ(cfg), Publisher: bindConfig(rabbitmq.OpenPublisher, cfg)}
 	}, nil
 }
 
-func onSQS(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (forTopic, error) {
+func sqsFactory(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (brokerFactory, error) {
 	settings, access, err := b.(*sqsops.Broker).AWSConfig(ctx, m.Contract())
 	cfg := sqs.Config{AWS: &settings, Region: access.Region, Endpoint: access.Endpoint}
 	return func(m redeliver.Manifest) sidecar.Broker {
@@ -122,36 +123,38 @@ func onSQS(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (forT
 			cfg.Consumer, cfg.Handler = c, h
 			return sqs.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginSQS(cfg), Publisher: with(sqs.OpenPublisher, cfg)}
+		return sidecar.Broker{Open: open, Login: loginSQS(cfg), Publisher: bindConfig(sqs.OpenPublisher, cfg)}
 	}, err
 }
 
-func onNATS(_ context.Context, b opsbrokers.Broker, m redeliver.Manifest) (forTopic, error) {
+func natsFactory(_ context.Context, b opsbrokers.Broker, m redeliver.Manifest) (brokerFactory, error) {
 	domain := natstopology.DomainOf(m.Contract())
-	to, err := b.(*natsops.Broker).Config(domain)
-	if err == nil && to.Domain != domain {
+	settings, err := b.(*natsops.Broker).Config(domain)
+	if err == nil && settings.Domain != domain {
 		err = fmt.Errorf("the JetStream domain is set to %q, but the manifest has %q, and a consumer follows its "+
-			"manifest: remove --nats-domain and REDELIVER_NATS_DOMAIN", to.Domain, domain)
+			"manifest: remove --nats-domain and REDELIVER_NATS_DOMAIN", settings.Domain, domain)
 	}
 	return func(m redeliver.Manifest) sidecar.Broker {
-		cfg := nats.Config{URL: to.URL, TLS: to.TLS, Options: to.Options, Manifest: m}
+		cfg := nats.Config{URL: settings.URL, TLS: settings.TLS, Options: settings.Options, Manifest: m}
 		open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
 			cfg.Consumer, cfg.Handler = c, h
 			return nats.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginNATS(m.Contract(), to), Publisher: with(nats.OpenPublisher, cfg)}
+		return sidecar.Broker{
+			Open: open, Login: loginNATS(m.Contract(), settings), Publisher: bindConfig(nats.OpenPublisher, cfg),
+		}
 	}, err
 }
 
-func onRedis(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) (forTopic, error) {
-	to, err := b.(*redisops.Broker).Config()
+func redisFactory(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) (brokerFactory, error) {
+	settings, err := b.(*redisops.Broker).Config()
 	if err != nil {
 		return nil, err
 	}
-	cfg := redis.Config{URL: to.URL, TLS: to.TLS}
+	cfg := redis.Config{URL: settings.URL, TLS: settings.TLS}
 	cfg.Credentials = redis.Credentials{
-		Username: to.Username, Password: to.Password,
-		SentinelUsername: to.SentinelUsername, SentinelPassword: to.SentinelPassword,
+		Username: settings.Username, Password: settings.Password,
+		SentinelUsername: settings.SentinelUsername, SentinelPassword: settings.SentinelPassword,
 	}
 	return func(m redeliver.Manifest) sidecar.Broker {
 		cfg := cfg
@@ -160,26 +163,31 @@ func onRedis(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) (forT
 			cfg.Consumer, cfg.Handler = c, h
 			return redis.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginRedis(m.Contract(), to), Publisher: with(redis.OpenPublisher, cfg)}
+		return sidecar.Broker{
+			Open: open, Login: loginRedis(m.Contract(), settings), Publisher: bindConfig(redis.OpenPublisher, cfg),
+		}
 	}, nil
 }
 
-func onKafka(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) (forTopic, error) {
-	to, err := b.(*kafkaops.Broker).Config()
+func kafkaFactory(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) (brokerFactory, error) {
+	settings, err := b.(*kafkaops.Broker).Config()
 	login := kafka.SASL{
-		Mechanism: to.Mechanism, Username: to.Username, Password: to.Password, Token: to.Token, AWS: to.AWS,
+		Mechanism: settings.Mechanism, Username: settings.Username, Password: settings.Password, Token: settings.Token,
+		AWS: settings.AWS,
 	}
 	return func(m redeliver.Manifest) sidecar.Broker {
-		cfg := kafka.Config{Brokers: to.Brokers, TLS: to.TLS, SASL: login, Options: to.Options, Manifest: m}
+		cfg := kafka.Config{Brokers: settings.Brokers, TLS: settings.TLS, SASL: login, Options: settings.Options, Manifest: m}
 		open := func(ctx context.Context, c redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
 			cfg.Consumer, cfg.Handler = c, h
 			return kafka.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginKafka(m.Contract(), to), Publisher: with(kafka.OpenPublisher, cfg)}
+		return sidecar.Broker{
+			Open: open, Login: loginKafka(m.Contract(), settings), Publisher: bindConfig(kafka.OpenPublisher, cfg),
+		}
 	}, err
 }
 
-// with binds a configuration to the function that opens it.
-func with[C, T any](open func(context.Context, C) (T, error), cfg C) func(context.Context) (T, error) {
+// bindConfig binds a configuration to the function that opens it.
+func bindConfig[C, T any](open func(context.Context, C) (T, error), cfg C) func(context.Context) (T, error) {
 	return func(ctx context.Context) (T, error) { return open(ctx, cfg) }
 }

@@ -20,18 +20,18 @@ import (
 
 func loginRabbitMQ(cfg rabbitmq.Config) sidecar.Login {
 	m := cfg.Manifest.Contract()
-	to := rmqtransport.Config{
+	settings := rmqtransport.Config{
 		URL: cfg.URL, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: "redeliver:" + m.Topic,
 		Topic: m.Topic, VHost: m.VHost, Queue: m.WorkQueue.Name,
 	}
 	if cfg.Credentials != nil {
-		to.Credentials = func(ctx context.Context) (amqp.Credentials, error) {
+		settings.Credentials = func(ctx context.Context) (amqp.Credentials, error) {
 			c, err := cfg.Credentials(ctx)
 			return amqp.Credentials(c), err
 		}
 	}
 	return func(ctx context.Context) error {
-		broker, err := rmqtransport.NewBroker(to)
+		broker, err := rmqtransport.NewBroker(settings)
 		if err != nil {
 			return err
 		}
@@ -55,33 +55,33 @@ func loginSQS(cfg sqs.Config) sidecar.Login {
 	}
 }
 
-func loginNATS(m topology.Manifest, to natsapi.Config) sidecar.Login {
+func loginNATS(m topology.Manifest, settings natsapi.Config) sidecar.Login {
 	return func(ctx context.Context) error {
-		conn, err := natsapi.Dial(ctx, to)
+		conn, err := natsapi.Dial(ctx, settings)
 		if err != nil {
-			return natstransport.Config{Manifest: m, Connection: to}.BindError(m.WorkQueue, err)
+			return natstransport.Config{Manifest: m, Connection: settings}.BindError(m.WorkQueue, err)
 		}
 		conn.Close()
 		return nil
 	}
 }
 
-func loginRedis(m topology.Manifest, to redisapi.Config) sidecar.Login {
+func loginRedis(m topology.Manifest, settings redisapi.Config) sidecar.Login {
 	return func(ctx context.Context) error {
-		conn, err := redisapi.Dial(ctx, to)
+		conn, err := redisapi.Dial(ctx, settings)
 		if err != nil {
-			return redistransport.Config{Manifest: m, Connection: to}.BindError(m.WorkQueue, err)
+			return redistransport.Config{Manifest: m, Connection: settings}.BindError(m.WorkQueue, err)
 		}
 		_ = conn.Close()
 		return nil
 	}
 }
 
-func loginKafka(m topology.Manifest, to kafkaapi.Config) sidecar.Login {
+func loginKafka(m topology.Manifest, settings kafkaapi.Config) sidecar.Login {
 	return func(ctx context.Context) error {
-		client, err := kafkaapi.Dial(ctx, to)
+		client, err := kafkaapi.Dial(ctx, settings)
 		if err != nil {
-			return kafkatransport.Config{Manifest: m, Connection: to}.BindError(m.WorkQueue.Kafka.Topic, err)
+			return kafkatransport.Config{Manifest: m, Connection: settings}.BindError(m.WorkQueue.Kafka.Topic, err)
 		}
 		client.Close()
 		return nil
