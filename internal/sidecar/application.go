@@ -18,56 +18,57 @@ import (
 
 const (
 	probeTimeout = 5 * time.Second
-	// maxResponse bounds the headers of a response, and the part of its body that is read.
-	maxResponse = 64 << 10
+	// maxResponseBytes bounds the headers of a response, and the part of its body that is read.
+	maxResponseBytes = 64 << 10
 )
 
 // application is the HTTP server that handles the messages of all topics.
 type application struct {
-	// ready is nil without a readiness URL.
-	url, ready *url.URL
-	dialer     *dialer
+	// readyURL is nil without a readiness URL.
+	url, readyURL *url.URL
+	dialer        *dialer
 	// client posts the messages, each with header.
 	client  client
 	header  http.Header
 	queue   serverQueue
 	resends resends
 	limiter limiter
-	// probes is used without an http.Client, so it follows no redirect and its errors quote no URL.
-	probes *http.Transport
+	// probeTransport is used without an http.Client, so it follows no redirect and its errors quote no URL.
+	probeTransport *http.Transport
 
-	// probing is held during a probe, and guards the end and the result of the last one.
-	probing  sync.Mutex
-	probed   time.Time
-	notReady error
+	// probeMu is held during a probe, and guards the end time and the result of the last probe.
+	probeMu  sync.Mutex
+	probedAt time.Time
+	probeErr error
 }
 
 func newApplication(cfg Config) (*application, error) {
 	a := &application{dialer: newDialer(cfg)}
-	anyHost := cfg.AllowRemote || cfg.Socket != ""
+	allowAnyHost := cfg.AllowRemote || cfg.Socket != ""
 	var err error
-	if a.url, err = parseURL("--url", cfg.URL, anyHost); err != nil {
+	if a.url, err = parseURL("--url", cfg.URL, allowAnyHost); err != nil {
 		return nil, err
 	}
-	if ready := cfg.ReadyURL; ready != "" {
-		if strings.HasPrefix(ready, "/") {
-			ready = a.url.Scheme + "://" + a.url.Host + ready
+	if readyURL := cfg.ReadyURL; readyURL != "" {
+		if strings.HasPrefix(readyURL, "/") {
+			readyURL = a.url.Scheme + "://" + a.url.Host + readyURL
 		}
-		if a.ready, err = parseURL("--ready-url", ready, anyHost); err != nil {
+		if a.readyURL, err = parseURL("--ready-url", readyURL, allowAnyHost); err != nil {
 			return nil, err
 		}
 	}
-	a.probes = &http.Transport{
+	a.probeTransport = &http.Transport{
 		DialContext: a.dialer.dial, TLSHandshakeTimeout: probeTimeout, DisableCompression: true, DisableKeepAlives: true,
-		MaxResponseHeaderBytes: maxResponse,
+		MaxResponseHeaderBytes: maxResponseBytes,
 	}
-	a.client.dial, a.limiter.patience = a.connect, min(cfg.Timeout, cfg.Consumer.DrainTimeout)/4
+	a.client.dial, a.limiter.maxQueueWait = a.connect, min(cfg.Timeout, cfg.Consumer.DrainTimeout)/4
 	a.header, err = staticHeader(cfg.Headers)
 	return a, err
 }
 
-// parseURL quotes nothing of a URL in its errors, because any part may be a secret.
-func parseURL(flag, text string, anyHost bool) (*url.URL, error) {
+// parseURL parses and checks the URL of a flag. It quotes nothing of the URL in its errors, because any part may be a
+// secret.
+func parseURL(flag, text string, allowAnyHost bool) (*url.URL, error) {
 	u, err := url.Parse(text)
 	switch {
 	case strings.Contains(text, "@"):
@@ -76,7 +77,7 @@ func parseURL(flag, text string, anyHost bool) (*url.URL, error) {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || !validPort(u.Port()) ||
 		strings.Contains(u.RawQuery, " "):
 		return nil, fmt.Errorf("%s is not an HTTP URL: write http://127.0.0.1:PORT/PATH", flag)
-	case !anyHost && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
+	case !allowAnyHost && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
 		return nil, fmt.Errorf("%s is not a loopback address, so messages would leave this machine: "+
 			"use 127.0.0.1 or --unix-socket, or pass --allow-remote", flag)
 	}
@@ -93,42 +94,43 @@ func (a *application) String() string { return a.url.Scheme + "://" + a.url.Host
 
 // probeWithin returns the result of a probe that has ended within maxAge, so that topics share their probes.
 func (a *application) probeWithin(ctx context.Context, maxAge time.Duration) error {
-	since := time.Now().Add(-maxAge)
-	a.probing.Lock()
-	defer a.probing.Unlock()
-	if !a.probed.After(since) || maxAge == 0 && a.notReady == nil { // a success may precede the caller's failure
+	cutoff := time.Now().Add(-maxAge)
+	a.probeMu.Lock()
+	defer a.probeMu.Unlock()
+	if !a.probedAt.After(cutoff) || maxAge == 0 && a.probeErr == nil { // a success may precede the caller's failure
 		err := a.probe(ctx)
 		if ctx.Err() != nil {
 			return err
 		}
-		a.probed, a.notReady = time.Now(), err
+		a.probedAt, a.probeErr = time.Now(), err
 	}
-	return a.notReady
+	return a.probeErr
 }
 
 // probe returns nil if the application accepts a connection, and its readiness URL answers 2xx.
 func (a *application) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	if a.ready == nil || a.ready.Host != a.url.Host {
+	if a.readyURL == nil || a.readyURL.Host != a.url.Host {
 		conn, err := a.connect(ctx)
 		if err != nil {
 			return err
 		}
-		if _ = conn.Close(); a.ready == nil {
+		_ = conn.Close()
+		if a.readyURL == nil {
 			return nil
 		}
 	}
-	request := http.Request{Method: http.MethodGet, URL: a.ready, Header: http.Header{"User-Agent": {userAgent}}}
-	if a.ready.Scheme == a.url.Scheme && a.ready.Host == a.url.Host {
+	request := http.Request{Method: http.MethodGet, URL: a.readyURL, Header: http.Header{"User-Agent": {userAgent}}}
+	if a.readyURL.Scheme == a.url.Scheme && a.readyURL.Host == a.url.Host {
 		request.Header, request.Host = a.header, a.header.Get("Host")
 	}
-	response, err := a.probes.RoundTrip(request.WithContext(ctx))
+	response, err := a.probeTransport.RoundTrip(request.WithContext(ctx))
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, maxResponse) // only the status matters
+	_, _ = io.CopyN(io.Discard, response.Body, maxResponseBytes) // only the status matters
 	if !isSuccess(response.StatusCode) {
 		return errors.New("--ready-url answered " + statusText(response.StatusCode))
 	}
@@ -144,12 +146,12 @@ func (a *application) connect(ctx context.Context) (net.Conn, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	secure := tls.Client(conn, &tls.Config{ServerName: host})
-	if err := secure.HandshakeContext(ctx); err != nil {
+	tlsConn := tls.Client(conn, &tls.Config{ServerName: host})
+	if err := tlsConn.HandshakeContext(ctx); err != nil {
 		_ = conn.Close()
 		return nil, err
 	}
-	return secure, nil
+	return tlsConn, nil
 }
 
 var defaultPorts = map[string]string{"http": "80", "https": "443"}

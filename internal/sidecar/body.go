@@ -15,7 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Only RabbitMQ has properties for a body's type and encoding. These are the usual headers in their place.
+// Only RabbitMQ has properties for a body's type and encoding. On other brokers, publishers usually use these headers.
 var (
 	typeHeaders     = []string{"content-type", "Content-Type", "contentType", "ContentType", "content_type"}
 	encodingHeaders = []string{
@@ -23,19 +23,19 @@ var (
 	}
 )
 
-func propertyOrHeader(m *redeliver.Message, text string, names []string) string {
+func propertyOrHeader(m *redeliver.Message, property string, names []string) string {
 	for _, name := range names {
-		if value, ok := m.Headers[name]; ok && text == "" {
-			text = topology.HeaderText(value)
+		if value, ok := m.Headers[name]; ok && property == "" {
+			property = topology.HeaderText(value)
 		}
 	}
-	return text
+	return property
 }
 
 func contentType(m *redeliver.Message) string { return propertyOrHeader(m, m.ContentType, typeHeaders) }
 
-// detectType recognizes a JSON object or array. A broken object counts too, so that the framework refuses it: Express
-// gives a handler an empty object for any other type.
+// detectType recognizes a JSON object or array. A malformed object counts too, so that the application's web framework
+// refuses it: Express gives a handler an empty object for any other type.
 func detectType(body []byte) string {
 	body = bytes.TrimLeft(bytes.TrimPrefix(body, []byte("\uFEFF")), " \t\r\n")
 	if len(body) > 0 && (body[0] == '{' && utf8.Valid(body) || body[0] == '[' && json.Valid(body)) {
@@ -44,22 +44,23 @@ func detectType(body []byte) string {
 	return DefaultContentType
 }
 
-// decode decompresses the handler's copy of a message that is declared as gzip. Most frameworks do not.
+// decode decompresses the handler's copy of a message that is declared as gzip. Most web frameworks do not decompress
+// requests.
 func (s *Sidecar) decode(m *redeliver.Message) error {
 	if s.cfg.KeepEncoding || !bytes.HasPrefix(m.Body, []byte("\x1f\x8b")) ||
 		!strings.Contains(strings.ToLower(propertyOrHeader(m, m.ContentEncoding, encodingHeaders)), "gzip") {
 		return nil
 	}
-	most := s.cfg.Consumer.MaxMessageSize
+	maxSize := s.cfg.Consumer.MaxMessageSize
 	reader, err := gzip.NewReader(bytes.NewReader(m.Body))
 	if err == nil {
-		m.Body, err = io.ReadAll(io.LimitReader(reader, min(int64(most), math.MaxInt64-1)+1))
+		m.Body, err = io.ReadAll(io.LimitReader(reader, min(int64(maxSize), math.MaxInt64-1)+1))
 	}
 	switch {
 	case err != nil:
 		return &redeliver.DecodeError{Into: "gzip", Err: err}
-	case len(m.Body) > most:
-		return fmt.Errorf("the decompressed body exceeds %d bytes: raise --max-message-size", most)
+	case len(m.Body) > maxSize:
+		return fmt.Errorf("the decompressed body exceeds %d bytes: raise --max-message-size", maxSize)
 	}
 	m.ContentEncoding, m.Headers = "", maps.Clone(m.Headers)
 	for _, name := range encodingHeaders {

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// idleTimeout is below the keep-alive limit of common servers, so that none closes a connection under a request.
+// idleTimeout is below the keep-alive limit of common servers, so that no server closes a connection just as a request
+// is sent.
 const idleTimeout = time.Second
 
 // client sends requests to one server. It follows no redirect, uses no proxy, and quotes no URL in its errors.
@@ -18,66 +19,67 @@ type client struct {
 	dial func(context.Context) (net.Conn, error)
 
 	mu sync.Mutex
-	// free has the most recently used connection last.
-	free []*connection
+	// idleConns has the most recently used connection last.
+	idleConns []*connection
 }
 
 // connection is a transport for one request at a time, so that a failure can close its connection and no other.
-// Servers such as uvicorn close theirs after an exception, and do not announce that.
+// Servers such as uvicorn close the connection after an exception, and do not announce that.
 type connection struct {
 	http.Transport
-	// dialing is true from the start of a dial until one succeeds.
-	dialing atomic.Bool
+	// isDialing is true from the start of a dial until a dial succeeds.
+	isDialing atomic.Bool
 }
 
-// do sends a request and reads its response. sent is false if there was no connection.
-func (c *client) do(request *http.Request) (r response, sent bool, err error) {
-	conn := c.take()
-	answer, err := conn.RoundTrip(request)
+// do sends a request and reads its response. wasSent is false if there was no connection.
+func (c *client) do(request *http.Request) (r response, wasSent bool, err error) {
+	conn := c.takeConn()
+	httpResponse, err := conn.RoundTrip(request)
 	if err == nil {
-		r, err = readResponse(answer)
-		_ = answer.Body.Close()
+		r, err = readResponse(httpResponse)
+		_ = httpResponse.Body.Close()
 	}
-	r.wrongID = r.id != "" && !strings.Contains(r.id, request.Header.Get(requestID)) // servers join repeated headers
-	if err != nil || !isSuccess(r.status) || r.outcome != "" && r.outcome != "ack" || r.wrongID {
+	// Servers join repeated headers.
+	r.hasWrongID = r.id != "" && !strings.Contains(r.id, request.Header.Get(requestIDHeader))
+	if err != nil || !isSuccess(r.status) || r.outcome != "" && r.outcome != "ack" || r.hasWrongID {
 		conn.CloseIdleConnections()
-		return r, !conn.dialing.Load(), err
+		return r, !conn.isDialing.Load(), err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.free = append(c.free, conn)
+	c.idleConns = append(c.idleConns, conn)
 	return r, true, nil
 }
 
-func (c *client) take() *connection {
+func (c *client) takeConn() *connection {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if last := len(c.free) - 1; last >= 0 {
-		conn := c.free[last]
-		c.free = c.free[:last]
+	if last := len(c.idleConns) - 1; last >= 0 {
+		conn := c.idleConns[last]
+		c.idleConns = c.idleConns[:last]
 		return conn
 	}
 	conn := &connection{Transport: http.Transport{
-		IdleConnTimeout: idleTimeout, DisableCompression: true, MaxResponseHeaderBytes: maxResponse,
+		IdleConnTimeout: idleTimeout, DisableCompression: true, MaxResponseHeaderBytes: maxResponseBytes,
 	}}
 	conn.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-		conn.dialing.Store(true)
-		dialed, err := c.dial(ctx)
+		conn.isDialing.Store(true)
+		netConn, err := c.dial(ctx)
 		if err != nil {
 			return nil, err
 		}
-		conn.dialing.Store(false)
-		return answerFirst{dialed}, nil
+		conn.isDialing.Store(false)
+		return ignoreWriteErrorsConn{netConn}, nil
 	}
 	conn.DialTLSContext = conn.DialContext
 	return conn
 }
 
-// answerFirst leaves it to the reads to report a closed connection. A server may answer 413 and close during an upload,
-// and net/http would report the failed write in place of that answer.
-type answerFirst struct{ net.Conn }
+// ignoreWriteErrorsConn ignores write errors, so that only reads report a closed connection. A server may answer 413
+// and close during an upload, and net/http would report the failed write in place of that answer.
+type ignoreWriteErrorsConn struct{ net.Conn }
 
-func (c answerFirst) Write(p []byte) (int, error) {
+func (c ignoreWriteErrorsConn) Write(p []byte) (int, error) {
 	_, _ = c.Conn.Write(p)
 	return len(p), nil
 }
@@ -85,8 +87,8 @@ func (c answerFirst) Write(p []byte) (int, error) {
 func (c *client) closeIdle() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, conn := range c.free {
+	for _, conn := range c.idleConns {
 		conn.CloseIdleConnections()
 	}
-	c.free = nil
+	c.idleConns = nil
 }

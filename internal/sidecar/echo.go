@@ -6,25 +6,27 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// requestID is the header that can match an answer to its request. An application that echoes it is protected against a
-// placeholder page's 2xx. X-Request-Id would prove nothing, because proxies copy it into answers themselves.
-const requestID = "Redeliver-Request-Id"
+// requestIDHeader is the header that can match an answer to its request. An application that echoes it is protected
+// against a placeholder page's 2xx. X-Request-Id would prove nothing, because proxies copy it into answers themselves.
+const requestIDHeader = "Redeliver-Request-Id"
 
-// checkID returns an error if an answer may not be the application's. Error pages have no id, so a status that keeps
-// the message needs none.
+// checkID returns an error if an answer may not be the application's. Error pages have no id, so a status that cannot
+// lose the message needs no id.
 func (s *Sidecar) checkID(r response, o redeliver.Outcome) error {
-	final := o.Kind() == redeliver.OutcomeReject || o.Kind() == redeliver.OutcomePark
-	needsID := o.Kind() == redeliver.OutcomeAck || final && (r.outcome != "" || s.policy.Load().DeadLetter == nil)
+	isFinal := o.Kind() == redeliver.OutcomeReject || o.Kind() == redeliver.OutcomePark
+	needsID := o.Kind() == redeliver.OutcomeAck || isFinal && (r.outcome != "" || s.policy.Load().DeadLetter == nil)
 	switch {
-	case r.wrongID:
-		return fmt.Errorf("%w (wrong %s: copy it unchanged, read the whole body, and answer once)", s.failure(r), requestID)
+	case r.hasWrongID:
+		return fmt.Errorf("%w (wrong %s: copy it unchanged, read the whole body, and answer once)", s.statusError(r),
+			requestIDHeader)
 	case r.id != "":
-		s.echoed.Store(true)
+		s.hasEchoedID.Store(true)
 	case needsID && s.cfg.RequireID:
-		return fmt.Errorf("%w (no %s: check --url, and copy that header into every answer)", s.failure(r), requestID)
-	case needsID && s.echoed.Load() && !s.cfg.AllowMissingID:
+		return fmt.Errorf("%w (no %s: check --url, and copy that header into every answer)", s.statusError(r),
+			requestIDHeader)
+	case needsID && s.hasEchoedID.Load() && !s.cfg.AllowMissingID:
 		return fmt.Errorf("%w (no %s, unlike earlier answers: copy that header into every answer, "+
-			"or pass --allow-missing-id)", s.failure(r), requestID)
+			"or pass --allow-missing-id)", s.statusError(r), requestIDHeader)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func New(cfg Config, manifests ...topology.Manifest) (Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	if cfg.Adapts { // one busy topic leaves a place for each other one
+	if cfg.Adapts { // one busy topic leaves a request slot for each other topic
 		app.limiter.limit = cfg.Consumer.Workers + len(manifests) - 1
 	}
 	g := make(Group, len(manifests))
@@ -31,30 +31,30 @@ func New(cfg Config, manifests ...topology.Manifest) (Group, error) {
 			return nil, err
 		}
 	}
-	byHeader := func(s *Sidecar) bool { return s.cfg.Consumer.Sequence != nil }
-	if cfg.OrderingHeader != redeliver.OrderingKeyHeader && !slices.ContainsFunc(g, byHeader) {
+	isOrderedByHeader := func(s *Sidecar) bool { return s.cfg.Consumer.Sequence != nil }
+	if cfg.OrderingHeader != redeliver.OrderingKeyHeader && !slices.ContainsFunc(g, isOrderedByHeader) {
 		return nil, errors.New("--ordering-header has no effect, because no topic is ordered by a header: remove it")
 	}
 	return g, nil
 }
 
-// Run runs each sidecar on its broker. They shut down together, also if one fails.
+// Run runs each sidecar on its broker. They shut down together, even if only one sidecar fails.
 func (g Group) Run(ctx context.Context, brokers ...Broker) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	errs := make([]error, len(g))
-	var running sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, s := range g {
-		running.Go(func() {
+		wg.Go(func() {
 			errs[i] = s.Run(ctx, brokers[i])
 			stop()
 		})
 	}
-	running.Wait()
+	wg.Wait()
 	return errors.Join(errs...)
 }
 
-// Health is that of the one topic, or of all.
+// Health returns the combined health of all topics.
 func (g Group) Health() redeliver.Health {
 	parts := make([]redeliver.Health, len(g))
 	for i, s := range g {

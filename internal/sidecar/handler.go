@@ -14,23 +14,23 @@ import (
 type result uint8
 
 const (
-	// decided: the outcome applies.
-	decided result = iota
-	// unsent: the application is down, and has seen nothing.
-	unsent
-	// unavailable: the application is not ready, and the answer is a 502 or a 503.
-	unavailable
-	// lost: the connection ended without an answer.
-	lost
+	// resultDecided means that the outcome applies.
+	resultDecided result = iota
+	// resultUnsent means that the application is down, and has seen nothing.
+	resultUnsent
+	// resultUnavailable means that the application is not ready, and the answer is a 502 or a 503.
+	resultUnavailable
+	// resultLost means that the connection ended without an answer.
+	resultLost
 )
 
 var notAttempted = redeliver.Retry(consumer.ErrNotAttempted)
 
 // handle makes one attempt. closing is closed when the consumer begins to shut down.
 //
-// A restart, or a crash that one message causes, interrupts every open request. Each of those is sent once more while
-// no other starts, and that result counts. So a message pays for its own crashes only. A request that is still open has
-// outlived the interruption, and is not waited for.
+// A restart, or a crash that one message causes, interrupts every open request. Each interrupted request is sent once
+// more while no other request starts, and only that second result counts. So a message uses up an attempt only for a
+// crash that it caused. A request that is still open has outlived the interruption, and is not waited for.
 func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) redeliver.Outcome {
 	if err := s.decode(m); err != nil {
 		return redeliver.Park(err)
@@ -42,8 +42,8 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 	if !s.app.resends.await(ctx, closing) {
 		return notAttempted
 	}
-	outcome, first := s.post(ctx, m)
-	if first == decided || first == unsent {
+	outcome, firstResult := s.post(ctx, m)
+	if firstResult == resultDecided || firstResult == resultUnsent {
 		return outcome
 	}
 	if m.RetryCount >= s.policy.Load().MaxRetries {
@@ -51,7 +51,7 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 		defer s.lastAttempts.Add(-1)
 	}
 	// Only a request that was interrupted alone, before a shutdown, can be blamed without a second try.
-	alone := s.app.resends.add(1) == 1 && s.app.queue.idleFor(0) && !isClosed(closing)
+	wasOnlyRequest := s.app.resends.add(1) == 1 && s.app.queue.isIdleFor(0) && !isClosed(closing)
 	defer s.app.resends.add(-1)
 	for {
 		select {
@@ -59,13 +59,13 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 		case <-ctx.Done():
 			return outcome
 		case <-closing:
-			if first == lost && alone && s.app.resends.add(0) == 1 {
-				return outcome // uncounted, a message that also stops this process would never end
+			if firstResult == resultLost && wasOnlyRequest && s.app.resends.add(0) == 1 {
+				return outcome // count the attempt, or a message that also stops this process would repeat forever
 			}
 			return notAttempted
 		}
-		if again, second := s.resend(ctx, m, closing); second != unsent {
-			return again
+		if secondOutcome, secondResult := s.resend(ctx, m, closing); secondResult != resultUnsent {
+			return secondOutcome
 		}
 	}
 }
@@ -78,48 +78,49 @@ func (s *Sidecar) awaitTurn(ctx context.Context, m *redeliver.Message, closing <
 	case m.RetryCount >= s.policy.Load().MaxRetries:
 		closing = nil
 	case isClosed(closing):
-		limited, cancel := context.WithTimeout(ctx, s.app.limiter.patience)
+		timeoutCtx, cancel := context.WithTimeout(ctx, s.app.limiter.maxQueueWait)
 		defer cancel()
-		closing = limited.Done()
+		closing = timeoutCtx.Done()
 	}
-	s.inLine <- struct{}{}
-	defer func() { <-s.inLine }()
+	s.limiterGate <- struct{}{}
+	defer func() { <-s.limiterGate }()
 	return s.app.limiter.acquire(ctx, closing)
 }
 
-// resend posts a message on a new connection, because the application may be closing one that was idle.
+// resend posts a message on a new connection, because the application may be closing an idle connection.
 func (s *Sidecar) resend(
 	ctx context.Context, m *redeliver.Message, closing <-chan struct{},
 ) (redeliver.Outcome, result) {
-	s.app.resends.turn.Lock()
-	defer s.app.resends.turn.Unlock()
-	if isClosed(closing) || !s.check(ctx, 0) { // another topic's resend may have crashed the application
-		return notAttempted, unsent
+	s.app.resends.sendMu.Lock()
+	defer s.app.resends.sendMu.Unlock()
+	if isClosed(closing) || !s.checkReady(ctx, 0) { // another topic's resend may have crashed the application
+		return notAttempted, resultUnsent
 	}
 	s.app.client.closeIdle()
 	return s.post(ctx, m)
 }
 
-// resends are the interrupted requests that are to be sent again.
+// resends counts the interrupted requests that are to be sent again.
 type resends struct {
-	// turn is held by the one that is being sent.
-	turn sync.Mutex
+	// sendMu is held while a request is resent, so that resends run one at a time.
+	sendMu sync.Mutex
 
 	mu    sync.Mutex
 	count int
-	// over is closed when count returns to 0, and is nil at 0.
-	over chan struct{}
+	// done is closed when count returns to 0, and is nil at 0.
+	done chan struct{}
 }
 
 // add changes the count, and returns it.
 func (r *resends) add(n int) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.count += n; r.count == 0 {
-		close(r.over)
-		r.over = nil
-	} else if r.over == nil {
-		r.over = make(chan struct{})
+	r.count += n
+	if r.count == 0 {
+		close(r.done)
+		r.done = nil
+	} else if r.done == nil {
+		r.done = make(chan struct{})
 	}
 	return r.count
 }
@@ -133,16 +134,16 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// await waits until there are none. It returns false if the handler or the consumer ends first.
+// await waits until no resend is pending. It returns false if the handler or the consumer ends first.
 func (r *resends) await(ctx context.Context, closing <-chan struct{}) bool {
 	r.mu.Lock()
-	over := r.over
+	done := r.done
 	r.mu.Unlock()
-	if over == nil {
+	if done == nil {
 		return true
 	}
 	select {
-	case <-over:
+	case <-done:
 		return true
 	case <-ctx.Done():
 	case <-closing:
@@ -150,66 +151,67 @@ func (r *resends) await(ctx context.Context, closing <-chan struct{}) bool {
 	return false
 }
 
-// post sends a message, unless the application is down. It pauses the consumer if it finds that out.
+// post sends a message, unless the application is down. It pauses the consumer if the request shows that the
+// application is down.
 func (s *Sidecar) post(ctx context.Context, m *redeliver.Message) (redeliver.Outcome, result) {
 	if s.downReason() != nil {
-		return notAttempted, unsent
+		return notAttempted, resultUnsent
 	}
-	s.open.Add(1)
-	defer s.open.Add(-1)
-	limited, cancel := context.WithCancel(ctx)
+	s.openRequests.Add(1)
+	defer s.openRequests.Add(-1)
+	timeoutCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	timing := s.app.queue.add(s.cfg.Timeout, s.cfg.Adapts, cancel)
-	r, connected, err := s.app.client.do(s.request(limited, m, timing.sent.Add(s.cfg.Timeout)))
-	took := s.app.queue.remove(timing, err == nil)
-	if connected {
-		s.durations.observe(took)
+	r, wasSent, err := s.app.client.do(s.request(timeoutCtx, m, timing.sentAt.Add(s.cfg.Timeout)))
+	duration := s.app.queue.remove(timing, err == nil)
+	if wasSent {
+		s.durations.observe(duration)
 	}
 	if err == nil && s.cfg.Adapts {
-		s.app.limiter.observe(timing, took)
+		s.app.limiter.observe(timing, duration)
 	}
 	switch {
 	case err == nil:
-		return s.answered(ctx, r)
+		return s.interpretResponse(ctx, r)
 	case ctx.Err() != nil:
-		return redeliver.Retry(context.Cause(ctx)), decided
-	case !connected:
-		s.setDown(err)
-		return notAttempted, unsent
-	case limited.Err() != nil:
-		s.timedOut.Add(1)
-		s.check(ctx, 0)
+		return redeliver.Retry(context.Cause(ctx)), resultDecided
+	case !wasSent:
+		s.markDown(err)
+		return notAttempted, resultUnsent
+	case timeoutCtx.Err() != nil:
+		s.timeoutCount.Add(1)
+		s.checkReady(ctx, 0)
 		err = &redeliver.TimeoutError{Timeout: s.cfg.Timeout}
 		if r.status != 0 {
 			err = fmt.Errorf("%w: the body of its %s did not end; send Content-Length", err, statusText(r.status))
 		} else {
 			err = fmt.Errorf("%w: raise --timeout, or lower --workers to what the server handles at once", err)
 		}
-		return redeliver.Retry(err), decided
+		return redeliver.Retry(err), resultDecided
 	case r.status != 0:
-		err = fmt.Errorf("the body of its %s is incomplete: %w", statusText(r.status), s.brief(err))
-		return redeliver.Retry(err), decided
+		err = fmt.Errorf("the body of its %s is incomplete: %w", statusText(r.status), s.shortenError(err))
+		return redeliver.Retry(err), resultDecided
 	default:
-		err = fmt.Errorf("the connection to the application ended without a valid answer: %w", s.brief(err))
-		s.setDown(err)
-		return redeliver.Retry(err), lost
+		err = fmt.Errorf("the connection to the application ended without a valid answer: %w", s.shortenError(err))
+		s.markDown(err)
+		return redeliver.Retry(err), resultLost
 	}
 }
 
-// answered decides what a complete answer means.
-func (s *Sidecar) answered(ctx context.Context, r response) (redeliver.Outcome, result) {
+// interpretResponse turns a complete response into an outcome.
+func (s *Sidecar) interpretResponse(ctx context.Context, r response) (redeliver.Outcome, result) {
 	outcome := s.outcome(r)
 	if err := s.checkID(r, outcome); err != nil {
 		outcome = redeliver.Retry(err)
 	}
 	mayBeDown := r.outcome == "" && (r.status == http.StatusServiceUnavailable || r.status == http.StatusBadGateway)
-	if mayBeDown && !s.check(ctx, 0) {
-		return outcome, unavailable
+	if mayBeDown && !s.checkReady(ctx, 0) {
+		return outcome, resultUnavailable
 	}
-	return outcome, decided
+	return outcome, resultDecided
 }
 
-// brief shortens an error that quotes a malformed response.
-func (s *Sidecar) brief(err error) error {
+// shortenError shortens an error that quotes a malformed response.
+func (s *Sidecar) shortenError(err error) error {
 	return fmt.Errorf("%.*s", maxErrorText, s.redact(err.Error()))
 }

@@ -7,65 +7,67 @@ import (
 	"time"
 )
 
-// leastLimit lets one request overtake another, which shows that the server handles several at once.
-const leastLimit = 2
+// minLimit lets one request overtake another, which shows that the server handles several at once.
+const minLimit = 2
 
-// limiter adapts the concurrent requests to the server. Requests in the server's queue cannot be taken back at a
-// shutdown, so they would run twice.
+// limiter adapts the number of concurrent requests to the server's capacity. Requests in the server's queue cannot be
+// taken back at a shutdown, so they would run twice.
 type limiter struct {
-	// patience is how long a request may wait in that queue.
-	patience time.Duration
+	// maxQueueWait is how long a request may wait in that queue.
+	maxQueueWait time.Duration
 
 	mu sync.Mutex
-	// limit is 0 if --workers is set. waiting has a channel for each worker without a turn, oldest first.
-	limit, used int
-	waiting     []chan struct{}
-	// usual is the time of the last request that did not wait.
-	usual time.Duration
+	// limit is 0, which means no limit, if --workers is set. waiters has a channel for each worker that waits for a
+	// request slot, oldest first.
+	limit, inUse int
+	waiters      []chan struct{}
+	// usualDuration is the duration of the last request that hardly waited in the server's queue.
+	usualDuration time.Duration
 }
 
-// acquire waits for a turn. It returns false if the handler or the consumer ends first.
+// acquire waits for a request slot. It returns false if the handler or the consumer ends first.
 func (l *limiter) acquire(ctx context.Context, closing <-chan struct{}) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.waiting) == 0 && (l.limit == 0 || l.used < l.limit) {
-		l.used++
+	if len(l.waiters) == 0 && (l.limit == 0 || l.inUse < l.limit) {
+		l.inUse++
 		return true
 	}
-	turn := make(chan struct{})
-	l.waiting = append(l.waiting, turn)
+	grant := make(chan struct{})
+	l.waiters = append(l.waiters, grant)
 	l.mu.Unlock()
 	select {
-	case <-turn:
+	case <-grant:
 	case <-ctx.Done():
 	case <-closing:
 	}
 	l.mu.Lock()
-	l.waiting = slices.DeleteFunc(l.waiting, func(other chan struct{}) bool { return other == turn })
-	return isClosed(turn)
+	l.waiters = slices.DeleteFunc(l.waiters, func(other chan struct{}) bool { return other == grant })
+	return isClosed(grant)
 }
 
 func (l *limiter) release() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for l.used--; len(l.waiting) > 0 && l.used < l.limit; l.used++ {
-		close(l.waiting[0])
-		l.waiting = l.waiting[1:]
+	for l.inUse--; len(l.waiters) > 0 && l.inUse < l.limit; l.inUse++ {
+		close(l.waiters[0])
+		l.waiters = l.waiters[1:]
 	}
 }
 
-// observe halves the limit if an answered request seems to have waited long, and otherwise raises it.
-func (l *limiter) observe(t *timing, took time.Duration) {
+// observe halves the limit if an answered request seems to have waited long, and otherwise raises it if workers are
+// waiting.
+func (l *limiter) observe(t *timing, duration time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	waited := t.started.Sub(t.sent)
-	if waited < took/4 {
-		l.usual = took
+	queueWait := t.startedAt.Sub(t.sentAt)
+	if queueWait < duration/4 {
+		l.usualDuration = duration
 	}
 	switch {
-	case !t.overtaken && !t.overtook && waited > l.patience && took > l.usual*3/2:
-		l.limit = max(leastLimit, l.used/2)
-	case len(l.waiting) > 0:
+	case !t.wasOvertaken && !t.hasOvertaken && queueWait > l.maxQueueWait && duration > l.usualDuration*3/2:
+		l.limit = max(minLimit, l.inUse/2)
+	case len(l.waiters) > 0:
 		l.limit++
 	}
 }

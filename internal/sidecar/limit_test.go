@@ -25,7 +25,7 @@ func serve(t *testing.T, workers int) (s *Sidecar, runs *atomic.Int64) {
 		t.Fatal(err)
 	}
 	busy, runs := make(chan struct{}, workers), new(atomic.Int64)
-	s.down = nil
+	s.downErr = nil
 	s.app.client.dial = func(context.Context) (net.Conn, error) {
 		near, far := net.Pipe()
 		go func() {
@@ -125,7 +125,7 @@ func TestRequestsToAHangingServerEndSoon(t *testing.T) {
 				q.remove(request, false)
 			}()
 		}
-		if time.Sleep(hangsAfter*time.Minute + time.Second); !q.idleFor(0) {
+		if time.Sleep(hangThreshold*time.Minute + time.Second); !q.isIdleFor(0) {
 			t.Error("requests are still open")
 		}
 	})

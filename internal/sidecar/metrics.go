@@ -64,7 +64,7 @@ func (g Group) writeMetrics(w io.Writer) {
 		return health[i].Status.Level()
 	})
 	family("redeliver_policy_info", "gauge", statmetrics.PolicyDescription, func(name string, i int) {
-		if policy := health[i].Policy; policy != "" { // it has none without a consumer
+		if policy := health[i].Policy; policy != "" { // the policy is "" without a consumer
 			fmt.Fprintf(w, "%s{%s,%s} 1\n", name, labels[i], promtext.Label("redeliver_policy", policy))
 		}
 	})
@@ -84,7 +84,8 @@ func (g Group) writeMetrics(w io.Writer) {
 		func(name string, i int) { g[i].durations.write(w, name, labels[i]) })
 }
 
-// labels returns each topic's labels. A second group of one topic also gets its manifest's position.
+// labels returns each topic's labels. If two manifests have the same labels, such as two consumer groups of one topic,
+// the later manifest also gets its position as a label.
 func (g Group) labels() (all []string) {
 	for i, s := range g {
 		labels := promtext.TopicLabels(s.manifest)

@@ -6,31 +6,32 @@ import (
 	"time"
 )
 
-// sentTogether is the time within which requests may reach a server in any order.
-const sentTogether = 100 * time.Millisecond
+// reorderWindow is the time within which requests may reach a server in any order.
+const reorderWindow = 100 * time.Millisecond
 
-// hangsAfter is how many requests in a row must go unanswered before the server counts as hanging.
-const hangsAfter = 2
+// hangThreshold is how many requests in a row must go unanswered before the server counts as hanging.
+const hangThreshold = 2
 
-// serverQueue has the open requests. A server with few workers keeps some of them waiting, and does not say so. But it
-// takes them in order: a request has started once all earlier ones have ended. An answer to a later one is only a hint,
-// because each of its processes may have a queue.
+// serverQueue estimates how long the open requests wait inside the application's server. A server with few workers
+// queues some requests, and does not say so. But it takes them in order: a request has started once all earlier
+// requests have ended. An answer to a later request is only a hint, because each server process may have its own queue.
 type serverQueue struct {
-	mu   sync.Mutex
-	open []*timing
-	// ended is when the last one ended.
-	ended time.Time
-	// unanswered counts those in a row that ended without an answer.
-	unanswered int
+	mu           sync.Mutex
+	openRequests []*timing
+	// lastEndedAt is when the last request ended.
+	lastEndedAt time.Time
+	// unansweredStreak counts the consecutive requests that ended without an answer.
+	unansweredStreak int
 }
 
-// timing is what is known about one request.
+// timing holds the known and estimated times of one request.
 type timing struct {
-	// started is the latest time at which the server can have begun it.
-	sent, started time.Time
-	// overtaken is true once a later request has been answered, and overtook if it was answered before an earlier one.
-	overtaken, overtook bool
-	// timeout is nil once it has ended.
+	// startedAt is the latest time at which the server can have begun the request.
+	sentAt, startedAt time.Time
+	// wasOvertaken is true once a later request has been answered. hasOvertaken is true if this request was answered
+	// before an earlier request.
+	wasOvertaken, hasOvertaken bool
+	// timeout is nil once the request has ended.
 	timeout *time.Timer
 }
 
@@ -38,19 +39,19 @@ type timing struct {
 // unless the server hangs.
 func (q *serverQueue) add(timeout time.Duration, excludeQueue bool, expire func()) *timing {
 	now := time.Now()
-	t := &timing{sent: now, started: now}
+	t := &timing{sentAt: now, startedAt: now}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.open = append(q.open, t)
+	q.openRequests = append(q.openRequests, t)
 	t.timeout = time.AfterFunc(timeout, func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		if t.timeout == nil {
 			return
 		}
-		mayWait := q.open[0] != t // the first one's end decides when this one starts
-		if excludeQueue && q.unanswered < hangsAfter && (mayWait || time.Since(t.started) < timeout) {
-			t.timeout.Reset(sentTogether)
+		mayBeQueued := q.openRequests[0] != t // t may be waiting behind an earlier request
+		if excludeQueue && q.unansweredStreak < hangThreshold && (mayBeQueued || time.Since(t.startedAt) < timeout) {
+			t.timeout.Reset(reorderWindow)
 		} else {
 			expire()
 		}
@@ -59,29 +60,30 @@ func (q *serverQueue) add(timeout time.Duration, excludeQueue bool, expire func(
 }
 
 // remove removes a request that has ended, and returns how long it took.
-func (q *serverQueue) remove(t *timing, answered bool) time.Duration {
+func (q *serverQueue) remove(t *timing, wasAnswered bool) time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	t.timeout.Stop()
-	t.timeout, q.ended = nil, time.Now()
-	if q.unanswered++; answered {
-		q.unanswered = 0
+	t.timeout, q.lastEndedAt = nil, time.Now()
+	q.unansweredStreak++
+	if wasAnswered {
+		q.unansweredStreak = 0
 	}
-	q.open = slices.DeleteFunc(q.open, func(other *timing) bool { return other == t })
-	for _, other := range q.open {
-		switch isEarlier := t.sent.Sub(other.sent) > sentTogether; {
-		case isEarlier && answered:
-			other.overtaken, t.overtook = true, true
-		case !isEarlier && (answered || !other.overtaken):
-			other.started = q.ended
+	q.openRequests = slices.DeleteFunc(q.openRequests, func(other *timing) bool { return other == t })
+	for _, other := range q.openRequests {
+		switch isEarlier := t.sentAt.Sub(other.sentAt) > reorderWindow; {
+		case isEarlier && wasAnswered:
+			other.wasOvertaken, t.hasOvertaken = true, true
+		case !isEarlier && (wasAnswered || !other.wasOvertaken):
+			other.startedAt = q.lastEndedAt
 		}
 	}
-	return q.ended.Sub(t.sent)
+	return q.lastEndedAt.Sub(t.sentAt)
 }
 
-// idleFor reports whether no request has been open for a time.
-func (q *serverQueue) idleFor(d time.Duration) bool {
+// isIdleFor reports whether no request has been open during the last d.
+func (q *serverQueue) isIdleFor(d time.Duration) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.open) == 0 && time.Since(q.ended) >= d
+	return len(q.openRequests) == 0 && time.Since(q.lastEndedAt) >= d
 }

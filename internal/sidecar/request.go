@@ -22,12 +22,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// DefaultContentType is that of a message that names none and is not JSON.
+// DefaultContentType is the content type of a message that declares no type and is not JSON.
 const DefaultContentType = "application/octet-stream"
 
 const (
 	userAgent = "redeliver"
-	// A publisher's text gets at most this many bytes and lines. Common servers refuse more than 8 KiB or 100 lines.
+	// Headers whose values come from a message's publisher get at most this many bytes and lines. Common servers refuse
+	// more than 8 KiB or 100 lines.
 	maxHeaderBytes = 6 << 10
 	maxHeaderLines = 64
 	timeFormat     = "2006-01-02T15:04:05.000Z07:00"
@@ -42,7 +43,8 @@ var (
 // request returns the request for one attempt.
 func (s *Sidecar) request(ctx context.Context, m *redeliver.Message, deadline time.Time) *http.Request {
 	r := http.Request{Method: http.MethodPost, URL: s.url, Host: s.app.header.Get("Host"), Header: s.header(m, deadline)}
-	if r.ContentLength = int64(len(m.Body)); r.ContentLength > 0 {
+	r.ContentLength = int64(len(m.Body))
+	if r.ContentLength > 0 {
 		r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(m.Body)), nil }
 		r.Body, _ = r.GetBody()
 	}
@@ -50,105 +52,109 @@ func (s *Sidecar) request(ctx context.Context, m *redeliver.Message, deadline ti
 }
 
 func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
-	const usual = 14
-	h := headers{bytes: maxHeaderBytes, lines: maxHeaderLines, all: make(http.Header, usual)}
-	h.values = make([]string, 0, usual)
-	maps.Copy(h.all, s.app.header)
-	h.line(requestID, rand.Text())
+	const usualCount = 14
+	h := headerBuilder{bytesLeft: maxHeaderBytes, linesLeft: maxHeaderLines, header: make(http.Header, usualCount)}
+	h.values = make([]string, 0, usualCount)
+	maps.Copy(h.header, s.app.header)
+	h.set(requestIDHeader, rand.Text())
 	if m.Tombstone {
-		h.line("Redeliver-Tombstone", "true")
+		h.set("Redeliver-Tombstone", "true")
 	}
-	h.line("Redeliver-Topic", percentEncode(m.Topic))
-	h.line("Redeliver-Attempt", strconv.Itoa(m.Attempt()))
-	h.line("Redeliver-Max-Attempts", strconv.Itoa(s.policy.Load().MaxRetries+1))
-	h.line("Redeliver-Deadline", deadline.UTC().Format(timeFormat))
+	h.set("Redeliver-Topic", percentEncode(m.Topic))
+	h.set("Redeliver-Attempt", strconv.Itoa(m.Attempt()))
+	h.set("Redeliver-Max-Attempts", strconv.Itoa(s.policy.Load().MaxRetries+1))
+	h.set("Redeliver-Deadline", deadline.UTC().Format(timeFormat))
 	if !m.FirstSeen.IsZero() {
-		h.line("Redeliver-First-Seen", m.FirstSeen.UTC().Format(timeFormat))
+		h.set("Redeliver-First-Seen", m.FirstSeen.UTC().Format(timeFormat))
 	}
-	id := h.encode("Redeliver-Message-Id", m.ID)
-	if !h.verbatim("Content-Type", contentType(m)) {
-		h.line("Content-Type", cmp.Or(s.cfg.ContentType, detectType(m.Body)))
+	id := h.addEncoded("Redeliver-Message-Id", m.ID)
+	if !h.addVerbatim("Content-Type", contentType(m)) {
+		h.set("Content-Type", cmp.Or(s.cfg.ContentType, detectType(m.Body)))
 	}
-	h.encode("Redeliver-Content-Encoding", m.ContentEncoding)
+	h.addEncoded("Redeliver-Content-Encoding", m.ContentEncoding)
 	if s.orderingKey != nil {
-		h.encode("Redeliver-Ordering-Key", s.orderingKey(m))
+		h.addEncoded("Redeliver-Ordering-Key", s.orderingKey(m))
 	}
-	h.encode("Redeliver-Routing-Key", m.OriginalRoutingKey)
-	h.encode("Redeliver-Type", m.Type)
-	h.encode("Redeliver-Correlation-Id", m.CorrelationID)
-	h.encode("Redeliver-Reply-To", m.ReplyTo)
+	h.addEncoded("Redeliver-Routing-Key", m.OriginalRoutingKey)
+	h.addEncoded("Redeliver-Type", m.Type)
+	h.addEncoded("Redeliver-Correlation-Id", m.CorrelationID)
+	h.addEncoded("Redeliver-Reply-To", m.ReplyTo)
 	if parent := topology.HeaderText(m.Headers["traceparent"]); traceParent.MatchString(parent) {
-		h.verbatim("Traceparent", parent)
-		h.verbatim("Tracestate", topology.HeaderText(m.Headers["tracestate"]))
+		h.addVerbatim("Traceparent", parent)
+		h.addVerbatim("Tracestate", topology.HeaderText(m.Headers["tracestate"]))
 	}
-	var underscored []string
+	var underscoreNames []string
 	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
 		values, ok := headerValues(m.Headers[name])
 		if !ok || !headerName.MatchString(name) {
-			h.omitted++
+			h.omittedCount++
 			continue
 		}
-		if name = http.CanonicalHeaderKey("Redeliver-Header-" + name); h.add(name, values...) && strings.Contains(name, "_") {
-			underscored = append(underscored, name)
+		name = http.CanonicalHeaderKey("Redeliver-Header-" + name)
+		if h.add(name, values...) && strings.Contains(name, "_") {
+			underscoreNames = append(underscoreNames, name)
 		}
 	}
-	for _, name := range underscored { // gunicorn and nginx drop these
-		dashed := http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
-		if h.all[dashed] == nil && !s.cfg.KeepUnderscores {
-			h.add(dashed, h.all[name]...)
+	for _, name := range underscoreNames { // gunicorn and nginx drop these
+		dashName := http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
+		if h.header[dashName] == nil && !s.cfg.KeepUnderscores {
+			h.add(dashName, h.header[name]...)
 		}
 	}
-	if h.omitted > 0 {
-		h.line("Redeliver-Headers-Omitted", strconv.Itoa(h.omitted))
+	if h.omittedCount > 0 {
+		h.set("Redeliver-Headers-Omitted", strconv.Itoa(h.omittedCount))
 	}
-	if s.secret != nil {
+	if s.signingKey != nil {
 		// A dot would make the signed text ambiguous.
-		h.sign(s.secret, cmp.Or(strings.ReplaceAll(id, ".", "%2E"), rand.Text()), time.Now(), m.Body)
+		h.sign(s.signingKey, cmp.Or(strings.ReplaceAll(id, ".", "%2E"), rand.Text()), time.Now(), m.Body)
 	}
-	return h.all
+	return h.header
 }
 
-// headers are the lines of a request. bytes and lines are what is left for a publisher's text.
-type headers struct {
-	all                   http.Header
-	bytes, lines, omitted int
-	// values backs those of line, to save allocations.
+// headerBuilder builds the headers of a request. bytesLeft and linesLeft are the remaining budget for values that come
+// from the message's publisher.
+type headerBuilder struct {
+	header                             http.Header
+	bytesLeft, linesLeft, omittedCount int
+	// values is the backing array for the values that set stores, to save allocations.
 	values []string
 }
 
-// line sets a header, whose name and value must be legal.
-func (h *headers) line(name, value string) {
+// set sets a header, whose name and value must be legal.
+func (h *headerBuilder) set(name, value string) {
 	h.values = append(h.values, value)
-	h.all[name] = slices.Clip(h.values[len(h.values)-1:])
+	h.header[name] = slices.Clip(h.values[len(h.values)-1:])
 }
 
-// add adds all values of a publisher, or none if they do not fit.
-func (h *headers) add(name string, values ...string) bool {
+// add adds all values of a header and deducts them from the budget. It adds nothing if they do not fit.
+func (h *headerBuilder) add(name string, values ...string) bool {
 	size := 0
 	for _, value := range values {
 		size += len(name) + len(": \r\n") + len(value)
 	}
-	if size > h.bytes || len(values) > h.lines {
-		h.omitted++
+	if size > h.bytesLeft || len(values) > h.linesLeft {
+		h.omittedCount++
 		return false
 	}
-	h.bytes, h.lines = h.bytes-size, h.lines-len(values)
-	h.all[name] = append(h.all[name], values...)
+	h.bytesLeft, h.linesLeft = h.bytesLeft-size, h.linesLeft-len(values)
+	h.header[name] = append(h.header[name], values...)
 	return true
 }
 
-// encode adds a value that is set, and returns what it added.
-func (h *headers) encode(name, value string) string {
-	if value = percentEncode(value); value == "" || !h.add(name, value) {
+// addEncoded adds a value in percent-encoding, and returns the encoded value. It returns "" if the value is empty or
+// does not fit.
+func (h *headerBuilder) addEncoded(name, value string) string {
+	value = percentEncode(value)
+	if value == "" || !h.add(name, value) {
 		return ""
 	}
 	return value
 }
 
-// verbatim adds a value that has a syntax of its own, if it is printable ASCII.
-func (h *headers) verbatim(name, value string) bool {
+// addVerbatim adds a value that has a syntax of its own, if it is printable ASCII.
+func (h *headerBuilder) addVerbatim(name, value string) bool {
 	if !isPrintable(value) {
-		h.omitted++
+		h.omittedCount++
 		return false
 	}
 	value = strings.TrimSpace(value)
@@ -166,11 +172,11 @@ func headerValues(value any) (texts []string, ok bool) {
 		list = []any{value}
 	}
 	for _, item := range list {
-		if attribute, is := item.(redeliver.Attribute); is {
+		if attribute, isAttribute := item.(redeliver.Attribute); isAttribute {
 			item = attribute.Text
 		}
-		text, scalar := topology.ScalarText(item)
-		if !scalar {
+		text, isScalar := topology.ScalarText(item)
+		if !isScalar {
 			return nil, false
 		}
 		texts = append(texts, percentEncode(text))
@@ -178,16 +184,17 @@ func headerValues(value any) (texts []string, ok bool) {
 	return texts, len(texts) > 0
 }
 
-// percentEncode keeps visible ASCII, except for what servers treat as syntax. They join repeated headers with commas.
+// percentEncode keeps visible ASCII, except for the characters that servers treat as syntax. Servers join repeated
+// headers with commas.
 func percentEncode(text string) string {
-	special := func(r rune) bool { return r <= ' ' || r > '~' || r == '%' || r == '"' || r == ',' }
-	if len(text) > maxHeaderBytes || !strings.ContainsFunc(text, special) { // the budget omits the former
+	needsEscape := func(r rune) bool { return r <= ' ' || r > '~' || r == '%' || r == '"' || r == ',' }
+	if len(text) > maxHeaderBytes || !strings.ContainsFunc(text, needsEscape) { // oversized text is omitted later
 		return text
 	}
 	const digits = "0123456789ABCDEF"
 	var encoded []byte
 	for _, c := range []byte(text) {
-		if special(rune(c)) {
+		if needsEscape(rune(c)) {
 			encoded = append(encoded, '%', digits[c>>4], digits[c&15])
 		} else {
 			encoded = append(encoded, c)
@@ -207,12 +214,12 @@ func parseSecret(text string) ([]byte, error) {
 }
 
 // sign adds the signature of Standard Webhooks.
-func (h *headers) sign(key []byte, id string, now time.Time, body []byte) {
+func (h *headerBuilder) sign(key []byte, id string, now time.Time, body []byte) {
 	timestamp := strconv.FormatInt(now.Unix(), 10)
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte(id + "." + timestamp + "."))
 	mac.Write(body)
-	h.line("Webhook-Id", id)
-	h.line("Webhook-Timestamp", timestamp)
-	h.line("Webhook-Signature", "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+	h.set("Webhook-Id", id)
+	h.set("Webhook-Timestamp", timestamp)
+	h.set("Webhook-Signature", "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
 }

@@ -24,34 +24,34 @@ const (
 // response is an application's complete answer.
 type response struct {
 	status int
-	// wrongID is true if it has the id of another request.
-	wrongID bool
+	// hasWrongID is true if the response has the id of another request.
+	hasWrongID bool
 	// id, outcome and retryAfter are the values of its headers.
 	id, outcome, retryAfter string
 	body                    string
 }
 
-// readResponse reads at most maxResponse bytes of the body.
-func readResponse(r *http.Response) (read response, err error) {
-	read = response{
+// readResponse reads at most maxResponseBytes bytes of the body.
+func readResponse(r *http.Response) (parsed response, err error) {
+	parsed = response{
 		status: r.StatusCode, outcome: strings.ToLower(strings.Join(r.Header["Redeliver-Outcome"], ",")),
-		id: r.Header.Get(requestID), retryAfter: r.Header.Get("Retry-After"),
+		id: r.Header.Get(requestIDHeader), retryAfter: r.Header.Get("Retry-After"),
 	}
 	if r.ContentLength != 0 {
 		var body []byte
-		body, err = io.ReadAll(io.LimitReader(r.Body, maxResponse))
-		read.body = string(body)
+		body, err = io.ReadAll(io.LimitReader(r.Body, maxResponseBytes))
+		parsed.body = string(body)
 	}
-	return read, err
+	return parsed, err
 }
 
-// StatusError is the reason of a message that the application did not acknowledge.
+// StatusError is the failure reason of a message that the application did not acknowledge.
 type StatusError struct{ text string }
 
 func (e *StatusError) Error() string { return e.text }
 
-// failure describes a response on one line. Error pages often quote the request, so its secrets are removed.
-func (s *Sidecar) failure(r response) error {
+// statusError describes a response on one line. Error pages often quote the request, so its secrets are removed.
+func (s *Sidecar) statusError(r response) error {
 	body := s.redact(r.body)
 	body = strings.ToValidUTF8(body[:min(len(body), maxErrorText)], "?")
 	words := strings.FieldsFunc(body, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
@@ -62,27 +62,27 @@ func (s *Sidecar) failure(r response) error {
 }
 
 func (s *Sidecar) redact(text string) string {
-	for _, secret := range s.secrets {
+	for _, secret := range s.redactions {
 		text = strings.ReplaceAll(text, secret, "...")
 	}
 	return text
 }
 
-// outcome decides what a response means.
+// outcome maps a response's status and headers to the outcome of its message.
 func (s *Sidecar) outcome(r response) redeliver.Outcome {
 	byStatus := r.outcome == "" || r.outcome == "ack"
 	if byStatus && isSuccess(r.status) {
 		return redeliver.Ack()
 	}
-	err, delay := s.failure(r), min(retryAfter(r.retryAfter, time.Now()), s.longestDelay())
+	err, delay := s.statusError(r), min(retryAfter(r.retryAfter, time.Now()), s.maxDelay())
 	// If a deferral spends a retry, a 429 is a failure, so that the consumer slows down before the backlog runs out.
-	defers := !s.policy.Load().DeferCounts() && !s.policy.Load().Sequenced
+	canDefer := !s.policy.Load().DeferCounts() && !s.policy.Load().Sequenced
 	switch {
 	case r.outcome == "reject", byStatus && slices.Contains(s.cfg.RejectOn, r.status):
 		return redeliver.Reject(err)
 	case r.outcome == "park", byStatus && slices.Contains(s.cfg.ParkOn, r.status):
 		return redeliver.Park(err)
-	case r.outcome == "defer", byStatus && r.status == http.StatusTooManyRequests && defers:
+	case r.outcome == "defer", byStatus && r.status == http.StatusTooManyRequests && canDefer:
 		return redeliver.DeferFor(delay)
 	case r.outcome != "retry" && !byStatus:
 		err = fmt.Errorf("%w (Redeliver-Outcome is not retry, defer, reject or park)", err)
@@ -90,15 +90,15 @@ func (s *Sidecar) outcome(r response) redeliver.Outcome {
 	return redeliver.RetryAfter(delay, err)
 }
 
-// longestDelay is the limit of Retry-After. The consumer dead-letters a message whose delay outlasts the retention,
+// maxDelay is the limit of Retry-After. The consumer dead-letters a message whose delay outlasts the retention,
 // so a maintenance page could otherwise empty the queue.
-func (s *Sidecar) longestDelay() time.Duration {
-	p, longest := s.policy.Load(), maxRetryAfter
+func (s *Sidecar) maxDelay() time.Duration {
+	p, limit := s.policy.Load(), maxRetryAfter
 	if p.Retention > 0 {
-		share := p.Retention / time.Duration(p.MaxRetries+1)
-		longest = min(longest, slices.Max(append([]time.Duration{share}, p.Delays...)))
+		retentionPerAttempt := p.Retention / time.Duration(p.MaxRetries+1)
+		limit = min(limit, slices.Max(append([]time.Duration{retentionPerAttempt}, p.Delays...)))
 	}
-	return longest
+	return limit
 }
 
 // retryAfter reads seconds or an HTTP date. It returns 0 for a malformed or past value.
@@ -114,11 +114,11 @@ func retryAfter(text string, now time.Time) time.Duration {
 
 // checkFinalStatuses refuses the statuses that a wrong route or a failing server gives to every message.
 func checkFinalStatuses(rejectOn, parkOn []int) error {
-	unsafe := []int{
+	unsafeStatuses := []int{
 		http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusRequestTimeout, http.StatusTooManyRequests,
 	}
 	for _, status := range slices.Concat(rejectOn, parkOn) {
-		if status/100 != 4 || slices.Contains(unsafe, status) {
+		if status/100 != 4 || slices.Contains(unsafeStatuses, status) {
 			return fmt.Errorf("--reject-on and --park-on cannot have %d, because a wrong route or an outage could "+
 				"then empty the queue: use a 4xx status other than 404, 405, 408 and 429, "+
 				"or answer with the header Redeliver-Outcome", status)

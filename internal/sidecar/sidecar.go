@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	// firstProbe is the first pause while the application is down. It doubles up to probeInterval.
-	firstProbe    = 50 * time.Millisecond
-	probeInterval = time.Second
-	loginTimeout  = 10 * time.Second
-	maxWorkers    = 10_000
+	// initialProbePause is the first pause while the application is down. It doubles up to probeInterval.
+	initialProbePause = 50 * time.Millisecond
+	probeInterval     = time.Second
+	loginTimeout      = 10 * time.Second
+	maxWorkers        = 10_000
 )
 
 // Consumer is a consumer of the library, on any broker.
@@ -38,7 +38,7 @@ type Consumer interface {
 // Open opens a consumer of one topic.
 type Open func(context.Context, redeliver.Config, redeliver.Handler) (Consumer, error)
 
-// Login connects to a broker and disconnects. It receives no message. Its errors are those of [Open].
+// Login connects to a broker and disconnects. It receives no message. It returns the same errors as [Open].
 type Login func(context.Context) error
 
 // Broker is the broker of one topic.
@@ -55,7 +55,7 @@ type Config struct {
 	AllowRemote                   bool
 	AllowMissingID, RequireID     bool
 	KeepEncoding, KeepUnderscores bool
-	// Adapts is true unless --workers is set.
+	// Adapts makes the number of concurrent requests adapt to the application. It is true unless --workers is set.
 	Adapts  bool
 	Headers []Header
 	// Secret signs the requests, unless it is nil.
@@ -75,39 +75,40 @@ type Sidecar struct {
 	policy      atomic.Pointer[policy]
 	app         *application
 	url         *url.URL
-	secret      []byte
-	secrets     []string                        // no error quotes these
+	signingKey  []byte
+	redactions  []string                        // no error quotes these
 	orderingKey func(*redeliver.Message) string // nil unless the topic is sequenced
 	log         *slog.Logger
 
-	// inLine admits one worker at a time to the limiter, so that topics take turns.
-	inLine chan struct{}
-	// echoed is true once an answer has had its request's id.
-	echoed atomic.Bool
-	// open counts the requests that wait for their answers.
-	open atomic.Int64
+	// limiterGate admits one worker at a time to the limiter, so that topics take turns.
+	limiterGate chan struct{}
+	// hasEchoedID is true once an answer has had its request's id.
+	hasEchoedID atomic.Bool
+	// openRequests counts the requests that wait for their answers.
+	openRequests atomic.Int64
 	// lastAttempts counts the interrupted requests whose messages have no retry left.
 	lastAttempts atomic.Int64
-	timedOut     atomic.Uint64
+	timeoutCount atomic.Uint64
 	durations    histogram
-	// wentDown wakes the watcher.
-	wentDown chan struct{}
+	// downSignal wakes [Sidecar.watch] when the application goes down.
+	downSignal chan struct{}
 
 	mu sync.Mutex
-	// down is why the application gets no requests, or nil. The consumer is paused while it is set, and up is open.
-	down error
-	up   chan struct{}
-	// consumer is nil between two consumers. ended has the counters of the earlier ones.
-	consumer Consumer
-	ended    redeliver.Stats
+	// downErr is why the application gets no requests, or nil. The consumer is paused while it is set. upSignal is
+	// closed when the application is ready again.
+	downErr  error
+	upSignal chan struct{}
+	// consumer is nil between two consumers. pastStats has the counters of the earlier consumers.
+	consumer  Consumer
+	pastStats redeliver.Stats
 }
 
 func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, error) {
 	s := &Sidecar{
 		cfg: cfg, manifest: m, log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic),
-		app:      app,
-		inLine:   make(chan struct{}, 1),
-		wentDown: make(chan struct{}, 1), down: errors.New("it was not probed yet"), up: make(chan struct{}),
+		app:         app,
+		limiterGate: make(chan struct{}, 1),
+		downSignal:  make(chan struct{}, 1), downErr: errors.New("it was not probed yet"), upSignal: make(chan struct{}),
 	}
 	s.setPolicy(m)
 	err := s.validate()
@@ -116,10 +117,10 @@ func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, er
 		s.url, err = parseURL("--url", strings.ReplaceAll(cfg.URL, TopicPlaceholder, name), true)
 	}
 	if err == nil {
-		s.secrets = secretsOf(s.url, cfg.Headers)
+		s.redactions = secretsOf(s.url, cfg.Headers)
 	}
 	if err == nil && cfg.Secret != nil {
-		s.secret, err = parseSecret(*cfg.Secret)
+		s.signingKey, err = parseSecret(*cfg.Secret)
 	}
 	switch {
 	case s.policy.Load().Sequenced && s.policy.Load().NativeOrderKey:
@@ -131,7 +132,7 @@ func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, er
 	return s, err
 }
 
-// policy is that of the manifest in use.
+// policy is the retry policy of the manifest in use.
 type policy struct {
 	consumer.Policy
 	digest string
@@ -171,8 +172,8 @@ func (s *Sidecar) Run(ctx context.Context, b Broker) error {
 		return err
 	}
 	for {
-		released, err := s.consume(ctx, b.Open)
-		if !released {
+		wasReleased, err := s.consume(ctx, b.Open)
+		if !wasReleased {
 			return err
 		}
 		if !s.awaitReady(ctx, 0, func() bool { return false }) {
@@ -184,21 +185,21 @@ func (s *Sidecar) Run(ctx context.Context, b Broker) error {
 // awaitStart waits for the application. Meanwhile it logs in to the broker, so that wrong credentials show at once.
 // It returns the broker's refusal.
 func (s *Sidecar) awaitStart(ctx context.Context, login Login) (refusal error) {
-	var loggedIn, warned bool
+	var loggedIn, hasWarned bool
 	s.awaitReady(ctx, 0, func() bool {
 		if loggedIn {
 			return false
 		}
-		limited, cancel := context.WithTimeout(ctx, loginTimeout)
+		loginCtx, cancel := context.WithTimeout(ctx, loginTimeout)
 		defer cancel()
-		switch err := login(limited); {
+		switch err := login(loginCtx); {
 		case ctx.Err() != nil:
 		case err == nil:
 			loggedIn = true
-		case limited.Err() == nil && !errors.Is(err, redeliver.ErrUnreachable):
+		case loginCtx.Err() == nil && !errors.Is(err, redeliver.ErrUnreachable):
 			refusal = err
-		case !warned:
-			warned = true
+		case !hasWarned:
+			hasWarned = true
 			s.log.Warn("the broker cannot be reached; will try again", "error", err)
 		}
 		return refusal != nil
@@ -209,16 +210,16 @@ func (s *Sidecar) awaitStart(ctx context.Context, login Login) (refusal error) {
 // errReleased ends a consumer whose application stays down.
 var errReleased = errors.New("the application is down")
 
-// consume runs one consumer. released is true if it was closed because the application stayed down.
-func (s *Sidecar) consume(ctx context.Context, open Open) (released bool, err error) {
-	running, stop := context.WithCancelCause(ctx)
+// consume runs one consumer. wasReleased is true if it was closed because the application stayed down.
+func (s *Sidecar) consume(ctx context.Context, open Open) (wasReleased bool, err error) {
+	runCtx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var c Consumer
 	handler := func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
-		if inUse := c.Manifest(); inUse.Policy() != s.policy.Load().digest {
-			s.setPolicy(inUse.Contract())
+		if manifest := c.Manifest(); manifest.Policy() != s.policy.Load().digest {
+			s.setPolicy(manifest.Contract())
 		}
-		return s.handle(ctx, m, running.Done())
+		return s.handle(ctx, m, runCtx.Done())
 	}
 	c, err = open(ctx, s.cfg.Consumer, redeliver.HandlerFunc(handler))
 	if err != nil {
@@ -231,13 +232,13 @@ func (s *Sidecar) consume(ctx context.Context, open Open) (released bool, err er
 	defer s.setConsumer(nil)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
-		s.watch(running, c)
+		s.watch(runCtx, c)
 		stop(errReleased)
 	})
-	err = c.Run(running)
+	err = c.Run(runCtx)
 	stop(nil)
 	watcher.Wait()
-	return errors.Is(context.Cause(running), errReleased), err
+	return errors.Is(context.Cause(runCtx), errReleased), err
 }
 
 // watch resumes the consumer after each outage of the application. It returns when the consumer should close.
@@ -249,16 +250,16 @@ func (s *Sidecar) watch(ctx context.Context, c Consumer) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			// A busy application may be too slow for a probe, and its answers say more.
-			if s.app.queue.idleFor(probeInterval) {
-				s.check(ctx, probeInterval/2)
+			// A busy application may be too slow for a probe, and its responses show better whether it is up.
+			if s.app.queue.isIdleFor(probeInterval) {
+				s.checkReady(ctx, probeInterval/2)
 			}
-		case <-s.wentDown:
-			since := time.Now()
-			release := func() bool {
-				return s.cfg.ReleaseAfter > 0 && time.Since(since) >= s.cfg.ReleaseAfter && s.mayClose(c)
+		case <-s.downSignal:
+			downSince := time.Now()
+			shouldRelease := func() bool {
+				return s.cfg.ReleaseAfter > 0 && time.Since(downSince) >= s.cfg.ReleaseAfter && s.mayClose(c)
 			}
-			if s.awaitReady(ctx, firstProbe, release) {
+			if s.awaitReady(ctx, initialProbePause, shouldRelease) {
 				continue
 			}
 			if ctx.Err() == nil {
@@ -271,25 +272,25 @@ func (s *Sidecar) watch(ctx context.Context, c Consumer) {
 
 // mayClose reports whether closing a consumer would neither interrupt a request nor dead-letter a message.
 func (s *Sidecar) mayClose(c Consumer) bool {
-	return s.open.Load() == 0 && s.lastAttempts.Load() == 0 && c.Stats().LastDeliveries == 0
+	return s.openRequests.Load() == 0 && s.lastAttempts.Load() == 0 && c.Stats().LastDeliveries == 0
 }
 
 // awaitReady probes until the application is ready, beginning after a pause. It returns false if it gives up first.
 func (s *Sidecar) awaitReady(ctx context.Context, pause time.Duration, giveUp func() bool) bool {
-	for logged := ""; sleep.For(ctx, pause) == nil; pause = min(max(2*pause, firstProbe), probeInterval) {
+	for loggedErrorType := ""; sleep.For(ctx, pause) == nil; pause = min(max(2*pause, initialProbePause), probeInterval) {
 		err := s.app.probeWithin(ctx, pause/2)
 		switch {
 		case ctx.Err() != nil:
 			return false
 		case err == nil:
-			s.setUp()
+			s.markUp()
 			return true
-		case logged != redeliver.ErrorType(err):
-			logged = redeliver.ErrorType(err)
+		case loggedErrorType != redeliver.ErrorType(err):
+			loggedErrorType = redeliver.ErrorType(err)
 			s.log.Info("waiting for the application", "url", s.app.String(), "error", err)
 		}
 		s.mu.Lock()
-		s.down = err
+		s.downErr = err
 		s.mu.Unlock()
 		if giveUp() {
 			return false
@@ -298,48 +299,49 @@ func (s *Sidecar) awaitReady(ctx context.Context, pause time.Duration, giveUp fu
 	return false
 }
 
-// check probes the application once, and pauses the consumer unless it is ready.
-func (s *Sidecar) check(ctx context.Context, maxAge time.Duration) (ready bool) {
-	begun := time.Now()
+// checkReady probes the application once, and pauses the consumer unless it is ready.
+func (s *Sidecar) checkReady(ctx context.Context, maxAge time.Duration) (ready bool) {
+	start := time.Now()
 	err := s.app.probeWithin(ctx, maxAge)
-	queued := errors.Is(err, context.DeadlineExceeded) && !s.app.queue.idleFor(time.Since(begun)) // behind requests
-	if err == nil || queued || ctx.Err() != nil {
+	// The probe may have timed out only because it waited behind other requests.
+	isQueued := errors.Is(err, context.DeadlineExceeded) && !s.app.queue.isIdleFor(time.Since(start))
+	if err == nil || isQueued || ctx.Err() != nil {
 		return true
 	}
-	s.setDown(err)
+	s.markDown(err)
 	return false
 }
 
-func (s *Sidecar) setDown(why error) {
+func (s *Sidecar) markDown(reason error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.down != nil {
+	if s.downErr != nil {
 		return
 	}
-	s.down, s.up = why, make(chan struct{})
+	s.downErr, s.upSignal = reason, make(chan struct{})
 	if s.consumer != nil { // a request can outlive its consumer
 		s.consumer.Pause()
 	}
 	s.app.client.closeIdle()
-	s.log.Warn("the application is down; messages wait and keep their attempts", "error", why)
+	s.log.Warn("the application is down; messages wait and keep their attempts", "error", reason)
 	select {
-	case s.wentDown <- struct{}{}:
+	case s.downSignal <- struct{}{}:
 	default:
 	}
 }
 
-func (s *Sidecar) setUp() {
+func (s *Sidecar) markUp() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.down == nil {
+	if s.downErr == nil {
 		return
 	}
 	select {
-	case <-s.wentDown: // that outage is over
+	case <-s.downSignal: // that outage is over
 	default:
 	}
-	s.down = nil
-	close(s.up)
+	s.downErr = nil
+	close(s.upSignal)
 	if s.consumer != nil {
 		s.consumer.Resume()
 	}
@@ -349,23 +351,24 @@ func (s *Sidecar) setUp() {
 func (s *Sidecar) downReason() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.down
+	return s.downErr
 }
 
 // whenUp returns a channel that is closed while the application is ready.
 func (s *Sidecar) whenUp() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.up
+	return s.upSignal
 }
 
 func (s *Sidecar) setConsumer(c Consumer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.consumer != nil {
-		s.ended = s.ended.Add(consumer.CountersOf(s.consumer.Stats()))
+		s.pastStats = s.pastStats.Add(consumer.CountersOf(s.consumer.Stats()))
 	}
-	if s.consumer = c; c != nil && s.down != nil {
+	s.consumer = c
+	if c != nil && s.downErr != nil {
 		c.Pause()
 	}
 }
@@ -376,8 +379,8 @@ func (s *Sidecar) Health() redeliver.Health {
 	defer s.mu.Unlock()
 	h := redeliver.Health{Status: redeliver.HealthDown, Topic: s.manifest.Topic}
 	switch {
-	case s.down != nil:
-		h.Reasons = []string{"the application is not ready: " + s.down.Error()}
+	case s.downErr != nil:
+		h.Reasons = []string{"the application is not ready: " + s.downErr.Error()}
 	case s.consumer == nil:
 		h.Reasons = []string{"the consumer is not connected to the broker"}
 	default:
@@ -386,14 +389,14 @@ func (s *Sidecar) Health() redeliver.Health {
 	return h
 }
 
-// Stats returns the counters of all consumers so far, and the gauges of the current one.
+// Stats returns the counters of all consumers so far, and the gauges of the current consumer.
 func (s *Sidecar) Stats() redeliver.Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stats := s.ended
+	stats := s.pastStats
 	if s.consumer != nil {
 		stats = stats.Add(s.consumer.Stats())
 	}
-	stats.TimedOut += s.timedOut.Load()
+	stats.TimedOut += s.timeoutCount.Load()
 	return stats
 }

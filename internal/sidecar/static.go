@@ -19,10 +19,11 @@ type Header struct {
 var reservedHeader = regexp.MustCompile(
 	`^(Redeliver-.*|Webhook-.*|Content-(Type|Length)|Transfer-Encoding|Connection|Trace(parent|state))$`)
 
-// staticHeader checks the headers of every request. Its errors quote no value, and no name that may be one.
-func staticHeader(given []Header) (http.Header, error) {
-	all := http.Header{"User-Agent": {userAgent}}
-	for _, h := range given {
+// staticHeader checks the headers of every request. Its errors quote no value, and no name that may be a misplaced
+// value.
+func staticHeader(headers []Header) (http.Header, error) {
+	header := http.Header{"User-Agent": {userAgent}}
+	for _, h := range headers {
 		switch name, value := http.CanonicalHeaderKey(h.Name), strings.TrimSpace(h.Value); {
 		case !headerName.MatchString(name):
 			return nil, errors.New("a header has an invalid name: use letters, digits and hyphens")
@@ -31,18 +32,18 @@ func staticHeader(given []Header) (http.Header, error) {
 		case value == "" || !isPrintable(value):
 			return nil, fmt.Errorf("the value of header %s is empty or not one line of ASCII: check its source", name)
 		default:
-			all[name] = []string{value}
+			header[name] = []string{value}
 		}
 	}
-	return all, nil
+	return header, nil
 }
 
 // secretsOf returns the parts of a request that no error may quote.
-func secretsOf(to *url.URL, headers []Header) []string {
-	secrets := strings.FieldsFunc(to.RawQuery, func(r rune) bool { return r == '&' })
+func secretsOf(appURL *url.URL, headers []Header) []string {
+	secrets := strings.FieldsFunc(appURL.RawQuery, func(r rune) bool { return r == '&' })
 	for _, h := range headers {
 		if h.Secret {
-			secrets = append(secrets, strings.Fields(h.Value)...) // a page may quote a token without its scheme
+			secrets = append(secrets, strings.Fields(h.Value)...) // an error page may quote a token without its scheme
 		}
 	}
 	return secrets
