@@ -13,32 +13,32 @@ import (
 )
 
 const (
-	// window is how many messages of one call may be in flight or waiting to be resent.
-	window = 1000
-	// pauseFirst and pauseMax bound the pause before a resend. It doubles, and jitter takes off up to half.
-	pauseFirst = 100 * time.Millisecond
-	pauseMax   = 2 * time.Second
+	// maxOutstanding is how many messages of one call may be in flight or waiting to be resent.
+	maxOutstanding = 1000
+	// initialPause and maxPause bound the pause before a resend. It doubles, and jitter takes off up to half.
+	initialPause = 100 * time.Millisecond
+	maxPause     = 2 * time.Second
 )
 
 var (
-	errPredecessor  = errors.New("an earlier message with the same OrderingKey failed; publish that one first")
-	errRetryTimeout = errors.New("no message was confirmed within RetryTimeout")
+	errPredecessorFailed = errors.New("an earlier message with the same OrderingKey failed; publish that one first")
+	errRetryTimeout      = errors.New("no message was confirmed within RetryTimeout")
 )
 
 // entry is one message of a call.
 type entry struct {
-	out *redeliver.Outgoing
-	id  string
+	outgoing *redeliver.Outgoing
+	id       string
 	// next is the following message with the same ordering key.
 	next *entry
 
-	msg   *redeliver.Message // nil before the first attempt and after the last
-	route topology.Destination
-	end   func(error) // nil without telemetry
+	msg     *redeliver.Message // nil before the first attempt and after the last
+	route   topology.Destination
+	endSpan func(error) // nil without telemetry
 
-	inFlight, finished bool
-	unconfirmed        bool  // an attempt may have reached the broker
-	err                error // of the last attempt
+	inFlight, isFinished bool
+	isUnconfirmed        bool  // an attempt may have reached the broker
+	err                  error // the result of the last attempt
 }
 
 type result struct {
@@ -48,51 +48,53 @@ type result struct {
 
 // call is one call of Publish. Only the caller's goroutine touches it; the transport reports through results.
 type call struct {
-	p            *Publisher
-	entries      []entry
-	ready, retry []*entry
-	inFlight     int
+	p                     *Publisher
+	entries               []entry
+	sendQueue, retryQueue []*entry
+	inFlight              int
 	// results can buffer a result for every message in flight, so the transport never blocks on it.
 	results chan result
 }
 
 func newCall(p *Publisher, msgs []redeliver.Outgoing) *call {
-	c := &call{p: p, entries: make([]entry, len(msgs)), results: make(chan result, min(len(msgs), window))}
-	last := map[string]*entry{}
+	c := &call{p: p, entries: make([]entry, len(msgs)), results: make(chan result, min(len(msgs), maxOutstanding))}
+	lastByKey := map[string]*entry{}
 	for i := range msgs {
 		e, key := &c.entries[i], msgs[i].OrderingKey
-		if e.out, e.id = &msgs[i], msgs[i].ID; e.id == "" {
+		e.outgoing, e.id = &msgs[i], msgs[i].ID
+		if e.id == "" {
 			e.id = rand.Text()
 		}
-		if previous := last[key]; previous != nil {
+		if previous := lastByKey[key]; previous != nil {
 			previous.next = e
 		} else {
-			c.ready = append(c.ready, e)
+			c.sendQueue = append(c.sendQueue, e)
 		}
 		if key != "" {
-			last[key] = e
+			lastByKey[key] = e
 		}
 	}
 	return c
 }
 
-// run sends the messages. It returns the reason why any of them are unfinished.
+// run sends the messages. It returns the error to report for any messages that remain unfinished, so its result is
+// never nil.
 func (c *call) run(ctx context.Context) error {
 	var (
-		resend   <-chan time.Time
-		gaveUp   error
-		pause    = pauseFirst
-		progress = time.Now()
+		resendTimer <-chan time.Time
+		giveUpErr   error
+		pause       = initialPause
+		lastConfirm = time.Now()
 	)
 	for {
-		for gaveUp == nil && len(c.ready) > 0 && c.inFlight+len(c.retry) < window && ctx.Err() == nil {
+		for giveUpErr == nil && len(c.sendQueue) > 0 && c.inFlight+len(c.retryQueue) < maxOutstanding && ctx.Err() == nil {
 			c.sendNext(ctx)
 		}
 		switch {
-		case c.inFlight == 0 && gaveUp != nil:
-			return gaveUp
-		case c.inFlight+len(c.ready)+len(c.retry) == 0:
-			return errPredecessor
+		case c.inFlight == 0 && giveUpErr != nil:
+			return giveUpErr
+		case c.inFlight+len(c.sendQueue)+len(c.retryQueue) == 0:
+			return errPredecessorFailed
 		}
 		select {
 		case <-ctx.Done():
@@ -100,25 +102,26 @@ func (c *call) run(ctx context.Context) error {
 				c.record(<-c.results)
 			}
 			return ctx.Err()
-		case <-resend:
-			c.ready, c.retry, resend = append(c.retry, c.ready...), nil, nil
+		case <-resendTimer:
+			c.sendQueue, c.retryQueue, resendTimer = append(c.retryQueue, c.sendQueue...), nil, nil
 		case r := <-c.results:
-			switch temporary := c.record(r); {
+			switch isTemporary := c.record(r); {
 			case r.err == nil:
-				progress, pause = time.Now(), pauseFirst
-			case !temporary:
-			case time.Since(progress) >= c.p.cfg.RetryTimeout:
-				gaveUp = errRetryTimeout
-			case resend == nil:
-				resend, pause = time.After(pause/2+mathrand.N(pause/2)), min(2*pause, pauseMax) //nolint:gosec // jitter is no secret
+				lastConfirm, pause = time.Now(), initialPause
+			case !isTemporary:
+			case time.Since(lastConfirm) >= c.p.cfg.RetryTimeout:
+				giveUpErr = errRetryTimeout
+			case resendTimer == nil:
+				resendTimer = time.After(pause/2 + mathrand.N(pause/2)) //nolint:gosec // jitter is no secret
+				pause = min(2*pause, maxPause)
 			}
 		}
 	}
 }
 
 func (c *call) sendNext(ctx context.Context) {
-	e := c.ready[0]
-	c.ready = c.ready[1:]
+	e := c.sendQueue[0]
+	c.sendQueue = c.sendQueue[1:]
 	if e.msg == nil {
 		if err := c.p.prepare(ctx, e); err != nil {
 			e.finish(err)
@@ -134,40 +137,41 @@ func (c *call) sendNext(ctx context.Context) {
 }
 
 // record takes the result of an attempt, and reports whether it is a temporary failure.
-func (c *call) record(r result) (temporary bool) {
+func (c *call) record(r result) (isTemporary bool) {
 	e := r.entry
 	e.inFlight, e.err = false, r.err
 	c.inFlight--
-	e.unconfirmed = e.unconfirmed || errors.Is(r.err, redeliver.ErrUnconfirmed)
-	if _, temporary = errors.AsType[TemporaryError](r.err); temporary {
-		c.retry = append(c.retry, e)
+	e.isUnconfirmed = e.isUnconfirmed || errors.Is(r.err, redeliver.ErrUnconfirmed)
+	_, isTemporary = errors.AsType[TemporaryError](r.err)
+	if isTemporary {
+		c.retryQueue = append(c.retryQueue, e)
 		return true
 	}
 	e.finish(r.err)
 	if r.err == nil && e.next != nil {
-		c.ready = append(c.ready, e.next)
+		c.sendQueue = append(c.sendQueue, e.next)
 	}
 	return false
 }
 
 // finish sets the final result.
 func (e *entry) finish(err error) {
-	if err != nil && (e.unconfirmed || e.inFlight) && !errors.Is(err, redeliver.ErrUnconfirmed) {
+	if err != nil && (e.isUnconfirmed || e.inFlight) && !errors.Is(err, redeliver.ErrUnconfirmed) {
 		err = fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)
 	}
-	e.finished, e.err, e.msg = true, err, nil
-	if e.end != nil {
-		e.end(err)
+	e.isFinished, e.err, e.msg = true, err, nil
+	if e.endSpan != nil {
+		e.endSpan(err)
 	}
 }
 
 // report fails the unfinished messages for the given reason, and returns the call's error.
 func (c *call) report(reason error) error {
-	var failed []redeliver.PublishFailure
+	var failures []redeliver.PublishFailure
 	for i := range c.entries {
 		e := &c.entries[i]
 		switch {
-		case e.finished:
+		case e.isFinished:
 		case e.err != nil:
 			e.finish(fmt.Errorf("%w; the last attempt failed: %w", reason, e.err))
 		case e.inFlight:
@@ -176,11 +180,11 @@ func (c *call) report(reason error) error {
 			e.finish(fmt.Errorf("not sent: %w", reason))
 		}
 		if e.err != nil {
-			failed = append(failed, redeliver.PublishFailure{Index: i, ID: e.id, Err: e.err})
+			failures = append(failures, redeliver.PublishFailure{Index: i, ID: e.id, Err: e.err})
 		}
 	}
-	if failed == nil {
+	if failures == nil {
 		return nil
 	}
-	return &redeliver.PublishError{Topic: c.p.manifest.Topic, Failed: failed}
+	return &redeliver.PublishError{Topic: c.p.manifest.Topic, Failed: failures}
 }

@@ -15,20 +15,20 @@ import (
 // Connect opens the transport for a manifest.
 type Connect func(context.Context, topology.Manifest) (Transport, error)
 
-// follower has a publisher for the newest version of a manifest.
+// follower wraps a publisher, and replaces it whenever the manifest has a new version.
 type follower struct {
 	cfg     redeliver.PublisherConfig
 	connect Connect
 	poller  *follow.Poller
 	stop    context.CancelFunc
-	// background has the poller, and the earlier publishers that finish their calls.
+	// background tracks the poller, and the replaced publishers that are still finishing their calls.
 	background sync.WaitGroup
 
 	mu      sync.Mutex
 	current *Publisher
 }
 
-// Open opens a publisher that follows its manifest.
+// Open opens a publisher that switches to each new version of its manifest, if the manifest is polled.
 func Open(ctx context.Context, m redeliver.Manifest, cfg redeliver.PublisherConfig, connect Connect,
 ) (redeliver.Publisher, error) {
 	f := &follower{cfg: cfg, connect: connect, poller: follow.Start(ctx, m)}
@@ -61,9 +61,9 @@ func (f *follower) apply(ctx context.Context, m redeliver.Manifest) error {
 func (f *follower) Publish(ctx context.Context, msgs ...redeliver.Outgoing) error {
 	f.mu.Lock()
 	p := f.current
-	entered := p.enter() // before it can be replaced and closed
+	isOpen := p.beginCall() // before p can be replaced and closed
 	f.mu.Unlock()
-	return p.publish(ctx, entered, msgs)
+	return p.publish(ctx, isOpen, msgs)
 }
 
 // Close implements redeliver.Publisher.

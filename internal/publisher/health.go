@@ -8,15 +8,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// downFor is how long a failure makes a publisher down. It has to end without a success: a service that is not ready
-// gets no requests, and may then never publish again.
-const downFor = 30 * time.Second
+// downDuration is how long a publisher reports itself as down after a failure. That status must expire even without a
+// success: a service that is not ready gets no requests, and may then never publish again.
+const downDuration = 30 * time.Second
 
-// failure is the last of a run of failed attempts.
+// failure is the latest of a series of consecutive failed attempts.
 type failure struct {
 	err error
-	// since is when the run began, and at when this attempt failed.
-	since, at time.Time
+	// firstAt is when the series began, and lastAt is when this attempt failed.
+	firstAt, lastAt time.Time
 }
 
 // observe records the result of an attempt for Health.
@@ -26,9 +26,9 @@ func (p *Publisher) observe(err error) {
 	case errors.Is(err, redeliver.ErrInvalidMessage): // the message's fault
 	case err != nil:
 		now := p.now()
-		next := &failure{err: err, since: now, at: now}
+		next := &failure{err: err, firstAt: now, lastAt: now}
 		if last != nil {
-			next.since = last.since
+			next.firstAt = last.firstAt
 		}
 		p.failure.Store(next)
 	case last != nil:
@@ -46,10 +46,10 @@ func (p *Publisher) Health() redeliver.Health {
 	case closed:
 		h.Status, h.Reasons = redeliver.HealthDown, []string{redeliver.ErrPublisherClosed.Error()}
 	case f != nil:
-		h.Status, h.Since = redeliver.HealthDegraded, f.since
-		at := f.at.Format(time.RFC3339)
-		h.Reasons = []string{fmt.Sprintf("the last attempt to publish failed at %s: %v", at, f.err)}
-		if isOutage(f.err) && p.now().Sub(f.at) < downFor {
+		h.Status, h.Since = redeliver.HealthDegraded, f.firstAt
+		lastAt := f.lastAt.Format(time.RFC3339)
+		h.Reasons = []string{fmt.Sprintf("the last attempt to publish failed at %s: %v", lastAt, f.err)}
+		if isOutage(f.err) && p.now().Sub(f.lastAt) < downDuration {
 			h.Status = redeliver.HealthDown
 		}
 	}

@@ -46,8 +46,8 @@ type Publisher struct {
 	transport Transport
 	route     func(*topology.Manifest, topology.Publishing) (topology.Destination, error)
 	now       func() time.Time
-	// history lists the headers that a new message must not inherit from a received one.
-	history []string
+	// historyHeaders lists the headers that a new message must not inherit from a received message.
+	historyHeaders []string
 	// failure is nil unless the last attempt failed.
 	failure atomic.Pointer[failure]
 
@@ -68,7 +68,7 @@ func New(m topology.Manifest, cfg redeliver.PublisherConfig, transport Transport
 	h := m.Headers.OfDeadLetter()
 	return &Publisher{
 		manifest: m, digest: m.PolicyDigest(), cfg: cfg, transport: transport, route: broker.Route, now: now,
-		history: append(h.Counts(),
+		historyHeaders: append(h.Counts(),
 			h.FirstSeen, h.Error, h.ErrorType, h.FirstFailedAt, h.LastFailedAt, h.OriginalExchange, h.OriginalRoutingKey, h.OriginalQueue,
 			topology.HeaderOriginalExchange, topology.HeaderOriginalRoutingKey, topology.HeaderOriginalPriority, topology.HeaderFailedIn,
 			topology.HeaderOrderingKey, topology.HeaderMessageID, topology.HeaderReplays, topology.HeaderEdited,
@@ -78,20 +78,21 @@ func New(m topology.Manifest, cfg redeliver.PublisherConfig, transport Transport
 
 // Publish implements redeliver.Publisher.
 func (p *Publisher) Publish(ctx context.Context, msgs ...redeliver.Outgoing) error {
-	return p.publish(ctx, p.enter(), msgs)
+	return p.publish(ctx, p.beginCall(), msgs)
 }
 
-// publish takes the result of enter.
-func (p *Publisher) publish(ctx context.Context, entered bool, msgs []redeliver.Outgoing) error {
+// publish runs one call of Publish. isOpen is the result of [Publisher.beginCall].
+func (p *Publisher) publish(ctx context.Context, isOpen bool, msgs []redeliver.Outgoing) error {
 	c := newCall(p, msgs)
-	if !entered {
+	if !isOpen {
 		return c.report(redeliver.ErrPublisherClosed)
 	}
 	defer p.calls.Done()
 	return c.report(c.run(ctx))
 }
 
-func (p *Publisher) enter() bool {
+// beginCall registers a call that Close must wait for. It returns false if the publisher is closed.
+func (p *Publisher) beginCall() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.closed {
@@ -116,36 +117,36 @@ func (p *Publisher) Close() error {
 
 // prepare builds and routes an entry's message.
 func (p *Publisher) prepare(ctx context.Context, e *entry) (err error) {
-	out, sequenced := e.out, p.manifest.Sequence != nil
+	out, isSequenced := e.outgoing, p.manifest.Sequence != nil
 	delay := max(0, out.Delay)
 	// A delayed message is first seen when it is due. Otherwise the delay would use up give_up_after.
-	due := p.now().Add(delay)
+	dueAt := p.now().Add(delay)
 	// The body is copied because the transport may still send it after a cancelled call has returned.
 	e.msg = &redeliver.Message{
-		Topic: p.manifest.Topic, ID: e.id, Body: bytes.Clone(out.Body), Timestamp: due,
-		Headers: topology.CopyHeaders(out.Headers, "", "", nil, p.history),
+		Topic: p.manifest.Topic, ID: e.id, Body: bytes.Clone(out.Body), Timestamp: dueAt,
+		Headers: topology.CopyHeaders(out.Headers, "", "", nil, p.historyHeaders),
 		Type:    out.Type, ContentType: out.ContentType, ContentEncoding: out.ContentEncoding,
 		CorrelationID: out.CorrelationID, ReplyTo: out.ReplyTo, Priority: out.Priority,
 	}
 	for name, value := range e.msg.Headers {
-		if n, ok := value.(int); ok { // the type that arrives does not depend on the value
+		if n, ok := value.(int); ok { // so that the received type does not depend on the value
 			e.msg.Headers[name] = int64(n)
 		}
 	}
 	if p.cfg.Telemetry != nil {
-		e.end = p.cfg.Telemetry.BeginPublish(ctx, p.manifest.Broker, e.msg)
+		e.endSpan = p.cfg.Telemetry.BeginPublish(ctx, p.manifest.Broker, e.msg)
 	}
 	switch {
-	case sequenced && out.OrderingKey == "":
+	case isSequenced && out.OrderingKey == "":
 		return fmt.Errorf("%w: the topic is sequenced; set OrderingKey", redeliver.ErrInvalidMessage)
-	case !sequenced && out.OrderingKey != "":
+	case !isSequenced && out.OrderingKey != "":
 		return fmt.Errorf("%w: the topic does not keep order; leave OrderingKey empty, or make the topic sequenced (on SQS, FIFO)", redeliver.ErrInvalidMessage)
-	case sequenced && delay > 0:
+	case isSequenced && delay > 0:
 		return fmt.Errorf("%w of %s: it is sequenced, and later messages would overtake this one; leave Delay at 0", redeliver.ErrUnsupportedDelay, delay)
 	}
 	e.route, err = p.route(&p.manifest, topology.Publishing{
 		ID: e.id, Generated: out.ID == "", Exchange: out.Exchange, RoutingKey: out.RoutingKey, OrderingKey: out.OrderingKey,
-		MessageGroup: out.MessageGroup, Delay: delay, Due: due, Body: e.msg.Body, Headers: e.msg.Headers,
+		MessageGroup: out.MessageGroup, Delay: delay, Due: dueAt, Body: e.msg.Body, Headers: e.msg.Headers,
 	})
 	return err
 }
