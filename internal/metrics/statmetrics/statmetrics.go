@@ -5,7 +5,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// The units.
+// These are the units of the metrics, in OpenTelemetry's notation.
 const (
 	Message = "{message}"
 	Session = "{session}"
@@ -162,5 +162,5 @@ const (
 	PausedDescription = "1 while the manifest pauses the topic, and otherwise 0."
 )
 
-// DurationBounds are the buckets, in seconds, that the semantic conventions recommend.
+// DurationBounds are the buckets, in seconds, that OpenTelemetry's semantic conventions recommend.
 var DurationBounds = [...]float64{0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10}
