@@ -12,7 +12,7 @@ import (
 // ContentType is the format's media type.
 const ContentType = "text/plain; version=0.0.4; charset=utf-8"
 
-// Family starts a metric. All of its samples must follow.
+// Family writes the HELP and TYPE lines of a metric. All of its samples must follow.
 func Family(w io.Writer, name, kind, help string) {
 	fmt.Fprintf(w, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind)
 }
