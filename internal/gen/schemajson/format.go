@@ -1,6 +1,6 @@
 package schemajson
 
-// The format of "terraform providers schema -json", as far as a provider's own server knows it:
+// These types are the parts of the format of "terraform providers schema -json" that a provider can fill in:
 // https://developer.hashicorp.com/terraform/cli/commands/providers/schema
 
 type document struct {

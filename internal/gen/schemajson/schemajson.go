@@ -1,8 +1,8 @@
 // Package schemajson writes a provider's schema in the JSON format of "terraform providers schema", by
 // asking the provider's server in this process.
 //
-// The documentation is generated from it. Terraform's own dump lacks what that Terraform is too old to know
-// (list resources, actions, identities), needs a Terraform, and needs the provider to be installed for it.
+// The documentation is generated from it. Terraform's own dump omits the features that its version does not support
+// (list resources, actions, identities). It also needs a Terraform binary and an installed provider.
 package schemajson
 
 import (
