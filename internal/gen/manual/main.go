@@ -1,4 +1,4 @@
-// Command manual writes the pages and the manual pages of the command, one for each of its commands.
+// Command manual writes a Markdown page and a man page for each subcommand of redeliver.
 package main
 
 import (
@@ -20,16 +20,16 @@ import (
 )
 
 func main() {
-	markdown := flag.String("markdown", "", "the directory of the pages")
-	man := flag.String("man", "", "the directory of the manual pages")
+	markdownDir := flag.String("markdown", "", "the directory of the pages")
+	manDir := flag.String("man", "", "the directory of the manual pages")
 	flag.Parse()
-	if err := generate(*markdown, *man); err != nil {
+	if err := generate(*markdownDir, *manDir); err != nil {
 		log.Fatal(err)
 	}
 }
 
-// picture adds to the page of the graph what it draws.
-func picture(page string) error {
+// addExampleDiagram adds an example diagram to the page of "redeliver graph". page is its path without the extension.
+func addExampleDiagram(page string) error {
 	id := rmqtopology.Identity{Topic: "orders", VHost: "shop"}
 	spec := rmqtopology.Spec{
 		Identity: id, DeadLetterQueue: id.DeadLetterQueueName(), ParkedQueue: id.ParkedQueueName(), Park: topology.ParkPublish,
@@ -58,7 +58,7 @@ func picture(page string) error {
 	return os.WriteFile(page+".md", text, 0o644)
 }
 
-func commands() *cobra.Command {
+func rootCommand() *cobra.Command {
 	root := command.Root()
 	root.InitDefaultCompletionCmd()
 	return root
@@ -79,9 +79,9 @@ func sharePages(root *cobra.Command) {
 	}
 }
 
-func generate(markdown, man string) error {
-	// Pages of commands that are there no more go away.
-	for _, dir := range []string{markdown, man} {
+func generate(markdownDir, manDir string) error {
+	// Empty the directories, so that the pages of removed commands disappear.
+	for _, dir := range []string{markdownDir, manDir} {
 		if err := os.RemoveAll(dir); err != nil {
 			return err
 		}
@@ -89,22 +89,22 @@ func generate(markdown, man string) error {
 			return err
 		}
 	}
-	// Where a page has a title, the registry's menu shows it.
+	// The Terraform Registry shows a page's title in its menu.
 	title := func(file string) string {
 		name := strings.ReplaceAll(strings.TrimSuffix(filepath.Base(file), ".md"), "_", " ")
 		return "---\npage_title: \"" + name + "\"\n---\n\n"
 	}
 	link := func(name string) string { return name }
-	root := commands()
+	root := rootCommand()
 	sharePages(root)
-	if err := doc.GenMarkdownTreeCustom(root, markdown, title, link); err != nil {
+	if err := doc.GenMarkdownTreeCustom(root, markdownDir, title, link); err != nil {
 		return err
 	}
-	if err := picture(filepath.Join(markdown, "redeliver_graph")); err != nil {
+	if err := addExampleDiagram(filepath.Join(markdownDir, "redeliver_graph")); err != nil {
 		return err
 	}
-	// A date of its own would change the pages every day.
+	// The date is fixed, because the current date would change the pages every day.
 	date := time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 	header := doc.GenManHeader{Title: "REDELIVER", Section: "1", Source: "redeliver", Manual: "redeliver", Date: &date}
-	return doc.GenManTree(commands(), &header, man)
+	return doc.GenManTree(rootCommand(), &header, manDir)
 }
