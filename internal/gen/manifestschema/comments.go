@@ -12,8 +12,7 @@ import (
 
 // readComments returns the doc comments of the types in a directory of Go
 // source, by "Type", and of their fields, by "Type.Field", each as one line.
-// Fields that are declared without a line of their own between them and a
-// comment share it.
+// A field without a doc comment gets the comment of the previous field.
 func readComments(dir string) (map[string]string, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {
@@ -33,35 +32,35 @@ func readComments(dir string) (map[string]string, error) {
 			return nil, fmt.Errorf("comments of %s: %w", dir, err)
 		}
 		for _, decl := range file.Decls {
-			if general, ok := decl.(*ast.GenDecl); ok && general.Tok == token.TYPE {
-				typeComments(general, comments)
+			if genDecl, ok := decl.(*ast.GenDecl); ok && genDecl.Tok == token.TYPE {
+				addTypeComments(genDecl, comments)
 			}
 		}
 	}
 	return comments, nil
 }
 
-func typeComments(decl *ast.GenDecl, comments map[string]string) {
+func addTypeComments(decl *ast.GenDecl, comments map[string]string) {
 	for _, spec := range decl.Specs {
-		named := spec.(*ast.TypeSpec)
-		comments[named.Name.Name] = oneLine(decl.Doc.Text())
-		structure, ok := named.Type.(*ast.StructType)
+		typeSpec := spec.(*ast.TypeSpec)
+		comments[typeSpec.Name.Name] = oneLine(decl.Doc.Text())
+		structType, ok := typeSpec.Type.(*ast.StructType)
 		if !ok {
 			continue
 		}
-		last := ""
-		for _, field := range structure.Fields.List {
+		lastComment := ""
+		for _, field := range structType.Fields.List {
 			if field.Doc != nil {
-				last = oneLine(field.Doc.Text())
+				lastComment = oneLine(field.Doc.Text())
 			}
 			for _, name := range field.Names {
-				comments[named.Name.Name+"."+name.Name] = last
+				comments[typeSpec.Name.Name+"."+name.Name] = lastComment
 			}
 		}
 	}
 }
 
-// oneLine joins the lines of a comment and takes the brackets off the names that Go's documentation links.
+// oneLine joins the lines of a comment and removes the brackets of doc links.
 func oneLine(comment string) string {
 	return strings.NewReplacer("[", "", "]", "").Replace(strings.Join(strings.Fields(comment), " "))
 }

@@ -25,8 +25,7 @@ import (
 // ID is the schema's identity.
 const ID = "https://github.com/redeliver/terraform-provider-redeliver/schemas/manifest.v1.json"
 
-// durationPattern is the canonical form of topology.FormatDuration; no field of
-// the manifest is zero.
+// durationPattern is the canonical form of topology.FormatDuration; no duration in the manifest is zero.
 const durationPattern = `^([1-9][0-9]*d)?([1-9][0-9]*h)?([1-9][0-9]*m)?([1-9][0-9]*s)?([1-9][0-9]*ms)?$`
 
 // Generate returns the schema as indented JSON. sourceDir holds the source of
@@ -37,7 +36,7 @@ func Generate(sourceDir string) ([]byte, error) {
 		return nil, err
 	}
 	manifest := reflect.TypeFor[topology.Manifest]()
-	schema, err := jsonschema.ForType(manifest, &jsonschema.ForOptions{TypeSchemas: scalars()})
+	schema, err := jsonschema.ForType(manifest, &jsonschema.ForOptions{TypeSchemas: customTypeSchemas()})
 	if err != nil {
 		return nil, fmt.Errorf("schema of the manifest: %w", err)
 	}
@@ -47,7 +46,7 @@ func Generate(sourceDir string) ([]byte, error) {
 	if err := constrain(schema); err != nil {
 		return nil, err
 	}
-	schema.AllOf = byBroker()
+	schema.AllOf = brokerRules()
 	schema.Schema = "https://json-schema.org/draft/2020-12/schema"
 	schema.ID = ID
 	schema.Title = "Manifest of a redeliver topic"
@@ -64,8 +63,8 @@ func Generate(sourceDir string) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// scalars are the schemas of types that are not written as what they are in Go.
-func scalars() map[reflect.Type]*jsonschema.Schema {
+// customTypeSchemas returns the schemas of the types whose JSON form cannot be inferred from their Go type.
+func customTypeSchemas() map[reflect.Type]*jsonschema.Schema {
 	one, conventions := 1, topology.ConventionsAndCustom()
 	for _, broker := range brokers.All {
 		conventions = append(conventions, broker.OwnConventions...)
@@ -91,7 +90,7 @@ func values[T any](list ...T) []any {
 }
 
 // describe gives every property of a struct its title and description, and
-// takes null from lists, which are always written. It goes into nested types.
+// disallows null for lists, which are always written. It recurses into nested types.
 func describe(schema *jsonschema.Schema, t reflect.Type, comments map[string]string) error {
 	if t.Kind() == reflect.Slice {
 		schema.Types, schema.Type = nil, "array"
@@ -124,7 +123,7 @@ func describe(schema *jsonschema.Schema, t reflect.Type, comments map[string]str
 			return fmt.Errorf("type %s: field %s has no doc comment to describe it", owner.Name(), field.Name)
 		}
 		property.Title = title(name)
-		// Go documentation starts with the field's name in Go; the reader of a schema sees the one in JSON.
+		// Go documentation starts with the field's name in Go; the reader of a schema sees its JSON name.
 		property.Description = strings.Replace(comment, field.Name+" ", property.Title+" ", 1)
 		if err := describe(property, field.Type, comments); err != nil {
 			return err
@@ -141,33 +140,34 @@ func title(name string) string {
 
 // constrain adds the limits that Go's types do not have.
 func constrain(root *jsonschema.Schema) error {
-	zero, one, name := 0.0, 1.0, rmqtopology.MaxNameBytes
-	some := 1
+	zero, one, maxNameLength := 0.0, 1.0, rmqtopology.MaxNameBytes
+	minNameLength := 1
 	for path, limit := range map[string]jsonschema.Schema{
 		"version":                  {Const: constant(topology.ManifestVersion)},
 		"broker":                   {Enum: values(brokers.All.Names()...)},
-		"vhost":                    {MinLength: &some, MaxLength: &name},
-		"topic":                    {MinLength: &some, MaxLength: &name},
-		"work_queue/name":          {MinLength: &some, MaxLength: &name},
-		"sequence/shards/name":     {MinLength: &some, MaxLength: &name},
-		"hold_queues/name":         {MinLength: &some, MaxLength: &name},
+		"vhost":                    {MinLength: &minNameLength, MaxLength: &maxNameLength},
+		"topic":                    {MinLength: &minNameLength, MaxLength: &maxNameLength},
+		"work_queue/name":          {MinLength: &minNameLength, MaxLength: &maxNameLength},
+		"sequence/shards/name":     {MinLength: &minNameLength, MaxLength: &maxNameLength},
+		"hold_queues/name":         {MinLength: &minNameLength, MaxLength: &maxNameLength},
 		"hold_queues/tier":         {Minimum: &zero},
 		"hold_queues/shard":        {Minimum: &zero},
-		"dead_letter/name":         {MinLength: &some, MaxLength: &name},
-		"parked/name":              {MinLength: &some, MaxLength: &name},
+		"dead_letter/name":         {MinLength: &minNameLength, MaxLength: &maxNameLength},
+		"parked/name":              {MinLength: &minNameLength, MaxLength: &maxNameLength},
 		"retry/max_retries":        {Minimum: &zero},
 		"retry/jitter":             {Minimum: &zero, ExclusiveMaximum: &one},
 		"headers/retry_count_from": {Minimum: &zero, Maximum: &one},
 		"headers/error_max":        {Minimum: &zero},
 		"fingerprint":              {Pattern: `^sha256:[0-9a-f]{64}$`},
-		"bindings/exchange":        {MinLength: &some, MaxLength: &name},
+		"bindings/exchange":        {MinLength: &minNameLength, MaxLength: &maxNameLength},
 	} {
 		target := root
 		for step := range strings.SplitSeq(path, "/") {
 			if target.Items != nil {
 				target = target.Items
 			}
-			if target = target.Properties[step]; target == nil {
+			target = target.Properties[step]
+			if target == nil {
 				return fmt.Errorf("schema of the manifest: there is no field %q to constrain", path)
 			}
 		}
@@ -178,18 +178,21 @@ func constrain(root *jsonschema.Schema) error {
 	return nil
 }
 
-// byBroker are the fields that depend on the kind of broker.
-func byBroker() []*jsonschema.Schema {
+// brokerRules returns the if/then rules for the fields that depend on the kind of broker.
+func brokerRules() []*jsonschema.Schema {
 	properties := func(p map[string]*jsonschema.Schema) *jsonschema.Schema { return &jsonschema.Schema{Properties: p} }
-	streams := slices.DeleteFunc(slices.Clone(brokers.All), func(b topology.Broker) bool { return b.QueueObject == "" })
+	streamBrokers := slices.DeleteFunc(slices.Clone(brokers.All), func(b topology.Broker) bool {
+		return b.QueueObject == ""
+	})
 	fields := []string{"arguments", "url", "arn", "attributes"}
-	for _, broker := range streams {
+	for _, broker := range streamBrokers {
 		fields = append(fields, broker.QueueObject)
 	}
-	// queue requires some of the brokers' fields, allows the optional ones and forbids the rest.
+	// queue requires the broker-specific fields in required, allows the fields in optional, and forbids the rest.
 	queue := func(types []any, required []string, optional ...string) *jsonschema.Schema {
 		s := properties(map[string]*jsonschema.Schema{"type": never()})
-		if s.Required = required; types != nil {
+		s.Required = required
+		if types != nil {
 			s.Properties["type"] = &jsonschema.Schema{Enum: types}
 		}
 		for _, name := range fields {
@@ -199,12 +202,12 @@ func byBroker() []*jsonschema.Schema {
 		}
 		return s
 	}
-	on := func(broker string, vhost bool, q, target *jsonschema.Schema) *jsonschema.Schema {
+	ruleFor := func(broker string, hasVHost bool, q, target *jsonschema.Schema) *jsonschema.Schema {
 		then := properties(map[string]*jsonschema.Schema{
 			"work_queue": q, "dead_letter": target, "parked": target, "hold_queues": {Items: q},
 			"sequence": properties(map[string]*jsonschema.Schema{"shards": {Items: q}}),
 		})
-		if vhost {
+		if hasVHost {
 			then.Required = []string{"vhost"}
 		} else {
 			then.Properties["vhost"] = never()
@@ -213,18 +216,19 @@ func byBroker() []*jsonschema.Schema {
 	}
 	rabbitMQ := queue(values(rmqtopology.Classic, rmqtopology.Quorum), []string{"arguments"})
 	types := values(sqstopology.Standard, sqstopology.FIFO)
-	all := []*jsonschema.Schema{
-		on(rmqtopology.Name, true, rabbitMQ, rabbitMQ),
-		on(sqstopology.Name, false, queue(types, []string{"url", "arn", "attributes"}), queue(types, []string{"url", "arn"}, "attributes")),
+	rules := []*jsonschema.Schema{
+		ruleFor(rmqtopology.Name, true, rabbitMQ, rabbitMQ),
+		ruleFor(sqstopology.Name, false, queue(types, []string{"url", "arn", "attributes"}),
+			queue(types, []string{"url", "arn"}, "attributes")),
 	}
-	for _, broker := range streams {
+	for _, broker := range streamBrokers {
 		q := queue(nil, []string{broker.QueueObject})
-		all = append(all, on(broker.Name, false, q, q))
+		rules = append(rules, ruleFor(broker.Name, false, q, q))
 	}
-	return all
+	return rules
 }
 
-// never allows nothing: a field of this schema is absent.
+// never returns a schema that matches no value, so a property with this schema must be absent.
 func never() *jsonschema.Schema { return &jsonschema.Schema{Not: &jsonschema.Schema{}} }
 
 func constant(value any) *any { return &value }
