@@ -1,4 +1,5 @@
-// Package follow polls a followed manifest for one consumer or publisher.
+// Package follow polls the source of a manifest for new versions, for one consumer or publisher. A manifest with such a
+// source is called followed.
 package follow
 
 import (
@@ -10,22 +11,22 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Poller knows the manifest in use, and why that may be out of date.
+// Poller holds the manifest in use, and the error of the last poll.
 type Poller struct {
-	inUse   atomic.Pointer[redeliver.Manifest]
-	problem atomic.Pointer[string]
+	current   atomic.Pointer[redeliver.Manifest]
+	pollError atomic.Pointer[string]
 }
 
 // Start returns a poller that uses the newest valid version of a manifest.
 func Start(ctx context.Context, m redeliver.Manifest) *Poller {
 	m, _ = m.Latest(ctx) // the first poll reports the error
 	p := &Poller{}
-	p.inUse.Store(&m)
+	p.current.Store(&m)
 	return p
 }
 
 // Manifest returns the manifest in use.
-func (p *Poller) Manifest() redeliver.Manifest { return *p.inUse.Load() }
+func (p *Poller) Manifest() redeliver.Manifest { return *p.current.Load() }
 
 // Run passes each new version to apply, until ctx is done. After an error, the next poll tries again. Run returns at
 // once unless the manifest is followed.
@@ -52,27 +53,28 @@ func (p *Poller) Run(ctx context.Context, log *slog.Logger, apply func(context.C
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			if p.problem.Swap(new(err.Error())) == nil {
-				log.Warn(keepsManifest, "topic", old.Topic(), "policy", old.Policy(), "error", err)
+			if p.pollError.Swap(new(err.Error())) == nil {
+				log.Warn(staleManifestMessage, "topic", old.Topic(), "policy", old.Policy(), "error", err)
 			}
 			continue
 		case isNew:
-			p.inUse.Store(&next)
+			p.current.Store(&next)
 			log.Info("using a new manifest", "topic", next.Topic(), "policy", next.Policy(), "previous", old.Policy())
 		}
-		p.problem.Store(nil)
+		p.pollError.Store(nil)
 	}
 }
 
-const keepsManifest = "the followed manifest cannot be used, so the previous one stays in use"
+const staleManifestMessage = "the followed manifest cannot be used, so the previous one stays in use"
 
-// Degrade adds the problem of the last poll to a health, if there was one. A nil poller has none.
+// Degrade adds the error of the last poll to h, and lowers an OK status to degraded. It does nothing if that poll
+// succeeded or p is nil.
 func (p *Poller) Degrade(h *redeliver.Health) {
 	if p == nil {
 		return
 	}
-	if problem := p.problem.Load(); problem != nil {
-		h.Reasons = append(h.Reasons, keepsManifest+": "+*problem)
+	if pollError := p.pollError.Load(); pollError != nil {
+		h.Reasons = append(h.Reasons, staleManifestMessage+": "+*pollError)
 		if h.Status == redeliver.HealthOK {
 			h.Status = redeliver.HealthDegraded
 		}
