@@ -9,10 +9,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// checkDrift verifies the topics that have a manifest. A discovered topic has nothing to be compared with.
+// checkDrift verifies the topics that have a configured manifest. A topic that was only discovered on the broker has
+// nothing to be compared with.
 func (e *Exporter) checkDrift(ctx context.Context) {
-	before, counts := e.drifts(), map[string]*int64{}
-	for _, t := range e.last.Load().topics {
+	previousCounts, counts := e.driftCounts(), map[string]*int64{}
+	for _, t := range e.lastSnapshot.Load().topics {
 		if t.manifest.Discovery != nil {
 			continue
 		}
@@ -20,7 +21,7 @@ func (e *Exporter) checkDrift(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if last, checked := before[t.labels]; err != nil && (!checked || last != nil) {
+		if previousCount, wasChecked := previousCounts[t.labels]; err != nil && (!wasChecked || previousCount != nil) {
 			e.Log.Warn("drift was not checked", "topic", t.manifest.Topic, "error", err)
 		}
 		counts[t.labels] = n
@@ -28,7 +29,7 @@ func (e *Exporter) checkDrift(ctx context.Context) {
 	e.drift.Store(&counts)
 }
 
-func (e *Exporter) drifts() map[string]*int64 {
+func (e *Exporter) driftCounts() map[string]*int64 {
 	if counts := e.drift.Load(); counts != nil {
 		return *counts
 	}
@@ -39,11 +40,11 @@ func (e *Exporter) drifts() map[string]*int64 {
 func (e *Exporter) countDrift(ctx context.Context, m topology.Manifest) (*int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	opened, err := e.Brokers.Open(ctx, m)
+	liveTopic, err := e.Brokers.Open(ctx, m)
 	if err != nil {
 		return nil, err
 	}
-	report, err := opened.Verify(ctx)
+	report, err := liveTopic.Verify(ctx)
 	if err != nil {
 		return nil, err
 	}

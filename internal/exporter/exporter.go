@@ -17,10 +17,10 @@ import (
 const (
 	// pollTimeout ends a poll of a broker that hangs.
 	pollTimeout = 2 * time.Minute
-	// missedPolls is the number of polls that a snapshot outlasts.
-	missedPolls = 3
-	// driftEvery is the number of polls for each check of drift.
-	driftEvery = 4
+	// maxMissedPolls is how many polls may be missed before a snapshot is stale.
+	maxMissedPolls = 3
+	// pollsPerDriftCheck is the number of polls for each check of drift.
+	pollsPerDriftCheck = 4
 )
 
 // Brokers reads topics.
@@ -29,7 +29,7 @@ type Brokers interface {
 	Open(ctx context.Context, m topology.Manifest) (ops.Topic, error)
 }
 
-// Exporter needs all of its exported fields.
+// Exporter polls topics and serves their metrics. All of its exported fields must be set.
 type Exporter struct {
 	// Topics lists the topics for each poll.
 	Topics  func(context.Context) (ops.Discovered, error)
@@ -38,8 +38,8 @@ type Exporter struct {
 	Interval time.Duration
 	Log      *slog.Logger
 
-	last     atomic.Pointer[snapshot]
-	failures atomic.Int64
+	lastSnapshot atomic.Pointer[snapshot]
+	failures     atomic.Int64
 	// drift has the number of drifted objects by a topic's labels. The number is nil if its check failed.
 	drift atomic.Pointer[map[string]*int64]
 }
@@ -49,10 +49,10 @@ func (e *Exporter) Run(ctx context.Context) error {
 	// Drift has its own goroutine, so that a slow check does not make the counts stale.
 	var checker sync.WaitGroup
 	defer checker.Wait()
-	check := make(chan struct{}, 1)
-	defer close(check)
+	checkRequests := make(chan struct{}, 1)
+	defer close(checkRequests)
 	checker.Go(func() {
-		for range check {
+		for range checkRequests {
 			e.checkDrift(ctx)
 		}
 	})
@@ -65,8 +65,8 @@ func (e *Exporter) Run(ctx context.Context) error {
 			e.failures.Add(1)
 			e.Log.Warn("the poll failed", "error", err)
 		default:
-			if polls%driftEvery == 0 && len(check) == 0 {
-				check <- struct{}{}
+			if polls%pollsPerDriftCheck == 0 && len(checkRequests) == 0 {
+				checkRequests <- struct{}{}
 			}
 			polls++
 		}
@@ -77,24 +77,24 @@ func (e *Exporter) Run(ctx context.Context) error {
 func (e *Exporter) poll(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	began := time.Now()
-	found, err := e.Topics(ctx)
+	start := time.Now()
+	discovery, err := e.Topics(ctx)
 	if err != nil {
 		return err
 	}
-	statuses, err := e.Brokers.Statuses(ctx, found.Manifests)
+	statuses, err := e.Brokers.Statuses(ctx, discovery.Manifests)
 	if err != nil {
 		return err
 	}
-	s := newSnapshot(found, statuses)
-	s.at, s.took = time.Now(), time.Since(began)
-	s.expires = s.at.Add(missedPolls * (e.Interval + s.took))
-	before := e.last.Swap(s)
-	if before == nil || len(before.topics) != len(s.topics) || !before.isFresh() {
+	s := newSnapshot(discovery, statuses)
+	s.polledAt, s.pollDuration = time.Now(), time.Since(start)
+	s.expiresAt = s.polledAt.Add(maxMissedPolls * (e.Interval + s.pollDuration))
+	previous := e.lastSnapshot.Swap(s)
+	if previous == nil || len(previous.topics) != len(s.topics) || !previous.isFresh() {
 		e.Log.Info("polled the broker", "topics", len(s.topics))
 	}
-	for reason := range s.unchecked {
-		if before == nil || !before.unchecked[reason] {
+	for reason := range s.uncheckedReasons {
+		if previous == nil || !previous.uncheckedReasons[reason] {
 			e.Log.Warn("not checked", "reason", reason)
 		}
 	}

@@ -23,16 +23,16 @@ func (e *Exporter) Handler() http.Handler {
 }
 
 func (e *Exporter) serveBacklog(w http.ResponseWriter, r *http.Request) {
-	s, name, query := e.last.Load(), r.PathValue("topic"), r.URL.Query()
+	s, name, query := e.lastSnapshot.Load(), r.PathValue("topic"), r.URL.Query()
 	if !s.isFresh() {
 		http.Error(w, "no recent poll has succeeded: see the log of redeliver status", http.StatusServiceUnavailable)
 		return
 	}
-	switch found := s.find(name, cmp.Or(query.Get("vhost"), query.Get("region"))); len(found) {
+	switch matches := s.find(name, cmp.Or(query.Get("vhost"), query.Get("region"))); len(matches) {
 	case 0:
 		http.Error(w, fmt.Sprintf("%q is not a polled topic or work queue: /metrics lists them", name), http.StatusNotFound)
 	case 1:
-		backlog, err := found[0].status.Backlog()
+		backlog, err := matches[0].status.Backlog()
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
@@ -41,11 +41,13 @@ func (e *Exporter) serveBacklog(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(backlog) // it fails only if the client has left
 	default:
 		http.Error(w, fmt.Sprintf("%q matches %d topics, such as {%s} and {%s}: name the work queue, add ?vhost=NAME or "+
-			"?region=NAME, or poll only one of them", name, len(found), found[0].labels, found[1].labels), http.StatusConflict)
+			"?region=NAME, or poll only one of them", name, len(matches), matches[0].labels, matches[1].labels),
+			http.StatusConflict)
 	}
 }
 
-// find returns the topics whose work queue has a name, or else the topics of that name. An empty scope matches all.
+// find returns the topics whose work queue has the given name, or else the topics of that name. scope is a vhost or
+// region; "" matches all topics.
 func (s *snapshot) find(name, scope string) []topic {
 	var byQueue, byTopic []topic
 	for _, t := range s.topics {

@@ -58,32 +58,33 @@ func topicGauges(drift map[string]*int64) []gauge[topic] {
 	}
 }
 
-// writeMetrics leaves out the topics of a stale snapshot.
+// writeMetrics writes all metrics. If the snapshot is stale, it writes only the exporter's own metrics.
 func (e *Exporter) writeMetrics(w io.Writer) {
-	own := func(name, kind, help string, value float64) {
+	writeMetric := func(name, kind, help string, value float64) {
 		promtext.Family(w, name, kind, help)
 		fmt.Fprintln(w, name, value)
 	}
-	s, up := e.last.Load(), 0.0
+	s, up := e.lastSnapshot.Load(), 0.0
 	if s.isFresh() {
 		up = 1
-		drift := e.drifts()
+		drift := e.driftCounts()
 		s.writeTopics(w, drift)
-		unchecked := len(s.unchecked)
+		uncheckedCount := len(s.uncheckedReasons)
 		for _, n := range drift {
 			if n == nil {
-				unchecked++
+				uncheckedCount++
 			}
 		}
-		own("redeliver_status_topics", "gauge", "Topics in the last poll.", float64(len(s.topics)))
-		own("redeliver_status_unchecked", "gauge", "Checks that could not be made.", float64(unchecked))
+		writeMetric("redeliver_status_topics", "gauge", "Topics in the last poll.", float64(len(s.topics)))
+		writeMetric("redeliver_status_unchecked", "gauge", "Checks that could not be made.", float64(uncheckedCount))
 	}
-	own("redeliver_status_up", "gauge", "1 if the last successful poll is recent, and otherwise 0.", up)
-	own("redeliver_status_poll_failures_total", "counter", "Polls that failed.", float64(e.failures.Load()))
+	writeMetric("redeliver_status_up", "gauge", "1 if the last successful poll is recent, and otherwise 0.", up)
+	writeMetric("redeliver_status_poll_failures_total", "counter", "Polls that failed.", float64(e.failures.Load()))
 	if s != nil {
-		own("redeliver_status_last_success_timestamp_seconds", "gauge", "When the last successful poll ended.",
-			float64(s.at.UnixMilli())/1e3)
-		own("redeliver_status_poll_duration_seconds", "gauge", "How long the last successful poll took.", s.took.Seconds())
+		writeMetric("redeliver_status_last_success_timestamp_seconds", "gauge", "When the last successful poll ended.",
+			float64(s.polledAt.UnixMilli())/1e3)
+		writeMetric("redeliver_status_poll_duration_seconds", "gauge", "How long the last successful poll took.",
+			s.pollDuration.Seconds())
 	}
 }
 

@@ -14,10 +14,10 @@ import (
 // snapshot is the result of a successful poll. It does not change once it is published.
 type snapshot struct {
 	topics []topic
-	// unchecked has the reasons why queues could not be read.
-	unchecked   map[string]bool
-	at, expires time.Time
-	took        time.Duration
+	// uncheckedReasons has the reasons why queues could not be read.
+	uncheckedReasons    map[string]bool
+	polledAt, expiresAt time.Time
+	pollDuration        time.Duration
 }
 
 type topic struct {
@@ -27,30 +27,31 @@ type topic struct {
 	labels string
 }
 
-func (s *snapshot) isFresh() bool { return s != nil && time.Now().Before(s.expires) }
+func (s *snapshot) isFresh() bool { return s != nil && time.Now().Before(s.expiresAt) }
 
-func newSnapshot(found ops.Discovered, statuses []ops.Status) *snapshot {
-	s := &snapshot{unchecked: map[string]bool{}}
-	for _, reason := range found.Notes {
-		s.unchecked[reason] = true
+func newSnapshot(discovery ops.Discovered, statuses []ops.Status) *snapshot {
+	s := &snapshot{uncheckedReasons: map[string]bool{}}
+	for _, reason := range discovery.Notes {
+		s.uncheckedReasons[reason] = true
 	}
-	alike := map[string][]*topology.Manifest{}
+	manifestsByLabels := map[string][]*topology.Manifest{}
 	for i := range statuses {
-		m := &found.Manifests[i]
+		m := &discovery.Manifests[i]
 		labels := promtext.TopicLabels(*m)
 		if scope := ops.PlaceOf(*m).Scope; scope != m.VHost {
 			labels += "," + promtext.Label("cloud_region", scope)
 		}
-		same := func(other *topology.Manifest) bool { return bytes.Equal(m.Encode(), other.Encode()) }
-		if slices.ContainsFunc(alike[labels], same) {
+		isSame := func(other *topology.Manifest) bool { return bytes.Equal(m.Encode(), other.Encode()) }
+		if slices.ContainsFunc(manifestsByLabels[labels], isSame) {
 			continue // two files have the same manifest
 		}
-		if alike[labels] = append(alike[labels], m); len(alike[labels]) > 1 {
-			labels += "," + promtext.Label("redeliver_subscription", strconv.Itoa(len(alike[labels])))
+		manifestsByLabels[labels] = append(manifestsByLabels[labels], m)
+		if len(manifestsByLabels[labels]) > 1 {
+			labels += "," + promtext.Label("redeliver_subscription", strconv.Itoa(len(manifestsByLabels[labels])))
 		}
 		s.topics = append(s.topics, topic{m, &statuses[i], labels})
 		for _, reason := range statuses[i].Unseen {
-			s.unchecked[reason] = true
+			s.uncheckedReasons[reason] = true
 		}
 	}
 	return s
