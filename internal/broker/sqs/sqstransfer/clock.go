@@ -10,15 +10,16 @@ import (
 // dateLag is how far a Date header can be behind its server's clock: it has whole seconds, and servers cache it.
 const dateLag = 2 * time.Second
 
-// serviceClock estimates the clock that stamps messages, from the Date header of a response. A refusal has one too.
+// serviceClock estimates the clock of SQS, which timestamps messages, from the Date header of a response. Error
+// responses have that header too.
 type serviceClock struct {
 	next sqs.HTTPClient
 	// offset is the least correction that makes this machine's clock agree with the header.
 	offset time.Duration
 }
 
-// watch is the option of a request whose response sets the clock.
-func (c *serviceClock) watch(o *sqs.Options) { c.next, o.HTTPClient = o.HTTPClient, c }
+// intercept is a request option. It routes the request through c, so that the response sets the offset.
+func (c *serviceClock) intercept(o *sqs.Options) { c.next, o.HTTPClient = o.HTTPClient, c }
 
 // Do implements [sqs.HTTPClient].
 func (c *serviceClock) Do(request *http.Request) (*http.Response, error) {
@@ -27,8 +28,8 @@ func (c *serviceClock) Do(request *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	if date, err := http.ParseTime(response.Header.Get("Date")); err == nil {
-		ahead := time.Until(date)
-		c.offset = max(ahead, min(0, ahead+dateLag))
+		skew := time.Until(date)
+		c.offset = max(skew, min(0, skew+dateLag))
 	}
 	return response, nil
 }

@@ -1,19 +1,20 @@
 // Package sqstransfer scans, moves and purges the messages of a dead-letter or parked queue on Amazon SQS. It knows
 // neither Terraform nor consumers. Start with [Open].
 //
-//	queue.go     the target, the guards, and the choice between the two ways to move
+//	queue.go     the target, the safety checks, and the choice between a task and the receive loop
 //	task.go      the message move task of SQS
 //	move.go      the receive loop, and when it ends
 //	send.go      sending copies, and deleting their originals
 //	purge.go     deleting only after a scan has shown that nothing arrived
 //	origin.go    how a copy records the queue that its message failed in
-//	held.go      the messages that stay, which are invisible until the run ends
+//	held.go      the messages that stay in the source queue, which are invisible until the run ends
 //	request.go   retries and message counts
 //
-// A message move task moves a whole dead-letter queue. It continues if this process dies, and it cannot select.
+// A message move task moves a whole dead-letter queue. It continues if this process dies, and it cannot filter
+// messages.
 //
-// The receive loop can filter, limit, pace or only scan. It deletes a message after SQS has accepted the copy, so an
-// interruption loses nothing. The report counts the messages that may have been duplicated.
+// The receive loop can filter, limit, throttle or only scan. It deletes a message after SQS has accepted the copy, so
+// an interruption loses nothing. The report counts the messages that may have been duplicated.
 //
 // Either way, a copy is a new message with a new id and a receive count of 0.
 package sqstransfer

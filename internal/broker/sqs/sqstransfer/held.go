@@ -18,23 +18,24 @@ import (
 )
 
 const (
-	// lease is the visibility timeout of a received message.
-	lease = 5 * time.Minute
+	// leaseDuration is the visibility timeout of a received message.
+	leaseDuration = 5 * time.Minute
 	// parallelChanges is how many requests change visibility at once. At 50 ms each, 120,000 messages take 19 seconds.
 	parallelChanges = 32
 )
 
-// held are the messages that stay in the source. They are kept invisible, so that the run receives others.
-type held struct {
+// heldMessages tracks the received messages that stay in the source queue. They are kept invisible, so that later
+// receives return other messages.
+type heldMessages struct {
 	queue
 	// handles has the latest receipt handle of each message id.
-	handles map[string]*string
-	renewed time.Time
+	handles   map[string]*string
+	renewedAt time.Time
 }
 
-func (h *held) add(messages ...types.Message) {
+func (h *heldMessages) add(messages ...types.Message) {
 	if len(h.handles) == 0 {
-		h.handles, h.renewed = map[string]*string{}, time.Now()
+		h.handles, h.renewedAt = map[string]*string{}, time.Now()
 	}
 	for _, m := range messages {
 		h.handles[aws.ToString(m.MessageId)] = m.ReceiptHandle
@@ -42,7 +43,7 @@ func (h *held) add(messages ...types.Message) {
 }
 
 // take returns the messages with these ids, which are then no longer held.
-func (h *held) take(ids []string) (messages []types.Message) {
+func (h *heldMessages) take(ids []string) (messages []types.Message) {
 	for _, id := range ids {
 		messages = append(messages, types.Message{MessageId: &id, ReceiptHandle: h.handles[id]})
 		delete(h.handles, id)
@@ -51,24 +52,24 @@ func (h *held) take(ids []string) (messages []types.Message) {
 }
 
 // renew extends the leases when half of their time has passed.
-func (h *held) renew(ctx context.Context) error {
-	if time.Since(h.renewed) < lease/2 {
+func (h *heldMessages) renew(ctx context.Context) error {
+	if time.Since(h.renewedAt) < leaseDuration/2 {
 		return nil
 	}
-	err := h.extend(ctx, slices.Collect(maps.Values(h.handles)))
-	h.renewed = time.Now() // counted from the end, so that slow renewals still leave time to receive
+	err := h.extendLeases(ctx, slices.Collect(maps.Values(h.handles)))
+	h.renewedAt = time.Now() // counted from the end, so that slow renewals still leave time to receive
 	return err
 }
 
-func (q queue) extend(ctx context.Context, handles []*string) error {
-	if err := q.setVisibility(ctx, handles, lease); err != nil {
+func (q queue) extendLeases(ctx context.Context, handles []*string) error {
+	if err := q.setVisibility(ctx, handles, leaseDuration); err != nil {
 		return requestError("extending the visibility timeout in", q.source, sqstopology.ActionChangeVisibility, err)
 	}
 	return nil
 }
 
 // release makes the messages visible again.
-func (h *held) release(ctx context.Context) error {
+func (h *heldMessages) release(ctx context.Context) error {
 	if err := h.setVisibility(ctx, slices.Collect(maps.Values(h.handles)), 0); err != nil {
 		return fmt.Errorf("%s may stay invisible for up to 5 minutes: %w", messageCount(len(h.handles)),
 			requestError("releasing messages in", h.source, sqstopology.ActionChangeVisibility, err))
@@ -100,15 +101,15 @@ func (q queue) setBatchVisibility(ctx context.Context, handles []*string, d time
 			return err
 		}
 		var failure error
-		again := map[string]bool{}
+		retryIDs := map[string]bool{}
 		for _, f := range out.Failed {
 			if denied, _ := sqsapi.Denied(sqsapi.EntryError(f)); denied || sqsapi.Again(f) {
-				failure, again[aws.ToString(f.Id)] = sqsapi.EntryError(f), true
+				failure, retryIDs[aws.ToString(f.Id)] = sqsapi.EntryError(f), true
 			}
 		}
 		// A released message must not be changed again, because another client may have received it.
 		in.Entries = slices.DeleteFunc(in.Entries, func(e types.ChangeMessageVisibilityBatchRequestEntry) bool {
-			return !again[*e.Id]
+			return !retryIDs[*e.Id]
 		})
 		return failure
 	})

@@ -23,43 +23,48 @@ import (
 const (
 	// pollWait is how long a receive waits, in seconds.
 	pollWait = 2
-	// A receive can be empty although the queue is not. After minEmptyPolls in a row, a run ends if the queue's count
-	// agrees. After maxEmptyPolls it ends anyway: they take longer than the minute by which the count can lag.
+	// A receive can be empty although the queue is not. After minEmptyPolls in a row, a run ends if the queue's message
+	// count shows that no message was missed. After maxEmptyPolls it ends anyway: they take longer than the minute by
+	// which the count can lag.
 	minEmptyPolls = 2
 	maxEmptyPolls = 35
-	// maxLatePolls is how many receives in a row may return only late arrivals.
+	// maxLatePolls is how many receives in a row may return only late arrivals, which are messages sent after the run
+	// began.
 	maxLatePolls = 100
 )
 
-// run is one run of the receive loop.
+// run holds the state of one scan, move or purge that uses the receive loop.
 type run struct {
 	options
 	transfer.Report
-	held held
-	// seen has the ids of the messages that were counted or arrived late.
-	seen map[string]bool
-	late int
-	// pending has the ids of the held messages that a purge deletes after its scan.
-	pending []string
-	// blocked has the FIFO groups in which a message could not be moved.
-	blocked map[string]bool
-	copier  Copier
-	told    time.Time
-	pace    *rate.Limiter
-	next    time.Time // when the rate allows the next receive
+	held heldMessages
+	// seenIDs has the ids of the messages that were counted or arrived late.
+	seenIDs      map[string]bool
+	lateArrivals int
+	// pendingDeletes has the ids of the held messages that a purge deletes after its scan.
+	pendingDeletes []string
+	// blockedGroups has the FIFO groups in which a message could not be moved.
+	blockedGroups map[string]bool
+	copier        Copier
+	lastProgress  time.Time
+	limiter       *rate.Limiter
+	nextReceive   time.Time // when the rate allows the next receive
 }
 
 // move receives the messages, and copies, deletes or only counts the selected ones. It releases the others at the end.
 func move(ctx context.Context, o options) (transfer.Report, error) {
 	r := &run{
-		options: o, Report: o.newReport(), held: held{queue: o.queue}, seen: map[string]bool{}, blocked: map[string]bool{},
-		copier: Copier{Manifest: o.m, To: o.to, Queue: o.target.Name, MaxSize: o.maxSize, Origin: o.impliedOrigin()},
-		pace:   rate.NewLimiter(rate.Limit(o.Rate), sqsapi.BatchMax),
+		options: o, Report: o.newReport(), held: heldMessages{queue: o.queue}, seenIDs: map[string]bool{},
+		blockedGroups: map[string]bool{},
+		copier: Copier{
+			Manifest: o.manifest, To: o.to, Queue: o.target.Name, MaxSize: o.maxSize, Origin: o.impliedOrigin(),
+		},
+		limiter: rate.NewLimiter(rate.Limit(o.Rate), sqsapi.BatchMax),
 	}
-	r.pace.AllowN(time.Now(), sqsapi.BatchMax) // a run does not begin with a burst
-	err := withCause(ctx, r.rounds(ctx))
-	if released := r.held.release(context.WithoutCancel(ctx)); released != nil {
-		err = errors.Join(err, released)
+	r.limiter.AllowN(time.Now(), sqsapi.BatchMax) // a run does not begin with a burst
+	err := withCause(ctx, r.runRounds(ctx))
+	if releaseErr := r.held.release(context.WithoutCancel(ctx)); releaseErr != nil {
+		err = errors.Join(err, releaseErr)
 	}
 	r.finish()
 	r.Tell(r.Report)
@@ -68,103 +73,105 @@ func move(ctx context.Context, o options) (transfer.Report, error) {
 
 // loop runs until the limit is reached or the queue has no more messages for this run.
 func (r *run) loop(ctx context.Context) error {
-	for empty, late := 0, 0; !r.full(0); {
-		if err := r.pause(ctx); err != nil {
+	for emptyPolls, latePolls := 0, 0; !r.reachesLimit(0); {
+		if err := r.waitForRate(ctx); err != nil {
 			return err
 		}
 		messages, err := r.receive(ctx)
 		if sqsapi.OverLimit(err) {
-			_, err = r.ended(ctx, true, true)
+			_, err = r.shouldEnd(ctx, true, true)
 			return err
 		}
 		if err != nil {
 			return err
 		}
-		scannedBefore, lateBefore := r.Scanned(), r.late
+		scannedBefore, lateBefore := r.Scanned(), r.lateArrivals
 		if err := r.process(ctx, messages); err != nil {
 			return err
 		}
 		switch {
 		case r.Scanned() > scannedBefore:
-			empty, late = 0, 0
-		case r.late > lateBefore && r.Scanned() < r.Found: // older messages may be behind these
-			if late++; late == maxLatePolls {
+			emptyPolls, latePolls = 0, 0
+		case r.lateArrivals > lateBefore && r.Scanned() < r.Found: // older messages may be behind these
+			latePolls++
+			if latePolls == maxLatePolls {
 				return fmt.Errorf("queue %q keeps returning messages that arrived after the run started, so "+
 					"older ones may have been missed: run the command again", r.source.Name)
 			}
 		default:
-			empty++
+			emptyPolls++
 		}
 		r.Found = max(r.Found, r.Scanned())
-		if empty >= minEmptyPolls {
-			if done, err := r.ended(ctx, empty == maxEmptyPolls, false); done || err != nil {
+		if emptyPolls >= minEmptyPolls {
+			if done, err := r.shouldEnd(ctx, emptyPolls == maxEmptyPolls, false); done || err != nil {
 				return err
 			}
 		}
-		r.tell()
+		r.reportProgress()
 	}
 	return nil
 }
 
-// tell reports the progress a few times a second.
-func (r *run) tell() {
-	if time.Since(r.told) >= transfer.ProgressEvery {
-		r.told = time.Now()
+// reportProgress reports the progress a few times a second.
+func (r *run) reportProgress() {
+	if time.Since(r.lastProgress) >= transfer.ProgressEvery {
+		r.lastProgress = time.Now()
 		r.Tell(r.Report)
 	}
 }
 
-// ended decides by the queue's count whether a run ends after empty receives. If so, it sets Found, Missed and Advice.
-// last ends the run in any case, and overLimit says that SQS refused a receive at the in-flight quota.
-func (r *run) ended(ctx context.Context, last, overLimit bool) (bool, error) {
-	now, err := r.depth(ctx)
+// shouldEnd decides by the queue's count whether a run ends after empty receives. If so, it sets Found, Missed and
+// Advice. isLastPoll ends the run in any case, and overLimit says that SQS refused a receive at the in-flight quota.
+func (r *run) shouldEnd(ctx context.Context, isLastPoll, overLimit bool) (bool, error) {
+	counts, err := r.depth(ctx)
 	if err != nil {
 		return true, err
 	}
-	inQueue := now.inFlight // receives have shown that nothing waits, and the count of waiting messages lags
-	if last {
-		inQueue = now.total()
+	inQueue := counts.inFlight // receives have shown that nothing waits, and the count of waiting messages lags
+	if isLastPoll {
+		inQueue = counts.total()
 	}
 	if err := r.checkGrowth(inQueue); err != nil {
 		return true, err
 	}
-	holding := len(r.held.handles)
+	heldCount := len(r.held.handles)
 	var obstacle string // an obstacle lasts for the whole run, so more receives are useless
 	switch {
-	case overLimit, max(now.inFlight, holding) >= sqstopology.MaxInFlight:
+	case overLimit, max(counts.inFlight, heldCount) >= sqstopology.MaxInFlight:
 		obstacle = adviceQuota
-	case IsFIFO(r.source) && holding > 0 && r.DryRun:
+	case IsFIFO(r.source) && heldCount > 0 && r.DryRun:
 		obstacle = adviceFIFOScan
-	case IsFIFO(r.source) && holding > 0:
+	case IsFIFO(r.source) && heldCount > 0:
 		obstacle = adviceFIFOBlocked
 	}
-	if !now.known {
+	if !counts.isKnown {
 		if obstacle != "" {
 			return true, fmt.Errorf("queue %q may have messages that were not scanned: %s; to count them, grant %s on %s",
 				r.source.Name, obstacle, sqstopology.ActionGetAttributes, r.source.ARN)
 		}
-		return last, nil
+		return isLastPoll, nil
 	}
-	if r.late == 0 { // the first count may have lagged
-		r.Found = max(r.Found, now.waiting())
+	if r.lateArrivals == 0 { // the first count may have lagged
+		r.Found = max(r.Found, counts.waiting())
 	}
-	takenByOthers := max(0, now.inFlight-holding-r.start.inFlight)
-	missed := min(r.Found-r.Scanned(), now.waiting()+takenByOthers)
-	if missed > 0 && missed <= now.delayed {
+	takenByOthers := max(0, counts.inFlight-heldCount-r.startDepth.inFlight)
+	missed := min(r.Found-r.Scanned(), counts.waiting()+takenByOthers)
+	if missed > 0 && missed <= counts.delayed {
 		obstacle = adviceDelayed
 	}
 	// The count can show messages in flight that an earlier scan has released.
-	mayReturn := !r.DryRun && r.unacked() > 0 && now.inFlight > holding
-	if (missed > 0 || mayReturn) && obstacle == "" && !last {
+	mayReturn := !r.DryRun && r.unacked() > 0 && counts.inFlight > heldCount
+	if (missed > 0 || mayReturn) && obstacle == "" && !isLastPoll {
 		return false, nil
 	}
-	if r.Found, r.Missed = r.Scanned()+missed, missed; missed > 0 {
+	r.Found, r.Missed = r.Scanned()+missed, missed
+	if missed > 0 {
 		r.Advice = fmt.Sprintf("about %s could not be scanned: %s", messageCount(missed), cmp.Or(obstacle, adviceEmpty))
 	}
 	return true, nil
 }
 
-// Why a run missed messages, and what to do.
+// These texts tell the user why a run missed messages, and how to reach them.
 const (
 	adviceQuota = "SQS allows 120,000 messages in flight, and the messages that stay count until the run ends; " +
 		"move some to another queue first (move --to QUEUE --other-topics --limit N)"
@@ -177,7 +184,8 @@ const (
 		"run the command again"
 )
 
-// finish computes Left, because the queue's own count lags. It also adds the side effects to the report.
+// finish computes Left, the number of messages that remain in the source, because the queue's own count lags. It also
+// adds the side effects to the report.
 func (r *run) finish() {
 	r.Found = max(r.Found, r.Scanned())
 	removed, requeued := r.Moved, r.Skipped
@@ -185,8 +193,8 @@ func (r *run) finish() {
 		removed, requeued = 0, r.Scanned()
 	}
 	inFlight := r.unacked()
-	if r.start.known {
-		r.Left, r.Unacked = r.Found-removed+r.late, new(int64(inFlight))
+	if r.startDepth.isKnown {
+		r.Left, r.Unacked = r.Found-removed+r.lateArrivals, new(int64(inFlight))
 	}
 	if inFlight > 0 && !r.to.IsSet() { // the report of a move shows them
 		r.warn(fmt.Sprintf("about %s in flight could not be scanned.", messageCount(inFlight)))
@@ -206,7 +214,9 @@ func (r *run) finish() {
 
 // unacked counts the messages that other clients had at the start. It subtracts messages found beyond the first count,
 // which must have become visible again.
-func (r *run) unacked() int { return max(0, r.start.inFlight-max(0, r.Found-r.start.waiting())) }
+func (r *run) unacked() int {
+	return max(0, r.startDepth.inFlight-max(0, r.Found-r.startDepth.waiting()))
+}
 
 func (r *run) warn(sentence string) {
 	if !slices.Contains(r.Warnings, sentence) {
@@ -214,21 +224,23 @@ func (r *run) warn(sentence string) {
 	}
 }
 
-// pause waits for the rate, and renews the leases meanwhile. It comes before a receive, so that no lease ends between
-// a receive and its send.
-func (r *run) pause(ctx context.Context) error {
+// waitForRate waits for the rate limit, and renews the leases (visibility timeouts) of the held messages meanwhile. It
+// comes before a receive, so that no lease ends between a receive and its send.
+func (r *run) waitForRate(ctx context.Context) error {
 	for {
-		if err := r.held.renew(ctx); err != nil || !time.Now().Before(r.next) {
+		if err := r.held.renew(ctx); err != nil || !time.Now().Before(r.nextReceive) {
 			return err
 		}
-		if err := sleep.For(ctx, min(time.Until(r.next), lease/4)); err != nil {
+		if err := sleep.For(ctx, min(time.Until(r.nextReceive), leaseDuration/4)); err != nil {
 			return err
 		}
 	}
 }
 
-// full reports whether the given number of additional messages would reach the limit.
-func (r *run) full(more int) bool { return r.Limit > 0 && r.Moved+r.Doubtful+more >= r.Limit }
+// reachesLimit reports whether the given number of additional messages would reach the limit.
+func (r *run) reachesLimit(additional int) bool {
+	return r.Limit > 0 && r.Moved+r.Doubtful+additional >= r.Limit
+}
 
 // batchSize is how many messages the next receive asks for.
 func (r *run) batchSize() int {
@@ -245,7 +257,7 @@ func (r *run) batchSize() int {
 
 func (r *run) receive(ctx context.Context) (messages []types.Message, err error) {
 	in := &sqs.ReceiveMessageInput{
-		QueueUrl: &r.source.URL, WaitTimeSeconds: pollWait, VisibilityTimeout: sqsapi.Seconds(lease),
+		QueueUrl: &r.source.URL, WaitTimeSeconds: pollWait, VisibilityTimeout: sqsapi.Seconds(leaseDuration),
 		MaxNumberOfMessages:         int32(r.batchSize()), //nolint:gosec // at most 10
 		MessageAttributeNames:       []string{"All"},
 		MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameAll},
@@ -265,71 +277,73 @@ func (r *run) receive(ctx context.Context) (messages []types.Message, err error)
 
 var errNoGroup = errors.New("it has no message group, which a FIFO queue requires: move it to a standard queue")
 
-// process moves the selected messages of a receive, and holds the others.
+// process moves the selected messages of a receive, and keeps the other messages invisible.
 func (r *run) process(ctx context.Context, messages []types.Message) error {
-	var chosen []types.Message
+	var batch []types.Message
 	for i, m := range messages {
-		if r.full(0) || !r.selects(&m) {
+		if r.reachesLimit(0) || !r.selects(&m) {
 			r.held.add(m)
 			continue
 		}
-		var unfit error
+		var copyErr error
 		if IsFIFO(r.target) && groupOf(&m) == "" { // SQS would refuse its whole batch
-			unfit = errNoGroup
+			copyErr = errNoGroup
 		} else if r.to.IsSet() {
-			unfit = r.rewrite(&m)
+			copyErr = r.rewrite(&m)
 		}
-		if unfit == nil {
-			chosen = append(chosen, m)
+		if copyErr == nil {
+			batch = append(batch, m)
 		}
-		if unfit == nil && !r.full(len(chosen)) {
+		if copyErr == nil && !r.reachesLimit(len(batch)) {
 			continue
 		}
-		// Move now: a failure frees a place under the limit, and an unfit message blocks only those behind it.
-		err := r.moveAll(ctx, chosen)
-		if chosen = nil; unfit != nil {
-			r.fail(m, unfit, false)
+		// Move now: a failure frees a place under the limit, and a message that cannot be copied must block only the
+		// later messages of its group.
+		err := r.moveAll(ctx, batch)
+		batch = nil
+		if copyErr != nil {
+			r.fail(m, copyErr, false)
 		}
 		if err != nil {
 			r.held.add(messages[i+1:]...)
 			return err
 		}
 	}
-	return r.moveAll(ctx, chosen)
+	return r.moveAll(ctx, batch)
 }
 
 // rewrite turns a message into its copy.
 func (r *run) rewrite(m *types.Message) error {
-	edited, err := r.Edited(m)
+	copyToSend, err := r.Edited(m)
 	if err != nil {
 		return err
 	}
-	note, err := r.copier.Rewrite(edited)
+	note, err := r.copier.Rewrite(copyToSend)
 	switch {
 	case err != nil:
 		return err
-	case len(edited.MessageAttributes) > sqsapi.AttributesMax && edited != m:
+	case len(copyToSend.MessageAttributes) > sqsapi.AttributesMax && copyToSend != m:
 		return errors.New("the copy has no free attribute to record the edit: export, edit and import the message")
-	case Size(edited) > r.maxSize && edited != m:
+	case Size(copyToSend) > r.maxSize && copyToSend != m:
 		return fmt.Errorf("the edited copy exceeds the target's limit of %d bytes: use a smaller patch", r.maxSize)
 	case note != "":
 		r.warn(note)
 	}
-	*m = *edited
+	*m = *copyToSend
 	return nil
 }
 
 // selects reports whether the run takes a message, and counts it if not.
 func (r *run) selects(m *types.Message) bool {
 	id := aws.ToString(m.MessageId)
-	if r.seen[id] { // its lease ended, or SQS delivered it twice
+	if r.seenIDs[id] { // its lease ended, or SQS delivered it twice
 		return false
 	}
-	r.seen[id] = true
+	r.seenIDs[id] = true
 	r.readOriginLabel(m)
 	switch {
 	case r.arrivedLate(m):
-		r.late++
+		r.lateArrivals++
 	case r.Own != nil && !r.Own(m):
 		r.Skipped++
 		r.Others++
@@ -341,8 +355,8 @@ func (r *run) selects(m *types.Message) bool {
 	return false
 }
 
-// arrivedLate reports whether a message was sent after the run began. It may be a replayed one that failed again.
+// arrivedLate reports whether a message was sent after the run began. It may be a replayed message that failed again.
 func (r *run) arrivedLate(m *types.Message) bool {
 	ms, err := strconv.ParseInt(m.Attributes[string(types.MessageSystemAttributeNameSentTimestamp)], 10, 64)
-	return err == nil && ms > r.begun.UnixMilli()
+	return err == nil && ms > r.startedAt.UnixMilli()
 }

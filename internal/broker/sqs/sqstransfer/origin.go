@@ -19,27 +19,29 @@ import (
 )
 
 const (
-	// sourceARN is the system attribute that names the queue that redrove a message. A sender cannot set it.
-	sourceARN = string(types.MessageSystemAttributeNameDeadLetterQueueSourceArn)
-	// originLabel precedes the origin in the data type of an attribute, if a message has no space for another one.
+	// sourceARNAttribute is the system attribute that names the queue that redrove a message. A sender cannot set it.
+	sourceARNAttribute = string(types.MessageSystemAttributeNameDeadLetterQueueSourceArn)
+	// originLabel precedes the origin, the name of the queue that a message failed in, in the data type of an
+	// attribute. It is used if the message has no space for another attribute.
 	originLabel = "." + topology.HeaderFailedIn + "."
-	// maxDataType is the length limit of a data type with its labels.
-	maxDataType = 256
+	// maxDataTypeLength is the length limit of a data type with its labels.
+	maxDataTypeLength = 256
 )
 
 var errOriginDoesNotFit = errors.New("the message has no space to record the queue that it failed in, so a replay " +
 	"could not return it there: replay it first, or accept that (--accept-loss)")
 
-// readOriginLabel restores a message that was moved with an origin label.
+// readOriginLabel removes an origin label from a message's attributes, and stores the origin in the system attribute
+// sourceARNAttribute instead.
 func (q queue) readOriginLabel(m *types.Message) {
 	for name, value := range m.MessageAttributes {
-		dataType, origin, labelled := strings.Cut(aws.ToString(value.DataType), originLabel)
-		if !labelled {
+		dataType, origin, hasLabel := strings.Cut(aws.ToString(value.DataType), originLabel)
+		if !hasLabel {
 			continue
 		}
 		value.DataType = &dataType
 		m.MessageAttributes[name] = value
-		attributes := map[string]string{sourceARN: Sibling(q.source, origin).ARN}
+		attributes := map[string]string{sourceARNAttribute: Sibling(q.source, origin).ARN}
 		maps.Copy(attributes, m.Attributes) // the source of a later redrive takes precedence
 		m.Attributes = attributes
 	}
@@ -79,31 +81,32 @@ func (c Copier) Rewrite(m *types.Message) (note string, err error) {
 	if _, has := attributes[c.Manifest.Headers.OriginalQueue]; has { // readers prefer the convention's attribute
 		name = c.Manifest.Headers.OriginalQueue
 	}
-	_, recorded := attributes[name]
-	source := m.Attributes[sourceARN]
+	_, hasOrigin := attributes[name]
+	source := m.Attributes[sourceARNAttribute]
 	origin := source[strings.LastIndex(source, ":")+1:]
-	if !recorded {
+	if !hasOrigin {
 		origin = cmp.Or(origin, c.Origin)
 	}
 	if origin == "" || origin == c.Queue || c.Queue == c.Manifest.WorkQueue.Name {
 		return "", nil
 	}
-	with := types.Message{Body: m.Body, MessageAttributes: maps.Clone(attributes)}
-	labelled := !recorded && len(attributes) >= sqsapi.AttributesMax
-	if !labelled {
-		with.MessageAttributes[name] = types.MessageAttributeValue{DataType: new("String"), StringValue: &origin}
+	candidate := types.Message{Body: m.Body, MessageAttributes: maps.Clone(attributes)}
+	needsLabel := !hasOrigin && len(attributes) >= sqsapi.AttributesMax
+	if !needsLabel {
+		candidate.MessageAttributes[name] = types.MessageAttributeValue{DataType: new("String"), StringValue: &origin}
 	}
-	if labelled && !addOriginLabel(with.MessageAttributes, origin) || Size(&with) > c.MaxSize && Size(m) <= c.MaxSize {
+	if needsLabel && !addOriginLabel(candidate.MessageAttributes, origin) ||
+		Size(&candidate) > c.MaxSize && Size(m) <= c.MaxSize {
 		if !c.To.AcceptLoss {
 			return "", errOriginDoesNotFit
 		}
 		return "some copies have no space to record the queue that they failed in: replay them with --to.", nil
 	}
-	if labelled {
+	if needsLabel {
 		note = fmt.Sprintf("copies with %d attributes record their origin in the data type of one, as the label %q. "+
 			"A replay removes it.", sqsapi.AttributesMax, topology.HeaderFailedIn)
 	}
-	m.MessageAttributes = with.MessageAttributes
+	m.MessageAttributes = candidate.MessageAttributes
 	return note, nil
 }
 
@@ -120,44 +123,45 @@ func hasSymfonyStamp(m *types.Message) bool {
 // countReplay counts a replay in an attribute, if that fits. It leaves space for the error and the origin, which a
 // consumer adds if the message fails again.
 func (c Copier) countReplay(m *types.Message) {
-	with := types.Message{Body: m.Body, MessageAttributes: maps.Clone(m.MessageAttributes)}
+	candidate := types.Message{Body: m.Body, MessageAttributes: maps.Clone(m.MessageAttributes)}
 	n := topology.Replays(aws.ToString(m.MessageAttributes[topology.HeaderReplays].StringValue)) + 1
-	with.MessageAttributes[topology.HeaderReplays] = types.MessageAttributeValue{
+	candidate.MessageAttributes[topology.HeaderReplays] = types.MessageAttributeValue{
 		DataType: new("Number"), StringValue: new(strconv.Itoa(int(n))),
 	}
-	needed, h := len(with.MessageAttributes), c.Manifest.Headers.OfDeadLetter()
+	attributeCount, h := len(candidate.MessageAttributes), c.Manifest.Headers.OfDeadLetter()
 	for _, name := range []string{h.Error, cmp.Or(h.OriginalQueue, topology.HeaderFailedIn)} {
-		if _, has := with.MessageAttributes[name]; !has {
-			needed++
+		if _, has := candidate.MessageAttributes[name]; !has {
+			attributeCount++
 		}
 	}
-	if (n > 1 || needed <= sqsapi.AttributesMax) && Size(&with) <= c.MaxSize {
-		m.MessageAttributes = with.MessageAttributes
+	if (n > 1 || attributeCount <= sqsapi.AttributesMax) && Size(&candidate) <= c.MaxSize {
+		m.MessageAttributes = candidate.MessageAttributes
 	}
 }
 
 // impliedOrigin is the queue that a replay from the source would choose for a message that has no origin, or "".
 func (o options) impliedOrigin() string {
 	if o.Own != nil {
-		return o.m.WorkQueue.Name
+		return o.manifest.WorkQueue.Name
 	}
-	if o.m.Discovery == nil {
+	if o.manifest.Discovery == nil {
 		return ""
 	}
-	users := slices.DeleteFunc(slices.Clone(o.m.Discovery.Topics), func(m topology.Manifest) bool {
+	topics := slices.DeleteFunc(slices.Clone(o.manifest.Discovery.Topics), func(m topology.Manifest) bool {
 		return !slices.Contains(m.QueueNames(), o.source.Name)
 	})
-	if len(users) != 1 || !users[0].Owns("") {
+	if len(topics) != 1 || !topics[0].Owns("") {
 		return ""
 	}
-	return users[0].WorkQueue.Name
+	return topics[0].WorkQueue.Name
 }
 
 // addOriginLabel appends the origin to the data type of the first attribute that has space for it.
 func addOriginLabel(attributes map[string]types.MessageAttributeValue, origin string) bool {
 	for _, name := range slices.Sorted(maps.Keys(attributes)) {
 		value := attributes[name]
-		if value.DataType = new(aws.ToString(value.DataType) + originLabel + origin); len(*value.DataType) <= maxDataType {
+		value.DataType = new(aws.ToString(value.DataType) + originLabel + origin)
+		if len(*value.DataType) <= maxDataTypeLength {
 			attributes[name] = value
 			return true
 		}

@@ -11,13 +11,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// purgesUncounted reports whether a run could delete a message that is redriven after its start. A standard queue keeps
-// the timestamps of such a message, so only the number of messages shows it.
-func (o options) purgesUncounted() bool { return o.Discard && !o.Counted && !IsFIFO(o.source) }
+// mayPurgeLateArrivals reports whether a run could delete a message that is redriven after its start. A standard queue
+// keeps the timestamps of such a message, so only the number of messages shows it.
+func (o options) mayPurgeLateArrivals() bool { return o.Discard && !o.Counted && !IsFIFO(o.source) }
 
-// checkCountable refuses a run if purgesUncounted is true and the queue's count is unknown.
+// checkCountable refuses a run if mayPurgeLateArrivals is true and the queue's count is unknown.
 func (o options) checkCountable() error {
-	if o.start.known || !o.purgesUncounted() {
+	if o.startDepth.isKnown || !o.mayPurgeLateArrivals() {
 		return nil
 	}
 	return fmt.Errorf("a purge needs the count of queue %q to keep the messages that arrive meanwhile: grant %s on %s, "+
@@ -26,11 +26,11 @@ func (o options) checkCountable() error {
 
 const adviceConfirm = "confirm the purge at its prompt (without --yes), or pass --accept-loss"
 
-// rounds runs the receive loop, and then deletes the messages that it has postponed. Another round follows if some were
-// missed, because the postponed ones may have filled the in-flight quota.
-func (r *run) rounds(ctx context.Context) error {
+// runRounds runs the receive loop, and then deletes the messages that it has postponed. Another round follows if the
+// loop missed messages, because the postponed messages may have filled the in-flight quota.
+func (r *run) runRounds(ctx context.Context) error {
 	for {
-		if err := r.loop(ctx); err != nil || len(r.pending) == 0 {
+		if err := r.loop(ctx); err != nil || len(r.pendingDeletes) == 0 {
 			return err
 		}
 		if err := r.deletePending(ctx); err != nil || r.Missed == 0 {
@@ -40,18 +40,18 @@ func (r *run) rounds(ctx context.Context) error {
 	}
 }
 
-// postpone holds selected messages, which count as skipped until they are deleted.
-func (r *run) postpone(messages []types.Message) {
+// postponeDeletion records selected messages for deletion after the scan. They count as skipped until they are deleted.
+func (r *run) postponeDeletion(messages []types.Message) {
 	for _, m := range messages {
-		r.pending = append(r.pending, *m.MessageId)
+		r.pendingDeletes = append(r.pendingDeletes, *m.MessageId)
 	}
 	r.Skipped += len(messages)
 }
 
 // checkGrowth ends a purge if the queue has had more messages than at the start. inQueue is its current count, or 0.
 func (r *run) checkGrowth(inQueue int) error {
-	switch total := max(r.Scanned(), inQueue+r.Moved-r.late); {
-	case len(r.pending) == 0 || !r.start.known || total <= r.start.total():
+	switch total := max(r.Scanned(), inQueue+r.Moved-r.lateArrivals); {
+	case len(r.pendingDeletes) == 0 || !r.startDepth.isKnown || total <= r.startDepth.total():
 		return nil
 	case r.to.AcceptLoss:
 		r.warn("the purge may have deleted messages that arrived after it started.")
@@ -59,12 +59,12 @@ func (r *run) checkGrowth(inQueue int) error {
 	default:
 		return fmt.Errorf("the purge stopped, because messages have arrived and SQS does not show which ones: the queue "+
 			"had %s at the start, and the scan found %d; run the command again, %s",
-			messageCount(r.start.total()), total, adviceConfirm)
+			messageCount(r.startDepth.total()), total, adviceConfirm)
 	}
 }
 
 func (r *run) deletePending(ctx context.Context) error {
-	for ids := range slices.Chunk(r.pending, sqsapi.BatchMax) {
+	for ids := range slices.Chunk(r.pendingDeletes, sqsapi.BatchMax) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -75,8 +75,8 @@ func (r *run) deletePending(ctx context.Context) error {
 		if err := r.remove(ctx, r.held.take(ids)); err != nil {
 			return err
 		}
-		r.tell()
+		r.reportProgress()
 	}
-	r.pending = nil
+	r.pendingDeletes = nil
 	return nil
 }

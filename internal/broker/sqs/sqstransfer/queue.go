@@ -21,14 +21,14 @@ import (
 type Selection = transfer.Selection[*types.Message]
 
 type queue struct {
-	client *sqs.Client
-	m      topology.Manifest
-	source topology.ManifestQueue
+	client   *sqs.Client
+	manifest topology.Manifest
+	source   topology.ManifestQueue
 }
 
 var _ transfer.Purger = queue{}
 
-// options describe one run.
+// options describe one run: a scan, a move or a purge.
 type options struct {
 	Selection
 	queue
@@ -36,9 +36,9 @@ type options struct {
 	// target has no name in a scan or a purge. maxSize is its limit for a message, in bytes.
 	target  topology.ManifestQueue
 	maxSize int
-	// start has the source's counts at the time begun, which is by the service's clock.
-	start depth
-	begun time.Time
+	// startDepth has the source's message counts at the time startedAt, which is measured by the clock of SQS.
+	startDepth depth
+	startedAt  time.Time
 }
 
 // Open opens a topic's dead-letter or parked queue.
@@ -61,18 +61,19 @@ func (queue) Abilities() transfer.Abilities { return transfer.Abilities{Broker: 
 func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transfer.Report, error) {
 	o := options{Selection: s, queue: q, to: to}
 	if to.IsSet() {
-		o.target = Sibling(q.m.WorkQueue, cmp.Or(to.Queue, q.m.WorkQueue.Name))
+		o.target = Sibling(q.manifest.WorkQueue, cmp.Or(to.Queue, q.manifest.WorkQueue.Name))
 	}
 	if err := o.check(ctx); err != nil {
 		return transfer.Report{Left: -1, RoutingKey: o.target.Name}, withCause(ctx, err)
 	}
-	if o.suitsTask(ctx) {
+	if o.canUseTask(ctx) {
 		return replayByTask(ctx, o)
 	}
 	return move(ctx, o)
 }
 
-// check reads both queues and runs the guards. It skips a guard whose read is denied.
+// check reads both queues, and refuses a run that could lose messages. It skips a check if IAM denies the read that the
+// check needs.
 func (o *options) check(ctx context.Context) error {
 	if err := transfer.ValidatePace(o.Limit, o.Rate); err != nil {
 		return err
@@ -81,11 +82,11 @@ func (o *options) check(ctx context.Context) error {
 		return errors.New("the target is the source queue: choose another queue")
 	}
 	var clock serviceClock
-	live, err := o.attributes(ctx, o.source, clock.watch)
+	live, err := o.attributes(ctx, o.source, clock.intercept)
 	if err != nil {
 		return err
 	}
-	o.start, o.begun = depthOf(live), clock.now()
+	o.startDepth, o.startedAt = depthOf(live), clock.now()
 	if o.to.IsSet() {
 		target, err := o.attributes(ctx, o.target)
 		if err != nil {
@@ -99,12 +100,12 @@ func (o *options) check(ctx context.Context) error {
 	if err := o.checkCountable(); err != nil {
 		return err
 	}
-	if next, receives, ok := live.RedriveTarget(); ok && (o.DryRun || o.Filter != nil || o.Patch != nil) {
+	if redriveTarget, maxReceives, ok := live.RedriveTarget(); ok && (o.DryRun || o.Filter != nil || o.Patch != nil) {
 		return fmt.Errorf("a scan may move messages out of queue %q: its redrive policy moves a message to %s after %d "+
 			"receives, and a scan counts as a receive; remove that policy, or accept the loss (--accept-loss)",
-			o.source.Name, next, receives)
+			o.source.Name, redriveTarget, maxReceives)
 	}
-	if d := o.m.Discovery; d != nil && d.WholeQueue && len(d.ByName) > 0 && o.start.inFlight > 0 {
+	if d := o.manifest.Discovery; d != nil && d.WholeQueue && len(d.ByName) > 0 && o.startDepth.inFlight > 0 {
 		return fmt.Errorf("queue %q may be a work queue in use: no queue redrives to it, and it has messages in "+
 			"flight. A scan would hide messages from its consumers. Stop them, or pass --accept-loss", o.source.Name)
 	}
@@ -113,14 +114,14 @@ func (o *options) check(ctx context.Context) error {
 
 // newReport is the report of a run that has not read a message yet.
 func (o options) newReport() transfer.Report {
-	r := transfer.Report{Found: o.start.waiting(), Left: -1, RoutingKey: o.target.Name, Observer: o.Observer}
-	if o.start.known {
-		r.Unacked = new(int64(o.start.inFlight))
+	r := transfer.Report{Found: o.startDepth.waiting(), Left: -1, RoutingKey: o.target.Name, Observer: o.Observer}
+	if o.startDepth.isKnown {
+		r.Unacked = new(int64(o.startDepth.inFlight))
 	}
 	return r
 }
 
-// Purge also deletes the messages that are in flight or delayed.
+// Purge deletes all messages, including the messages that are in flight or delayed.
 func (q queue) Purge(ctx context.Context) (transfer.Report, error) {
 	live, err := q.attributes(ctx, q.source)
 	if err != nil {

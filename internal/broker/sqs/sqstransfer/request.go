@@ -16,8 +16,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// tries is how often a request may fail before the run ends.
-const tries = 8
+// maxTries is how often a request may fail before the run ends.
+const maxTries = 8
 
 // finalError marks an error whose request must not be repeated.
 type finalError struct{ error }
@@ -26,32 +26,32 @@ func (f *finalError) Unwrap() error { return f.error }
 
 // retry repeats a request until it succeeds, fails permanently or has failed too often.
 func retry(ctx context.Context, request func(context.Context) error) error {
-	var pauses sqsapi.Backoff
+	var backoff sqsapi.Backoff
 	for try := 1; ; try++ {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		// A request is not cancelled with ctx. A cancelled receive would hide messages without returning their handles,
 		// and the result of a cancelled send would be unknown.
-		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqsapi.Timeout)
-		err := request(limited)
+		requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqsapi.Timeout)
+		err := request(requestCtx)
 		cancel()
-		_, final := errors.AsType[*finalError](err)
+		_, isFinal := errors.AsType[*finalError](err)
 		switch {
-		case err == nil, final, sqsapi.Hopeless(err), try == tries:
+		case err == nil, isFinal, sqsapi.Hopeless(err), try == maxTries:
 			return err
-		case sleep.For(ctx, pauses.Next()) != nil:
+		case sleep.For(ctx, backoff.Next()) != nil:
 			return ctx.Err()
 		}
 	}
 }
 
 // requestError describes a failed request, and names the IAM action if it was denied.
-func requestError(doing string, q topology.ManifestQueue, action string, err error) error {
-	if denied, key := sqsapi.Denied(err); denied && !key {
-		return fmt.Errorf("%s queue %q: %w; grant %s on %s", doing, q.Name, sqsapi.Said(err), action, q.ARN)
+func requestError(operation string, q topology.ManifestQueue, action string, err error) error {
+	if denied, isKMS := sqsapi.Denied(err); denied && !isKMS {
+		return fmt.Errorf("%s queue %q: %w; grant %s on %s", operation, q.Name, sqsapi.Said(err), action, q.ARN)
 	}
-	return fmt.Errorf("%s queue %q: %w", doing, q.Name, sqsapi.Said(err))
+	return fmt.Errorf("%s queue %q: %w", operation, q.Name, sqsapi.Said(err))
 }
 
 // withCause replaces the error of a finished context with its cause.
@@ -62,21 +62,22 @@ func withCause(ctx context.Context, err error) error {
 	return err
 }
 
-// attributes reads a queue. It returns none if the read is denied, because moving messages does not need it.
+// attributes reads a queue's attributes. It returns nil if the read is denied, because messages can be moved without
+// them.
 func (q queue) attributes(
-	ctx context.Context, of topology.ManifestQueue, with ...func(*sqs.Options),
+	ctx context.Context, target topology.ManifestQueue, optFns ...func(*sqs.Options),
 ) (live sqstopology.Attributes, err error) {
 	err = retry(ctx, func(ctx context.Context) error {
 		out, err := q.client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
-			QueueUrl: &of.URL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
-		}, append(with, sqsapi.Once)...)
+			QueueUrl: &target.URL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
+		}, append(optFns, sqsapi.Once)...)
 		if err == nil {
 			live = out.Attributes
 		}
 		return err
 	})
 	if denied, _ := sqsapi.Denied(err); err != nil && !denied {
-		return nil, requestError("reading", of, sqstopology.ActionGetAttributes, err)
+		return nil, requestError("reading", target, sqstopology.ActionGetAttributes, err)
 	}
 	return live, nil
 }
@@ -89,7 +90,7 @@ func MaxSize(live sqstopology.Attributes) int {
 
 // depth has the message counts of a queue. They can be a minute old.
 type depth struct {
-	known                    bool
+	isKnown                  bool
 	ready, inFlight, delayed int
 }
 
@@ -98,7 +99,7 @@ func depthOf(live sqstopology.Attributes) depth {
 	return depth{len(live) > 0, ready, inFlight, delayed}
 }
 
-// waiting counts the messages that no client has.
+// waiting counts the messages that are not in flight.
 func (d depth) waiting() int { return d.ready + d.delayed }
 
 func (d depth) total() int { return d.waiting() + d.inFlight }

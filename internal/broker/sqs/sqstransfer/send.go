@@ -18,38 +18,39 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-var errBehind = errors.New("an earlier message in its group could not be moved, so it stays to keep the group in order")
+var errGroupBlocked = errors.New(
+	"an earlier message in its group could not be moved, so it stays to keep the group in order")
 
 // moveAll moves, deletes or counts selected messages. It resends the entries that SQS refuses temporarily.
 func (r *run) moveAll(ctx context.Context, messages []types.Message) (err error) {
-	messages = r.unblocked(messages)
+	messages = r.dropBlocked(messages)
 	defer func() { r.held.add(messages...) }()
 	if r.DryRun {
 		r.Moved += len(messages)
 		return nil
 	}
-	if r.purgesUncounted() {
-		r.postpone(messages)
+	if r.mayPurgeLateArrivals() {
+		r.postponeDeletion(messages)
 		return r.checkGrowth(0)
 	}
-	received := time.Now()
-	var pauses sqsapi.Backoff
+	leaseStart := time.Now()
+	var backoff sqsapi.Backoff
 	for try := 1; len(messages) > 0 && err == nil; {
-		if time.Since(received) > lease/2 {
-			received = time.Now()
-			if err := r.extend(ctx, handlesOf(messages)); err != nil {
+		if time.Since(leaseStart) > leaseDuration/2 {
+			leaseStart = time.Now()
+			if err := r.extendLeases(ctx, handlesOf(messages)); err != nil {
 				return err
 			}
 		}
-		batch, rest := r.split(messages)
-		batch, err = r.send(ctx, batch, try == tries)
-		messages = slices.Concat(batch, r.unblocked(rest))
+		batch, rest := r.nextBatch(messages)
+		batch, err = r.send(ctx, batch, try == maxTries)
+		messages = slices.Concat(batch, r.dropBlocked(rest))
 		if err == nil && len(batch) > 0 {
 			try++
-			err = sleep.For(ctx, pauses.Next())
+			err = sleep.For(ctx, backoff.Next())
 		} else {
 			try = 1
-			pauses.Reset()
+			backoff.Reset()
 		}
 	}
 	return err
@@ -63,9 +64,9 @@ func handlesOf(messages []types.Message) []*string {
 	return handles
 }
 
-// split returns the messages of the next request. SQS can refuse single entries, so a FIFO target gets one message of
-// a group at a time.
-func (r *run) split(messages []types.Message) (batch, rest []types.Message) {
+// nextBatch returns the messages of the next request. SQS can refuse single entries, so a FIFO target gets one message
+// of a group at a time.
+func (r *run) nextBatch(messages []types.Message) (batch, rest []types.Message) {
 	bytes, groups := 0, map[string]bool{}
 	for i := range messages {
 		m := &messages[i]
@@ -83,25 +84,25 @@ func (r *run) split(messages []types.Message) (batch, rest []types.Message) {
 	return batch, rest
 }
 
-// unblocked returns the messages whose groups had no failure. The others fail too.
-func (r *run) unblocked(messages []types.Message) (free []types.Message) {
+// dropBlocked returns the messages whose FIFO groups have had no failure. It records the other messages as failed.
+func (r *run) dropBlocked(messages []types.Message) (sendable []types.Message) {
 	for _, m := range messages {
-		if r.blocked[groupOf(&m)] {
-			r.fail(m, errBehind, false)
+		if r.blockedGroups[groupOf(&m)] {
+			r.fail(m, errGroupBlocked, false)
 		} else {
-			free = append(free, m)
+			sendable = append(sendable, m)
 		}
 	}
-	return free
+	return sendable
 }
 
 func groupOf(m *types.Message) string {
 	return m.Attributes[string(types.MessageSystemAttributeNameMessageGroupId)]
 }
 
-// send copies a batch, and deletes the originals of the accepted copies. It returns the messages that it has not
-// counted, which may be tried again unless last is set. An error ends the run.
-func (r *run) send(ctx context.Context, batch []types.Message, last bool) (open []types.Message, err error) {
+// send copies a batch, and deletes the originals of the accepted copies. It returns the messages that it has recorded
+// neither as moved nor as failed, which may be tried again unless isLastTry is set. An error ends the run.
+func (r *run) send(ctx context.Context, batch []types.Message, isLastTry bool) (unsent []types.Message, err error) {
 	if err := ctx.Err(); err != nil {
 		return batch, err
 	}
@@ -125,11 +126,11 @@ func (r *run) send(ctx context.Context, batch []types.Message, last bool) (open 
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()) && !unanswered:
 		return batch, err
 	case half > 0 && sqsapi.TooLong(err): // some regions have a lower limit for a batch
-		if open, err = r.send(ctx, batch[:half], last); err != nil {
-			return slices.Concat(open, batch[half:]), err
+		if unsent, err = r.send(ctx, batch[:half], isLastTry); err != nil {
+			return slices.Concat(unsent, batch[half:]), err
 		}
-		more, err := r.send(ctx, batch[half:], last)
-		return slices.Concat(open, more), err
+		moreUnsent, err := r.send(ctx, batch[half:], isLastTry)
+		return slices.Concat(unsent, moreUnsent), err
 	case err != nil:
 		for _, m := range batch {
 			r.fail(m, sqsapi.Said(err), unanswered)
@@ -137,7 +138,7 @@ func (r *run) send(ctx context.Context, batch []types.Message, last bool) (open 
 		return nil, requestError("sending to", r.target, sqstopology.ActionSend, err)
 	}
 	if now := time.Now(); r.Rate > 0 {
-		r.next = now.Add(r.pace.ReserveN(now, len(batch)).DelayFrom(now))
+		r.nextReceive = now.Add(r.limiter.ReserveN(now, len(batch)).DelayFrom(now))
 	}
 	var copied []types.Message
 	for i, m := range batch {
@@ -147,13 +148,13 @@ func (r *run) send(ctx context.Context, batch []types.Message, last bool) (open 
 			copied = append(copied, m)
 		case !failed:
 			r.fail(m, errors.New("SQS did not confirm the copy"), true)
-		case sqsapi.Again(f) && !last:
-			open = append(open, m)
+		case sqsapi.Again(f) && !isLastTry:
+			unsent = append(unsent, m)
 		default:
 			r.fail(m, sqsapi.EntryError(f), false)
 		}
 	}
-	return open, r.remove(ctx, copied)
+	return unsent, r.remove(ctx, copied)
 }
 
 // failureOf finds the failure of a batch's entry i.
@@ -217,12 +218,13 @@ func (r *run) remove(ctx context.Context, messages []types.Message) error {
 	return nil
 }
 
-// fail counts and holds a message that stays. unconfirmed says that it may have been copied or deleted all the same.
+// fail records a message as failed, and keeps it invisible in the source queue. unconfirmed says that it may have been
+// copied or deleted all the same.
 func (r *run) fail(m types.Message, err error, unconfirmed bool) {
 	r.Fail(aws.ToString(m.MessageId), err, unconfirmed, func(a, b error) bool { return a.Error() == b.Error() })
 	r.held.add(m)
 	if group := groupOf(&m); IsFIFO(r.target) && group != "" {
-		r.blocked[group] = true
+		r.blockedGroups[group] = true
 	}
 }
 

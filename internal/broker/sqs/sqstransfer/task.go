@@ -21,14 +21,14 @@ import (
 )
 
 const (
-	// checkEvery is how often a task's state is read.
-	checkEvery = time.Second
-	// listedWithin is how long SQS may take to list a new task.
-	listedWithin = 10 * time.Second
-	// cancelledWithin is how long a run waits for the end of a task that it has cancelled.
-	cancelledWithin = 30 * time.Second
-	// returnedWithin is how long a run waits for messages that a task received and did not move.
-	returnedWithin = time.Minute
+	// taskPollInterval is how often a task's state is read.
+	taskPollInterval = time.Second
+	// taskListTimeout is how long SQS may take to list a new task.
+	taskListTimeout = 10 * time.Second
+	// taskCancelTimeout is how long a run waits for the end of a task that it has cancelled.
+	taskCancelTimeout = 30 * time.Second
+	// taskReleaseTimeout is how long a run waits for messages that a task received and did not move.
+	taskReleaseTimeout = time.Minute
 )
 
 // The states of a task.
@@ -49,9 +49,9 @@ var errTaskCancelled = errors.New("another client cancelled the message move tas
 // errNoTasks says that the caller may not use tasks, or that the server has none.
 var errNoTasks = errors.New("message move tasks are not available")
 
-// lacksTasks reports whether a request for tasks is denied or unsupported. Emulators agree on no code for that, and
-// some answer with a bare 500.
-func lacksTasks(err error) bool {
+// isTaskAPIUnavailable reports whether a request for tasks is denied or unsupported. Emulators agree on no code for
+// that, and some answer with a bare 500.
+func isTaskAPIUnavailable(err error) bool {
 	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
 	if !ok || sqsapi.Throttled(err) {
 		return false
@@ -61,14 +61,15 @@ func lacksTasks(err error) bool {
 		status == http.StatusInternalServerError && sqsapi.Unanswered(err)
 }
 
-// suitsTask reports whether the run is a replay of the whole dead-letter queue at full speed. A paced run is left to
-// the receive loop, because a task may also move the messages that arrive while it runs. So is a topic that may use the
-// shove library, because a task keeps the attribute with the retry count.
-func (o options) suitsTask(ctx context.Context) bool {
-	whole := o.to.Replay && o.to.Queue == "" && o.Limit == 0 && o.Rate == 0 && o.Filter == nil && !o.DryRun &&
+// canUseTask reports whether the run is a replay of the whole dead-letter queue at full speed. A rate-limited run is
+// left to the receive loop, because a task may also move the messages that arrive while it runs. So is a topic that may
+// use the shove library, because a task keeps the attribute with the retry count.
+func (o options) canUseTask(ctx context.Context) bool {
+	isFullReplay := o.to.Replay && o.to.Queue == "" && o.Limit == 0 && o.Rate == 0 && o.Filter == nil && !o.DryRun &&
 		o.Patch == nil && o.Observer == nil
-	redriven := o.m.Final == topology.FinalBroker && o.m.DeadLetter != nil && o.m.DeadLetter.Name == o.source.Name
-	return whole && redriven && !sqstopology.MayUseShove(o.m) && (o.Own == nil || o.isOnlySource(ctx))
+	isRedriveTarget := o.manifest.Final == topology.FinalBroker && o.manifest.DeadLetter != nil &&
+		o.manifest.DeadLetter.Name == o.source.Name
+	return isFullReplay && isRedriveTarget && !sqstopology.MayUseShove(o.manifest) && (o.Own == nil || o.isOnlySource(ctx))
 }
 
 // isOnlySource reports whether SQS lists the target as the only queue that redrives to the source.
@@ -81,103 +82,105 @@ func (o options) isOnlySource(ctx context.Context) bool {
 		strings.HasSuffix(out.QueueUrls[0], "/"+o.target.Name)
 }
 
-// replayByTask runs a task. The receive loop then moves what the task left, such as messages that were not redriven.
+// replayByTask runs a task. The receive loop then moves the messages that the task left, such as messages that were not
+// redriven.
 func replayByTask(ctx context.Context, o options) (transfer.Report, error) {
 	r := o.newReport()
 	err := o.runTask(ctx, &r)
 	if errors.Is(err, errNoTasks) {
 		return move(ctx, o)
 	}
-	if extra := r.Moved - r.Found; extra > 0 && o.start.known {
+	if extra := r.Moved - r.Found; extra > 0 && o.startDepth.isKnown {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the message move task moved %s more than SQS counted at the "+
 			"start: a task may also move messages that arrive while it runs.", messageCount(extra)))
 	}
 	r.Found = max(r.Found, r.Moved)
-	if o.start.known {
+	if o.startDepth.isKnown {
 		r.Left = r.Found - r.Moved
 	}
 	failed := errors.Is(err, errTaskFailed)
 	if err != nil && !failed {
 		return r, err
 	}
-	now, err := o.depth(ctx)
-	for begun := time.Now(); now.inFlight > o.start.inFlight && time.Since(begun) < returnedWithin; {
-		_ = sleep.For(ctx, checkEvery) // the read reports the end of ctx
-		now, err = o.depth(ctx)
+	counts, err := o.depth(ctx)
+	for start := time.Now(); counts.inFlight > o.startDepth.inFlight && time.Since(start) < taskReleaseTimeout; {
+		_ = sleep.For(ctx, taskPollInterval) // the read reports the end of ctx
+		counts, err = o.depth(ctx)
 	}
 	if err != nil {
 		return r, withCause(ctx, err)
 	}
 	// Messages that the task still hides count too, so that they are moved or reported as missed.
-	remaining := now.waiting() + max(0, now.inFlight-o.start.inFlight)
-	o.start.ready, o.start.delayed = min(remaining, r.Found-r.Moved), 0 // more than that arrived late
+	remaining := counts.waiting() + max(0, counts.inFlight-o.startDepth.inFlight)
+	o.startDepth.ready, o.startDepth.delayed = min(remaining, r.Found-r.Moved), 0 // any excess arrived late
 	if !failed && remaining == 0 {
 		r.Found, r.Left = r.Moved, min(r.Left, 0)
 		return r, nil
 	}
-	withTask := func(rest transfer.Report) transfer.Report {
-		rest.Found, rest.Moved = rest.Found+r.Moved, rest.Moved+r.Moved
-		rest.Warnings = append(rest.Warnings, r.Warnings...)
-		return rest
+	addTaskCounts := func(loopReport transfer.Report) transfer.Report {
+		loopReport.Found, loopReport.Moved = loopReport.Found+r.Moved, loopReport.Moved+r.Moved
+		loopReport.Warnings = append(loopReport.Warnings, r.Warnings...)
+		return loopReport
 	}
-	if tell := o.Progress; tell != nil {
-		o.Progress = func(rest transfer.Report) { tell(withTask(rest)) }
+	if progress := o.Progress; progress != nil {
+		o.Progress = func(loopReport transfer.Report) { progress(addTaskCounts(loopReport)) }
 	}
-	rest, err := move(ctx, o)
-	return withTask(rest), err
+	loopReport, err := move(ctx, o)
+	return addTaskCounts(loopReport), err
 }
 
-// runTask starts a task and follows it. With Own, each message goes to the queue that it failed in; without, all go
-// to the target. If ctx ends, the task is cancelled.
+// runTask starts a task and waits for its end. If the selection is limited to the topic's own messages (Own), each
+// message goes to the queue that it failed in. Otherwise all messages go to the target. If ctx ends, the task is
+// cancelled.
 func (o options) runTask(ctx context.Context, r *transfer.Report) error {
 	in := &sqs.StartMessageMoveTaskInput{SourceArn: &o.source.ARN}
 	if o.Own == nil {
 		in.DestinationArn = &o.target.ARN
 	}
-	earlier, err := o.tasks(ctx)
+	earlierTasks, err := o.tasks(ctx)
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	if lacksTasks(err) {
+	if isTaskAPIUnavailable(err) {
 		return errNoTasks
 	} else if err != nil {
 		return requestError("listing the message move tasks of", o.source, sqstopology.ActionListMoves, err)
 	}
-	newest, _ := taskOf(earlier, nil, 0)
-	before := newest.StartedTimestamp
+	newest, _ := findTask(earlierTasks, nil, 0)
+	previousStart := newest.StartedTimestamp
 	// The request is not cancelled with ctx, because its answer has the handle that cancels the task.
-	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqsapi.Timeout)
-	started, err := o.client.StartMessageMoveTask(limited, in, sqsapi.Once)
+	requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqsapi.Timeout)
+	out, err := o.client.StartMessageMoveTask(requestCtx, in, sqsapi.Once)
 	cancel()
 	if err != nil {
 		denied, _ := sqsapi.Denied(err)
 		err = requestError("starting a message move task from", o.source, sqstopology.ActionStartMove, err)
-		other := o.newestTask(ctx)
-		if status := aws.ToString(other.Status); status == taskRunning || status == taskCancelling {
+		otherTask := o.newestTask(ctx)
+		if status := aws.ToString(otherTask.Status); status == taskRunning || status == taskCancelling {
 			err = fmt.Errorf("%w; a queue can have only one active task, and that one has moved %d of about %d "+
 				"messages: wait for it to finish and replay again, or cancel it first (CancelMessageMoveTask)",
-				err, other.ApproximateNumberOfMessagesMoved, aws.ToInt64(other.ApproximateNumberOfMessagesToMove))
+				err, otherTask.ApproximateNumberOfMessagesMoved, aws.ToInt64(otherTask.ApproximateNumberOfMessagesToMove))
 		} else if denied {
 			return errNoTasks
 		}
 		return err
 	}
-	err = o.follow(ctx, r, started.TaskHandle, before)
+	err = o.awaitTask(ctx, r, out.TaskHandle, previousStart)
 	if ctx.Err() != nil {
-		return errors.Join(context.Cause(ctx), o.cancelTask(ctx, r, started.TaskHandle, before))
+		return errors.Join(context.Cause(ctx), o.cancelTask(ctx, r, out.TaskHandle, previousStart))
 	}
 	return err
 }
 
-// follow reports a task's progress until it ends.
-func (o options) follow(ctx context.Context, r *transfer.Report, handle *string, before int64) error {
-	for begun := time.Now(); sleep.For(ctx, checkEvery) == nil; {
+// awaitTask reports a task's progress until it ends.
+func (o options) awaitTask(ctx context.Context, r *transfer.Report, handle *string, previousStart int64) error {
+	for start := time.Now(); sleep.For(ctx, taskPollInterval) == nil; {
 		tasks, err := o.tasks(ctx)
 		if sqsapi.Hopeless(err) {
 			return requestError("checking the running message move task of", o.source, sqstopology.ActionListMoves, err)
 		}
-		t, found := taskOf(tasks, handle, before)
-		if err != nil || !found && time.Since(begun) < listedWithin {
+		t, found := findTask(tasks, handle, previousStart)
+		if err != nil || !found && time.Since(start) < taskListTimeout {
 			continue
 		}
 		if !found {
@@ -213,39 +216,39 @@ func (o options) tasks(ctx context.Context) ([]task, error) {
 // newestTask is empty if the source has had no task, or the list cannot be read.
 func (o options) newestTask(ctx context.Context) task {
 	tasks, _ := o.tasks(ctx)
-	newest, _ := taskOf(tasks, nil, 0)
+	newest, _ := findTask(tasks, nil, 0)
 	return newest
 }
 
-// taskOf finds the task with a handle. SQS lists no handle for a finished task, so the fallback is the newest task that
-// started later than the timestamp in before.
-func taskOf(tasks []task, handle *string, before int64) (found task, ok bool) {
+// findTask finds the task with a handle. SQS lists no handle for a finished task, so the fallback is the newest task
+// that started later than the timestamp previousStart.
+func findTask(tasks []task, handle *string, previousStart int64) (found task, ok bool) {
 	for _, t := range tasks {
 		if t.TaskHandle != nil && *t.TaskHandle == aws.ToString(handle) {
 			return t, true
 		}
-		if t.StartedTimestamp > max(before, found.StartedTimestamp) {
+		if t.StartedTimestamp > max(previousStart, found.StartedTimestamp) {
 			found, ok = t, true
 		}
 	}
 	return found, ok
 }
 
-// cancelTask cancels a task and follows it to its end, because it moves messages for some more seconds.
-func (o options) cancelTask(ctx context.Context, r *transfer.Report, handle *string, before int64) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelledWithin)
+// cancelTask cancels a task and waits for its end, because it moves messages for some more seconds.
+func (o options) cancelTask(ctx context.Context, r *transfer.Report, handle *string, previousStart int64) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), taskCancelTimeout)
 	defer cancel()
 	out, err := o.client.CancelMessageMoveTask(ctx, &sqs.CancelMessageMoveTaskInput{TaskHandle: handle}, sqsapi.Once)
 	if err != nil {
 		tasks, _ := o.tasks(ctx) // it may have ended by itself
-		if t, found := taskOf(tasks, handle, before); !found || aws.ToString(t.Status) == taskRunning {
+		if t, found := findTask(tasks, handle, previousStart); !found || aws.ToString(t.Status) == taskRunning {
 			return fmt.Errorf("cancelling the message move task of queue %q, which may still be running: %w",
 				o.source.Name, sqsapi.Said(err))
 		}
 	} else {
 		r.Moved = max(r.Moved, int(out.ApproximateNumberOfMessagesMoved))
 	}
-	err = o.follow(ctx, r, handle, before)
+	err = o.awaitTask(ctx, r, handle, previousStart)
 	if err == nil || errors.Is(err, errTaskCancelled) || errors.Is(err, errTaskFailed) {
 		return nil
 	}
