@@ -2,5 +2,5 @@
 // neither.
 //
 //	request.go   requests without SDK retries, and backoff
-//	errors.go    what the service's errors mean
+//	errors.go    classification of SQS errors
 package sqsapi

@@ -13,44 +13,44 @@ import (
 
 // code is the service's code for an error, without the prefix of the legacy protocol; "" if the service did not answer.
 func code(err error) string {
-	var said *Error
-	if api := answered(err); api != nil {
-		return short(api.ErrorCode())
+	var sqsErr *Error
+	if api := asAPIError(err); api != nil {
+		return trimLegacyPrefix(api.ErrorCode())
 	}
-	if errors.As(err, &said) {
-		return said.Code
+	if errors.As(err, &sqsErr) {
+		return sqsErr.Code
 	}
 	return ""
 }
 
-// nobody is the SDK's code for an error response that has no code. Such a response comes from an intermediary, such as
-// a load balancer.
-const nobody = "UnknownError"
+// codeUnknown is the SDK's code for an error response that has no code. Such a response comes from an intermediary,
+// such as a load balancer.
+const codeUnknown = "UnknownError"
 
-// answered returns SQS's API error, or nil if SQS did not answer.
-func answered(err error) smithy.APIError {
+// asAPIError returns SQS's API error, or nil if SQS did not answer.
+func asAPIError(err error) smithy.APIError {
 	var api smithy.APIError
-	if errors.As(err, &api) && api.ErrorCode() != nobody {
+	if errors.As(err, &api) && api.ErrorCode() != codeUnknown {
 		return api
 	}
 	return nil
 }
 
-func short(code string) string { return strings.TrimPrefix(code, "AWS.SimpleQueueService.") }
+func trimLegacyPrefix(code string) string { return strings.TrimPrefix(code, "AWS.SimpleQueueService.") }
 
-// Throttled says that the service takes no more requests for the moment.
+// Throttled reports whether SQS or KMS throttled the request.
 func Throttled(err error) bool {
-	var throttled *types.RequestThrottled
-	return errors.As(err, &throttled) || throttledCode(code(err))
+	var throttledErr *types.RequestThrottled
+	return errors.As(err, &throttledErr) || isThrottlingCode(code(err))
 }
 
-func throttledCode(code string) bool {
+func isThrottlingCode(code string) bool {
 	_, known := retry.DefaultThrottleErrorCodes[code]
 	return known || code == "KMS.ThrottlingException" || code == "KmsThrottled"
 }
 
-// Denied reports whether the caller lacks a permission. key is true if the permission is for the queue's KMS key.
-func Denied(err error) (denied, key bool) {
+// Denied reports whether the caller lacks a permission. isKMS is true if the permission is for the queue's KMS key.
+func Denied(err error) (denied, isKMS bool) {
 	switch code(err) {
 	case "KMS.AccessDeniedException", "KmsAccessDenied":
 		return true, true
@@ -61,7 +61,7 @@ func Denied(err error) (denied, key bool) {
 	}
 }
 
-// BadCredentials says that the service does not know the caller.
+// BadCredentials reports whether SQS rejected the caller's credentials or signature.
 func BadCredentials(err error) bool {
 	return slices.Contains([]string{
 		"InvalidClientTokenId", "UnrecognizedClientException", "SignatureDoesNotMatch", "InvalidSignatureException", "InvalidSecurity",
@@ -69,16 +69,16 @@ func BadCredentials(err error) bool {
 	}, code(err))
 }
 
-// Gone says that the queue does not exist.
+// Gone reports whether the error says that the queue does not exist.
 func Gone(err error) bool {
-	var gone *types.QueueDoesNotExist
-	return errors.As(err, &gone) || code(err) == "NonExistentQueue" || code(err) == "QueueDoesNotExist"
+	var notFoundErr *types.QueueDoesNotExist
+	return errors.As(err, &notFoundErr) || code(err) == "NonExistentQueue" || code(err) == "QueueDoesNotExist"
 }
 
 // OverLimit reports whether the queue has reached its limit of messages in flight.
 func OverLimit(err error) bool {
-	var over *types.OverLimit
-	return errors.As(err, &over) || code(err) == "OverLimit"
+	var overLimitErr *types.OverLimit
+	return errors.As(err, &overLimitErr) || code(err) == "OverLimit"
 }
 
 // Unanswered reports whether SQS did not answer, so that the request's result is unknown.
@@ -86,34 +86,34 @@ func Unanswered(err error) bool { return err != nil && code(err) == "" }
 
 // TooLong reports whether a batch exceeds the size limit. In some regions the limit is below [BytesMax].
 func TooLong(err error) bool {
-	var long *types.BatchRequestTooLong
-	return errors.As(err, &long) || code(err) == "BatchRequestTooLong"
+	var tooLongErr *types.BatchRequestTooLong
+	return errors.As(err, &tooLongErr) || code(err) == "BatchRequestTooLong"
 }
 
-// Hopeless says that the same request will fail again.
+// Hopeless reports whether a retry of the same request would fail again.
 func Hopeless(err error) bool {
 	if denied, _ := Denied(err); denied || Gone(err) || BadCredentials(err) {
 		return true
 	}
-	api := answered(err)
+	api := asAPIError(err)
 	return api != nil && api.ErrorFault() == smithy.FaultClient && !Throttled(err) && !OverLimit(err)
 }
 
 // Again reports whether a failed batch entry is worth retrying, because its receipt handle may still be valid.
 func Again(entry types.BatchResultErrorEntry) bool {
-	return !entry.SenderFault || entry.Code != nil && throttledCode(short(*entry.Code))
+	return !entry.SenderFault || entry.Code != nil && isThrottlingCode(trimLegacyPrefix(*entry.Code))
 }
 
-// EntryError is what the service said of an entry of a batch.
+// EntryError returns the error of a failed batch entry as an [*Error].
 func EntryError(entry types.BatchResultErrorEntry) error {
-	said, why := "", ""
+	errorCode, message := "", ""
 	if entry.Code != nil {
-		said = short(*entry.Code)
+		errorCode = trimLegacyPrefix(*entry.Code)
 	}
 	if entry.Message != nil {
-		why = *entry.Message
+		message = *entry.Message
 	}
-	return &Error{Code: said, Message: why}
+	return &Error{Code: errorCode, Message: message}
 }
 
 // Error is SQS's error code and message, without the SDK's request details.
@@ -129,8 +129,8 @@ func (e *Error) Error() string {
 
 // Said returns SQS's answer as an [*Error], or err if SQS did not answer.
 func Said(err error) error {
-	if api := answered(err); api != nil {
-		return &Error{Code: short(api.ErrorCode()), Message: api.ErrorMessage()}
+	if api := asAPIError(err); api != nil {
+		return &Error{Code: trimLegacyPrefix(api.ErrorCode()), Message: api.ErrorMessage()}
 	}
 	return err
 }

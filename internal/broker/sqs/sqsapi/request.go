@@ -14,34 +14,34 @@ const (
 	BatchMax = 10
 	// AttributesMax is how many attributes a message can have.
 	AttributesMax = 10
-	// BytesMax is how large a message can be, and a batch of messages.
+	// BytesMax is the size limit of a message, and also of a whole batch.
 	BytesMax = 1 << 20
 	// Timeout bounds a request, on top of the time for which a receive waits.
 	Timeout = 10 * time.Second
 
-	backoffFirst = 100 * time.Millisecond
-	backoffMax   = 20 * time.Second
+	initialBackoff = 100 * time.Millisecond
+	maxBackoff     = 20 * time.Second
 )
 
 // Once turns off the SDK's retries, which would hide throttling and continue past a message's visibility timeout. The
 // exception is a request that was refused for clock skew, and so had no effect. The SDK signs it again with the time
 // that SQS reported.
-func Once(o *sqs.Options) { o.Retryer = once{} }
+func Once(o *sqs.Options) { o.Retryer = clockSkewRetryer{} }
 
-type once struct{ aws.NopRetryer }
+type clockSkewRetryer struct{ aws.NopRetryer }
 
 // MaxAttempts implements aws.Retryer.
-func (once) MaxAttempts() int { return 2 }
+func (clockSkewRetryer) MaxAttempts() int { return 2 }
 
 // RetryDelay implements aws.Retryer.
-func (once) RetryDelay(int, error) (time.Duration, error) { return 0, nil }
+func (clockSkewRetryer) RetryDelay(int, error) (time.Duration, error) { return 0, nil }
 
 // IsErrorRetryable implements aws.Retryer. The SDK marks suspected clock skew errors as retryable, but exports no type
 // for them.
-func (once) IsErrorRetryable(err error) bool {
-	var marked interface{ RetryableError() bool }
+func (clockSkewRetryer) IsErrorRetryable(err error) bool {
+	var retryableErr interface{ RetryableError() bool }
 	denied, _ := Denied(err)
-	return (denied || BadCredentials(err)) && errors.As(err, &marked) && marked.RetryableError()
+	return (denied || BadCredentials(err)) && errors.As(err, &retryableErr) && retryableErr.RetryableError()
 }
 
 // Backoff computes the pauses between retries: they double up to 20 seconds, and jitter takes up to half of each away.
@@ -49,7 +49,7 @@ type Backoff struct{ pause time.Duration }
 
 // Next is the next pause.
 func (b *Backoff) Next() time.Duration {
-	b.pause = min(max(backoffFirst, 2*b.pause), backoffMax)
+	b.pause = min(max(initialBackoff, 2*b.pause), maxBackoff)
 	return time.Duration(float64(b.pause) * (1 - rand.Float64()/2)) //nolint:gosec // no secret
 }
 
