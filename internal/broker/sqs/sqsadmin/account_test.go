@@ -20,7 +20,7 @@ func TestAccountOfEmulator(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.pace = pace{}
+		c.timing = timing{}
 		if id, err := c.Account(t.Context()); id != account {
 			t.Errorf("%q, %v", id, err)
 		}

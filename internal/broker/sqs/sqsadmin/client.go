@@ -18,45 +18,45 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
-// requestsAtOnce bounds the requests that one client has open.
-const requestsAtOnce = 10
+// maxConcurrentRequests bounds the requests that one client has open.
+const maxConcurrentRequests = 10
 
 // Client is an SQS client for one identity and one region.
 type Client struct {
-	cfg      Config
-	aws      aws.Config
-	sqs      *sqs.Client
-	endpoint string
-	slots    chan struct{}
-	pace     pace
-	// answered is set once the endpoint has responded to any request.
-	answered atomic.Bool
-	// unconfirmed: nothing has shown yet that the credentials belong to the configured account.
-	unconfirmed atomic.Bool
-	// tagged has the time at which this client last created or tagged a queue, by ARN.
-	tagged sync.Map
+	cfg          Config
+	aws          aws.Config
+	sqs          *sqs.Client
+	endpoint     string
+	requestSlots chan struct{}
+	timing       timing
+	// hasResponded is set once the endpoint has responded to any request.
+	hasResponded atomic.Bool
+	// isAccountUnconfirmed is true while nothing has shown that the credentials belong to the configured account.
+	isAccountUnconfirmed atomic.Bool
+	// tagTimes has the time at which this client last created or tagged a queue, by ARN.
+	tagTimes sync.Map
 
 	account struct {
 		sync.Mutex
 		id  string
 		err error
 	}
-	// dropped names the attributes that an emulator drops. It is nil on AWS.
-	dropped atomic.Pointer[[]string]
-	// regionless is true if an emulator ignores the region of requests.
-	regionless atomic.Bool
+	// droppedAttributes names the attributes that an emulator drops. It is nil on AWS.
+	droppedAttributes atomic.Pointer[[]string]
+	// ignoresRegion is true if an emulator ignores the region of requests.
+	ignoresRegion atomic.Bool
 }
 
-// pace holds the polling intervals and time limits.
-type pace struct {
-	// first and longest are the initial and maximum pauses between reads that wait for a write to become visible.
-	first, longest time.Duration
-	// recreate is the pause between tries to reuse the name of a deleted queue.
-	recreate time.Duration
+// timing holds the polling intervals and time limits.
+type timing struct {
+	// initialPause and maxPause are the initial and maximum pauses between reads that wait for a write to become visible.
+	initialPause, maxPause time.Duration
+	// recreatePause is the pause between tries to reuse the name of a deleted queue.
+	recreatePause time.Duration
 	// propagation is how long AWS may take to recognise a new role, queue or tag.
 	propagation time.Duration
-	// count is the pause between two message counts.
-	count time.Duration
+	// countPause is the pause between two message counts.
+	countPause time.Duration
 }
 
 // New makes a client. It reads configuration and makes no request.
@@ -64,30 +64,31 @@ func New(ctx context.Context, cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	loaded, err := cfg.load(ctx)
+	awsConfig, err := cfg.load(ctx)
 	if err != nil {
 		return nil, err
 	}
-	silence := func(context.Context, string, map[string]any) {}
+	discardLog := func(context.Context, string, map[string]any) {}
 	if cfg.Logf == nil {
-		cfg.Logf = silence
+		cfg.Logf = discardLog
 	}
 	if cfg.Progressf == nil {
-		cfg.Progressf = silence
+		cfg.Progressf = discardLog
 	}
 	c := &Client{
-		cfg: cfg, aws: loaded, slots: make(chan struct{}, requestsAtOnce),
-		pace: pace{
-			first: 500 * time.Millisecond, longest: 5 * time.Second, recreate: 5 * time.Second,
-			propagation: time.Minute, count: 5 * time.Second,
+		cfg: cfg, aws: awsConfig, requestSlots: make(chan struct{}, maxConcurrentRequests),
+		timing: timing{
+			initialPause: 500 * time.Millisecond, maxPause: 5 * time.Second, recreatePause: 5 * time.Second,
+			propagation: time.Minute, countPause: 5 * time.Second,
 		},
 	}
-	c.sqs = sqs.NewFromConfig(loaded, func(o *sqs.Options) {
+	c.sqs = sqs.NewFromConfig(awsConfig, func(o *sqs.Options) {
 		if cfg.Endpoint != "" {
 			o.BaseEndpoint = aws.String(cfg.Endpoint)
 		}
-		o.Retryer = &failFastRetryer{Retryer: o.Retryer, answered: &c.answered}
-		o.APIOptions = append(o.APIOptions, awsmiddleware.AddUserAgentKeyValue(defaultSession, cfg.UserAgentVersion), c.observe)
+		o.Retryer = &failFastRetryer{Retryer: o.Retryer, hasResponded: &c.hasResponded}
+		o.APIOptions = append(o.APIOptions, awsmiddleware.AddUserAgentKeyValue(defaultSession, cfg.UserAgentVersion),
+			c.addMiddleware)
 	})
 	if endpoint := c.sqs.Options().BaseEndpoint; endpoint != nil {
 		c.endpoint = strings.TrimSuffix(*endpoint, "/")
@@ -101,13 +102,13 @@ func (c *Client) Region() string { return c.aws.Region }
 // Endpoint returns the custom address of SQS, or "" if the region's default is used.
 func (c *Client) Endpoint() string { return c.endpoint }
 
-// observe bounds the requests that are open, and logs each.
-func (c *Client) observe(stack *middleware.Stack) error {
+// addMiddleware adds an SDK middleware that limits the number of concurrent requests, and logs each request.
+func (c *Client) addMiddleware(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("redeliver",
 		func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
 			select {
-			case c.slots <- struct{}{}:
-				defer func() { <-c.slots }()
+			case c.requestSlots <- struct{}{}:
+				defer func() { <-c.requestSlots }()
 			case <-ctx.Done():
 				return middleware.InitializeOutput{}, middleware.Metadata{}, ctx.Err()
 			}
@@ -115,7 +116,7 @@ func (c *Client) observe(stack *middleware.Stack) error {
 			out, metadata, err := next.HandleInitialize(ctx, in)
 			var response *smithyhttp.ResponseError
 			if err == nil || errors.As(err, &response) && response.HTTPStatusCode() != 0 {
-				c.answered.Store(true)
+				c.hasResponded.Store(true)
 			}
 			fields := map[string]any{"operation": awsmiddleware.GetOperationName(ctx), "duration": time.Since(start).String()}
 			if err != nil {
@@ -145,7 +146,8 @@ func (c *Client) Account(ctx context.Context) (string, error) {
 	return c.account.id, c.account.err
 }
 
-// accountTimeout bounds the check of a configured account. Without an answer, [Client.checkAccount] asks SQS when it matters.
+// accountTimeout bounds the check of a configured account. If the check times out, [Client.checkAccount] asks SQS
+// before a queue is created or reported as missing.
 const accountTimeout = 10 * time.Second
 
 // emulatorAccount is the usual account of emulators. No account of AWS has this id.
@@ -156,48 +158,50 @@ type accountError string
 
 func (e accountError) Error() string { return string(e) }
 
-func (c *Client) wrongAccount(id string) error {
+func (c *Client) wrongAccountError(id string) error {
 	return accountError(fmt.Sprintf("the credentials belong to account %[1]s, but account_id is %[2]s, "+
 		"so nothing was read or changed; use credentials of account %[2]s (profile, assume_role), or set account_id to %[1]s", id, c.cfg.Account))
 }
 
 func (c *Client) findAccount(ctx context.Context) (string, error) {
-	configured := c.cfg.Account
-	if configured == "" {
-		return c.askAccount(ctx)
+	configuredID := c.cfg.Account
+	if configuredID == "" {
+		return c.lookUpAccount(ctx)
 	}
 	if c.isEmulator() {
-		c.unconfirmed.Store(configured != emulatorAccount) // the endpoint may be a proxy for AWS
-		return configured, nil
+		c.isAccountUnconfirmed.Store(configuredID != emulatorAccount) // the endpoint may be a proxy for AWS
+		return configuredID, nil
 	}
-	limited, cancel := context.WithTimeout(ctx, accountTimeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, accountTimeout)
 	defer cancel()
-	switch id, err := c.askAccount(limited); {
+	switch id, err := c.lookUpAccount(timeoutCtx); {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
 	case err != nil:
-		c.unconfirmed.Store(true)
-		c.cfg.Logf(ctx, "the account of the credentials is not known; assuming account_id", map[string]any{"account_id": configured, "error": err.Error()})
-	case id != configured:
-		return "", c.wrongAccount(id)
+		c.isAccountUnconfirmed.Store(true)
+		c.cfg.Logf(ctx, "the account of the credentials is not known; assuming account_id", map[string]any{
+			"account_id": configuredID, "error": err.Error(),
+		})
+	case id != configuredID:
+		return "", c.wrongAccountError(id)
 	}
-	return configured, nil
+	return configuredID, nil
 }
 
 // checkAccount compares an unconfirmed account with the URL of any queue that the credentials own. If SQS lists none, that is an
 // error only if needsProof is true.
 func (c *Client) checkAccount(ctx context.Context, needsProof bool) error {
-	if !c.unconfirmed.Load() {
+	if !c.isAccountUnconfirmed.Load() {
 		return nil
 	}
 	list, err := c.sqs.ListQueues(ctx, &sqs.ListQueuesInput{MaxResults: aws.Int32(1)})
 	switch {
 	case err == nil && len(list.QueueUrls) > 0:
 		if id, _, _ := strings.Cut(accountAndName(list.QueueUrls[0]), "/"); id != c.cfg.Account {
-			return c.wrongAccount(id)
+			return c.wrongAccountError(id)
 		}
-		c.unconfirmed.Store(false)
-	case needsProof && c.unconfirmed.Load():
+		c.isAccountUnconfirmed.Store(false)
+	case needsProof && c.isAccountUnconfirmed.Load():
 		return accountError(fmt.Sprintf("SQS says that the queue does not exist, but it also says so to credentials of another account. "+
 			"Neither STS nor sqs:ListQueues confirmed that the credentials belong to account %s, so the queue does not count as deleted. "+
 			"Check the credentials and make STS reachable. If the queue is really gone, remove it from the state (terraform state rm)", c.cfg.Account))
@@ -210,23 +214,23 @@ func (c *Client) isEmulator() bool {
 	return c.endpoint != "" && !isAWS(c.endpoint) && (c.cfg.Account == emulatorAccount || sts.NewFromConfig(c.aws).Options().BaseEndpoint == nil)
 }
 
-func (c *Client) askAccount(ctx context.Context) (string, error) {
-	setIt := `set sqs = { account_id = "..." } in the provider block`
+func (c *Client) lookUpAccount(ctx context.Context) (string, error) {
+	hint := `set sqs = { account_id = "..." } in the provider block`
 	if c.endpoint != "" && !isAWS(c.endpoint) {
-		setIt += " (123456789012 on moto, and 000000000000 on most other emulators)"
+		hint += " (123456789012 on moto, and 000000000000 on most other emulators)"
 	}
-	if held, err := c.aws.Credentials.Retrieve(ctx); err == nil && held.AccountID != "" {
-		return held.AccountID, nil
+	if credentials, err := c.aws.Credentials.Retrieve(ctx); err == nil && credentials.AccountID != "" {
+		return credentials.AccountID, nil
 	}
 	if c.isEmulator() {
 		return "", fmt.Errorf("%w: %s is not an AWS endpoint, so STS cannot identify its account; %s",
-			ErrNoAccount, c.endpoint, setIt)
+			ErrNoAccount, c.endpoint, hint)
 	}
 	start := time.Now()
 	answer, err := sts.NewFromConfig(c.aws).GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	c.cfg.Logf(ctx, "STS request", map[string]any{"operation": "GetCallerIdentity", "duration": time.Since(start).String()})
 	if err != nil {
-		return "", fmt.Errorf("%w: the STS request failed: %w; %s", ErrNoAccount, failure("", err), setIt)
+		return "", fmt.Errorf("%w: the STS request failed: %w; %s", ErrNoAccount, requestError("", err), hint)
 	}
 	return aws.ToString(answer.Account), nil
 }

@@ -110,30 +110,32 @@ func (cfg Config) load(ctx context.Context) (aws.Config, error) {
 		options = append(options, awsconfig.WithCredentialsProvider(
 			credentials.NewStaticCredentialsProvider(cfg.AccessKey, cfg.SecretKey, cfg.SessionToken)))
 	}
-	loaded, err := awsconfig.LoadDefaultConfig(ctx, options...)
+	awsConfig, err := awsconfig.LoadDefaultConfig(ctx, options...)
 	if err != nil {
-		return loaded, fmt.Errorf("cannot read the configuration of the AWS SDK: %w", err)
+		return awsConfig, fmt.Errorf("cannot read the configuration of the AWS SDK: %w", err)
 	}
-	if loaded.Region == "" {
-		return loaded, errors.New("no region is configured: set sqs = { region = \"...\" } in the provider block, or the environment variable AWS_REGION, or a profile that has one")
+	if awsConfig.Region == "" {
+		return awsConfig, errors.New("no region is configured: set sqs = { region = \"...\" } in the provider block, " +
+			"or the environment variable AWS_REGION, or a profile that has one")
 	}
 	switch {
 	case cfg.MaxRetries != nil:
-		loaded.RetryMaxAttempts = *cfg.MaxRetries + 1
-	case loaded.RetryMaxAttempts == 0:
-		loaded.RetryMaxAttempts = DefaultMaxRetries + 1
+		awsConfig.RetryMaxAttempts = *cfg.MaxRetries + 1
+	case awsConfig.RetryMaxAttempts == 0:
+		awsConfig.RetryMaxAttempts = DefaultMaxRetries + 1
 	}
 	if cfg.AssumeRole.ARN != "" {
-		role := stscreds.NewAssumeRoleProvider(sts.NewFromConfig(loaded), cfg.AssumeRole.ARN, func(o *stscreds.AssumeRoleOptions) {
-			o.RoleSessionName = defaultSession
-			if cfg.AssumeRole.SessionName != "" {
-				o.RoleSessionName = cfg.AssumeRole.SessionName
-			}
-			if cfg.AssumeRole.ExternalID != "" {
-				o.ExternalID = aws.String(cfg.AssumeRole.ExternalID)
-			}
-		})
-		loaded.Credentials = aws.NewCredentialsCache(role)
+		role := stscreds.NewAssumeRoleProvider(sts.NewFromConfig(awsConfig), cfg.AssumeRole.ARN,
+			func(o *stscreds.AssumeRoleOptions) {
+				o.RoleSessionName = defaultSession
+				if cfg.AssumeRole.SessionName != "" {
+					o.RoleSessionName = cfg.AssumeRole.SessionName
+				}
+				if cfg.AssumeRole.ExternalID != "" {
+					o.ExternalID = aws.String(cfg.AssumeRole.ExternalID)
+				}
+			})
+		awsConfig.Credentials = aws.NewCredentialsCache(role)
 	}
-	return loaded, nil
+	return awsConfig, nil
 }

@@ -30,18 +30,18 @@ type NotEmptyError struct {
 }
 
 func (e *NotEmptyError) Error() string {
-	return fmt.Sprintf("%s holds %s, and was not deleted", object(e.ARN), e.Depth)
+	return fmt.Sprintf("%s holds %s, and was not deleted", describeQueue(e.ARN), e.Depth)
 }
 
 // String describes the counts in words.
 func (d Depth) String() string {
 	var parts []string
 	for _, part := range []struct {
-		n    int
-		what string
+		n     int
+		state string
 	}{{d.Visible, "waiting"}, {d.InFlight, "in flight"}, {d.Delayed, "delayed"}} {
 		if part.n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", part.n, part.what))
+			parts = append(parts, fmt.Sprintf("%d %s", part.n, part.state))
 		}
 	}
 	messages := "messages"
@@ -58,7 +58,8 @@ type PointedAtError struct {
 }
 
 func (e *PointedAtError) Error() string {
-	return fmt.Sprintf("%s is the dead-letter queue of %s, and was not deleted: their dead letters would be lost", object(e.ARN), strings.Join(e.By, ", "))
+	return fmt.Sprintf("%s is the dead-letter queue of %s, and was not deleted: their dead letters would be lost",
+		describeQueue(e.ARN), strings.Join(e.By, ", "))
 }
 
 // Delete deletes a queue that is empty and that no queue redrives to, and waits until it is gone. A queue that is gone
@@ -81,7 +82,7 @@ func (c *Client) Delete(ctx context.Context, d Deletion) error {
 		if isMissing(err) {
 			return nil
 		}
-		return refused("delete", d.ARN, sqstopology.ActionDeleteQueue, err)
+		return queueError("delete", d.ARN, sqstopology.ActionDeleteQueue, err)
 	}
 	return c.await(ctx, "the deletion", d.ARN, func(ctx context.Context) (string, error) {
 		_, err := c.attributes(ctx, d.Address)
@@ -102,19 +103,19 @@ func (c *Client) checkUnused(ctx context.Context, q Address) error {
 		return err
 	}
 	for n := range emptyChecks {
-		by, err := c.PointingAt(ctx, q)
+		sourceARNs, err := c.PointingAt(ctx, q)
 		switch {
 		case err != nil:
 			return err
-		case len(by) == 0 && n == 0:
+		case len(sourceARNs) == 0 && n == 0:
 			return nil
-		case len(by) == 0:
+		case len(sourceARNs) == 0:
 			return c.checkEmpty(ctx, q) // messages may have been redriven meanwhile
 		case n == emptyChecks-1:
-			return &PointedAtError{ARN: q.ARN, By: by}
+			return &PointedAtError{ARN: q.ARN, By: sourceARNs}
 		}
-		if sleep.For(ctx, c.pace.count) != nil {
-			return &PointedAtError{ARN: q.ARN, By: by}
+		if sleep.For(ctx, c.timing.countPause) != nil {
+			return &PointedAtError{ARN: q.ARN, By: sourceARNs}
 		}
 	}
 	return nil
@@ -124,8 +125,8 @@ func (c *Client) checkUnused(ctx context.Context, q Address) error {
 func (c *Client) checkEmpty(ctx context.Context, q Address) error {
 	for n := range emptyChecks {
 		if n > 0 {
-			if err := sleep.For(ctx, c.pace.count); err != nil {
-				return fmt.Errorf("counting the messages of %s: %w; raise timeouts.delete", object(q.ARN), err)
+			if err := sleep.For(ctx, c.timing.countPause); err != nil {
+				return fmt.Errorf("counting the messages of %s: %w; raise timeouts.delete", describeQueue(q.ARN), err)
 			}
 		}
 		live, err := c.KnownAttributes(ctx, q)

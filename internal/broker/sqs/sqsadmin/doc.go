@@ -4,8 +4,8 @@
 // It knows the service, not Terraform: it has no schema, no state and no diagnostics, and it computes no name and no
 // attribute (that is package sqstopology). It sends and receives no message.
 //
-// Start reading at [Client] in client.go, then queue.go (reads), write.go, delete.go, wait.go (how long a write is waited
-// for) and errors.go (what an answer means).
+// Start reading at [Client] in client.go, then queue.go (reads), write.go, delete.go, wait.go (waiting until a write is
+// visible) and errors.go (error messages and advice).
 //
 // # Lazy initialisation
 //
@@ -18,7 +18,7 @@
 // a write counts as visible only when several reads in a row show it: a stale read can follow a current read. The
 // deadline is the caller's context.
 //
-// # Empty
+// # Empty queues
 //
 // SQS has no exact count of a queue's messages. [Client.Delete] considers a queue empty when the three approximate
 // counts (visible, in flight, delayed) are all zero in several reads some seconds apart. AWS documents that the counts

@@ -13,22 +13,22 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// attributeTag starts the name of a tag that stands in for an attribute. moto and ElasticMQ never return some
-// attributes. On them, the client keeps those in tags, so that it reads what it wrote.
-const attributeTag = "redeliver:attribute:"
+// attributeTagPrefix starts the name of a tag that stores a queue attribute. The emulators moto and ElasticMQ drop some
+// attributes. The client stores these attributes in tags, so that it can read them back.
+const attributeTagPrefix = "redeliver:attribute:"
 
-// noteServer learns from a response how the server differs from AWS.
-func (c *Client) noteServer(metadata middleware.Metadata) {
+// detectEmulator recognises an emulator by the Server header of a response, and records how it differs from AWS.
+func (c *Client) detectEmulator(metadata middleware.Metadata) {
 	response, ok := awsmiddleware.GetRawResponse(metadata).(*smithyhttp.Response)
 	if !ok {
 		return
 	}
 	switch server, _, _ := strings.Cut(response.Header.Get("Server"), "/"); server {
 	case "Werkzeug": // moto
-		c.dropped.Store(&[]string{sqstopology.AttrRedriveAllowPolicy})
+		c.droppedAttributes.Store(&[]string{sqstopology.AttrRedriveAllowPolicy})
 	case "pekko-http", "akka-http": // ElasticMQ
-		c.regionless.Store(true)
-		c.dropped.Store(&[]string{
+		c.ignoresRegion.Store(true)
+		c.droppedAttributes.Store(&[]string{
 			sqstopology.AttrRedriveAllowPolicy, sqstopology.AttrRetention, sqstopology.AttrMaxMessageSize,
 			sqstopology.AttrPolicy, sqstopology.AttrManagedSSE, sqstopology.AttrKMSKey, sqstopology.AttrKMSReuse,
 			sqstopology.AttrDeduplicationScope, sqstopology.AttrFIFOThroughputLimit,
@@ -39,50 +39,50 @@ func (c *Client) noteServer(metadata middleware.Metadata) {
 // attributesOf returns the attributes of a response. ElasticMQ serves the same queues in every region, and writes its
 // own region into ARNs. The client's region replaces it.
 func (c *Client) attributesOf(answer *sqs.GetQueueAttributesOutput) sqstopology.Attributes {
-	c.noteServer(answer.ResultMetadata)
+	c.detectEmulator(answer.ResultMetadata)
 	attributes := sqstopology.Attributes(answer.Attributes)
-	if !c.regionless.Load() {
+	if !c.ignoresRegion.Load() {
 		return attributes
 	}
 	target, _, _ := attributes.RedriveTarget()
 	for name, arn := range map[string]string{"QueueArn": attributes.ARN(), sqstopology.AttrRedrivePolicy: target} {
-		if where, queue, err := sqstopology.ParseARN(arn); err == nil {
-			here := sqstopology.Identity{Region: c.Region(), Account: where.Account}
-			attributes[name] = strings.Replace(attributes[name], arn, here.ARN(queue), 1)
+		if serverIdentity, queue, err := sqstopology.ParseARN(arn); err == nil {
+			clientIdentity := sqstopology.Identity{Region: c.Region(), Account: serverIdentity.Account}
+			attributes[name] = strings.Replace(attributes[name], arn, clientIdentity.ARN(queue), 1)
 		}
 	}
 	return attributes
 }
 
-// writeDropped stores the attributes that the server drops in tags, and returns the others.
-func (c *Client) writeDropped(
+// storeDroppedAttributes stores the attributes that the server drops in tags, and returns the remaining attributes.
+func (c *Client) storeDroppedAttributes(
 	ctx context.Context, q Address, attributes sqstopology.Attributes,
 ) (sqstopology.Attributes, error) {
-	dropped, others, tags := c.dropped.Load(), sqstopology.Attributes{}, map[string]string{}
+	droppedNames, supportedAttributes, tags := c.droppedAttributes.Load(), sqstopology.Attributes{}, map[string]string{}
 	for name, value := range attributes {
-		if dropped != nil && slices.Contains(*dropped, name) {
-			tags[attributeTag+name] = value
+		if droppedNames != nil && slices.Contains(*droppedNames, name) {
+			tags[attributeTagPrefix+name] = value
 		} else {
-			others[name] = value
+			supportedAttributes[name] = value
 		}
 	}
 	if len(tags) == 0 {
-		return others, nil
+		return supportedAttributes, nil
 	}
-	return others, c.Tag(ctx, q, tags)
+	return supportedAttributes, c.Tag(ctx, q, tags)
 }
 
-// readDropped adds the attributes that are stored in tags.
-func (c *Client) readDropped(ctx context.Context, q Address, attributes sqstopology.Attributes) error {
-	if c.dropped.Load() == nil || attributes == nil {
+// loadDroppedAttributes adds the attributes that are stored in tags.
+func (c *Client) loadDroppedAttributes(ctx context.Context, q Address, attributes sqstopology.Attributes) error {
+	if c.droppedAttributes.Load() == nil || attributes == nil {
 		return nil
 	}
 	answer, err := c.sqs.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &q.URL})
 	if err != nil {
-		return refused("read the tags of", q.ARN, sqstopology.ActionListTags, err)
+		return queueError("read the tags of", q.ARN, sqstopology.ActionListTags, err)
 	}
 	for key, value := range answer.Tags {
-		if name, ok := strings.CutPrefix(key, attributeTag); ok && value != "" {
+		if name, ok := strings.CutPrefix(key, attributeTagPrefix); ok && value != "" {
 			attributes[name] = value
 		}
 	}

@@ -18,13 +18,13 @@ var ErrNotFound = errors.New("not found")
 
 // Error is an unexpected response, or a request that got no response.
 type Error struct {
-	// Op is what was being done: "read", "create", ...
+	// Op is the operation that failed, such as "read" or "create".
 	Op string
-	// Queue names the queue: by its ARN.
+	// Queue describes the queue by the name, region and account in its ARN.
 	Queue string
 	// Reason is the error from SQS, or why there was no response.
 	Reason string
-	// Advice is what to do about it; it may be empty.
+	// Advice tells the user how to fix the error. It may be empty.
 	Advice string
 
 	cause error
@@ -43,19 +43,19 @@ func (e *Error) Error() string {
 // Is makes errors.Is work with [ErrNotFound].
 func (e *Error) Is(target error) bool { return target == ErrNotFound && isMissing(e.cause) }
 
-// Unwrap returns what the AWS SDK returned.
+// Unwrap returns the error of the AWS SDK.
 func (e *Error) Unwrap() error { return e.cause }
 
-// refused wraps an error of an operation on a queue. action is the IAM action that the operation needs.
-func refused(op, arn, action string, err error) error {
-	return &Error{Op: op, Queue: object(arn), Reason: reason(err), Advice: advice(action, arn, err), cause: err}
+// queueError wraps an error of an operation on a queue. action is the IAM action that the operation needs.
+func queueError(op, arn, action string, err error) error {
+	return &Error{Op: op, Queue: describeQueue(arn), Reason: reason(err), Advice: advice(action, arn, err), cause: err}
 }
 
-// failure wraps an error of an operation that concerns no particular queue.
-func failure(action string, err error) error {
+// requestError wraps an error of an operation that concerns no particular queue.
+func requestError(action string, err error) error {
 	text := reason(err)
-	if more := advice(action, "", err); more != "" {
-		text += "; " + more
+	if hint := advice(action, "", err); hint != "" {
+		text += "; " + hint
 	}
 	return &textError{text: text, cause: err}
 }
@@ -69,8 +69,8 @@ type textError struct {
 func (e *textError) Error() string { return e.text }
 func (e *textError) Unwrap() error { return e.cause }
 
-// object describes a queue by name, region and account.
-func object(arn string) string {
+// describeQueue describes a queue by name, region and account.
+func describeQueue(arn string) string {
 	id, queue, err := sqstopology.ParseARN(arn)
 	if err != nil {
 		return fmt.Sprintf("queue %q", arn)
@@ -91,18 +91,19 @@ const codeUnknown = "UnknownError"
 // reason returns the service's error without the SDK's wrapping, or why there was no response.
 func reason(err error) string {
 	var (
-		answer   smithy.APIError
+		apiErr   smithy.APIError
 		response *smithyhttp.ResponseError
 		request  *smithyhttp.RequestSendError
 	)
 	var operation *smithy.OperationError
 	service := "SQS"
-	for next := err; errors.As(next, &operation); next = operation.Err { // the innermost: a request for credentials, say
+	for next := err; errors.As(next, &operation); next = operation.Err { // the innermost may be a request to STS
 		service = operation.ServiceID
 	}
 	switch {
-	case errors.As(err, &answer) && answer.ErrorCode() != codeUnknown:
-		return strings.TrimSuffix(fmt.Sprintf("%s said %s: %s", service, code(answer), oneLine(answer.ErrorMessage())), ": ")
+	case errors.As(err, &apiErr) && apiErr.ErrorCode() != codeUnknown:
+		return strings.TrimSuffix(fmt.Sprintf("%s said %s: %s", service, errorCode(apiErr),
+			firstLine(apiErr.ErrorMessage())), ": ")
 	case errors.Is(err, context.DeadlineExceeded):
 		return "the request timed out"
 	case errors.As(err, &request):
@@ -115,9 +116,9 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// code is the code of an error without the prefix of SQS's older protocol.
-func code(answer smithy.APIError) string {
-	text := answer.ErrorCode()
+// errorCode is the code of an error without the prefix of SQS's older protocol.
+func errorCode(apiErr smithy.APIError) string {
+	text := apiErr.ErrorCode()
 	if kms, ok := strings.CutPrefix(text, "KMS."); ok {
 		return "Kms" + strings.TrimSuffix(kms, "Exception")
 	}
@@ -127,8 +128,8 @@ func code(answer smithy.APIError) string {
 	return text
 }
 
-// oneLine returns the first line, because the error for a bad signature quotes the whole request.
-func oneLine(text string) string {
+// firstLine returns the first line, because the error for a bad signature quotes the whole request.
+func firstLine(text string) string {
 	first, _, _ := strings.Cut(text, "\n")
 	return strings.TrimSpace(strings.TrimSuffix(first, "."))
 }
@@ -138,10 +139,10 @@ func isDenial(code string) bool {
 		code == "UnauthorizedOperation"
 }
 
-// advice is what to do about an error.
+// advice tells the user how to fix an error. It returns "" if no fix is known.
 func advice(action, arn string, err error) string {
-	var answer smithy.APIError
-	if !errors.As(err, &answer) || answer.ErrorCode() == codeUnknown {
+	var apiErr smithy.APIError
+	if !errors.As(err, &apiErr) || apiErr.ErrorCode() == codeUnknown {
 		var (
 			response *smithyhttp.ResponseError
 			request  *smithyhttp.RequestSendError
@@ -157,7 +158,7 @@ func advice(action, arn string, err error) string {
 		return "check the credentials: set access_key and secret_key, or profile, in sqs = { } of the provider block, " +
 			"or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or AWS_PROFILE in the environment"
 	}
-	switch c := code(answer); {
+	switch c := errorCode(apiErr); {
 	case strings.HasPrefix(c, "Kms"):
 		return adviceKMS(c)
 	case isDenial(c):
@@ -181,7 +182,7 @@ func advice(action, arn string, err error) string {
 	case c == "RequestThrottled" || c == "ThrottlingException" || c == "Throttling" || c == "TooManyRequestsException":
 		return "AWS is throttling the account's requests: raise sqs.max_retries, " +
 			"or lower the parallelism (terraform apply -parallelism=2)"
-	case c == "InvalidAttributeValue" && strings.Contains(answer.ErrorMessage(), "parameter Policy"):
+	case c == "InvalidAttributeValue" && strings.Contains(apiErr.ErrorMessage(), "parameter Policy"):
 		return "check that the users and roles in policy exist, and that it allows only SQS actions"
 	case c == "InvalidAddress":
 		return "check account_id"

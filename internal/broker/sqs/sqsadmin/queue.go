@@ -26,10 +26,10 @@ type LiveQueue struct {
 	Tags map[string]string
 }
 
-// Depth is what SQS counts in a queue, approximately.
+// Depth holds the approximate message counts of a queue.
 type Depth struct{ Visible, InFlight, Delayed int }
 
-// Total is the sum.
+// Total returns the sum of the three counts.
 func (d Depth) Total() int { return d.Visible + d.InFlight + d.Delayed }
 
 // Depth returns the queue's approximate message counts.
@@ -89,14 +89,14 @@ func (c *Client) attributes(ctx context.Context, q Address) (sqstopology.Attribu
 		return err
 	})
 	if err != nil {
-		return nil, refused("read", q.ARN, sqstopology.ActionGetAttributes, err)
+		return nil, queueError("read", q.ARN, sqstopology.ActionGetAttributes, err)
 	}
 	attributes := c.attributesOf(answer)
-	return attributes, c.readDropped(ctx, q, attributes)
+	return attributes, c.loadDroppedAttributes(ctx, q, attributes)
 }
 
 // Missing reports whether a queue does not exist. It then also checks that the caller may read attributes and tags,
-// because a queue that is created but unreadable would be in the state as broken.
+// because a queue that is created but unreadable would be tainted in the Terraform state.
 func (c *Client) Missing(ctx context.Context, q Address) (bool, LiveQueue, error) {
 	live, err := c.Attributes(ctx, q)
 	if !errors.Is(err, ErrNotFound) {
@@ -116,17 +116,17 @@ func (c *Client) tags(ctx context.Context, q Address) (map[string]string, error)
 		return err
 	})
 	if err != nil {
-		return nil, refused("read the tags of", q.ARN, sqstopology.ActionListTags, err)
+		return nil, queueError("read the tags of", q.ARN, sqstopology.ActionListTags, err)
 	}
-	c.unconfirmed.Store(false) // SQS shows tags to the queue's own account only
+	c.isAccountUnconfirmed.Store(false) // SQS shows tags to the queue's own account only
 	tags := maps.Clone(answer.Tags)
 	maps.DeleteFunc(tags, func(key, _ string) bool {
-		return strings.HasPrefix(key, "aws:") || strings.HasPrefix(key, attributeTag) || c.cfg.IgnoreTags.Match(key)
+		return strings.HasPrefix(key, "aws:") || strings.HasPrefix(key, attributeTagPrefix) || c.cfg.IgnoreTags.Match(key)
 	})
 	return tags, nil
 }
 
-// PointingAt are the ARNs of the live queues whose redrive policy names this one.
+// PointingAt returns the ARNs of the live queues whose redrive policy targets q.
 func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 	var arns []string
 	pages := sqs.NewListDeadLetterSourceQueuesPaginator(c.sqs, &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: aws.String(q.URL)})
@@ -137,7 +137,7 @@ func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 			return err
 		})
 		if err != nil {
-			return nil, refused("list the queues that redrive to", q.ARN, sqstopology.ActionListSources, err)
+			return nil, queueError("list the queues that redrive to", q.ARN, sqstopology.ActionListSources, err)
 		}
 		for _, url := range page.QueueUrls {
 			// The list lags: it may include queues that were deleted or now redrive elsewhere.
@@ -150,7 +150,7 @@ func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
 				continue
 			}
 			if err != nil {
-				return nil, refused("read a queue that redrives to", q.ARN, sqstopology.ActionGetAttributes, err)
+				return nil, queueError("read a queue that redrives to", q.ARN, sqstopology.ActionGetAttributes, err)
 			}
 			attributes := c.attributesOf(live)
 			if target, _, ok := attributes.RedriveTarget(); ok && target == q.ARN {
@@ -178,7 +178,7 @@ func (c *Client) URLs(ctx context.Context, prefix string) (map[string]string, er
 	for pages := sqs.NewListQueuesPaginator(c.sqs, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
-			return nil, failure(sqstopology.ActionListQueues, err)
+			return nil, requestError(sqstopology.ActionListQueues, err)
 		}
 		for _, url := range page.QueueUrls {
 			urls[url[strings.LastIndexByte(url, '/')+1:]] = url

@@ -17,10 +17,10 @@ const firstResponseTimeout = 20 * time.Second
 // failFastRetryer wraps the SDK's retryer, and gives up early on an endpoint that has never answered.
 type failFastRetryer struct {
 	aws.Retryer
-	answered *atomic.Bool
+	hasResponded *atomic.Bool
 
-	mu    sync.Mutex
-	first time.Time // the time of the first unanswered request
+	mu           sync.Mutex
+	firstFailure time.Time // the time of the first unanswered request
 }
 
 // IsErrorRetryable implements aws.Retryer.
@@ -28,14 +28,14 @@ func (p *failFastRetryer) IsErrorRetryable(err error) bool {
 	if !p.Retryer.IsErrorRetryable(err) {
 		return false
 	}
-	var unanswered *smithyhttp.RequestSendError
-	if !errors.As(err, &unanswered) || p.answered.Load() {
+	var sendErr *smithyhttp.RequestSendError
+	if !errors.As(err, &sendErr) || p.hasResponded.Load() {
 		return true
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.first.IsZero() {
-		p.first = time.Now()
+	if p.firstFailure.IsZero() {
+		p.firstFailure = time.Now()
 	}
-	return time.Since(p.first) < firstResponseTimeout
+	return time.Since(p.firstFailure) < firstResponseTimeout
 }

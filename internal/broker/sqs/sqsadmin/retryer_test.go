@@ -42,7 +42,7 @@ func TestPatience(t *testing.T) {
 		if p.IsErrorRetryable(errors.New("whatever the SDK does not retry")) {
 			t.Error("retried")
 		}
-		c.answered.Store(true)
+		c.hasResponded.Store(true)
 		try(time.Hour, true)
 	})
 }
@@ -53,14 +53,14 @@ func TestAnswered(t *testing.T) {
 	s := newService(t, map[string][]answer{"GetQueueAttributes": {{code: "AccessDenied"}}})
 	c := s.client(&lines{})
 	_, _ = c.Attributes(t.Context(), s.orders())
-	if !c.answered.Load() {
+	if !c.hasResponded.Load() {
 		t.Error("the service has answered")
 	}
 	s = newService(t, nil)
 	s.Close()
 	c = s.client(&lines{})
 	_, _ = c.Attributes(t.Context(), s.orders())
-	if c.answered.Load() {
+	if c.hasResponded.Load() {
 		t.Error("nothing has answered")
 	}
 }

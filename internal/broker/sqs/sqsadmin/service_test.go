@@ -99,8 +99,9 @@ func (s *service) client(log *lines) *Client {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	c.pace = pace{
-		first: time.Millisecond, longest: time.Millisecond, recreate: time.Millisecond, count: time.Millisecond,
+	c.timing = timing{
+		initialPause: time.Millisecond, maxPause: time.Millisecond, recreatePause: time.Millisecond,
+		countPause:  time.Millisecond,
 		propagation: time.Minute,
 	}
 	return c

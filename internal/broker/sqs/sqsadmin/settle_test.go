@@ -54,7 +54,7 @@ func TestNeverKnown(t *testing.T) {
 	q := sixty(s)
 	q.Attributes[sqstopology.AttrPolicy] = `{"Statement":[{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::123456789012:role/none"},"Action":"sqs:SendMessage","Resource":"*"}]}`
 	c := s.client(&lines{})
-	c.pace.propagation = 20 * time.Millisecond
+	c.timing.propagation = 20 * time.Millisecond
 	_, err := c.Create(t.Context(), q)
 	mentions(t, err, `cannot create queue "orders"`, "InvalidAttributeValue", "check that the users and roles in policy exist")
 }

@@ -23,7 +23,7 @@ func (c *Client) CreateMissing(
 	}
 	answer, err := c.sqs.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &q.Name, Attributes: attributes.Set()})
 	if err != nil {
-		return false, "", refused("create", q.ARN, sqstopology.ActionCreate, err)
+		return false, "", queueError("create", q.ARN, sqstopology.ActionCreate, err)
 	}
 	live, err = c.attributes(ctx, q)
 	if errors.Is(err, ErrNotFound) {
@@ -31,17 +31,17 @@ func (c *Client) CreateMissing(
 			"give the emulator the account and region of that URL, or use moto or ElasticMQ",
 			aws.ToString(answer.QueueUrl), q.URL)
 	} else if err == nil {
-		_, err = c.writeDropped(ctx, q, attributes.Set())
+		_, err = c.storeDroppedAttributes(ctx, q, attributes.Set())
 	}
 	return true, live.ARN(), err
 }
 
 // Relocate rewrites the redrive policy of an emulator's queue as if the queue had the given ARN. An emulator serves a
-// queue under the URL of any account, but reports its own.
+// queue under the URL of any account, but reports ARNs with its own account.
 func (c *Client) Relocate(live sqstopology.Attributes, arn string) {
-	place := func(arn string) string { return arn[:strings.LastIndex(arn, ":")+1] }
+	arnPrefix := func(arn string) string { return arn[:strings.LastIndex(arn, ":")+1] }
 	policy := live[sqstopology.AttrRedrivePolicy]
 	if c.endpoint != "" && !isAWS(c.endpoint) && policy != "" && live.ARN() != "" && arn != "" {
-		live[sqstopology.AttrRedrivePolicy] = strings.Replace(policy, place(live.ARN()), place(arn), 1)
+		live[sqstopology.AttrRedrivePolicy] = strings.Replace(policy, arnPrefix(live.ARN()), arnPrefix(arn), 1)
 	}
 }

@@ -22,12 +22,12 @@ type Read func(ctx context.Context, q topology.ManifestQueue) (LiveQueue, error)
 func Verify(ctx context.Context, read Read, m topology.Manifest) (verify.Report, error) {
 	report := verify.Report{Topic: m.Topic, Notes: []string{"SQS does not report a queue's consumers, and its message counts are approximate."}}
 	queues := []sqsQueue{{m.WorkQueue, topology.RoleWork}}
-	for _, end := range []struct {
+	for _, failureQueue := range []struct {
 		target *topology.ManifestTarget
 		role   topology.Role
 	}{{m.DeadLetter, topology.RoleDeadLetter}, {m.Parked, topology.RoleParked}} {
-		if end.target != nil {
-			queues = append(queues, sqsQueue{end.target.ManifestQueue, end.role})
+		if failureQueue.target != nil {
+			queues = append(queues, sqsQueue{failureQueue.target.ManifestQueue, failureQueue.role})
 		}
 	}
 	for _, q := range queues {
@@ -35,7 +35,7 @@ func Verify(ctx context.Context, read Read, m topology.Manifest) (verify.Report,
 		// A message's age starts again in a parked or FIFO queue, so a plan accepts a shorter retention there.
 		restartsAge := q.role == topology.RoleParked || q.role == topology.RoleDeadLetter && q.Type == sqstopology.FIFO
 		if m.Convention == topology.Custom || restartsAge {
-			report.Warnings = append(report.Warnings, tolerate(&o)...)
+			report.Warnings = append(report.Warnings, removeAcceptableDifferences(&o)...)
 		}
 		if topology.Breaking(o.Differences) {
 			o.Status = verify.Drifted
@@ -81,9 +81,9 @@ func (q sqsQueue) compare(ctx context.Context, read Read, m topology.Manifest) (
 	return o, nil
 }
 
-// tolerate removes the differences that a plan can accept: the work queue's redrive allow policy, and the
-// retention of a dead-letter or parked queue. It returns a warning for a short retention.
-func tolerate(o *verify.Object) (warnings []string) {
+// removeAcceptableDifferences removes the differences that a Terraform plan can accept: the work queue's redrive allow
+// policy, and the retention of a dead-letter or parked queue. It returns a warning for a short retention.
+func removeAcceptableDifferences(o *verify.Object) (warnings []string) {
 	o.Differences = slices.DeleteFunc(o.Differences, func(d topology.Difference) bool {
 		if o.Role == topology.RoleWork {
 			return d.Key == sqstopology.AttrRedriveAllowPolicy
@@ -101,7 +101,7 @@ func tolerate(o *verify.Object) (warnings []string) {
 func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
 	var out []topology.Difference
 	want = maps.Clone(want)
-	want[sqstopology.AttrRedriveAllowPolicy] = "" // a manifest leaves out what is not set
+	want[sqstopology.AttrRedriveAllowPolicy] = "" // a manifest omits unset attributes
 	for _, d := range sqstopology.DiffAttributes(want, have) {
 		out = append(out, topology.Difference{Key: d.Key, Want: d.Want, Live: d.Have, Meaning: topology.ChangesBehaviour, Explanation: d.Explanation})
 	}
@@ -112,24 +112,30 @@ func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
 // type, and the settings that would keep messages out or expire them early.
 func (q sqsQueue) failureQueueDifferences(have sqstopology.Attributes, m topology.Manifest) []topology.Difference {
 	var out []topology.Difference
-	differ := func(key, want, live, meaning string) {
-		out = append(out, topology.Difference{Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: meaning})
+	addDifference := func(key, want, live, explanation string) {
+		out = append(out, topology.Difference{
+			Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: explanation,
+		})
 	}
 	if want := q.Type == sqstopology.FIFO; want != have.FIFO() {
-		differ(sqstopology.AttrFIFO, strconv.FormatBool(want), strconv.FormatBool(have.FIFO()), "SQS moves messages only between queues of the same type, and a queue's type cannot be changed")
+		addDifference(sqstopology.AttrFIFO, strconv.FormatBool(want), strconv.FormatBool(have.FIFO()),
+			"SQS moves messages only between queues of the same type, and a queue's type cannot be changed")
 	}
 	if q.role == topology.RoleDeadLetter && !have.Allows(m.WorkQueue.ARN) {
 		want := topology.CanonicalJSON(map[string]any{"redrivePermission": "byQueue", "sourceQueueArns": []any{m.WorkQueue.ARN}})
-		differ(sqstopology.AttrRedriveAllowPolicy, want, have[sqstopology.AttrRedriveAllowPolicy],
+		addDifference(sqstopology.AttrRedriveAllowPolicy, want, have[sqstopology.AttrRedriveAllowPolicy],
 			"the policy excludes the work queue: failed messages stay in the work queue, "+
 				"and are redelivered until their retention period ends")
 	}
-	if work := sqstopology.Attributes(m.WorkQueue.Attributes).Retention(); have.Retention() < work {
-		meaning := fmt.Sprintf("the retention period is only %s, which is shorter than the work queue's", topology.FormatDuration(have.Retention()))
+	if workRetention := sqstopology.Attributes(m.WorkQueue.Attributes).Retention(); have.Retention() < workRetention {
+		explanation := fmt.Sprintf("the retention period is only %s, which is shorter than the work queue's",
+			topology.FormatDuration(have.Retention()))
 		if q.role == topology.RoleDeadLetter && q.Type == sqstopology.Standard {
-			meaning = "SQS measures retention from the original send time, so a message that fails late is silently deleted on arrival"
+			explanation = "SQS measures retention from the original send time, " +
+				"so a message that fails late is silently deleted on arrival"
 		}
-		differ(sqstopology.AttrRetention, fmt.Sprintf("at least %d", int64(work.Seconds())), strconv.FormatInt(int64(have.Retention().Seconds()), 10), meaning)
+		addDifference(sqstopology.AttrRetention, fmt.Sprintf("at least %d", int64(workRetention.Seconds())),
+			strconv.FormatInt(int64(have.Retention().Seconds()), 10), explanation)
 	}
 	return out
 }

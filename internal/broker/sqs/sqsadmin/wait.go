@@ -12,34 +12,36 @@ import (
 const consistentReads = 3
 
 // await polls until several reads in a row show a write, or ctx ends. check returns "" if the write is visible, and
-// otherwise describes what it read. Each stale read is logged.
+// otherwise describes the stale state that it read. Each stale read is logged.
 func (c *Client) await(
-	ctx context.Context, what, arn string, check func(context.Context) (instead string, err error),
+	ctx context.Context, change, arn string, check func(context.Context) (staleState string, err error),
 ) error {
-	start, pause, seen := time.Now(), c.pace.first, 0
+	start, pause, freshReads := time.Now(), c.timing.initialPause, 0
 	for {
-		instead, err := check(ctx)
+		staleState, err := check(ctx)
 		switch {
 		case err != nil:
 			return err
-		case instead == "":
-			seen++
-			if seen == consistentReads {
+		case staleState == "":
+			freshReads++
+			if freshReads == consistentReads {
 				return nil
 			}
-			pause = c.pace.first
+			pause = c.timing.initialPause
 		default:
-			seen = 0
-			c.cfg.Progressf(ctx, "waiting until SQS shows "+what, map[string]any{"queue": arn, "waited": time.Since(start).Round(time.Second).String(), "sees": instead})
+			freshReads = 0
+			c.cfg.Progressf(ctx, "waiting until SQS shows "+change, map[string]any{
+				"queue": arn, "waited": time.Since(start).Round(time.Second).String(), "sees": staleState,
+			})
 		}
 		if err := sleep.For(ctx, pause); err != nil {
-			if instead == "" {
-				instead = "inconsistent reads"
+			if staleState == "" {
+				staleState = "inconsistent reads"
 			}
 			return fmt.Errorf("SQS accepted the request but does not show %s of %s after %s (it shows %s): %w; "+
 				"raise timeouts, or apply again later",
-				what, object(arn), time.Since(start).Round(time.Second), instead, err)
+				change, describeQueue(arn), time.Since(start).Round(time.Second), staleState, err)
 		}
-		pause = min(pause*3/2, c.pace.longest)
+		pause = min(pause*3/2, c.timing.maxPause)
 	}
 }

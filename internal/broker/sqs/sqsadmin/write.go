@@ -35,18 +35,18 @@ type Queue struct {
 
 // CheckRetention refuses a shorter retention if the queue may hold older messages, which SQS would delete.
 func (q Queue) CheckRetention(live LiveQueue) error {
-	had, wanted := live.Attributes.Retention(), q.Attributes.Retention()
-	if q.DeleteNonEmpty || wanted >= had || !q.mayHoldOlder(live.Depth(), wanted) {
+	oldRetention, newRetention := live.Attributes.Retention(), q.Attributes.Retention()
+	if q.DeleteNonEmpty || newRetention >= oldRetention || !q.mayHoldOlderMessages(live.Depth(), newRetention) {
 		return nil
 	}
 	return fmt.Errorf("%s holds %s, and SQS silently deletes older messages if its retention is lowered from %s to %s. "+
 		"Drain it first, set retention = %[3]q, or set delete_non_empty = true to lose the messages",
-		object(q.ARN), live.Depth(), topology.FormatDuration(had), topology.FormatDuration(wanted))
+		describeQueue(q.ARN), live.Depth(), topology.FormatDuration(oldRetention), topology.FormatDuration(newRetention))
 }
 
-// mayHoldOlder estimates the age of the oldest message, which SQS does not tell. If at least as many messages are in
-// flight as are visible, the consumers keep up, and no message is older than its retries take.
-func (q Queue) mayHoldOlder(depth Depth, retention time.Duration) bool {
+// mayHoldOlderMessages estimates the age of the oldest message, which SQS does not tell. If at least as many messages
+// are in flight as are visible, the consumers keep up, and no message is older than its retries take.
+func (q Queue) mayHoldOlderMessages(depth Depth, retention time.Duration) bool {
 	keepsUp := q.Former != nil && depth.Visible <= depth.InFlight
 	return depth.Total() > 0 && (!keepsUp || !q.Former.RetriesEndWithin(retention))
 }
@@ -55,26 +55,26 @@ func (q Queue) mayHoldOlder(depth Depth, retention time.Duration) bool {
 var errNameExists = errors.New(
 	"another client created it at the same time; apply again to compare it with the configuration")
 
-// Create creates a queue and waits until it is visible. made is true if the queue exists, even if the wait failed. If
+// Create creates a queue and waits until it is visible. exists is true if the queue exists, even if the wait failed. If
 // the name was deleted within the last minute, Create retries until ctx ends. SQS does not say whether it created the
 // queue or found a queue with the same attributes. If that matters, check beforehand whether the queue exists.
-func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
+func (c *Client) Create(ctx context.Context, q Queue) (exists bool, err error) {
 	if err := c.checkAccount(ctx, false); err != nil {
 		return false, err
 	}
 	in := &sqs.CreateQueueInput{QueueName: aws.String(q.Name), Attributes: q.Attributes.Set(), Tags: q.Tags}
-	var recently *types.QueueDeletedRecently
+	var recentlyDeletedErr *types.QueueDeletedRecently
 	for start := time.Now(); ; {
 		var answer *sqs.CreateQueueOutput
 		err := c.retryUnrecognised(ctx, q.ARN, q.Attributes, func(ctx context.Context) (err error) {
-			c.tagged.Store(q.ARN, time.Now())
+			c.tagTimes.Store(q.ARN, time.Now())
 			answer, err = c.sqs.CreateQueue(ctx, in)
 			return err
 		})
-		var taken *types.QueueNameExists
+		var nameExistsErr *types.QueueNameExists
 		switch {
-		case ctx.Err() != nil && recently != nil:
-			return false, refused("create", q.ARN, "", recently)
+		case ctx.Err() != nil && recentlyDeletedErr != nil:
+			return false, queueError("create", q.ARN, "", recentlyDeletedErr)
 		case err == nil:
 			// If the credentials belong to another account than the configured account, later requests would use the
 			// wrong URL.
@@ -82,36 +82,36 @@ func (c *Client) Create(ctx context.Context, q Queue) (made bool, err error) {
 				return false, fmt.Errorf("the provider requested %s, but SQS created %s in the account of the "+
 					"credentials. Delete that queue. Then set sqs.account_id to that account, "+
 					"or use credentials of the configured account",
-					object(q.ARN), url)
+					describeQueue(q.ARN), url)
 			}
-			c.noteServer(answer.ResultMetadata)
-			if _, err := c.writeDropped(ctx, q.Address, in.Attributes); err != nil {
+			c.detectEmulator(answer.ResultMetadata)
+			if _, err := c.storeDroppedAttributes(ctx, q.Address, in.Attributes); err != nil {
 				return true, err
 			}
 			return true, c.awaitWritten(ctx, q)
-		case errors.As(err, &taken):
+		case errors.As(err, &nameExistsErr):
 			return false, &Error{
-				Op: "create", Queue: object(q.ARN), Reason: reason(err), Advice: errNameExists.Error(), cause: err,
+				Op: "create", Queue: describeQueue(q.ARN), Reason: reason(err), Advice: errNameExists.Error(), cause: err,
 			}
-		case !errors.As(err, &recently) && unanswered(err) && c.wasCreated(ctx, q):
+		case !errors.As(err, &recentlyDeletedErr) && isUnanswered(err) && c.wasCreated(ctx, q):
 			if ctx.Err() != nil {
-				return true, fmt.Errorf("%s was created, and then the apply was interrupted: %w", object(q.ARN), ctx.Err())
+				return true, fmt.Errorf("%s was created, and then the apply was interrupted: %w", describeQueue(q.ARN), ctx.Err())
 			}
 			return true, c.awaitWritten(ctx, q)
-		case !errors.As(err, &recently):
-			return false, refused("create", q.ARN, sqstopology.ActionCreate+" (and "+sqstopology.ActionTag+
+		case !errors.As(err, &recentlyDeletedErr):
+			return false, queueError("create", q.ARN, sqstopology.ActionCreate+" (and "+sqstopology.ActionTag+
 				", if there are tags)", err)
 		}
 		c.cfg.Progressf(ctx, "waiting up to a minute until SQS allows reusing the name of a deleted queue",
 			map[string]any{"queue": q.ARN, "waited": time.Since(start).Round(time.Second).String()})
-		if sleep.For(ctx, c.pace.recreate) != nil {
-			return false, refused("create", q.ARN, "", recently)
+		if sleep.For(ctx, c.timing.recreatePause) != nil {
+			return false, queueError("create", q.ARN, "", recentlyDeletedErr)
 		}
 	}
 }
 
-// unanswered reports whether SQS did not answer a request, so that its result is unknown.
-func unanswered(err error) bool {
+// isUnanswered reports whether SQS did not answer a request, so that its result is unknown.
+func isUnanswered(err error) bool {
 	var answer smithy.APIError
 	return !errors.As(err, &answer) || answer.ErrorCode() == codeUnknown
 }
@@ -139,7 +139,8 @@ const retentionTries = 40
 
 // Recount reads a queue again while [Queue.CheckRetention] refuses it, because consumers may catch up in a moment.
 func (c *Client) Recount(ctx context.Context, q Queue, live LiveQueue) (_ LiveQueue, err error) {
-	for try := 0; try < retentionTries && q.CheckRetention(live) != nil && sleep.For(ctx, c.pace.first) == nil; try++ {
+	for try := 0; try < retentionTries && q.CheckRetention(live) != nil &&
+		sleep.For(ctx, c.timing.initialPause) == nil; try++ {
 		live, err = c.KnownQueue(ctx, q.Address)
 		if err != nil {
 			break
@@ -161,23 +162,26 @@ func (c *Client) Update(ctx context.Context, q Queue) error {
 	if err := q.CheckRetention(live); err != nil {
 		return err
 	}
-	set := q.Attributes.Repair(live.Attributes)
-	if len(set) == 0 && maps.Equal(q.Tags, live.Tags) {
+	changes := q.Attributes.Repair(live.Attributes)
+	if len(changes) == 0 && maps.Equal(q.Tags, live.Tags) {
 		return nil
 	}
-	set, err = c.writeDropped(ctx, q.Address, set)
+	changes, err = c.storeDroppedAttributes(ctx, q.Address, changes)
 	if err != nil {
 		return err
 	}
-	if len(set) > 0 {
-		err := c.retryUnrecognised(ctx, q.ARN, set, func(ctx context.Context) error {
+	if len(changes) > 0 {
+		err := c.retryUnrecognised(ctx, q.ARN, changes, func(ctx context.Context) error {
 			return c.retryNotFound(ctx, func(ctx context.Context) error {
-				_, err := c.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: aws.String(q.URL), Attributes: set})
+				_, err := c.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{
+					QueueUrl: aws.String(q.URL), Attributes: changes,
+				})
 				return err
 			})
 		})
 		if err != nil {
-			return refused("set "+strings.Join(slices.Sorted(maps.Keys(set)), ", ")+" of", q.ARN, sqstopology.ActionSetAttributes, err)
+			return queueError("set "+strings.Join(slices.Sorted(maps.Keys(changes)), ", ")+" of", q.ARN,
+				sqstopology.ActionSetAttributes, err)
 		}
 	}
 	if err := c.updateTags(ctx, q, live.Tags); err != nil {
@@ -187,32 +191,32 @@ func (c *Client) Update(ctx context.Context, q Queue) error {
 }
 
 func (c *Client) updateTags(ctx context.Context, q Queue, live map[string]string) error {
-	var remove []string
+	var obsoleteKeys []string
 	for key := range live {
-		if _, kept := q.Tags[key]; !kept {
-			remove = append(remove, key)
+		if _, isWanted := q.Tags[key]; !isWanted {
+			obsoleteKeys = append(obsoleteKeys, key)
 		}
 	}
-	set := maps.Clone(q.Tags)
-	maps.DeleteFunc(set, func(key, value string) bool {
-		have, there := live[key]
-		return there && have == value
+	changedTags := maps.Clone(q.Tags)
+	maps.DeleteFunc(changedTags, func(key, value string) bool {
+		have, exists := live[key]
+		return exists && have == value
 	})
-	if len(remove) > 0 {
-		slices.Sort(remove)
+	if len(obsoleteKeys) > 0 {
+		slices.Sort(obsoleteKeys)
 		err := c.retryNotFound(ctx, func(ctx context.Context) error {
-			_, err := c.sqs.UntagQueue(ctx, &sqs.UntagQueueInput{QueueUrl: aws.String(q.URL), TagKeys: remove})
+			_, err := c.sqs.UntagQueue(ctx, &sqs.UntagQueueInput{QueueUrl: aws.String(q.URL), TagKeys: obsoleteKeys})
 			return err
 		})
 		if err != nil {
-			return refused("remove tags of", q.ARN, sqstopology.ActionUntag, err)
+			return queueError("remove tags of", q.ARN, sqstopology.ActionUntag, err)
 		}
 	}
-	if len(set) == 0 {
+	if len(changedTags) == 0 {
 		return nil
 	}
-	c.tagged.Store(q.ARN, time.Now())
-	return c.Tag(ctx, q.Address, set)
+	c.tagTimes.Store(q.ARN, time.Now())
+	return c.Tag(ctx, q.Address, changedTags)
 }
 
 // Tag adds tags to a queue. It does not wait until they can be read.
@@ -222,7 +226,7 @@ func (c *Client) Tag(ctx context.Context, q Address, tags map[string]string) err
 		return err
 	})
 	if err != nil {
-		return refused("set tags of", q.ARN, sqstopology.ActionTag, err)
+		return queueError("set tags of", q.ARN, sqstopology.ActionTag, err)
 	}
 	return nil
 }
@@ -241,7 +245,7 @@ func (c *Client) awaitWritten(ctx context.Context, q Queue) error {
 		if len(differences) > 0 {
 			return differences[0].String(), nil
 		}
-		for key, value := range q.Tags { // others may tag the queue at any time
+		for key, value := range q.Tags { // other tools may tag the queue at any time
 			if live.Tags[key] != value {
 				return fmt.Sprintf("the tags %v", live.Tags), nil
 			}

@@ -195,7 +195,7 @@ func TestShorterRetentionOfABusyQueue(t *testing.T) {
 		"long retries":      {retrying(10 * time.Hour), Depth{InFlight: 3}, true},
 		"dead letters":      {Queue{}, Depth{InFlight: 3}, true},
 	} {
-		if got := c.queue.mayHoldOlder(c.depth, topology.Day); got != c.refused {
+		if got := c.queue.mayHoldOlderMessages(c.depth, topology.Day); got != c.refused {
 			t.Errorf("%s: refused is %t", name, got)
 		}
 	}
