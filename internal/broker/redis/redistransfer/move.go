@@ -29,8 +29,8 @@ type run struct {
 	transfer.Report
 	source source
 	route  *Route
-	// gone counts the entries that another client removed first.
-	gone int
+	// alreadyRemoved counts the entries that another client removed first.
+	alreadyRemoved int
 }
 
 // Move copies the selected entries to the target, and deletes them. It ignores entries that arrive after it began. If ctx
@@ -41,21 +41,23 @@ func Move(ctx context.Context, o Options) (transfer.Report, error) {
 	if err := r.open(ctx); err != nil {
 		return r.Report, err
 	}
-	finish := context.WithoutCancel(ctx)
+	detachedCtx := context.WithoutCancel(ctx)
 	err := o.Run(ctx, transfer.Stream[*Entry]{
 		Window: Window,
 		ID:     (*Entry).MessageID,
 		Done:   r.source.done,
-		Read:   func(n int) ([]*Entry, error) { return r.source.read(finish, n) },
-		Move:   func(entries []*Entry) error { return r.move(finish, entries) },
+		Read:   func(n int) ([]*Entry, error) { return r.source.read(detachedCtx, n) },
+		Move:   func(entries []*Entry) error { return r.move(detachedCtx, entries) },
 	}, &r.Report)
 	if !errors.Is(err, ErrUnconfirmed) {
-		if left, err := o.Conn.XLen(finish, o.Source).Result(); err == nil {
-			r.Left = int(left)
+		if length, err := o.Conn.XLen(detachedCtx, o.Source).Result(); err == nil {
+			r.Left = int(length)
 		}
 	}
-	if r.gone > 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("another client removed %d of the messages from stream %q first; they count as skipped.", r.gone, o.Source))
+	if r.alreadyRemoved > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf(
+			"another client removed %d of the messages from stream %q first; they count as skipped.",
+			r.alreadyRemoved, o.Source))
 	}
 	o.Tell(r.Report)
 	return r.Report, err
@@ -72,7 +74,9 @@ func (r *run) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.Found, r.source = int(key.Length), source{conn: r.Conn, stream: r.Source, next: "-", last: key.LastID, width: 1}
+	r.Found, r.source = int(key.Length), source{
+		conn: r.Conn, stream: r.Source, nextID: "-", lastID: key.LastID, batchSize: 1,
+	}
 	if !r.Discard && (!r.DryRun || r.Target.Stream != "") {
 		if r.route, err = OpenRoute(ctx, r.Conn, r.Target); err != nil {
 			return err
@@ -85,7 +89,7 @@ func (r *run) open(ctx context.Context) error {
 	return err
 }
 
-func (r *run) move(ctx context.Context, entries []*Entry) (fatal error) {
+func (r *run) move(ctx context.Context, entries []*Entry) (fatalErr error) {
 	switch {
 	case r.DryRun:
 		r.Moved += len(entries)
@@ -96,44 +100,45 @@ func (r *run) move(ctx context.Context, entries []*Entry) (fatal error) {
 			return r.fail(err, errors.Is(err, ErrUnconfirmed), entries...)
 		}
 		r.Moved += n
-		r.skip(len(entries) - n)
+		r.countAlreadyRemoved(len(entries) - n)
 		if n == len(entries) {
-			r.observe(transfer.Done, entries...)
+			r.notifyObserver(transfer.Done, entries...)
 		} else if n > 0 { // Redis does not say which entries the other client removed
-			r.observe(transfer.Unconfirmed, entries...)
+			r.notifyObserver(transfer.Unconfirmed, entries...)
 		}
 		return nil
 	}
-	from := r.Source
-	if r.Conn.Cluster && redistopology.HashTag(from) != redistopology.HashTag(r.route.Stream) {
-		from = ""
+	deleteFrom := r.Source
+	if r.Conn.Cluster && redistopology.HashTag(deleteFrom) != redistopology.HashTag(r.route.Stream) {
+		deleteFrom = ""
 	}
-	var copied []*Entry
-	for i, err := range r.route.add(ctx, entries, from) {
+	var toDelete []*Entry
+	for i, err := range r.route.add(ctx, entries, deleteFrom) {
 		switch e := entries[i]; {
-		case errors.Is(err, errGone):
-			r.skip(1)
+		case errors.Is(err, errEntryGone):
+			r.countAlreadyRemoved(1)
 		case err != nil:
-			fatal = cmp.Or(fatal, r.fail(err, errors.Is(err, ErrUnconfirmed), e))
-		case from == "" || len(e.Fields) > maxScriptFields:
-			copied = append(copied, e)
+			fatalErr = cmp.Or(fatalErr, r.fail(err, errors.Is(err, ErrUnconfirmed), e))
+		case deleteFrom == "" || len(e.Fields) > maxScriptFields:
+			toDelete = append(toDelete, e)
 		default:
 			r.Moved++
-			r.observe(transfer.Done, e)
+			r.notifyObserver(transfer.Done, e)
 		}
 	}
-	if len(copied) > 0 {
-		if _, err := r.source.remove(ctx, copied...); err != nil {
-			return r.fail(err, true, copied...)
+	if len(toDelete) > 0 {
+		if _, err := r.source.remove(ctx, toDelete...); err != nil {
+			return r.fail(err, true, toDelete...)
 		}
-		r.Moved += len(copied)
-		r.observe(transfer.Done, copied...)
+		r.Moved += len(toDelete)
+		r.notifyObserver(transfer.Done, toDelete...)
 	}
-	return fatal
+	return fatalErr
 }
 
-// observe decodes the ids only if the run has an observer.
-func (r *run) observe(result transfer.Result, entries ...*Entry) {
+// notifyObserver reports a result for each entry to the run's observer. It decodes the ids only if there is an
+// observer.
+func (r *run) notifyObserver(result transfer.Result, entries ...*Entry) {
 	if r.Report.Observer == nil {
 		return
 	}
@@ -142,11 +147,13 @@ func (r *run) observe(result transfer.Result, entries ...*Entry) {
 	}
 }
 
-func (r *run) skip(gone int) { r.Skipped, r.gone = r.Skipped+gone, r.gone+gone }
+func (r *run) countAlreadyRemoved(n int) {
+	r.Skipped, r.alreadyRemoved = r.Skipped+n, r.alreadyRemoved+n
+}
 
-func (r *run) fail(err error, unknown bool, entries ...*Entry) error {
+func (r *run) fail(err error, isUnconfirmed bool, entries ...*Entry) error {
 	for _, e := range entries {
-		r.Fail(e.MessageID(), err, unknown, func(a, b error) bool { return a.Error() == b.Error() })
+		r.Fail(e.MessageID(), err, isUnconfirmed, func(a, b error) bool { return a.Error() == b.Error() })
 	}
 	return err
 }

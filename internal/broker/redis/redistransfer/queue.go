@@ -11,9 +11,9 @@ import (
 )
 
 type queue struct {
-	conn   *redisapi.Conn
-	m      topology.Manifest
-	source string
+	conn     *redisapi.Conn
+	manifest topology.Manifest
+	source   string
 }
 
 // Open opens a topic's dead-letter or parked queue.
@@ -27,7 +27,7 @@ func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transf
 	o := Options{Selection: s, Conn: q.conn, Source: q.source}
 	var warnings []string
 	if to.IsSet() {
-		o.Target = TargetOf(q.m, to)
+		o.Target = TargetOf(q.manifest, to)
 		if p, err := q.conn.XPending(ctx, q.source, redistopology.FailureGroup).Result(); err == nil && p.Count > 0 {
 			warnings = []string{fmt.Sprintf("a handler of dead letters had not acked %d of the messages, and may also process them.", p.Count)}
 		}

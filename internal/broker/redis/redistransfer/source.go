@@ -39,11 +39,11 @@ func (e *Entry) With(name, value string) *Entry {
 	return &Entry{e.ID, append(fields, name, value)}
 }
 
-// copyFields returns the fields without the named ones. The copy keeps the message's id.
-func (e *Entry) copyFields(without []string) []any {
+// copyFields returns the fields for a copy, except excludedNames. The copy keeps the message's id.
+func (e *Entry) copyFields(excludedNames []string) []any {
 	fields, hasID := make([]any, 0, len(e.Fields)+2), false
 	for pair := range slices.Chunk(e.Fields, 2) {
-		if pair[0] == "" || !slices.Contains(without, pair[0]) {
+		if pair[0] == "" || !slices.Contains(excludedNames, pair[0]) {
 			fields, hasID = append(fields, pair[0], pair[1]), hasID || pair[0] == topology.HeaderMessageID
 		}
 	}
@@ -53,23 +53,24 @@ func (e *Entry) copyFields(without []string) []any {
 	return fields
 }
 
-// source reads a stream from next to last.
+// source reads a stream from nextID to lastID, which are bounds of XRANGE.
 type source struct {
-	conn               *redisapi.Conn
-	stream, next, last string
-	// width follows the size of the entries.
-	width int
+	conn                   *redisapi.Conn
+	stream, nextID, lastID string
+	// batchSize is the most entries that the next read asks for. It shrinks if entries are large.
+	batchSize int
 }
 
-func (s *source) done() bool { return s.next == "("+s.last }
+func (s *source) done() bool { return s.nextID == "("+s.lastID }
 
-// read does not use the client's XRange, whose maps lose the order of fields and those that repeat.
+// read returns up to n of the next entries. It does not use the client's XRange, whose maps lose repeated fields and
+// the order of fields.
 func (s *source) read(ctx context.Context, n int) ([]*Entry, error) {
-	reply, err := s.conn.Do(ctx, "xrange", s.stream, s.next, s.last, "count", min(n, s.width)).Slice()
+	reply, err := s.conn.Do(ctx, "xrange", s.stream, s.nextID, s.lastID, "count", min(n, s.batchSize)).Slice()
 	if err != nil {
 		return nil, fmt.Errorf("reading stream %q: %w", s.stream, err)
 	}
-	entries, largest := make([]*Entry, len(reply)), 1
+	entries, maxEntrySize := make([]*Entry, len(reply)), 1
 	for i, item := range reply {
 		var e Entry
 		e.ID, e.Fields = redisapi.EntryOf(item)
@@ -77,12 +78,12 @@ func (s *source) read(ctx context.Context, n int) ([]*Entry, error) {
 		for _, text := range e.Fields {
 			size += len(text)
 		}
-		entries[i], s.next, largest = &e, "("+e.ID, max(largest, size)
+		entries[i], s.nextID, maxEntrySize = &e, "("+e.ID, max(maxEntrySize, size)
 	}
-	if len(entries) < min(n, s.width) {
-		s.next = "(" + s.last
+	if len(entries) < min(n, s.batchSize) {
+		s.nextID = "(" + s.lastID
 	}
-	s.width = max(1, min(Window, 4*s.width, windowBytes/largest))
+	s.batchSize = max(1, min(Window, 4*s.batchSize, windowBytes/maxEntrySize))
 	return entries, nil
 }
 
@@ -98,7 +99,7 @@ func (s *source) remove(ctx context.Context, entries ...*Entry) (int, error) {
 	}
 	n, err := s.conn.Eval(ctx, removeScript, []string{s.stream}, args...).Int()
 	if err != nil {
-		err = fmt.Errorf("deleting from stream %q: %w", s.stream, explain(err))
+		err = fmt.Errorf("deleting from stream %q: %w", s.stream, explainError(err))
 	}
 	return n, err
 }

@@ -17,8 +17,8 @@ import (
 // ErrUnconfirmed says that a command got no answer, so the server may have carried it out.
 var ErrUnconfirmed = errors.New("the Redis server did not confirm the command")
 
-// errGone says that another client removed an entry after it was read.
-var errGone = errors.New("the entry no longer exists")
+// errEntryGone says that another client removed an entry after it was read.
+var errEntryGone = errors.New("the entry no longer exists")
 
 // Target is where copies go.
 type Target struct {
@@ -48,27 +48,30 @@ func OpenRoute(ctx context.Context, conn *redisapi.Conn, t Target) (*Route, erro
 		return nil, err
 	}
 	r := &Route{Target: t, conn: conn}
-	if err := r.loss(key); err != nil && !t.AcceptLoss {
+	if err := r.checkLoss(key); err != nil && !t.AcceptLoss {
 		return nil, fmt.Errorf("%w, or accept the loss (--accept-loss)", err)
 	}
-	var others []string
+	var otherGroups []string
 	for _, g := range key.Groups {
 		if t.Group != "" && g.Name != t.Group {
-			others = append(others, g.Name)
+			otherGroups = append(otherGroups, g.Name)
 		}
 	}
-	if len(others) > 0 {
-		r.Warnings = []string{fmt.Sprintf("other groups of stream %q also receive these messages: %s.", t.Stream, topology.QuotedList(others))}
+	if len(otherGroups) > 0 {
+		r.Warnings = []string{
+			fmt.Sprintf("other groups of stream %q also receive these messages: %s.", t.Stream,
+				topology.QuotedList(otherGroups)),
+		}
 	}
 	return r, nil
 }
 
-func (r *Route) loss(key redisapi.Key) error {
+func (r *Route) checkLoss(key redisapi.Key) error {
 	switch group, found := key.Group(r.Group); {
 	case key.Expiry > 0:
 		return fmt.Errorf("stream %q expires with all its messages: remove its expiry with PERSIST", r.Stream)
 	case r.Group != "" && !found:
-		return r.noGroup()
+		return r.missingGroupError()
 	case found && key.Skips(group):
 		return fmt.Errorf("group %q is at id %s, beyond the end of stream %q, and would skip the messages: move it back with XGROUP SETID",
 			r.Group, group.LastDeliveredID, r.Stream)
@@ -76,7 +79,7 @@ func (r *Route) loss(key redisapi.Key) error {
 	return nil
 }
 
-func (r *Route) noGroup() error {
+func (r *Route) missingGroupError() error {
 	return fmt.Errorf("stream %q has no group %q, so the messages may never be delivered: run terraform apply", r.Stream, r.Group)
 }
 
@@ -108,12 +111,12 @@ const maxScriptFields = 7000
 // Add adds copies of entries in order, and returns nil for each that the stream has stored. It finishes even if ctx ends.
 func (r *Route) Add(ctx context.Context, entries []*Entry) []error { return r.add(ctx, entries, "") }
 
-// add also deletes the originals from a stream, if from names one.
-func (r *Route) add(ctx context.Context, entries []*Entry, from string) []error {
+// add is [Route.Add], but also deletes the originals from the stream deleteFrom, unless that name is empty.
+func (r *Route) add(ctx context.Context, entries []*Entry, deleteFrom string) []error {
 	ctx = context.WithoutCancel(ctx)
 	keys, group := []string{r.Stream}, r.Group
-	if from != "" {
-		keys = append(keys, from)
+	if deleteFrom != "" {
+		keys = append(keys, deleteFrom)
 	}
 	if r.AcceptLoss {
 		group = ""
@@ -121,7 +124,7 @@ func (r *Route) add(ctx context.Context, entries []*Entry, from string) []error 
 	errs := make([]error, len(entries))
 	pipe, commands := r.conn.Pipeline(), make([]*redis.Cmd, len(entries))
 	for i, e := range entries {
-		head, fields := []any{group, e.ID, redistopology.FailureGroup}, e.copyFields(r.Without)
+		fixedArgs, fields := []any{group, e.ID, redistopology.FailureGroup}, e.copyFields(r.Without)
 		if r.Replay && len(fields) > 0 {
 			fields = countReplay(fields)
 		}
@@ -131,9 +134,10 @@ func (r *Route) add(ctx context.Context, entries []*Entry, from string) []error 
 		case r.Replay && !r.AcceptLoss && slices.ContainsFunc(e.Fields, hasSymfonyStamp):
 			errs[i] = topology.ErrSymfonyStamp
 		case len(e.Fields) <= maxScriptFields:
-			commands[i] = pipe.Eval(ctx, addScript, keys, append(head, fields...)...)
+			commands[i] = pipe.Eval(ctx, addScript, keys, append(fixedArgs, fields...)...)
 		default:
-			if errs[i] = r.result(r.conn.Eval(ctx, addScript, keys, head...)); errs[i] == nil {
+			errs[i] = r.commandError(r.conn.Eval(ctx, addScript, keys, fixedArgs...))
+			if errs[i] == nil {
 				commands[i] = pipe.Do(ctx, append([]any{"xadd", r.Stream, "nomkstream", "*"}, fields...)...)
 			}
 		}
@@ -141,7 +145,7 @@ func (r *Route) add(ctx context.Context, entries []*Entry, from string) []error 
 	_, _ = pipe.Exec(ctx) // each command has its own error
 	for i, command := range commands {
 		if command != nil {
-			errs[i] = r.result(command)
+			errs[i] = r.commandError(command)
 		}
 	}
 	return errs
@@ -160,24 +164,25 @@ func countReplay(fields []any) []any {
 	return append(fields, topology.HeaderReplays, 1)
 }
 
-func (r *Route) result(command *redis.Cmd) error {
+func (r *Route) commandError(command *redis.Cmd) error {
 	switch text, err := command.Text(); {
 	case text == "gone":
-		return errGone
+		return errEntryGone
 	case text == "no stream", errors.Is(err, redis.Nil):
 		return redisapi.NoStream(r.Stream)
 	case text == "no group":
-		return r.noGroup()
+		return r.missingGroupError()
 	case err != nil:
-		return fmt.Errorf("adding to stream %q: %w", r.Stream, explain(err))
+		return fmt.Errorf("adding to stream %q: %w", r.Stream, explainError(err))
 	}
 	return nil
 }
 
-// explain marks an error that is not the server's answer, and adds the fix to some that are.
-func explain(err error) error {
-	switch _, answered := errors.AsType[redis.Error](err); {
-	case !answered:
+// explainError wraps an error in [ErrUnconfirmed] if the server did not answer. It adds advice to ACL and out-of-memory
+// errors.
+func explainError(err error) error {
+	switch _, isServerErr := errors.AsType[redis.Error](err); {
+	case !isServerErr:
 		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	case redisapi.IsDenied(err):
 		return redisapi.AdviseOperator(err)
