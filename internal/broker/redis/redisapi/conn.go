@@ -27,7 +27,7 @@ type Config struct {
 	// URL is a redis://, rediss:// or unix:// URL, and may hold credentials. In a cluster it names any node. With
 	// Sentinel it is redis+sentinel://HOST,HOST/MASTER[/DATABASE] or rediss+sentinel://, with the master's credentials.
 	URL string
-	// Username and Password, if set, replace those in URL.
+	// Username and Password, if set, replace the credentials in URL.
 	Username, Password string
 	// SentinelUsername and SentinelPassword are for sentinels that need credentials.
 	SentinelUsername, SentinelPassword string
@@ -40,22 +40,22 @@ type Config struct {
 // Conn is a pool of connections. It is safe for concurrent use.
 type Conn struct {
 	redis.UniversalClient
-	// Address is the server's, without credentials.
+	// Address is the server's address, without credentials.
 	Address string
 	// Cluster says that the keys of one command must have the same hash tag.
 	Cluster bool
 	// Replica says that the server is a replica outside a cluster, and refuses writes.
 	Replica bool
 
-	borrowed bool
+	isBorrowed bool
 }
 
 // Options reads the configuration. Its error quotes nothing of the URL, because any part may be a password.
 // With Sentinel, Addr only describes the master.
 func (cfg Config) Options() (*redis.Options, error) {
-	plain, found := splitSentinels(cfg.URL)
-	o, err := redis.ParseURL(plain)
-	if u, _ := url.Parse(plain); err != nil || u.Fragment != "" || u.Scheme != "unix" && u.Host == "" ||
+	plainURL, sentinel := splitSentinels(cfg.URL)
+	o, err := redis.ParseURL(plainURL)
+	if u, _ := url.Parse(plainURL); err != nil || u.Fragment != "" || u.Scheme != "unix" && u.Host == "" ||
 		u.User == nil && strings.Contains(cfg.URL, "@") {
 		return nil, errors.New("the Redis URL is empty or invalid: use redis://HOST:6379, rediss://HOST:6379 or " +
 			sentinelForm + ", and percent-encode special characters in a user or password")
@@ -66,8 +66,8 @@ func (cfg Config) Options() (*redis.Options, error) {
 		o.TLSConfig = cfg.TLS.Clone()
 		o.TLSConfig.ServerName = cmp.Or(cfg.TLS.ServerName, host)
 	}
-	if found.master != "" {
-		o.Addr = found.String()
+	if sentinel.master != "" {
+		o.Addr = sentinel.String()
 	}
 	// A command that is sent twice could add an entry twice, so callers decide what to repeat.
 	o.MaxRetries, o.DialerRetries, o.DisableIdentity, o.ContextTimeoutEnabled, o.Protocol = -1, 1, true, true, 2
@@ -82,8 +82,8 @@ func (cfg Config) Options() (*redis.Options, error) {
 // Addresses lists the server or the sentinels as HOST:PORT. A Unix socket has none.
 func (cfg Config) Addresses() ([]string, error) {
 	o, err := cfg.Options()
-	if _, found := splitSentinels(cfg.URL); err != nil || found.master != "" || o.Network == "unix" {
-		return found.addresses, err
+	if _, sentinel := splitSentinels(cfg.URL); err != nil || sentinel.master != "" || o.Network == "unix" {
+		return sentinel.addresses, err
 	}
 	return []string{o.Addr}, nil
 }
@@ -95,15 +95,15 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 		return nil, err
 	}
 	o.Dialer = quietDialer(o)
-	var single *redis.Client
-	if _, found := splitSentinels(cfg.URL); found.master != "" {
-		single = found.client(cfg, o)
+	var client *redis.Client
+	if _, sentinel := splitSentinels(cfg.URL); sentinel.master != "" {
+		client = sentinel.client(cfg, o)
 	} else {
-		single = redis.NewClient(o)
+		client = redis.NewClient(o)
 	}
-	c, err := Wrap(ctx, single, o.Addr)
+	c, err := Wrap(ctx, client, o.Addr)
 	if err != nil || c.Cluster {
-		_ = single.Close()
+		_ = client.Close()
 	}
 	if err == nil && c.Cluster {
 		c.UniversalClient = redis.NewClusterClient(&redis.ClusterOptions{
@@ -115,7 +115,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	return c, err
 }
 
-// Wrap asks the server behind a client what it is. HELLO needs no permission.
+// Wrap makes a Conn from a client. It reads the server's version, mode and role with HELLO, which needs no permission.
 func Wrap(ctx context.Context, client redis.UniversalClient, address string) (*Conn, error) {
 	hello := redis.NewMapStringInterfaceCmd(ctx, "hello")
 	if err := client.Process(ctx, hello); err != nil {
@@ -125,8 +125,10 @@ func Wrap(ctx context.Context, client redis.UniversalClient, address string) (*C
 		return nil, fmt.Errorf("the server at %s is a sentinel: use a URL such as %s", address, sentinelForm)
 	}
 	text, _ := hello.Val()["version"].(string)
-	if have, err := version.NewVersion(text); err == nil && have.LessThan(version.Must(version.NewVersion(redistopology.MinServerVersion))) {
-		return nil, fmt.Errorf("the Redis server at %s has version %s: upgrade it to %s or later", address, have, redistopology.MinServerVersion)
+	if serverVersion, err := version.NewVersion(text); err == nil &&
+		serverVersion.LessThan(version.Must(version.NewVersion(redistopology.MinServerVersion))) {
+		return nil, fmt.Errorf("the Redis server at %s has version %s: upgrade it to %s or later", address, serverVersion,
+			redistopology.MinServerVersion)
 	}
 	cluster := hello.Val()["mode"] == "cluster"
 	return &Conn{
@@ -138,14 +140,14 @@ func Wrap(ctx context.Context, client redis.UniversalClient, address string) (*C
 func Borrow(ctx context.Context, client redis.UniversalClient, address string) (*Conn, error) {
 	c, err := Wrap(ctx, client, address)
 	if err == nil {
-		c.borrowed = true
+		c.isBorrowed = true
 	}
 	return c, err
 }
 
 // Close closes the client, unless it is borrowed.
 func (c *Conn) Close() error {
-	if c.borrowed {
+	if c.isBorrowed {
 		return nil
 	}
 	return c.UniversalClient.Close()
@@ -159,8 +161,8 @@ func (c *Conn) Master(ctx context.Context, key string) (redis.UniversalClient, e
 	return c.UniversalClient, nil
 }
 
-// Refresh has a cluster's client look up the masters again, in the background. A dead master sends no redirection, so the
-// client would try it for a minute.
+// Refresh makes a cluster's client look up the masters again, in the background. A dead master sends no redirection, so
+// the client would try it for a minute.
 func (c *Conn) Refresh(ctx context.Context) {
 	if cluster, ok := c.UniversalClient.(*redis.ClusterClient); ok {
 		cluster.ReloadState(ctx)
@@ -169,14 +171,14 @@ func (c *Conn) Refresh(ctx context.Context) {
 
 func hint(err error) string {
 	text := err.Error()
-	sentinels := strings.Contains(text, "all sentinels")
-	refused := strings.Contains(text, "WRONGPASS") || strings.Contains(text, "NOAUTH")
+	isSentinelErr := strings.Contains(text, "all sentinels")
+	isAuthErr := strings.Contains(text, "WRONGPASS") || strings.Contains(text, "NOAUTH")
 	switch {
-	case sentinels && strings.Contains(text, redis.Nil.Error()):
+	case isSentinelErr && strings.Contains(text, redis.Nil.Error()):
 		return "; the sentinels know no such master, so check its name"
-	case sentinels && refused:
+	case isSentinelErr && isAuthErr:
 		return "; check sentinel_username and sentinel_password (REDELIVER_REDIS_SENTINEL_USERNAME and _PASSWORD)"
-	case refused:
+	case isAuthErr:
 		return "; check the user and password"
 	case strings.Contains(text, "unknown authority"):
 		return "; provide the server's CA certificate"
@@ -188,7 +190,7 @@ func hint(err error) string {
 	return ""
 }
 
-// IsDenied reports whether an ACL refused a command, also one inside a script.
+// IsDenied reports whether an ACL refused a command, even inside a script.
 func IsDenied(err error) bool {
 	var reply redis.Error
 	return errors.As(err, &reply) && (strings.Contains(reply.Error(), "NOPERM") || strings.Contains(reply.Error(), "ACL failure") ||

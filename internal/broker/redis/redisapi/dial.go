@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// quietDialer dials like the client, but reports a failure at the connection's first use. The client writes failed
+// quietDialer dials like go-redis, but reports a failure at the connection's first use. go-redis writes failed
 // dials to stderr through a global logger, which belongs to the application.
 func quietDialer(o *redis.Options) func(ctx context.Context, network, address string) (net.Conn, error) {
 	dial := redis.NewDialer(o)

@@ -27,7 +27,8 @@ type Key struct {
 	Name, Type string
 	// Expiry is the time until Redis deletes the key; 0 is never.
 	Expiry time.Duration
-	// Length and Groups are those of a stream. The length includes acked entries. A group's Lag is -1 if it is unknown.
+	// Length and Groups are set only for a stream. The length includes acked entries. A group's Lag is -1 if it is
+	// unknown.
 	Length int64
 	Groups []redis.XInfoGroup
 	// LastID is the highest id that the stream ever had. Only [Conn.InspectStream] reads it.
@@ -36,15 +37,15 @@ type Key struct {
 
 // Skips reports whether a group's position is so far beyond the stream's end that it would skip a new entry.
 func (k Key) Skips(g redis.XInfoGroup) bool {
-	next := strconv.FormatInt(time.Now().Add(time.Minute).UnixMilli(), 10) + "-0" // clocks differ
-	return CompareIDs(g.LastDeliveredID, k.LastID) > 0 && CompareIDs(g.LastDeliveredID, next) > 0
+	futureID := strconv.FormatInt(time.Now().Add(time.Minute).UnixMilli(), 10) + "-0" // clocks differ
+	return CompareIDs(g.LastDeliveredID, k.LastID) > 0 && CompareIDs(g.LastDeliveredID, futureID) > 0
 }
 
 // CompareIDs orders two entry ids as the server writes them.
 func CompareIDs(a, b string) int {
-	aTime, aCount, _ := strings.Cut(a, "-")
-	bTime, bCount, _ := strings.Cut(b, "-")
-	return cmp.Or(len(aTime)-len(bTime), strings.Compare(aTime, bTime), len(aCount)-len(bCount), strings.Compare(aCount, bCount))
+	aTime, aSeq, _ := strings.Cut(a, "-")
+	bTime, bSeq, _ := strings.Cut(b, "-")
+	return cmp.Or(len(aTime)-len(bTime), strings.Compare(aTime, bTime), len(aSeq)-len(bSeq), strings.Compare(aSeq, bSeq))
 }
 
 // EntryOf reads an entry in a reply. fields are its names and values, alternating.
@@ -62,13 +63,13 @@ func EntryOf(reply any) (id string, fields []string) {
 
 // Group returns a consumer group of the stream.
 func (k Key) Group(name string) (group redis.XInfoGroup, found bool) {
-	if at := slices.IndexFunc(k.Groups, func(g redis.XInfoGroup) bool { return g.Name == name }); at >= 0 {
-		return k.Groups[at], true
+	if i := slices.IndexFunc(k.Groups, func(g redis.XInfoGroup) bool { return g.Name == name }); i >= 0 {
+		return k.Groups[i], true
 	}
 	return group, false
 }
 
-// Inspect reads a key. A missing one has [TypeNone].
+// Inspect reads a key. A missing key has [TypeNone].
 func (c *Conn) Inspect(ctx context.Context, name string) (Key, error) {
 	pipe := c.Pipeline()
 	kind, ttl, length, groups := pipe.Type(ctx, name), pipe.PTTL(ctx, name), pipe.XLen(ctx, name), pipe.XInfoGroups(ctx, name)
@@ -86,7 +87,7 @@ func NoStream(name string) error {
 // IsGone reports whether a stream was deleted while it was read.
 func IsGone(err error) bool { return redis.HasErrorPrefix(err, "no such key") }
 
-// InspectStream reads a key with its last id, and refuses one that is no stream.
+// InspectStream reads a key with its last id, and refuses a key that is not a stream.
 func (c *Conn) InspectStream(ctx context.Context, name string) (Key, error) {
 	key, err := c.Inspect(ctx, name)
 	switch {
@@ -110,10 +111,10 @@ func (c *Conn) ServerSettings(ctx context.Context) (map[string]redistopology.Ser
 	var mu sync.Mutex
 	all := map[string]redistopology.ServerSettings{}
 	err := c.EachMaster(ctx, func(ctx context.Context, node redis.UniversalClient, address string) error {
-		get := redis.NewMapStringStringCmd(ctx, "config", "get",
+		configCmd := redis.NewMapStringStringCmd(ctx, "config", "get",
 			redistopology.AppendOnly, redistopology.EvictionPolicy, redistopology.MaxMemory)
-		err := node.Process(ctx, get)
-		settings := get.Val()
+		err := node.Process(ctx, configCmd)
+		settings := configCmd.Val()
 		if settings[redistopology.EvictionPolicy] == "" { // managed services refuse CONFIG, or hide settings
 			var info string
 			info, err = node.Info(ctx).Result()

@@ -25,20 +25,20 @@ func (s sentinels) String() string { return strings.Join(s.addresses, ",") + "/"
 
 // splitSentinels takes the sentinels out of a URL, and leaves a plain URL with the master's settings. It returns any
 // other URL as it is.
-func splitSentinels(text string) (plain string, found sentinels) {
+func splitSentinels(text string) (plainURL string, result sentinels) {
 	parts := sentinelURL.FindStringSubmatch(text)
 	if parts == nil {
-		return text, found
+		return text, result
 	}
 	for host := range strings.SplitSeq(parts[3], ",") {
 		u, err := url.Parse("//" + host)
 		if err != nil || u.Hostname() == "" {
 			return text, sentinels{}
 		}
-		found.addresses = append(found.addresses, net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "26379")))
+		result.addresses = append(result.addresses, net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "26379")))
 	}
-	found.master = parts[4]
-	return parts[1] + "://" + parts[2] + found.addresses[0] + parts[5], found
+	result.master = parts[4]
+	return parts[1] + "://" + parts[2] + result.addresses[0] + parts[5], result
 }
 
 // client connects to the current master, and follows a failover. o are the options of the plain URL.
