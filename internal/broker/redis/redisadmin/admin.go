@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Where a new group starts.
+// These ids are the positions at which a new group can start.
 const (
 	StartAtFirst = "0"
 	StartAtEnd   = "$"

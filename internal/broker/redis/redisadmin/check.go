@@ -15,18 +15,20 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// Change turns one queue into another. From is nil if it creates a queue, and To if it deletes one.
+// Change turns one queue into another. From is nil if it creates a queue, and To is nil if it deletes a queue.
 type Change struct {
 	From, To *topology.RedisQueue
-	// Origin is the queue that the resource had until now. It is From, unless the resource moves to another stream.
+	// Origin is the queue that the Terraform resource had until now. It is From, unless the resource moves to another
+	// stream.
 	Origin *topology.RedisQueue
 	// Replace deletes From and then creates To. Without it, both have the same stream.
 	Replace bool
 	// Start is where the group starts if it is created on an existing stream.
 	Start string
-	// FailureQueue says that every entry counts as a message, because handlers delete what they ack.
+	// FailureQueue marks a dead-letter or parked queue. Each of its entries counts as a message, because handlers
+	// delete the entries that they ack.
 	FailureQueue bool
-	// AcceptLoss allows what [Report.Losses] lists.
+	// AcceptLoss allows the losses in [Report.Losses].
 	AcceptLoss bool
 	// Applying says that the change was planned, and is about to be written.
 	Applying bool
@@ -35,11 +37,11 @@ type Change struct {
 // Deletes reports whether From is deleted.
 func (c Change) Deletes() bool { return c.From != nil && (c.To == nil || c.Replace) }
 
-// Report is what the server has against a change, in sentences.
+// Report lists the conflicts and side effects of a change, in sentences.
 type Report struct {
 	// Taken names a stream or group that the change would take over.
 	Taken string
-	// NoStream says that the existing stream is missing.
+	// NoStream says that To uses a stream that is managed elsewhere, and that this stream is missing.
 	NoStream bool
 	// NothingToDelete says that the change deletes a queue whose stream is missing.
 	NothingToDelete bool
@@ -47,13 +49,13 @@ type Report struct {
 	Use string
 	// OtherGroups read the stream that the change deletes.
 	OtherGroups []string
-	// Conflicts always forbid the change, Losses do unless they are accepted, and Notes do not.
+	// Conflicts always forbid the change. Losses forbid it unless AcceptLoss is set. Notes only inform.
 	Conflicts, Losses, Notes []string
 	// Repeats says which messages may be handled twice; "" if none.
 	Repeats string
 }
 
-// Check reads what a change would do. It changes nothing.
+// Check reports the effects that a change would have. It changes nothing.
 func Check(ctx context.Context, conn *redisapi.Conn, c Change) (r Report, err error) {
 	if c, err = c.resume(ctx, conn); err != nil {
 		return r, err
@@ -96,14 +98,14 @@ func (r *Report) checkDelete(ctx context.Context, conn *redisapi.Conn, c Change)
 			}
 		}
 		if _, found := key.Group(c.From.Group); key.Length > 0 && (!found || c.FailureQueue) {
-			r.Losses = append(r.Losses, fmt.Sprintf("Stream %q holds %s.", key.Name, messages(key.Length)))
+			r.Losses = append(r.Losses, fmt.Sprintf("Stream %q holds %s.", key.Name, formatMessages(key.Length)))
 			return nil
 		}
 	}
 	return r.checkBacklog(ctx, conn, key, c.From.Group)
 }
 
-// checkUse finds running consumers. Publishers without any leave a backlog.
+// checkUse finds running consumers. Publishers need no check, because without consumers they leave a backlog.
 func (r *Report) checkUse(ctx context.Context, conn *redisapi.Conn, q topology.RedisQueue) {
 	consumers := conn.XInfoConsumers(ctx, q.Stream, q.Group).Val() // a user who may not list them gets no warning
 	if slices.ContainsFunc(consumers, func(c redis.XInfoConsumer) bool {
@@ -113,7 +115,8 @@ func (r *Report) checkUse(ctx context.Context, conn *redisapi.Conn, q topology.R
 	}
 }
 
-// checkBacklog counts unread entries itself: a stream's length includes acked ones, and a group's lag can be unknown.
+// checkBacklog counts unread entries itself: a stream's length includes acked entries, and a group's lag can be
+// unknown.
 func (r *Report) checkBacklog(ctx context.Context, conn *redisapi.Conn, key redisapi.Key, name string) error {
 	const limit = 100
 	group, found := key.Group(name)
@@ -144,7 +147,7 @@ func (r *Report) checkCreate(key redisapi.Key, c Change) {
 	case !c.To.Existing && len(key.Groups) > 0:
 		r.Taken = fmt.Sprintf("Stream %q", key.Name)
 	case !c.To.Existing && key.Length > 0:
-		r.Taken = fmt.Sprintf("Stream %q with %s and no group", key.Name, messages(key.Length))
+		r.Taken = fmt.Sprintf("Stream %q with %s and no group", key.Name, formatMessages(key.Length))
 	case !c.To.Existing: // an empty stream without groups has nothing to lose
 	case found && (!sameStream || c.From.Group != c.To.Group):
 		r.Taken = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
@@ -157,37 +160,37 @@ func (r *Report) checkCreate(key redisapi.Key, c Change) {
 
 func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redisapi.Key, c Change) error {
 	old, hadGroup := key.Group(c.From.Group)
-	renames := c.From.Group != c.To.Group
+	renamesGroup := c.From.Group != c.To.Group
 	switch _, found := key.Group(c.To.Group); {
-	case found && renames && hadGroup:
+	case found && renamesGroup && hadGroup:
 		r.Taken = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
 		return nil
-	case found && renames: // a killed apply has renamed it, and consumers have deleted the marker
+	case found && renamesGroup: // a killed apply has renamed it, and consumers have deleted [Change.markerName]
 		r.Notes = append(r.Notes, fmt.Sprintf("Group %q exists and group %q does not, so it counts as renamed.",
 			c.To.Group, c.From.Group))
 	case !hadGroup:
 		r.noteRepeats(key, c.To.Group)
 	}
-	adopts := c.From.Existing && !c.To.Existing
-	if adopts {
+	adoptsStream := c.From.Existing && !c.To.Existing
+	if adoptsStream {
 		r.Notes = append(r.Notes, fmt.Sprintf("Stream %q becomes the topic's own: consumers trim its acked entries, and a destroy deletes it.", key.Name))
 	}
-	if adopts && hadGroup {
-		last := old.LastDeliveredID
-		recent := fmt.Sprintf("%d-0", time.Now().Add(-time.Hour).UnixMilli())
-		if c.Applying && redisapi.CompareIDs(recent, last) < 0 { // consumers have acked entries since the plan
-			last = recent
+	if adoptsStream && hadGroup {
+		lastID := old.LastDeliveredID
+		hourAgoID := fmt.Sprintf("%d-0", time.Now().Add(-time.Hour).UnixMilli())
+		if c.Applying && redisapi.CompareIDs(hourAgoID, lastID) < 0 { // consumers have acked entries since the plan
+			lastID = hourAgoID
 		}
-		read, err := countEntries(ctx, conn, key.Name, last, old.Pending+1)
+		readCount, err := countEntries(ctx, conn, key.Name, lastID, old.Pending+1)
 		if err != nil {
 			return fmt.Errorf("reading stream %q: %w", key.Name, err)
 		}
-		if read > old.Pending {
+		if readCount > old.Pending {
 			r.Losses = append(r.Losses, fmt.Sprintf("Without existing_stream, consumers trim stream %q. It has entries that group %q "+
 				"has acked or skipped, and readers without a group would lose them.", key.Name, old.Name))
 		}
 	}
-	if renames && hadGroup {
+	if renamesGroup && hadGroup {
 		return r.checkRename(ctx, conn, key.Name, old, c.To.Group)
 	}
 	return nil
@@ -201,27 +204,28 @@ func (r *Report) checkRename(
 	if old.Pending == 0 {
 		return nil
 	}
-	allowed, err := conn.Eval(ctx, "return ("+mayMovePending+") and 1 or 0", []string{stream}).Bool()
+	isAllowed, err := conn.Eval(ctx, "return ("+mayMovePending+") and 1 or 0", []string{stream}).Bool()
 	if redisapi.IsDenied(err) { // a user who only plans; the write checks its own permissions
-		allowed = true
+		isAllowed = true
 	} else if err != nil {
 		return fmt.Errorf("checking the permissions on stream %q: %w", stream, err)
 	}
-	moves := fmt.Sprintf("Group %q takes over the %d pending entries of group %q", to, old.Pending, old.Name)
-	if allowed {
-		r.Notes = append(r.Notes, moves+".")
+	sentence := fmt.Sprintf("Group %q takes over the %d pending entries of group %q", to, old.Pending, old.Name)
+	if isAllowed {
+		r.Notes = append(r.Notes, sentence+".")
 	} else {
-		r.Conflicts = append(r.Conflicts, moves+". Allow Terraform's user +xpending +xclaim, or drain the group first.")
+		r.Conflicts = append(r.Conflicts, sentence+". Allow Terraform's user +xpending +xclaim, or drain the group first.")
 	}
 	return nil
 }
 
-// countEntries counts a stream's entries up to the id last, and stops once it has enough. Its replies are small.
-func countEntries(ctx context.Context, conn *redisapi.Conn, stream, last string, enough int64) (n int64, err error) {
+// countEntries counts a stream's entries up to lastID, and stops once the count reaches limit. It reads in small pages.
+func countEntries(ctx context.Context, conn *redisapi.Conn, stream, lastID string, limit int64) (n int64, err error) {
 	const pageSize = 64
-	for from := "-"; n < enough; {
-		page, err := conn.XRangeN(ctx, stream, from, last, pageSize).Result()
-		if n += int64(len(page)); len(page) < pageSize {
+	for from := "-"; n < limit; {
+		page, err := conn.XRangeN(ctx, stream, from, lastID, pageSize).Result()
+		n += int64(len(page))
+		if len(page) < pageSize {
 			return n, err
 		}
 		from = "(" + page[len(page)-1].ID
@@ -232,11 +236,11 @@ func countEntries(ctx context.Context, conn *redisapi.Conn, stream, last string,
 func (r *Report) noteRepeats(key redisapi.Key, group string) {
 	if key.Length > 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("Group %q starts at the first entry, so it skips nothing. It receives the %s in the stream, "+
-			"and repeats any that were already handled.", group, messages(key.Length)))
+			"and repeats any that were already handled.", group, formatMessages(key.Length)))
 	}
 }
 
-func messages(n int64) string {
+func formatMessages(n int64) string {
 	if n == 1 {
 		return "1 message"
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // countersScript returns 1 if the server's counts of read entries are exact. Before 7.4, Redis saves them only in
-// snapshots, so they stay too low after it has loaded one.
+// snapshots, so they stay too low after it has loaded a snapshot.
 const countersScript = `
 if redis.REDIS_VERSION_NUM >= 0x070400 or (redis.VALKEY_VERSION_NUM or 0) >= 0x080000 then return 1 end
 local info = redis.pcall('INFO', 'persistence')
@@ -22,24 +22,24 @@ return type(info) == 'string' and info:find('rdb_last_load_keys_loaded:0\r') and
 
 // CountersAreExact reports whether the lag of groups can be trusted. It is false if the user may not find out.
 func CountersAreExact(ctx context.Context, conn *redisapi.Conn) bool {
-	var stale atomic.Bool
+	var isStale atomic.Bool
 	err := conn.EachMaster(ctx, func(ctx context.Context, node redis.UniversalClient, _ string) error {
-		exact, err := node.Eval(ctx, countersScript, nil).Bool()
-		if !exact {
-			stale.Store(true)
+		isExact, err := node.Eval(ctx, countersScript, nil).Bool()
+		if !isExact {
+			isStale.Store(true)
 		}
 		return err
 	})
-	return err == nil && !stale.Load()
+	return err == nil && !isStale.Load()
 }
 
 // countMissed finds the entries that were trimmed before a group read them. Consumers remove only entries that were
-// read, so a stream that has lost more entries than a group has read has lost unread ones.
+// read, so a stream that has lost more entries than a group has read has lost unread entries.
 func countMissed(
 	ctx context.Context, conn *redisapi.Conn, s *redistopology.Stream, groups []redis.XInfoGroup, info *redis.XInfoStream,
 ) error {
 	anyRead := slices.ContainsFunc(s.Groups, func(g redistopology.Group) bool { return !g.NeverRead() })
-	missed := func(g redis.XInfoGroup) int64 {
+	missedBy := func(g redis.XInfoGroup) int64 {
 		switch {
 		case redisapi.CompareIDs(info.MaxDeletedEntryID, g.LastDeliveredID) > 0: // XDEL removed them on purpose
 		case g.EntriesRead > 0, !anyRead && info.Length > 0: // otherwise the count is unknown, or the group is new
@@ -47,7 +47,7 @@ func countMissed(
 		}
 		return 0
 	}
-	if !slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool { return missed(g) > 0 }) {
+	if !slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool { return missedBy(g) > 0 }) {
 		return nil
 	}
 	// The groups were read before the stream. Entries that were read and trimmed in between are not missed.
@@ -56,16 +56,16 @@ func countMissed(
 		return err
 	}
 	anyRead = slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool { return g.LastDeliveredID != "0-0" })
-	exact := !anyRead || CountersAreExact(ctx, conn)
+	isExact := !anyRead || CountersAreExact(ctx, conn)
 	for i := range s.Groups {
 		g := &s.Groups[i]
 		live, found := redisapi.Key{Groups: groups}.Group(g.Name)
-		const shortestLimit = 10 // a length limit leaves the stream full of unread entries
+		const minLengthLimit = 10 // a length limit leaves the stream full of unread entries
 		switch {
-		case found && exact:
-			g.Missed = missed(live)
-		case found && g.Unread == s.Length && s.Length >= shortestLimit:
-			g.MaybeMissed = missed(live)
+		case found && isExact:
+			g.Missed = missedBy(live)
+		case found && g.Unread == s.Length && s.Length >= minLengthLimit:
+			g.MaybeMissed = missedBy(live)
 		}
 	}
 	return nil
@@ -89,7 +89,7 @@ return -count`
 // may not read them, that bound is 0.
 func CountUnread(
 	ctx context.Context, conn *redisapi.Conn, stream string, g redistopology.Group,
-) (n int64, exact bool, err error) {
+) (n int64, isExact bool, err error) {
 	n, err = conn.Eval(ctx, unreadScript, []string{stream}, g.LastDeliveredID).Int64()
 	if redisapi.IsDenied(err) {
 		return 0, false, nil
@@ -97,8 +97,9 @@ func CountUnread(
 	return max(n, -n), n >= 0, err
 }
 
-// CountDue counts a group's retries whose wait has ended. Retries with similar due times have one owner. If a whole
-// sample of an owner's retries is due, all of them count.
+// CountDue counts a group's retries whose wait has ended. A waiting retry is a pending entry of a placeholder consumer,
+// which owns all retries with similar due times. If a whole sample of an owner's retries is due, all of its retries
+// count.
 func CountDue(ctx context.Context, conn *redisapi.Conn, stream string, g redistopology.Group) (n int64, err error) {
 	if g.Waiting == 0 {
 		return 0, nil
@@ -107,28 +108,29 @@ func CountDue(ctx context.Context, conn *redisapi.Conn, stream string, g redisto
 	if err != nil {
 		return 0, err
 	}
-	pipe, owned := conn.Pipeline(), map[*redis.XPendingExtCmd]int64{}
+	pipe, pendingByQuery := conn.Pipeline(), map[*redis.XPendingExtCmd]int64{}
 	for _, c := range owners {
-		if strings.HasPrefix(c.Name, redistopology.WaitingPrefix) && lastNumber(c.Name) <= time.Now().UnixMilli() {
-			owned[pipe.XPendingExt(ctx, &redis.XPendingExtArgs{
-				Stream: stream, Group: g.Name, Consumer: c.Name, Idle: redistopology.MaxDelay, Start: "-", End: "+", Count: sample,
+		if strings.HasPrefix(c.Name, redistopology.WaitingPrefix) && nameSuffixMillis(c.Name) <= time.Now().UnixMilli() {
+			pendingByQuery[pipe.XPendingExt(ctx, &redis.XPendingExtArgs{
+				Stream: stream, Group: g.Name, Consumer: c.Name, Idle: redistopology.MaxDelay, Start: "-", End: "+",
+				Count: sampleSize,
 			})] = c.Pending
 		}
 	}
 	_, err = pipe.Exec(ctx)
-	for due, all := range owned {
-		if found := int64(len(due.Val())); found < sample {
-			n += found
+	for dueQuery, pendingCount := range pendingByQuery {
+		if dueCount := int64(len(dueQuery.Val())); dueCount < sampleSize {
+			n += dueCount
 		} else {
-			n += all
+			n += pendingCount
 		}
 	}
 	return n, err
 }
 
-// failingScript walks back from a group's position. It returns 1 if it finds ARGV[4] waiting retries in a row before it
-// finds an acked entry, or the place of a deleted one.
-const failingScript = `
+// latestFailedScript walks back from a group's position. It returns 1 if it finds ARGV[4] waiting retries in a row
+// before it finds an acked entry, or the place of a deleted entry.
+const latestFailedScript = `
 local function millis(id) return tonumber(id:match('%d+')) end
 local info, deleted = redis.call('XINFO', 'STREAM', KEYS[1]), '0-0'
 for i = 1, #info, 2 do
@@ -146,17 +148,17 @@ end
 return 0`
 
 // LatestFailed reports whether a group's latest n finished deliveries all wait for a retry. If the user may not read
-// the entries, it finds that only in a stream without acked entries.
+// the entries, the result can be true only for a stream without acked entries.
 func LatestFailed(
 	ctx context.Context, conn *redisapi.Conn, s redistopology.Stream, g redistopology.Group, n int64,
 ) (bool, error) {
 	if g.Waiting < n {
 		return false, nil
 	}
-	failed, err := conn.Eval(ctx, failingScript, []string{s.Name},
+	allFailed, err := conn.Eval(ctx, latestFailedScript, []string{s.Name},
 		g.Name, g.LastDeliveredID, redistopology.WaitingPrefix, n).Bool()
 	if redisapi.IsDenied(err) {
 		return !s.Gaps && g.Unread >= 0 && s.Length == g.Unread+g.Waiting+g.InFlight && g.InFlight*n <= g.Waiting, nil
 	}
-	return failed, err
+	return allFailed, err
 }

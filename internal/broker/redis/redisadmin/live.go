@@ -13,13 +13,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// sample is the most pending entries that one request counts.
-const sample = 100
+// sampleSize is the most pending entries that one request counts.
+const sampleSize = 100
 
 // Read reads a stream with its groups. If the key's type is not [redisapi.TypeStream], the stream has only its name.
 func Read(ctx context.Context, conn *redisapi.Conn, name string) (s redistopology.Stream, keyType string, err error) {
 	key, err := conn.Inspect(ctx, name)
-	if s.Name = name; err != nil || key.Type != redisapi.TypeStream {
+	s.Name = name
+	if err != nil || key.Type != redisapi.TypeStream {
 		return s, key.Type, err
 	}
 	info, err := conn.XInfoStream(ctx, name).Result()
@@ -48,64 +49,67 @@ func Read(ctx context.Context, conn *redisapi.Conn, name string) (s redistopolog
 	return s, key.Type, nil
 }
 
-func readGroup(ctx context.Context, conn *redisapi.Conn, key redisapi.Key, first string, live redis.XInfoGroup) (redistopology.Group, error) {
+func readGroup(
+	ctx context.Context, conn *redisapi.Conn, key redisapi.Key, firstID string, live redis.XInfoGroup,
+) (redistopology.Group, error) {
 	g := redistopology.Group{
 		Name: live.Name, LastDeliveredID: live.LastDeliveredID, Unread: min(live.Lag, key.Length), Skips: key.Skips(live),
 	}
-	readFirst := first != "" && redisapi.CompareIDs(live.LastDeliveredID, first) >= 0
+	hasReadFirst := firstID != "" && redisapi.CompareIDs(live.LastDeliveredID, firstID) >= 0
 	switch { // the server's lag can be unknown, and counts trimmed entries
-	case first == "" || redisapi.CompareIDs(live.LastDeliveredID, key.LastID) >= 0:
+	case firstID == "" || redisapi.CompareIDs(live.LastDeliveredID, key.LastID) >= 0:
 		g.Unread = 0
-	case !readFirst:
-		g.Unread, g.OldestID = key.Length, first
+	case !hasReadFirst:
+		g.Unread, g.OldestID = key.Length, firstID
 	}
-	pending := func(from, to string, count int64) *redis.XPendingExtArgs {
+	pendingArgs := func(from, to string, count int64) *redis.XPendingExtArgs {
 		return &redis.XPendingExtArgs{Stream: key.Name, Group: live.Name, Start: from, End: to, Count: count}
 	}
-	gone, kept := pending("-", "("+first, sample), pending(first, "+", 1)
-	if first == "" {
-		gone.End, kept.Start = key.LastID, key.LastID
+	trimmedRange, storedRange := pendingArgs("-", "("+firstID, sampleSize), pendingArgs(firstID, "+", 1)
+	if firstID == "" {
+		trimmedRange.End, storedRange.Start = key.LastID, key.LastID
 	}
 	pipe := conn.Pipeline()
-	consumers, trimmed, oldest := pipe.XInfoConsumers(ctx, key.Name, live.Name), pipe.XPendingExt(ctx, gone), pipe.XPendingExt(ctx, kept)
+	consumers, trimmedCmd, oldestCmd := pipe.XInfoConsumers(ctx, key.Name, live.Name),
+		pipe.XPendingExt(ctx, trimmedRange), pipe.XPendingExt(ctx, storedRange)
 	if _, err := pipe.Exec(ctx); err != nil {
 		return g, err
 	}
-	for _, p := range oldest.Val() {
+	for _, p := range oldestCmd.Val() {
 		g.OldestID = p.ID
 	}
-	g.Trimmed, g.AckedFirst = len(trimmed.Val()), readFirst && g.OldestID != first
-	var abandoned []*redis.XPendingExtCmd
+	g.Trimmed, g.AckedFirst = len(trimmedCmd.Val()), hasReadFirst && g.OldestID != firstID
+	var abandonedCmds []*redis.XPendingExtCmd
 	for _, c := range consumers.Val() {
 		if strings.HasPrefix(c.Name, redistopology.WaitingPrefix) {
 			g.Waiting += c.Pending
-			due := time.UnixMilli(lastNumber(c.Name))
-			g.Overdue = g.Overdue || c.Pending > 0 && time.Since(due) > redistopology.ActiveWithin
+			dueAt := time.UnixMilli(nameSuffixMillis(c.Name))
+			g.Overdue = g.Overdue || c.Pending > 0 && time.Since(dueAt) > redistopology.ActiveWithin
 			continue
 		}
-		var lease time.Duration // a busy consumer is seen only when it renews its lease
+		var lease time.Duration // a busy consumer resets its idle time only when it renews its lease
 		if c.Pending > 0 && strings.HasPrefix(c.Name, redistopology.ConsumerPrefix) {
-			lease = time.Duration(lastNumber(c.Name)) * time.Millisecond
+			lease = time.Duration(nameSuffixMillis(c.Name)) * time.Millisecond
 		}
 		if c.Idle < max(redistopology.ActiveWithin, lease) {
 			g.Active++
 		}
 		if c.Pending > 0 {
-			idle := pending(kept.Start, "+", sample)
-			idle.Consumer, idle.Idle = c.Name, redistopology.AbandonedAfter
-			abandoned = append(abandoned, pipe.XPendingExt(ctx, idle))
+			idleRange := pendingArgs(storedRange.Start, "+", sampleSize)
+			idleRange.Consumer, idleRange.Idle = c.Name, redistopology.AbandonedAfter
+			abandonedCmds = append(abandonedCmds, pipe.XPendingExt(ctx, idleRange))
 		}
 	}
 	g.InFlight = max(0, live.Pending-g.Waiting) // XNACK leaves entries without an owner
 	_, err := pipe.Exec(ctx)
-	for _, entries := range abandoned {
+	for _, entries := range abandonedCmds {
 		g.Abandoned += len(entries.Val())
 	}
 	return g, err
 }
 
-// lastNumber is the number that ends a consumer's name, or 0. It is a lease or a due time, in milliseconds.
-func lastNumber(name string) int64 {
+// nameSuffixMillis is the number that ends a consumer's name, or 0. It is a lease or a due time, in milliseconds.
+func nameSuffixMillis(name string) int64 {
 	n, _ := strconv.ParseInt(name[strings.LastIndex(name, "-")+1:], 10, 64)
 	return n
 }

@@ -12,16 +12,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// marker names an empty consumer that records, in a new group, which queue the group succeeds. Its prefix makes the
-// library's consumers delete it. It is "" if the change has no origin.
-func (c Change) marker() string {
+// markerName returns the name of an empty consumer that is created in a new group, to record which queue the group
+// replaces. The name's prefix makes the library's consumers delete that consumer. It is "" if Origin is nil.
+func (c Change) markerName() string {
 	if c.Origin == nil {
 		return ""
 	}
 	return fmt.Sprintf("%s-after %s %s", redistopology.WaitingPrefix, c.Origin.Stream, c.Origin.Group)
 }
 
-// resume starts the change from a group that an earlier apply created but could not record, because it was killed.
+// resume returns the change with From set to the group that an earlier Terraform apply created, if that apply was
+// killed before it saved its state. Otherwise it returns the change as it is.
 func (c Change) resume(ctx context.Context, conn *redisapi.Conn) (Change, error) {
 	if c.Origin == nil || c.To == nil {
 		return c, nil
@@ -36,7 +37,7 @@ func (c Change) resume(ctx context.Context, conn *redisapi.Conn) (Change, error)
 		if err != nil && !redisapi.IsDenied(err) {
 			return c, fmt.Errorf("reading group %q of stream %q: %w", g.Name, key.Name, err)
 		}
-		if slices.ContainsFunc(consumers, func(x redis.XInfoConsumer) bool { return x.Name == c.marker() }) {
+		if slices.ContainsFunc(consumers, func(x redis.XInfoConsumer) bool { return x.Name == c.markerName() }) {
 			from.Group, c.From = g.Name, &from
 			break
 		}

@@ -18,14 +18,15 @@ const (
 	Group  verify.Kind = "group"
 )
 
-// Verify reads each stream and group of a topic. One that the user may not read is unknown, and is no error.
+// Verify reads each stream and group of a topic. An object that the user may not read is reported as unknown, and
+// causes no error.
 func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (verify.Report, error) {
 	r := verify.Report{Topic: m.Topic}
-	findings, hidden, err := Servers(ctx, conn)
+	findings, unreadableServers, err := Servers(ctx, conn)
 	if err != nil {
 		return r, err
 	}
-	if len(hidden) > 0 {
+	if len(unreadableServers) > 0 {
 		r.Notes = append(r.Notes, "Eviction and persistence were not checked, because the server refuses CONFIG GET and INFO; allow +info.")
 	}
 	for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
@@ -41,13 +42,15 @@ func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (veri
 		case err != nil:
 			return verify.Report{}, err
 		case keyType != redisapi.TypeNone:
-			if stream.Status, stream.Differences = verify.Present, drift(conn, m, role, live, keyType); stream.Differences != nil {
+			stream.Status, stream.Differences = verify.Present, streamDrift(conn, m, role, live, keyType)
+			if stream.Differences != nil {
 				stream.Status = verify.Drifted
 			}
 			if _, found := live.Group(q.Group); found {
 				group.Status = verify.Present
 			}
-			if live.Expiry = 0; role != topology.RoleWork { // an expiry is drift
+			live.Expiry = 0 // already reported as drift, so the audit must not report it again
+			if role != topology.RoleWork {
 				stream.Messages = &verify.Depth{Queue: q.Stream, Total: live.Length, Exists: true, Known: true}
 			}
 			findings = append(findings, Audit(live, m, role)...)
@@ -60,28 +63,32 @@ func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (veri
 	return r, nil
 }
 
-// Audit returns the findings that concern one queue of a topic: those of its stream and its group, and other groups
-// that stop its trimming.
+// Audit returns the findings that concern one queue of a topic: the findings about its stream, its group, and other
+// groups that keep the stream from being trimmed.
 func Audit(live redistopology.Stream, m topology.Manifest, role topology.Role) []topology.Finding {
-	q, discovered := redistopology.QueueOf(m, role), m.Discovery != nil
-	trimming := ""
-	if role == topology.RoleWork && (!q.Existing || discovered && q.Group == string(topology.Redeliver)) {
-		trimming = q.Group
+	q, isDiscovered := redistopology.QueueOf(m, role), m.Discovery != nil
+	trimmingGroup := ""
+	if role == topology.RoleWork && (!q.Existing || isDiscovered && q.Group == string(topology.Redeliver)) {
+		trimmingGroup = q.Group
 	}
 	group, _ := live.Group(q.Group)
-	return slices.DeleteFunc(redistopology.AuditStream(live, trimming), func(f topology.Finding) bool {
+	return slices.DeleteFunc(redistopology.AuditStream(live, trimmingGroup), func(f topology.Finding) bool {
 		if f.Object != redistopology.GroupObject(q.Stream, q.Group) {
 			return f.Object != q.Stream && f.Rule != redistopology.RuleForgottenGroup
 		}
 		// Purges delete unread dead letters, and a new group on an existing stream never needed its history.
-		expected := role != topology.RoleWork || q.Existing && !discovered && group.NeverRead()
-		return f.Rule == redistopology.RuleUnreadTrimmed && expected
+		isExpected := role != topology.RoleWork || q.Existing && !isDiscovered && group.NeverRead()
+		return f.Rule == redistopology.RuleUnreadTrimmed && isExpected
 	})
 }
 
-func drift(conn *redisapi.Conn, m topology.Manifest, role topology.Role, live redistopology.Stream, keyType string) (out []topology.Difference) {
-	add := func(key, want, have, why string) {
-		out = append(out, topology.Difference{Key: key, Want: want, Live: have, Meaning: topology.ChangesBehaviour, Explanation: why})
+func streamDrift(
+	conn *redisapi.Conn, m topology.Manifest, role topology.Role, live redistopology.Stream, keyType string,
+) (out []topology.Difference) {
+	add := func(key, want, have, explanation string) {
+		out = append(out, topology.Difference{
+			Key: key, Want: want, Live: have, Meaning: topology.ChangesBehaviour, Explanation: explanation,
+		})
 	}
 	if keyType != redisapi.TypeStream {
 		add("type", redisapi.TypeStream, keyType, "the key cannot receive messages; rename or delete it, and run terraform apply")
@@ -95,13 +102,17 @@ func drift(conn *redisapi.Conn, m topology.Manifest, role topology.Role, live re
 	return out
 }
 
-// Servers audits the settings of each master. hidden has the addresses of those that do not show them.
-func Servers(ctx context.Context, conn *redisapi.Conn) (findings []topology.Finding, hidden []string, err error) {
-	all, err := conn.ServerSettings(ctx)
-	for _, address := range slices.Sorted(maps.Keys(all)) {
-		if findings = append(findings, redistopology.AuditServer(address, all[address])...); len(all[address]) == 0 {
-			hidden = append(hidden, address)
+// Servers audits the settings of each master. unreadableServers has the addresses of the masters that do not show their
+// settings.
+func Servers(
+	ctx context.Context, conn *redisapi.Conn,
+) (findings []topology.Finding, unreadableServers []string, err error) {
+	settings, err := conn.ServerSettings(ctx)
+	for _, address := range slices.Sorted(maps.Keys(settings)) {
+		findings = append(findings, redistopology.AuditServer(address, settings[address])...)
+		if len(settings[address]) == 0 {
+			unreadableServers = append(unreadableServers, address)
 		}
 	}
-	return findings, hidden, err
+	return findings, unreadableServers, err
 }

@@ -14,9 +14,9 @@ import (
 const mayMovePending = `not redis.acl_check_cmd or
   redis.acl_check_cmd('XPENDING', KEYS[1], 'g') and redis.acl_check_cmd('XCLAIM', KEYS[1], 'g', 'c', 0, 0)`
 
-// script checks and writes atomically. It returns why it refuses, or "". It creates before it deletes, because Redis does
-// not undo a script that fails.
-var script = redis.NewScript(`
+// writeScript checks and applies a [Change] atomically. [Write] shows the order of its arguments. It returns why it
+// refuses, or "". It creates before it deletes, because Redis does not undo a script that fails.
+var writeScript = redis.NewScript(`
 local key, from, to, start = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
 local own, byLength, force = ARGV[4] == '1', ARGV[5] == '1', ARGV[6] == '1'
 local kind = redis.call('TYPE', key).ok
@@ -75,28 +75,29 @@ return ''
 `)
 
 // Write creates, updates or deletes a queue; a replacement is two calls. It refuses, without changing anything, if
-// messages or groups have appeared since [Check]. A group that it repairs skips no message, and one that it renames
+// messages or groups have appeared since [Check]. A group that it repairs skips no message, and a group that it renames
 // keeps its position and its pending entries.
 func Write(ctx context.Context, conn *redisapi.Conn, c Change) error {
 	c, err := c.resume(ctx, conn)
 	if err != nil {
 		return err
 	}
-	var from, to string
+	var fromGroup, toGroup string
 	q := c.To
 	if c.From != nil {
-		from = c.From.Group
+		fromGroup = c.From.Group
 	}
 	if q != nil {
-		to = q.Group
+		toGroup = q.Group
 	} else {
 		q = c.From
 	}
 	// An interrupted call could not tell whether the script has run.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), redisapi.RequestTimeout)
 	defer cancel()
-	refusal, err := script.Eval(ctx, conn, []string{q.Stream}, from, to, c.Start, !q.Existing, c.FailureQueue,
-		c.AcceptLoss, redistopology.WaitingPrefix, redistopology.MaxDelay.Milliseconds(), c.marker()).Text()
+	refusal, err := writeScript.Eval(ctx, conn, []string{q.Stream}, fromGroup, toGroup, c.Start, !q.Existing,
+		c.FailureQueue, c.AcceptLoss, redistopology.WaitingPrefix, redistopology.MaxDelay.Milliseconds(),
+		c.markerName()).Text()
 	if err != nil {
 		return fmt.Errorf("changing group %q of stream %q: %w", q.Group, q.Stream, err)
 	}
