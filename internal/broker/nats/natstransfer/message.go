@@ -23,7 +23,7 @@ type Message struct {
 	Data    []byte
 }
 
-// ID is the id that the message was first published with, or else its place in the stream.
+// ID is the id that the message was first published with, or else its stream and sequence.
 func (m *Message) ID() string {
 	return cmp.Or(m.publishedID(), fmt.Sprintf("%s:%d", m.Stream, m.Sequence))
 }
@@ -32,19 +32,20 @@ func (m *Message) publishedID() string {
 	return cmp.Or(m.Header.Get(topology.HeaderMessageID), m.Header.Get(natstopology.HeaderMessageID))
 }
 
-// OriginalSubject is the subject that a dead letter was first published to; "" if it does not say.
+// OriginalSubject is the subject that a dead letter was first published to; "" if no header records it.
 func (m *Message) OriginalSubject() string { return m.Header.Get(topology.HeaderOriginalRoutingKey) }
 
-// copyID is new to the target, which would drop a copy with the original id, and is the same in every run.
+// copyID returns the deduplication id of the message's copy, which is the same in every run. The original id cannot be
+// used, because the target would drop the copy as a duplicate.
 func (m *Message) copyID() string {
 	return fmt.Sprintf("redeliver-move:%s:%d:%d", m.Stream, m.Sequence, m.Time.UnixNano())
 }
 
-// copyHeader returns the headers without the named ones and those that the server acts on.
-func (m *Message) copyHeader(without []string) nats.Header {
+// copyHeader returns the headers for a copy. It omits excludedNames, and the headers that the server acts on.
+func (m *Message) copyHeader(excludedNames []string) nats.Header {
 	header := make(nats.Header, len(m.Header)+2)
 	for name, values := range m.Header {
-		if !natstopology.IsServerHeader(name) && !slices.Contains(without, name) {
+		if !natstopology.IsServerHeader(name) && !slices.Contains(excludedNames, name) {
 			header[name] = values
 		}
 	}

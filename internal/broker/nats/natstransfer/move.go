@@ -72,9 +72,12 @@ func (r *run) open(ctx context.Context) error {
 		return err
 	}
 	r.Found = Count(stream)
-	r.source = source{conn: r.Conn, stream: r.Source, next: max(1, stream.State.FirstSeq), last: stream.State.LastSeq, width: Window}
-	if stream.State.Bytes > readBytes { // until the size of its messages is known
-		r.source.width = 1
+	r.source = source{
+		conn: r.Conn, stream: r.Source, nextSeq: max(1, stream.State.FirstSeq), lastSeq: stream.State.LastSeq,
+		batchSize: Window,
+	}
+	if stream.State.Bytes > maxReadBytes { // until the size of its messages is known
+		r.source.batchSize = 1
 	}
 	if r.DryRun && r.Target.Stream == "" {
 		return nil
@@ -94,39 +97,40 @@ func (r *run) open(ctx context.Context) error {
 	return err
 }
 
-// copies returns the messages that can be copied with their copies, and counts the others as failed.
-func (r *run) copies(messages []*Message) (copied []*Message, copies []*nats.Msg) {
+// makeCopies returns the messages that can be copied with their copies, and counts the others as failed.
+func (r *run) makeCopies(messages []*Message) (originals []*Message, copies []*nats.Msg) {
 	if r.route == nil {
 		return messages, nil
 	}
 	for _, m := range messages {
-		if made, err := r.route.Copy(m, m.copyID()); err != nil {
+		if msgCopy, err := r.route.Copy(m, m.copyID()); err != nil {
 			r.Fail(m.ID(), err, false, SameReason)
 		} else {
-			copied, copies = append(copied, m), append(copies, made)
+			originals, copies = append(originals, m), append(copies, msgCopy)
 		}
 	}
-	return copied, copies
+	return originals, copies
 }
 
-func (r *run) move(messages []*Message) (fatal error) {
-	messages, copies := r.copies(messages)
+func (r *run) move(messages []*Message) (fatalErr error) {
+	messages, copies := r.makeCopies(messages)
 	if r.DryRun || len(messages) == 0 {
 		r.Moved += len(messages)
 		return nil
 	}
 	if !r.Discard {
-		var stored []*Message
+		var confirmedMessages []*Message
 		for i, err := range r.route.Publish(copies) {
 			if err == nil {
-				stored = append(stored, messages[i])
+				confirmedMessages = append(confirmedMessages, messages[i])
 				continue
 			}
-			if r.Fail(messages[i].ID(), err, errors.Is(err, ErrUnconfirmed), SameReason); Fatal(err) {
-				fatal = err
+			r.Fail(messages[i].ID(), err, errors.Is(err, ErrUnconfirmed), SameReason)
+			if Fatal(err) {
+				fatalErr = err
 			}
 		}
-		messages = stored
+		messages = confirmedMessages
 	}
 	for i, err := range r.source.remove(messages) {
 		if err == nil {
@@ -134,7 +138,7 @@ func (r *run) move(messages []*Message) (fatal error) {
 			continue
 		}
 		r.Fail(messages[i].ID(), err, true, SameReason)
-		fatal = err
+		fatalErr = err
 	}
-	return fatal
+	return fatalErr
 }

@@ -20,8 +20,8 @@ const Window = 64
 // ErrUnconfirmed says that a request got no answer, so the server may have carried it out.
 var ErrUnconfirmed = fmt.Errorf("NATS did not answer within %s", natsapi.RequestTimeout)
 
-// answer is JetStream's reply to a read, a publish or a delete.
-type answer struct {
+// response is JetStream's reply to a read, a publish or a delete.
+type response struct {
 	Error     *jetstream.APIError `json:"error"`
 	Stream    string              `json:"stream"`
 	Sequence  uint64              `json:"seq"`
@@ -38,11 +38,11 @@ type answer struct {
 	err error
 }
 
-// parse reports false for a reply that is not JetStream's: any subscriber of a subject can reply to a publish.
-func parse(reply *nats.Msg) (a answer, ok bool) {
+// parseReply reports false for a reply that is not JetStream's: any subscriber of a subject can reply to a publish.
+func parseReply(reply *nats.Msg) (a response, ok bool) {
 	switch {
 	case len(reply.Data) == 0 && reply.Header.Get("Status") == "503":
-		return answer{err: jetstream.ErrNoStreamResponse}, true
+		return response{err: jetstream.ErrNoStreamResponse}, true
 	case json.Unmarshal(reply.Data, &a) != nil:
 		return a, false
 	case a.Error != nil:
@@ -53,9 +53,9 @@ func parse(reply *nats.Msg) (a answer, ok bool) {
 }
 
 // pipeline sends up to [Window] requests in order, and waits for all answers. It takes no context, because a caller must
-// know what became of each request.
-func pipeline(conn *natsapi.Conn, requests []*nats.Msg) []answer {
-	answers, waiting := make([]answer, len(requests)), map[int]bool{}
+// know the result of each request.
+func pipeline(conn *natsapi.Conn, requests []*nats.Msg) []response {
+	responses, isPending := make([]response, len(requests)), map[int]bool{}
 	inbox, replies, denials := conn.NewInbox()+".", make(chan *nats.Msg, 16*Window), make(chan error, 2*Window)
 	defer conn.OnDenied(">", func(err error) {
 		select {
@@ -67,35 +67,36 @@ func pipeline(conn *natsapi.Conn, requests []*nats.Msg) []answer {
 	defer sub.Unsubscribe() //nolint:errcheck // it fails only without a subscription or connection
 	for i, request := range requests {
 		request.Reply = inbox + strconv.Itoa(i)
-		if answers[i].err = subErr; subErr == nil {
-			answers[i].err = conn.PublishMsg(request)
+		responses[i].err = subErr
+		if subErr == nil {
+			responses[i].err = conn.PublishMsg(request)
 		}
-		if answers[i].err == nil {
-			answers[i].err, waiting[i] = ErrUnconfirmed, true
+		if responses[i].err == nil {
+			responses[i].err, isPending[i] = ErrUnconfirmed, true
 		}
 	}
-	silence := time.NewTimer(natsapi.RequestTimeout)
-	defer silence.Stop()
-	for len(waiting) > 0 {
+	idleTimer := time.NewTimer(natsapi.RequestTimeout)
+	defer idleTimer.Stop()
+	for len(isPending) > 0 {
 		select {
 		case reply := <-replies:
 			i, err := strconv.Atoi(strings.TrimPrefix(reply.Subject, inbox))
-			if a, ok := parse(reply); ok && err == nil && waiting[i] {
-				answers[i] = a
-				delete(waiting, i)
-				silence.Reset(natsapi.RequestTimeout)
+			if a, ok := parseReply(reply); ok && err == nil && isPending[i] {
+				responses[i] = a
+				delete(isPending, i)
+				idleTimer.Reset(natsapi.RequestTimeout)
 			}
 		case err := <-denials:
-			denied, _ := errors.AsType[*natsapi.PermissionError](err)
-			for i := range waiting {
-				if denied.Subscribe || denied.Subject == requests[i].Subject {
-					answers[i].err = err
-					delete(waiting, i)
+			permissionErr, _ := errors.AsType[*natsapi.PermissionError](err)
+			for i := range isPending {
+				if permissionErr.Subscribe || permissionErr.Subject == requests[i].Subject {
+					responses[i].err = err
+					delete(isPending, i)
 				}
 			}
-		case <-silence.C:
-			return answers
+		case <-idleTimer.C:
+			return responses
 		}
 	}
-	return answers
+	return responses
 }

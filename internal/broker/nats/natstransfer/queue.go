@@ -12,9 +12,9 @@ import (
 )
 
 type queue struct {
-	conn   *natsapi.Conn
-	m      topology.Manifest
-	source topology.JetStreamQueue
+	conn     *natsapi.Conn
+	manifest topology.Manifest
+	source   topology.JetStreamQueue
 }
 
 var _ transfer.Purger = queue{}
@@ -32,7 +32,7 @@ func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transf
 	o := Options{Selection: s, Conn: q.conn, Source: q.source.Stream}
 	var warnings []string
 	if to.IsSet() {
-		o.Target = TargetOf(q.m, to)
+		o.Target = TargetOf(q.manifest, to)
 		if c, err := q.conn.Consumer(ctx, q.source.Stream, q.source.Consumer); err == nil && c.NumAckPending > 0 {
 			warnings = []string{fmt.Sprintf("consumer %q had not acked %d of the messages, which its handler may also process.",
 				q.source.Consumer, c.NumAckPending)}
@@ -59,14 +59,15 @@ func TargetOf(m topology.Manifest, to transfer.Target) Target {
 }
 
 func (q queue) Purge(ctx context.Context) (transfer.Report, error) {
-	type answer struct {
+	type purgeResponse struct {
 		Purged int `json:"purged"`
 	}
 	stream, err := q.conn.Stream(ctx, q.source.Stream)
 	if err != nil {
 		return transfer.Report{}, err
 	}
-	r, err := natsapi.Call[answer](ctx, q.conn, "STREAM.PURGE."+q.source.Stream, fmt.Appendf(nil, `{"seq":%d}`, stream.State.LastSeq+1))
+	r, err := natsapi.Call[purgeResponse](ctx, q.conn, "STREAM.PURGE."+q.source.Stream,
+		fmt.Appendf(nil, `{"seq":%d}`, stream.State.LastSeq+1))
 	if err != nil {
 		err = fmt.Errorf("purging queue %q: %w", q.source.Stream, err)
 	}

@@ -13,26 +13,28 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// source reads a stream from next to last.
+// source reads a stream from the sequence nextSeq to lastSeq.
 type source struct {
-	conn       *natsapi.Conn
-	stream     string
-	next, last uint64
-	// width follows the density of the stream: in a gap, all requests return the same message.
-	width uint64
-	// largest is the size of the largest message so far.
-	largest int
+	conn             *natsapi.Conn
+	stream           string
+	nextSeq, lastSeq uint64
+	// batchSize is the number of requests in one read. It shrinks if the stream has gaps, because all requests in a gap
+	// return the same message.
+	batchSize uint64
+	// maxMessageSize is the size of the largest message so far.
+	maxMessageSize int
 }
 
-// readBytes bounds the messages that one read asks for. The server drops a client that lags by 64 MiB.
-const readBytes = 16 << 20
+// maxReadBytes bounds the total size of the messages that one read asks for. The server drops a client that lags by 64
+// MiB.
+const maxReadBytes = 16 << 20
 
-func (s *source) done() bool { return s.next > s.last }
+func (s *source) done() bool { return s.nextSeq > s.lastSeq }
 
 // read returns up to n of the next messages, in order. Each request asks for the first message at or after a sequence.
 func (s *source) read(n int) ([]*Message, error) {
-	requests := make([]*nats.Msg, min(uint64(max(0, n)), s.width, s.last-s.next+1))
-	seq := s.next
+	requests := make([]*nats.Msg, min(uint64(max(0, n)), s.batchSize, s.lastSeq-s.nextSeq+1))
+	seq := s.nextSeq
 	for i := range requests {
 		requests[i] = &nats.Msg{
 			Subject: s.conn.API("STREAM.MSG.GET." + s.stream),
@@ -43,11 +45,11 @@ func (s *source) read(n int) ([]*Message, error) {
 	var messages []*Message
 	for _, a := range pipeline(s.conn, requests) {
 		switch stored := a.Message; {
-		case errors.Is(a.err, jetstream.ErrMsgNotFound), stored != nil && stored.Sequence > s.last:
-			s.next = s.last + 1
+		case errors.Is(a.err, jetstream.ErrMsgNotFound), stored != nil && stored.Sequence > s.lastSeq:
+			s.nextSeq = s.lastSeq + 1
 		case stored == nil:
 			return nil, fmt.Errorf("reading stream %q: %w", s.stream, a.err)
-		case stored.Sequence >= s.next:
+		case stored.Sequence >= s.nextSeq:
 			m := &Message{Stream: s.stream, Sequence: stored.Sequence, Time: stored.Time, Subject: stored.Subject, Data: stored.Data}
 			if len(stored.Header) > 0 {
 				var err error
@@ -55,11 +57,11 @@ func (s *source) read(n int) ([]*Message, error) {
 					m.Header = nats.Header{natstopology.HeaderUnreadable: {strconv.Quote(string(stored.Header))}}
 				}
 			}
-			s.largest = max(s.largest, len(stored.Header)+len(stored.Data))
-			messages, s.next = append(messages, m), stored.Sequence+1
+			s.maxMessageSize = max(s.maxMessageSize, len(stored.Header)+len(stored.Data))
+			messages, s.nextSeq = append(messages, m), stored.Sequence+1
 		}
 	}
-	s.width = uint64(max(1, min(Window, 2*len(messages)+1, readBytes/(s.largest+1))))
+	s.batchSize = uint64(max(1, min(Window, 2*len(messages)+1, maxReadBytes/(s.maxMessageSize+1))))
 	return messages, nil
 }
 
@@ -74,20 +76,20 @@ func (s *source) remove(messages []*Message) []error {
 	}
 	errs := make([]error, len(messages))
 	for i, a := range pipeline(s.conn, requests) {
-		if a.err != nil && !gone(a.Error) {
+		if a.err != nil && !isAlreadyDeleted(a.Error) {
 			errs[i] = fmt.Errorf("deleting from stream %q: %w", s.stream, a.err)
 		}
 	}
 	return errs
 }
 
-// The codes of a failed delete. The second has many causes.
+// The codes of a failed delete. codeDeleteFailed has many causes.
 const (
 	codeSequenceNotFound jetstream.ErrorCode = 10043
 	codeDeleteFailed     jetstream.ErrorCode = 10057
 )
 
-func gone(err *jetstream.APIError) bool {
+func isAlreadyDeleted(err *jetstream.APIError) bool {
 	return err != nil && (err.ErrorCode == codeSequenceNotFound || errors.Is(err, jetstream.ErrMsgNotFound) ||
 		err.ErrorCode == codeDeleteFailed && strings.Contains(err.Description, "no message found"))
 }

@@ -37,7 +37,7 @@ type Target struct {
 	AcceptLoss bool
 }
 
-// Load is the most that a target will receive.
+// Load is an upper bound of the messages and bytes that a target will receive.
 type Load struct{ Messages, Bytes uint64 }
 
 // Route is a target that passed its checks.
@@ -45,20 +45,20 @@ type Route struct {
 	Target
 	conn     *natsapi.Conn
 	settings topology.JetStreamSettings
-	// sources are the streams that it copies messages from.
+	// sources are the streams that the target stream sources or mirrors.
 	sources []string
 	// filters has the filter of each consumer that is known to read the stream.
 	filters map[string][]string
-	// unlisted is why the stream's other consumers are unknown.
-	unlisted error
-	// reached has the other consumers that a routed subject reaches.
-	reached []string
-	// lastAtStart is the stream's last sequence before the first copy.
-	lastAtStart uint64
-	// lost counts the messages that the stream has dropped, and evicted the acked ones that it has deleted.
-	// uncounted is why there may be more.
-	lost, evicted int
-	uncounted     error
+	// listErr is the error of listing the stream's consumers.
+	listErr error
+	// otherReceivers names the consumers, apart from Consumer, that also receive a copy.
+	otherReceivers []string
+	// initialLastSeq is the stream's last sequence before the first copy.
+	initialLastSeq uint64
+	// lostCount counts the messages that the stream has dropped, and evictedCount the acked messages that it has
+	// deleted. countErr says why these counts may be too low.
+	lostCount, evictedCount int
+	countErr                error
 }
 
 // OpenRoute refuses a target that would drop the load, or drop other messages for it.
@@ -71,14 +71,14 @@ func OpenRoute(ctx context.Context, conn *natsapi.Conn, t Target, load Load) (*R
 		return nil, err
 	}
 	r := &Route{Target: t, conn: conn, settings: stream.Settings(), sources: sourcesOf(stream), filters: map[string][]string{}}
-	r.lastAtStart = stream.State.LastSeq
+	r.initialLastSeq = stream.State.LastSeq
 	if r.settings[natstopology.NoAck] != "" {
 		return nil, fmt.Errorf("stream %q confirms no message: unset its %s", t.Stream, natstopology.NoAck)
 	}
 	if err := r.readConsumers(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.loss(stream, load); err != nil && !t.AcceptLoss {
+	if err := r.checkLoss(stream, load); err != nil && !t.AcceptLoss {
 		return nil, fmt.Errorf("%w, or accept the loss (--accept-loss)", err)
 	}
 	if t.Subject != "" {
@@ -104,13 +104,14 @@ func sourcesOf(stream natsapi.Stream) (names []string) {
 
 func (r *Route) readConsumers(ctx context.Context) error {
 	var consumers []natsapi.Consumer
-	if r.settings[natstopology.Retention] != natstopology.RetentionWorkQueue { // there, a subject has at most one consumer
-		consumers, r.unlisted = r.conn.Consumers(ctx, r.Stream)
+	// In a work queue, a subject has at most one consumer.
+	if r.settings[natstopology.Retention] != natstopology.RetentionWorkQueue {
+		consumers, r.listErr = r.conn.Consumers(ctx, r.Stream)
 	}
 	if r.Consumer != "" {
-		switch own, err := r.conn.Consumer(ctx, r.Stream, r.Consumer); {
+		switch consumer, err := r.conn.Consumer(ctx, r.Stream, r.Consumer); {
 		case err == nil:
-			consumers = append(consumers, own)
+			consumers = append(consumers, consumer)
 		case !natsapi.IsMissing(err):
 			return err
 		}
@@ -124,33 +125,35 @@ func (r *Route) readConsumers(ctx context.Context) error {
 // copyOverhead bounds how many more bytes a copy takes than its original: for its id, stream and subject.
 const copyOverhead = 1024
 
-func (r *Route) loss(stream natsapi.Stream, load Load) error {
+func (r *Route) checkLoss(stream natsapi.Stream, load Load) error {
 	total := Load{stream.State.Msgs + load.Messages, stream.State.Bytes + load.Bytes + load.Messages*copyOverhead}
 	filter, exists := r.filters[r.Consumer]
 	switch {
 	case r.Consumer != "" && !exists:
 		return fmt.Errorf("stream %q has no consumer %q, so the messages may never be delivered: run terraform apply", r.Stream, r.Consumer)
-	case r.Consumer == "" && r.interest() && r.unlisted != nil:
-		return fmt.Errorf("stream %q drops messages that no consumer wants, and its consumers are unknown: %w", r.Stream, r.unlisted)
-	case r.interest() && len(r.filters) == 0:
+	case r.Consumer == "" && r.hasInterestRetention() && r.listErr != nil:
+		return fmt.Errorf("stream %q drops messages that no consumer wants, and its consumers are unknown: %w", r.Stream,
+			r.listErr)
+	case r.hasInterestRetention() && len(r.filters) == 0:
 		return fmt.Errorf("stream %q drops every message, because it has interest retention and no consumer: create a consumer", r.Stream)
-	case r.settings[natstopology.SubjectTransform] != "" && (len(filter) > 0 || r.Consumer == "" && r.interest()):
+	case r.settings[natstopology.SubjectTransform] != "" &&
+		(len(filter) > 0 || r.Consumer == "" && r.hasInterestRetention()):
 		return fmt.Errorf("stream %q changes subjects, so its consumer's filter may miss the messages: remove the transform", r.Stream)
 	case r.settings[natstopology.MaxPerSubject] != "":
 		return fmt.Errorf("stream %q deletes the oldest messages of a subject beyond %s: remove its %s",
 			r.Stream, r.settings[natstopology.MaxPerSubject], natstopology.MaxPerSubject)
-	case load.Messages > 0 && r.exceeds(total):
+	case load.Messages > 0 && r.wouldEvict(total):
 		return fmt.Errorf("stream %q deletes its oldest messages when it is full, and %d more may not fit: raise its limit, move fewer messages",
 			r.Stream, load.Messages)
 	}
 	return nil
 }
 
-func (r *Route) interest() bool {
+func (r *Route) hasInterestRetention() bool {
 	return r.settings[natstopology.Retention] == natstopology.RetentionInterest
 }
 
-// SubjectOf returns the subject of a message's copy. It refuses one that the stream would not store or deliver.
+// SubjectOf returns the subject of a message's copy. It refuses a subject that the stream would not store or deliver.
 func (r *Route) SubjectOf(m *Message) (string, error) {
 	subjects := natstopology.ListOf(r.settings, natstopology.Subjects)
 	subject := cmp.Or(r.Subject, m.OriginalSubject())
@@ -158,15 +161,16 @@ func (r *Route) SubjectOf(m *Message) (string, error) {
 		return "", fmt.Errorf("stream %q gets these messages only from %s: replay them to the stream that they came from, "+
 			"such as --to %s; its other consumers then receive them too", r.Stream, topology.QuotedList(r.sources), r.sources[0])
 	}
-	only := subjects
+	targetSubjects := subjects
 	if filter := r.filters[r.Consumer]; len(filter) > 0 {
-		only = filter
+		targetSubjects = filter
 	}
-	if subject == "" || r.Subject == "" && (r.Redirect || r.Consumer == "") && !natstopology.OverlapsAny(only, subject) {
-		if len(only) != 1 || !natstopology.IsLiteral(only[0]) {
+	if subject == "" || r.Subject == "" && (r.Redirect || r.Consumer == "") &&
+		!natstopology.OverlapsAny(targetSubjects, subject) {
+		if len(targetSubjects) != 1 || !natstopology.IsLiteral(targetSubjects[0]) {
 			return "", fmt.Errorf("the message records no subject of stream %q, which has several: name a subject as the routing key", r.Stream)
 		}
-		subject = only[0]
+		subject = targetSubjects[0]
 	}
 	if natstopology.ValidateSubject(subject) != nil || !natstopology.IsLiteral(subject) || !natstopology.OverlapsAny(subjects, subject) {
 		return "", &subjectError{subject, fmt.Sprintf("stream %q does not store it", r.Stream)}
@@ -181,12 +185,12 @@ func (r *Route) SubjectOf(m *Message) (string, error) {
 	case r.AcceptLoss:
 	case r.Consumer != "" && !slices.Contains(readers, r.Consumer):
 		return "", &subjectError{subject, fmt.Sprintf("it is outside the filter of consumer %q", r.Consumer)}
-	case r.interest() && len(readers) == 0:
+	case r.hasInterestRetention() && len(readers) == 0:
 		return "", &subjectError{subject, fmt.Sprintf("stream %q has no consumer for it, and would drop the message", r.Stream)}
 	}
 	for _, name := range readers {
-		if r.Consumer != "" && name != r.Consumer && !slices.Contains(r.reached, name) {
-			r.reached = append(r.reached, name)
+		if r.Consumer != "" && name != r.Consumer && !slices.Contains(r.otherReceivers, name) {
+			r.otherReceivers = append(r.otherReceivers, name)
 		}
 	}
 	return subject, nil
@@ -198,7 +202,8 @@ func (e *subjectError) Error() string {
 	return fmt.Sprintf("cannot publish to subject %q: %s; name another subject as the routing key", e.subject, e.reason)
 }
 
-// SameReason reports whether two messages failed for one reason. Subjects are ignored, because each may have its own.
+// SameReason reports whether two messages failed for the same reason. Subjects are ignored, because each may have its
+// own.
 func SameReason(a, b error) bool {
 	x, okX := errors.AsType[*subjectError](a)
 	y, okY := errors.AsType[*subjectError](b)
@@ -208,10 +213,16 @@ func SameReason(a, b error) bool {
 // Warnings name the other consumers that receive the messages routed so far.
 func (r *Route) Warnings() []string {
 	switch {
-	case r.Consumer != "" && r.unlisted != nil:
-		return []string{fmt.Sprintf("other consumers of stream %q may receive these messages again; they cannot be listed: %v.", r.Stream, r.unlisted)}
-	case len(r.reached) > 0:
-		return []string{fmt.Sprintf("other consumers of stream %q also receive these messages: %s.", r.Stream, topology.QuotedList(slices.Sorted(slices.Values(r.reached))))}
+	case r.Consumer != "" && r.listErr != nil:
+		return []string{
+			fmt.Sprintf("other consumers of stream %q may receive these messages again; they cannot be listed: %v.",
+				r.Stream, r.listErr),
+		}
+	case len(r.otherReceivers) > 0:
+		return []string{
+			fmt.Sprintf("other consumers of stream %q also receive these messages: %s.", r.Stream,
+				topology.QuotedList(slices.Sorted(slices.Values(r.otherReceivers)))),
+		}
 	}
 	return nil
 }
@@ -243,20 +254,21 @@ func (r *Route) countReplay(out *nats.Msg) {
 	}
 }
 
-// Publish sends up to [Window] copies in order, and returns nil for each that the stream has stored. It sends none for
-// which the stream would delete a needed message.
+// Publish sends up to [Window] copies in order, and returns nil for each that the stream has stored. It sends no copy
+// for which the stream would delete a needed message.
 func (r *Route) Publish(copies []*nats.Msg) []error {
-	errs, stored := make([]error, len(copies)), 0
-	if r.AcceptLoss || r.exceeds(Load{math.MaxUint64, math.MaxUint64}) {
-		before, err := r.level()
-		if copies = copies[:r.fitting(before, copies)]; err != nil {
+	errs, storedCount := make([]error, len(copies)), 0
+	if r.AcceptLoss || r.wouldEvict(Load{math.MaxUint64, math.MaxUint64}) {
+		before, err := r.readState()
+		copies = copies[:r.countFitting(before, copies)]
+		if err != nil {
 			copies = nil
 		}
 		for i := len(copies); i < len(errs); i++ {
 			errs[i] = fmt.Errorf("publishing to stream %q: %w", r.Stream, cmp.Or(err, ErrFull))
 		}
 		if r.AcceptLoss && len(copies) > 0 {
-			defer func() { r.countRemoved(before, stored) }()
+			defer func() { r.countRemoved(before, storedCount) }()
 		}
 	}
 	for i, a := range pipeline(r.conn, copies) {
@@ -266,7 +278,7 @@ func (r *Route) Publish(copies []*nats.Msg) []error {
 		if a.err != nil {
 			errs[i] = fmt.Errorf("publishing to stream %q: %w", r.Stream, a.err)
 		} else if !a.Duplicate {
-			stored++
+			storedCount++
 		}
 	}
 	return errs
