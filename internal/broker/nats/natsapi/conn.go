@@ -29,11 +29,11 @@ const RequestTimeout = 15 * time.Second
 type Config struct {
 	// URL is one or more servers, separated by commas. It may hold credentials.
 	URL string
-	// Domain is the JetStream domain; "" is that of the server.
+	// Domain is the JetStream domain; "" means the server's own domain.
 	Domain string
 	// TLS, if set, makes TLS mandatory.
 	TLS *tls.Config
-	// Name is what the server's monitoring shows, and Inbox is the prefix of reply subjects.
+	// Name is the connection's name in the server's monitoring, and Inbox is the prefix of reply subjects.
 	Name, Inbox string
 	// Options come last, and override everything else.
 	Options []nats.Option
@@ -42,23 +42,24 @@ type Config struct {
 // Conn is a connection. It is safe for concurrent use.
 type Conn struct {
 	*nats.Conn
-	// Domain is that of the configuration.
+	// Domain is the JetStream domain of the configuration.
 	Domain string
 
-	mu      sync.Mutex
-	shares  map[*Share]struct{}
-	watches map[*watch]struct{}
+	mu       sync.Mutex
+	shares   map[*Share]struct{}
+	watchers map[*denialWatcher]struct{}
 	// request sends a request and waits for its reply.
 	request func(context.Context, *nats.Msg) (*nats.Msg, error)
-	// noReplies is set once the server has refused a subscription. It says so only once, and no later request is answered.
-	noReplies error
+	// subscribeErr is set once the server has refused a subscription. The server reports the refusal only once, and no
+	// later request is answered.
+	subscribeErr error
 	// callbackErr is the last error of a credentials callback.
 	callbackErr atomic.Pointer[error]
 }
 
-type watch struct {
-	subject string
-	denied  func(error)
+type denialWatcher struct {
+	subject  string
+	onDenied func(error)
 }
 
 // API is the subject of a request to the JetStream API, such as "STREAM.INFO.orders".
@@ -88,11 +89,13 @@ func (e *PermissionError) Error() string {
 func Hosts(urls string) (string, error) {
 	var hosts []string
 	for text := range strings.SplitSeq(urls, ",") {
-		if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
+		text = strings.TrimSpace(text)
+		if !strings.Contains(text, "://") {
 			text = "nats://" + text
 		}
 		u, err := url.Parse(text)
-		if err != nil || u.Hostname() == "" || !schemes.MatchString(u.Scheme) || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") ||
+		if err != nil || u.Hostname() == "" || !schemePattern.MatchString(u.Scheme) ||
+			strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") ||
 			u.User == nil && len(hosts) == 0 && strings.Contains(urls, "@") {
 			return "", errors.New("the NATS URL is empty or invalid: use nats://HOST:4222 or tls://HOST:4222, and percent-encode special characters in a user or password")
 		}
@@ -101,7 +104,7 @@ func Hosts(urls string) (string, error) {
 	return strings.Join(hosts, ", "), nil
 }
 
-var schemes = regexp.MustCompile(`^(nats|tls|wss?)$`)
+var schemePattern = regexp.MustCompile(`^(nats|tls|wss?)$`)
 
 // Dial connects, and refuses a server that is too old.
 func Dial(ctx context.Context, cfg Config) (*Conn, error) {
@@ -109,7 +112,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{Domain: cfg.Domain, watches: map[*watch]struct{}{}, shares: map[*Share]struct{}{}}
+	c := &Conn{Domain: cfg.Domain, watchers: map[*denialWatcher]struct{}{}, shares: map[*Share]struct{}{}}
 	options := []nats.Option{nats.Name(cfg.Name), nats.Timeout(10 * time.Second), nats.MaxReconnects(-1), nats.ReconnectWait(250 * time.Millisecond)}
 	if cfg.Inbox != "" {
 		options = append(options, nats.CustomInboxPrefix(cfg.Inbox))
@@ -117,7 +120,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	if cfg.TLS != nil {
 		options = append(options, nats.Secure(cfg.TLS.Clone()))
 	}
-	options = append(append(options, cfg.Options...), c.chainErrorHandler, c.noteCallbackErrors)
+	options = append(append(options, cfg.Options...), c.chainErrorHandler, c.recordCallbackErrors)
 	done := make(chan error)
 	go func() {
 		conn, err := nats.Connect(cfg.URL, options...)
@@ -133,37 +136,39 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
-	if failed := c.callbackErr.Load(); err != nil && failed != nil && ctx.Err() == nil {
-		err = fmt.Errorf("getting the credentials: %w", *failed)
+	if callbackErr := c.callbackErr.Load(); err != nil && callbackErr != nil && ctx.Err() == nil {
+		err = fmt.Errorf("getting the credentials: %w", *callbackErr)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to NATS at %s: %w%s", hosts, err, hint(err))
 	}
-	if have, err := version.NewVersion(c.ConnectedServerVersion()); err == nil && have.Core().LessThan(version.Must(version.NewVersion(natstopology.MinServerVersion))) {
+	if serverVersion, err := version.NewVersion(c.ConnectedServerVersion()); err == nil &&
+		serverVersion.Core().LessThan(version.Must(version.NewVersion(natstopology.MinServerVersion))) {
 		c.Close()
-		return nil, fmt.Errorf("the NATS server at %s has version %s: upgrade it to %s or later", hosts, have, natstopology.MinServerVersion)
+		return nil, fmt.Errorf("the NATS server at %s has version %s: upgrade it to %s or later", hosts, serverVersion,
+			natstopology.MinServerVersion)
 	}
 	return c, nil
 }
 
-// noteCallbackErrors keeps the errors of credentials callbacks. The client reports only why its last address failed.
-func (c *Conn) noteCallbackErrors(o *nats.Options) error {
+// recordCallbackErrors keeps the errors of credentials callbacks. The client reports only why its last address failed.
+func (c *Conn) recordCallbackErrors(o *nats.Options) error {
 	if jwt := o.UserJWT; jwt != nil {
 		o.UserJWT = func() (string, error) {
 			token, err := jwt()
-			return token, c.noteCallbackError(err)
+			return token, c.recordCallbackError(err)
 		}
 	}
 	if sign := o.SignatureCB; sign != nil {
 		o.SignatureCB = func(nonce []byte) ([]byte, error) {
 			signature, err := sign(nonce)
-			return signature, c.noteCallbackError(err)
+			return signature, c.recordCallbackError(err)
 		}
 	}
 	return nil
 }
 
-func (c *Conn) noteCallbackError(err error) error {
+func (c *Conn) recordCallbackError(err error) error {
 	if err != nil {
 		c.callbackErr.Store(&err)
 	}
@@ -184,57 +189,59 @@ func hint(err error) string {
 	return ""
 }
 
-var violation = regexp.MustCompile(`(?i)permissions violation for (publish|subscription) to ("(?:[^"\\]|\\.)*")`)
+var violationPattern = regexp.MustCompile(`(?i)permissions violation for (publish|subscription) to ("(?:[^"\\]|\\.)*")`)
 
-// chainErrorHandler passes permission violations to the watches, and every error to the application's handler.
+// chainErrorHandler passes permission violations to the callbacks of [Conn.OnDenied], and every error to the
+// application's handler.
 func (c *Conn) chainErrorHandler(o *nats.Options) error {
-	theirs := o.AsyncErrorCB
+	appHandler := o.AsyncErrorCB
 	o.AsyncErrorCB = func(conn *nats.Conn, sub *nats.Subscription, err error) {
-		if match := violation.FindStringSubmatch(err.Error()); match != nil {
+		if match := violationPattern.FindStringSubmatch(err.Error()); match != nil {
 			subject, _ := strconv.Unquote(match[2])
-			denied := &PermissionError{Subject: subject, Subscribe: !strings.EqualFold(match[1], "publish")}
-			if denied.Subscribe { // the rest of an inbox is random
-				denied.Subject = cmp.Or(conn.Opts.InboxPrefix, "_INBOX") + ".>"
+			permissionErr := &PermissionError{Subject: subject, Subscribe: !strings.EqualFold(match[1], "publish")}
+			if permissionErr.Subscribe { // the rest of an inbox is random
+				permissionErr.Subject = cmp.Or(conn.Opts.InboxPrefix, "_INBOX") + ".>"
 			}
 			if operation, ok := strings.CutPrefix(subject, natstopology.APIPrefix("")); ok {
-				denied.Subject = c.API(operation) // a server removes its own domain before it checks a subject
+				permissionErr.Subject = c.API(operation) // a server removes its own domain before it checks a subject
 			}
-			c.deny(denied)
-			c.denyShares(subject, denied)
+			c.notifyDenied(permissionErr)
+			c.notifySharesDenied(subject, permissionErr)
 		}
-		if theirs != nil {
-			theirs(conn, sub, err)
+		if appHandler != nil {
+			appHandler(conn, sub, err)
 		}
 	}
 	return nil
 }
 
-func (c *Conn) deny(err *PermissionError) {
+func (c *Conn) notifyDenied(err *PermissionError) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err.Subscribe {
-		c.noReplies = err
+		c.subscribeErr = err
 	}
-	for w := range c.watches {
+	for w := range c.watchers {
 		if err.Subscribe || natstopology.Overlap(w.subject, err.Subject) {
-			w.denied(err)
+			w.onDenied(err)
 		}
 	}
 }
 
-// OnDenied calls denied with a [*PermissionError] when the server refuses a publish that matches subject, or any
-// subscription. denied must not block or use the connection.
-func (c *Conn) OnDenied(subject string, denied func(error)) (stop func()) {
-	w := &watch{subject, denied}
+// OnDenied calls onDenied with a [*PermissionError] when the server refuses a publish that matches subject, or any
+// subscription. onDenied must not block or use the connection.
+func (c *Conn) OnDenied(subject string, onDenied func(error)) (stop func()) {
+	w := &denialWatcher{subject, onDenied}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.watches[w] = struct{}{}; c.noReplies != nil {
-		denied(c.noReplies)
+	c.watchers[w] = struct{}{}
+	if c.subscribeErr != nil {
+		onDenied(c.subscribeErr)
 	}
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		delete(c.watches, w)
+		delete(c.watchers, w)
 	}
 }
 
@@ -242,9 +249,9 @@ func (c *Conn) OnDenied(subject string, denied func(error)) (stop func()) {
 func (c *Conn) Send(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, RequestTimeout, fmt.Errorf("NATS did not answer a request to %q within %s: %w", msg.Subject, RequestTimeout, nats.ErrTimeout))
 	defer cancel()
-	ctx, deny := context.WithCancelCause(ctx)
-	defer deny(nil)
-	defer c.OnDenied(msg.Subject, deny)()
+	ctx, cancelWithCause := context.WithCancelCause(ctx)
+	defer cancelWithCause(nil)
+	defer c.OnDenied(msg.Subject, cancelWithCause)()
 	reply, err := c.request(ctx, msg)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)

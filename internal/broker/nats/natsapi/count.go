@@ -23,7 +23,7 @@ func (c *Conn) Subjects(ctx context.Context, stream string, patterns []string) (
 	counts := map[string]uint64{}
 	for _, pattern := range patterns {
 		filter, _ := json.Marshal(pattern) // a string always encodes
-		for offset, more := 0, true; more; {
+		for offset, hasMore := 0, true; hasMore; {
 			p, err := Call[page](ctx, c, "STREAM.INFO."+stream,
 				fmt.Appendf(nil, `{"subjects_filter":%s,"offset":%d}`, filter, offset))
 			if err != nil {
@@ -31,14 +31,15 @@ func (c *Conn) Subjects(ctx context.Context, stream string, patterns []string) (
 			}
 			maps.Copy(counts, p.State.Subjects)
 			offset += len(p.State.Subjects)
-			more = len(p.State.Subjects) > 0 && offset < p.Total
+			hasMore = len(p.State.Subjects) > 0 && offset < p.Total
 		}
 	}
 	return counts, nil
 }
 
-// Observe returns what is compared with a consumer's wanted settings. Neither the place where the consumer once started
-// nor an inactive_threshold that its stream imposes is drift. Stranded messages are, unless max_deliver is wanted.
+// Observe returns a consumer's live settings, adjusted for a comparison with want. The deliver policy, and an
+// inactive_threshold that the stream imposes, do not count as drift. Stranded messages (see [Conn.Stranded]) count as
+// drift, unless want sets max_deliver.
 func (c *Conn) Observe(
 	ctx context.Context, stream Stream, consumer Consumer, want topology.JetStreamSettings,
 ) (topology.JetStreamSettings, error) {
@@ -58,29 +59,29 @@ func (c *Conn) Observe(
 }
 
 // Stranded counts the messages of a work queue that its consumer will never deliver again, because they reached
-// max_deliver. NATS has no such count, and other kinds of streams do not tell them from acked ones. The stream must
-// have been read before the consumer.
+// max_deliver. NATS has no such count, and other kinds of streams do not distinguish them from acked messages. The
+// stream must have been read before the consumer.
 func (c *Conn) Stranded(ctx context.Context, stream Stream, consumer Consumer) (uint64, error) {
 	if stream.Settings()[natstopology.Retention] != natstopology.RetentionWorkQueue ||
 		consumer.Delivered.Consumer == 0 || stream.State.Msgs <= consumer.Backlog() {
 		return 0, nil
 	}
-	least := uint64(math.MaxUint64)
-	for sample := 0; sample < 3 && least > 0; sample++ { // the server deletes a message shortly after its ack
+	minCount := uint64(math.MaxUint64)
+	for sample := 0; sample < 3 && minCount > 0; sample++ { // the server deletes a message shortly after its ack
 		if err := sleep.For(ctx, time.Duration(sample)*100*time.Millisecond); err != nil {
 			return 0, err
 		}
-		n, err := c.uncounted(ctx, consumer.Stream, consumer.Name)
+		n, err := c.countOutsideBacklog(ctx, consumer.Stream, consumer.Name)
 		if err != nil {
 			return 0, err
 		}
-		least = min(least, n)
+		minCount = min(minCount, n)
 	}
-	return least, nil
+	return minCount, nil
 }
 
-// uncounted is a lower bound of the messages that match a consumer's filter and are not in its backlog.
-func (c *Conn) uncounted(ctx context.Context, stream, name string) (uint64, error) {
+// countOutsideBacklog is a lower bound of the messages that match a consumer's filter and are not in its backlog.
+func (c *Conn) countOutsideBacklog(ctx context.Context, stream, name string) (uint64, error) {
 	before, err := c.Stream(ctx, stream)
 	if err != nil {
 		return 0, err
@@ -89,20 +90,20 @@ func (c *Conn) uncounted(ctx context.Context, stream, name string) (uint64, erro
 	if err != nil {
 		return 0, err
 	}
-	var matching uint64
-	filtered := consumer.Settings()[natstopology.FilterSubjects] != ""
-	if filtered {
+	var matchCount uint64
+	hasFilter := consumer.Settings()[natstopology.FilterSubjects] != ""
+	if hasFilter {
 		counts, err := c.Subjects(ctx, stream, consumer.Filter())
 		if err != nil {
 			return 0, err
 		}
 		for _, n := range counts {
-			matching += n
+			matchCount += n
 		}
 	}
 	after, err := c.Stream(ctx, stream)
-	if !filtered {
-		matching = after.State.Msgs
+	if !hasFilter {
+		matchCount = after.State.Msgs
 	}
-	return matching - min(matching, consumer.Backlog()+after.State.LastSeq-before.State.LastSeq), err
+	return matchCount - min(matchCount, consumer.Backlog()+after.State.LastSeq-before.State.LastSeq), err
 }

@@ -40,11 +40,11 @@ type Consumer struct {
 // Settings are the consumer's settings in canonical form.
 func (c Consumer) Settings() topology.JetStreamSettings { return natstopology.Consumer.Read(c.Config) }
 
-// Own are the consumer's settings without an inactive_threshold that its stream imposes.
+// Own returns the consumer's settings without an inactive_threshold that its stream imposes.
 func (c Consumer) Own(stream Stream) topology.JetStreamSettings {
 	settings := c.Settings()
-	imposed := time.Duration(stream.Config.ConsumerLimits().Number(natstopology.InactiveTimeout))
-	if time.Duration(c.Config.Number(natstopology.InactiveTimeout)) == imposed {
+	streamThreshold := time.Duration(stream.Config.ConsumerLimits().Number(natstopology.InactiveTimeout))
+	if time.Duration(c.Config.Number(natstopology.InactiveTimeout)) == streamThreshold {
 		delete(settings, natstopology.InactiveTimeout)
 	}
 	return settings
@@ -77,8 +77,8 @@ func (c Consumer) Pause() string {
 // are [*jetstream.APIError], and match that package's variables.
 func Call[T any](ctx context.Context, c *Conn, operation string, body []byte) (T, error) {
 	var (
-		result T
-		failed struct {
+		result     T
+		errorReply struct {
 			Error *jetstream.APIError `json:"error"`
 		}
 	)
@@ -92,8 +92,8 @@ func Call[T any](ctx context.Context, c *Conn, operation string, body []byte) (T
 			"or set its domain: %w", err)
 	case err != nil:
 		return result, err
-	case json.Unmarshal(reply.Data, &failed) == nil && failed.Error != nil:
-		return result, failed.Error
+	case json.Unmarshal(reply.Data, &errorReply) == nil && errorReply.Error != nil:
+		return result, errorReply.Error
 	}
 	if err := json.Unmarshal(reply.Data, &result); err != nil {
 		return result, fmt.Errorf("reading the answer to %s: %w", operation, err)
@@ -101,7 +101,7 @@ func Call[T any](ctx context.Context, c *Conn, operation string, body []byte) (T
 	return result, nil
 }
 
-// Stream reads a stream. A missing one is [jetstream.ErrStreamNotFound].
+// Stream reads a stream. If it is missing, the error matches [jetstream.ErrStreamNotFound].
 func (c *Conn) Stream(ctx context.Context, name string) (Stream, error) {
 	s, err := Call[Stream](ctx, c, "STREAM.INFO."+name, nil)
 	if err != nil {
@@ -110,7 +110,8 @@ func (c *Conn) Stream(ctx context.Context, name string) (Stream, error) {
 	return s, err
 }
 
-// Consumer reads a consumer. A missing one is [jetstream.ErrConsumerNotFound] or [jetstream.ErrStreamNotFound].
+// Consumer reads a consumer. If it is missing, the error matches [jetstream.ErrConsumerNotFound] or
+// [jetstream.ErrStreamNotFound].
 func (c *Conn) Consumer(ctx context.Context, stream, name string) (Consumer, error) {
 	consumer, err := Call[Consumer](ctx, c, "CONSUMER.INFO."+stream+"."+name, nil)
 	if err != nil {
@@ -151,7 +152,8 @@ func list[T Stream | Consumer](ctx context.Context, c *Conn, operation string, i
 		if len(p.Missing) > 0 {
 			return nil, fmt.Errorf("the NATS cluster did not report on %s: try again when each has a leader", topology.QuotedList(p.Missing))
 		}
-		if all = append(all, items(p)...); len(all) >= p.Total || len(items(p)) == 0 {
+		all = append(all, items(p)...)
+		if len(all) >= p.Total || len(items(p)) == 0 {
 			return all, nil
 		}
 	}

@@ -14,36 +14,37 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Share is one user's part of a connection. It has its own subscriptions and its own inbox prefix, because permissions
-// keep the replies of topics apart.
+// Share is the handle of one consumer or publisher on a shared connection. It has its own subscriptions and its own
+// inbox prefix, because permissions keep the replies of topics apart.
 type Share struct {
 	*Conn
-	// Inbox is unique, and begins the subjects of all its subscriptions. INBOX.r.* is taken.
+	// Inbox is unique, and begins the subjects of all the share's subscriptions. INBOX.r.* is reserved for replies to
+	// requests.
 	Inbox string
 
-	prefix  string
-	whole   *Conn
-	release func() (last bool)
-	status  chan nats.Status
-	closed  chan struct{}
-	closing sync.Once
+	prefix    string
+	parent    *Conn
+	release   func() (isLast bool)
+	status    chan nats.Status
+	closed    chan struct{}
+	closeOnce sync.Once
 
 	mu            sync.Mutex
 	subscriptions []*nats.Subscription
-	// replies are awaited, by their subjects. requests counts all.
-	replies  map[string]chan<- *nats.Msg
-	requests uint64
+	// replies has the channel of each pending request, by reply subject. requestCount numbers these subjects.
+	replies      map[string]chan<- *nats.Msg
+	requestCount uint64
 }
 
-// Share adds a user to a connection that does not reconnect. The share calls release when it closes or cannot open.
-// An inbox prefix in the connection's options overrides prefix.
-func (c *Conn) Share(prefix string, release func() (last bool)) (*Share, error) {
+// Share returns a new handle on a connection that does not reconnect. The share calls release when it closes or cannot
+// open. An inbox prefix in the connection's options overrides prefix.
+func (c *Conn) Share(prefix string, release func() (isLast bool)) (*Share, error) {
 	s := &Share{
-		prefix: cmp.Or(c.Opts.InboxPrefix, prefix, "_INBOX"), whole: c, release: release,
+		prefix: cmp.Or(c.Opts.InboxPrefix, prefix, "_INBOX"), parent: c, release: release,
 		status: c.StatusChanged(nats.CLOSED), closed: make(chan struct{}), replies: map[string]chan<- *nats.Msg{},
 	}
 	s.Inbox = s.prefix + "." + strings.TrimPrefix(nats.NewInbox(), nats.InboxPrefix)
-	s.Conn = &Conn{Conn: c.Conn, Domain: c.Domain, watches: map[*watch]struct{}{}, request: s.ask}
+	s.Conn = &Conn{Conn: c.Conn, Domain: c.Domain, watchers: map[*denialWatcher]struct{}{}, request: s.sendRequest}
 	c.mu.Lock()
 	c.shares[s] = struct{}{}
 	c.mu.Unlock()
@@ -58,27 +59,28 @@ func (c *Conn) Share(prefix string, release func() (last bool)) (*Share, error) 
 	return s, nil
 }
 
-// denyShares passes on a permission violation. A refused subscription concerns only the share that made it.
-func (c *Conn) denyShares(subject string, err *PermissionError) {
+// notifySharesDenied passes on a permission violation. A refused subscription concerns only the share that made it.
+func (c *Conn) notifySharesDenied(subject string, err *PermissionError) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for s := range c.shares {
 		if !err.Subscribe {
-			s.deny(err)
+			s.notifyDenied(err)
 		} else if strings.HasPrefix(subject, s.Inbox) {
-			s.deny(&PermissionError{Subject: s.prefix + ".>", Subscribe: true})
+			s.notifyDenied(&PermissionError{Subject: s.prefix + ".>", Subscribe: true})
 		}
 	}
 }
 
-// Subscribe subscribes until the share closes. Its buffer has no limit, so the caller bounds what it asks for.
+// Subscribe subscribes until the share closes. Its buffer has no limit, so the caller must limit the number of messages
+// that it pulls.
 func (s *Share) Subscribe(subject string, handle nats.MsgHandler) (*nats.Subscription, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.IsClosed() {
 		return nil, nats.ErrConnectionClosed
 	}
-	sub, err := s.whole.Subscribe(subject, handle)
+	sub, err := s.parent.Subscribe(subject, handle)
 	if err != nil {
 		return nil, err
 	}
@@ -93,21 +95,21 @@ func (s *Share) PublishMsg(msg *nats.Msg) error {
 		return nats.ErrConnectionClosed
 	default:
 	}
-	err := s.whole.PublishMsg(msg)
-	if _, broken := errors.AsType[net.Error](err); broken { // a part of it may have been written
-		s.whole.Close()
+	err := s.parent.PublishMsg(msg)
+	if _, isNetErr := errors.AsType[net.Error](err); isNetErr { // a part of the message may have been written
+		s.parent.Close()
 	}
 	return err
 }
 
-func (s *Share) ask(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
+func (s *Share) sendRequest(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	reply := make(chan *nats.Msg, 1)
 	s.mu.Lock()
-	s.requests++
-	subject := s.Inbox + ".r." + strconv.FormatUint(s.requests, 36)
+	s.requestCount++
+	subject := s.Inbox + ".r." + strconv.FormatUint(s.requestCount, 36)
 	s.replies[subject] = reply
 	s.mu.Unlock()
 	defer func() {
@@ -137,11 +139,11 @@ func (s *Share) onReply(m *nats.Msg) {
 	defer s.mu.Unlock()
 	select {
 	case s.replies[m.Subject] <- m:
-	default: // it is late, or not the first
+	default: // the request has ended, or already has a reply
 	}
 }
 
-// Closed is closed with the share, which also closes with its connection.
+// Closed returns a channel that is closed when the share or its connection closes.
 func (s *Share) Closed() <-chan struct{} { return s.closed }
 
 // IsClosed reports whether the share or its connection is closed.
@@ -150,21 +152,21 @@ func (s *Share) IsClosed() bool {
 	case <-s.closed:
 		return true
 	default:
-		return s.whole.IsClosed()
+		return s.parent.IsClosed()
 	}
 }
 
 // Close ends the share's requests and subscriptions. The last share closes the connection.
 func (s *Share) Close() {
-	s.closing.Do(func() {
-		last := s.release()
+	s.closeOnce.Do(func() {
+		isLast := s.release()
 		close(s.closed)
-		s.whole.mu.Lock()
-		delete(s.whole.shares, s)
-		s.whole.mu.Unlock()
+		s.parent.mu.Lock()
+		delete(s.parent.shares, s)
+		s.parent.mu.Unlock()
 		s.RemoveStatusListener(s.status)
-		if last {
-			s.whole.Close()
+		if isLast {
+			s.parent.Close()
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
