@@ -1,7 +1,7 @@
 // Package natsadmin creates, updates and deletes streams and consumers on NATS JetStream. It knows nothing of Terraform.
 //
-// [Check] says what a [Change] would do, and [Write] makes it. Write can be repeated after a failure, and so can the
-// change back.
+// [Check] says what a [Change] would do, and [Write] applies it. After a failure, Write can be called again with the
+// same change or with its reverse. A queue here is a stream together with a durable consumer.
 package natsadmin
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Change creates a queue (From is nil), deletes one (To is nil), or updates one.
+// Change creates a queue (From is nil), deletes a queue (To is nil), or updates a queue.
 type Change struct {
 	From, To *topology.JetStreamQueue
 	// Replace says that From is deleted, and To is created afterwards. Write takes these as two changes.
@@ -24,11 +24,12 @@ type Change struct {
 	AcceptLoss bool
 	// FormerWait is how long the retries of a message can take under From.
 	FormerWait time.Duration
-	// Owner is noted on what an update creates, for [FindStream] and [FindConsumer].
+	// Owner is stored in the metadata of the streams and consumers that an update creates, so that [FindStream] and
+	// [FindConsumer] can find them.
 	Owner string
 }
 
-// Result is what a write did, even if it failed.
+// Result describes the effects of a write, even if the write failed.
 type Result struct {
 	// Incomplete says that a create failed and could not remove its stream.
 	Incomplete bool
@@ -40,8 +41,9 @@ type writer struct {
 	Result
 	conn  *natsapi.Conn
 	owner string
-	// stop is the caller's context. It ends only the moving of messages: the other steps are short, and always finish.
-	stop context.Context //nolint:containedctx // a writer lives for one call
+	// callerCtx is the caller's context. It ends only the moving of messages: the other steps are short, and always
+	// finish.
+	callerCtx context.Context //nolint:containedctx // a writer lives for one call
 }
 
 // Write makes a change that has passed [Check].
@@ -49,7 +51,7 @@ func Write(ctx context.Context, conn *natsapi.Conn, c Change) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, err
 	}
-	w := &writer{conn: conn, owner: c.Owner, stop: ctx}
+	w := &writer{conn: conn, owner: c.Owner, callerCtx: ctx}
 	var err error
 	switch ctx := context.WithoutCancel(ctx); {
 	case c.From == nil:
@@ -68,7 +70,8 @@ func Apply(ctx context.Context, conn *natsapi.Conn, q topology.JetStreamQueue) e
 	return err
 }
 
-// create changes nothing that exists. If the consumer fails, it removes the stream again.
+// create creates a queue's stream and consumer, and changes no existing object. If the consumer cannot be created, it
+// deletes the new stream.
 func (w *writer) create(ctx context.Context, q topology.JetStreamQueue) error {
 	if !q.Existing {
 		if err := w.writeStream(ctx, create, q.Stream, natstopology.Stream.Write(nil, q.StreamSettings)); err != nil {
@@ -83,11 +86,11 @@ func (w *writer) create(ctx context.Context, q topology.JetStreamQueue) error {
 }
 
 func (w *writer) update(ctx context.Context, from, to topology.JetStreamQueue) error {
-	live, err := read(ctx, w.conn, from)
+	live, err := readQueue(ctx, w.conn, from)
 	if err != nil {
 		return err
 	}
-	if live.renamed != nil && live.renamed.Name() != to.Stream {
+	if live.renameTarget != nil && live.renameTarget.Name() != to.Stream {
 		if err := w.undoRename(ctx, live, to); err != nil {
 			return err
 		}
@@ -105,12 +108,12 @@ func (w *writer) update(ctx context.Context, from, to topology.JetStreamQueue) e
 
 // delete deletes a queue's stream, or only its consumer if the stream is managed elsewhere.
 func (w *writer) delete(ctx context.Context, q topology.JetStreamQueue, acceptLoss bool) error {
-	live, err := read(ctx, w.conn, q)
+	live, err := readQueue(ctx, w.conn, q)
 	switch {
 	case err != nil || live.stream == nil:
 		return err
 	case q.Existing:
-		for _, c := range live.spare {
+		for _, c := range live.leftoverConsumers {
 			err = errors.Join(err, w.deleteConsumer(ctx, q.Stream, c.Name))
 		}
 		if live.consumer != nil && err == nil {
@@ -120,24 +123,25 @@ func (w *writer) delete(ctx context.Context, q topology.JetStreamQueue, acceptLo
 	case acceptLoss:
 		return w.deleteStream(ctx, q.Stream)
 	}
-	return w.retire(ctx, q, func() error { return nil })
+	return w.drainAndDelete(ctx, q, func() error { return nil })
 }
 
-// retire deletes a queue's stream if it is empty after drain. NATS has no conditional delete, so the stream first gives
-// up its subjects, and confirms no message after the count. It gets them back if it stays.
-func (w *writer) retire(ctx context.Context, q topology.JetStreamQueue, drain func() error) error {
+// drainAndDelete deletes a queue's stream if it is empty after drain. NATS has no conditional delete, so the stream is
+// first closed: its subjects are removed, so that it accepts no message after the count. The subjects are restored if
+// the stream is not deleted.
+func (w *writer) drainAndDelete(ctx context.Context, q topology.JetStreamQueue, drain func() error) error {
 	live, err := w.conn.Stream(ctx, q.Stream)
 	if err != nil {
-		return unlessMissing(err)
+		return ignoreMissing(err)
 	}
 	if !natstopology.TakesPublishes(live.Settings()) {
 		return w.deleteEmptyStream(ctx, q.Stream)
 	}
-	open := live.Config
+	openConfig := live.Config
 	if natstopology.IsClosed(q.Stream, live.Settings()) { // by an earlier attempt
-		open = open.WithSubjects(natstopology.ListOf(q.StreamSettings, natstopology.Subjects)...)
+		openConfig = openConfig.WithSubjects(natstopology.ListOf(q.StreamSettings, natstopology.Subjects)...)
 	}
-	err = w.writeStream(ctx, update, q.Stream, open.WithSubjects(natstopology.DeletingSubject(q.Stream)))
+	err = w.writeStream(ctx, update, q.Stream, openConfig.WithSubjects(natstopology.DeletingSubject(q.Stream)))
 	if err == nil {
 		err = drain()
 	}
@@ -145,7 +149,7 @@ func (w *writer) retire(ctx context.Context, q topology.JetStreamQueue, drain fu
 		err = w.deleteEmptyStream(ctx, q.Stream)
 	}
 	if err != nil {
-		return errors.Join(err, unlessMissing(w.writeStream(ctx, update, q.Stream, open)))
+		return errors.Join(err, ignoreMissing(w.writeStream(ctx, update, q.Stream, openConfig)))
 	}
 	return nil
 }
@@ -156,7 +160,8 @@ func (w *writer) deleteEmptyStream(ctx context.Context, name string) error {
 	case err != nil:
 		return err
 	case live.State.Msgs > 0:
-		return fmt.Errorf("stream %q received %s and was not deleted: stop its publishers and drain it", name, messages(live.State.Msgs))
+		return fmt.Errorf("stream %q received %s and was not deleted: stop its publishers and drain it", name,
+			formatMessages(live.State.Msgs))
 	}
 	return w.deleteStream(ctx, name)
 }

@@ -10,15 +10,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Budget adds up what the changes of one plan take from the account. It does not count what a change frees, because
-// Terraform may apply that change last. The zero value is ready, and it is safe for concurrent use.
+// Budget adds up the account quota that the changes of one Terraform plan need. It does not count the quota that a
+// change frees, because Terraform may apply that change last. The zero value is ready, and it is safe for concurrent
+// use.
 type Budget struct {
 	mu      sync.Mutex
 	account *account
-	// used is the amount of each quota when it was first read, and demands is what each queue adds.
+	// used is the usage of each quota when it was first read. demands is the additional usage, by quota and queue.
 	used    map[string]int64
 	demands map[string]map[string]int64
-	// filters are those of the planned consumers, by work queue and consumer.
+	// filters are the subject filters of the planned consumers, by work-queue stream and consumer.
 	filters map[string]map[string][]string
 }
 
@@ -44,8 +45,8 @@ type tier struct {
 	} `json:"limits"`
 }
 
-// read returns the account as it was before the plan's first change; nil if the user may not read it.
-func (b *Budget) read(ctx context.Context, conn *natsapi.Conn) (*account, error) {
+// readAccount returns the account as it was before the plan's first change; nil if the user may not read it.
+func (b *Budget) readAccount(ctx context.Context, conn *natsapi.Conn) (*account, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.used != nil {
@@ -87,8 +88,8 @@ func (a *account) reservation(stream topology.JetStreamSettings, tier, storage s
 	return size
 }
 
-// take adds a queue's demand for a quota, and returns the total. It may be called again for the same queue.
-func (b *Budget) take(quota string, q topology.JetStreamQueue, used, demand int64) (total int64) {
+// reserve adds a queue's demand for a quota, and returns the total. It may be called again for the same queue.
+func (b *Budget) reserve(quota string, q topology.JetStreamQueue, used, demand int64) (total int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.demands[quota] == nil {
@@ -101,8 +102,8 @@ func (b *Budget) take(quota string, q topology.JetStreamQueue, used, demand int6
 	return b.used[quota] + total
 }
 
-// claimFilter notes the filter of a work queue's consumer, and names the planned consumers that it overlaps.
-func (b *Budget) claimFilter(q topology.JetStreamQueue, filter []string) (others []string) {
+// claimFilter records the filter of a work queue's consumer, and names the planned consumers that it overlaps.
+func (b *Budget) claimFilter(q topology.JetStreamQueue, filter []string) (overlappingConsumers []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.filters == nil {
@@ -114,8 +115,8 @@ func (b *Budget) claimFilter(q topology.JetStreamQueue, filter []string) (others
 	b.filters[q.Stream][q.Consumer] = filter
 	for name, other := range b.filters[q.Stream] {
 		if name != q.Consumer && natstopology.Intersect(filter, other) {
-			others = append(others, name)
+			overlappingConsumers = append(overlappingConsumers, name)
 		}
 	}
-	return others
+	return overlappingConsumers
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Report is what a change would do to the server. Its texts are whole sentences.
+// Report describes the effects that a change would have on the server. Its texts are whole sentences.
 type Report struct {
 	// Taken names the stream or consumer that To would create, and that exists already.
 	Taken string
-	// NoStream says that the existing stream of To is missing.
+	// NoStream says that To uses a stream that is managed elsewhere, and that this stream is missing.
 	NoStream bool
 	// Conflicts make the change impossible, and each names its fix.
 	Conflicts []string
-	// Losses are the ways in which the change loses, strands or repeats messages.
+	// Losses are the ways in which the change loses messages, leaves them undeliverable, or repeats them.
 	Losses []string
 	// Repeats are the ways in which the change keeps all messages, but may deliver some twice.
 	Repeats []string
@@ -35,14 +35,15 @@ type checker struct {
 	Report
 	conn   *natsapi.Conn
 	budget *Budget
-	// old is From on the server.
+	// old is the live state of From.
 	old liveQueue
 	// replacesConsumer says that an update replaces the consumer.
 	replacesConsumer bool
 }
 
-func add(list *[]string, applies bool, format string, args ...any) {
-	if applies {
+// appendIf appends a formatted sentence to list if condition is true.
+func appendIf(list *[]string, condition bool, format string, args ...any) {
+	if condition {
 		*list = append(*list, fmt.Sprintf(format, args...))
 	}
 }
@@ -63,9 +64,9 @@ func Check(ctx context.Context, conn *natsapi.Conn, change Change, budget *Budge
 	return c.Report, err
 }
 
-// checkFrom finds what happens to the messages of the queue that exists.
+// checkFrom reports the effects of the change on the messages of the current queue, From.
 func (c *checker) checkFrom(ctx context.Context) error {
-	live, err := read(ctx, c.conn, *c.From)
+	live, err := readQueue(ctx, c.conn, *c.From)
 	if err != nil || live.stream == nil {
 		return err
 	}
@@ -83,9 +84,9 @@ func (c *checker) checkFrom(ctx context.Context) error {
 	case c.From.Stream != c.To.Stream:
 		return c.checkRename(ctx, live)
 	}
-	if live.renamed != nil {
-		add(&c.Repeats, true, "An interrupted rename is undone: the messages of stream %q move back.",
-			live.renamed.Name())
+	if live.renameTarget != nil {
+		appendIf(&c.Repeats, true, "An interrupted rename is undone: the messages of stream %q move back.",
+			live.renameTarget.Name())
 	}
 	if !c.To.Existing {
 		c.checkLimits(live)
@@ -97,20 +98,20 @@ func (c *checker) checkFrom(ctx context.Context) error {
 		}
 		defaults := natstopology.Spec{}.Queue().ConsumerSettings
 		for _, d := range differences {
-			add(&c.Repeats, slices.Contains(natstopology.RefusedSettings(), d.Key) && d.Want != defaults[d.Key],
+			appendIf(&c.Repeats, slices.Contains(natstopology.RefusedSettings(), d.Key) && d.Want != defaults[d.Key],
 				"Consumers that use the redeliver library refuse %s = %s. They stop, and their messages in progress are "+
 					"delivered again.", d.Key, d.Want)
-			add(&c.Repeats, d.Key == natstopology.Stranded,
+			appendIf(&c.Repeats, d.Key == natstopology.Stranded,
 				"Stream %q has messages that reached max_deliver (%s = %s). They are delivered again.",
 				c.To.Stream, d.Key, d.Live)
 		}
-		add(&c.Repeats, c.replacesConsumer,
+		appendIf(&c.Repeats, c.replacesConsumer,
 			"NATS cannot make this change to consumer %q of stream %q, so a new consumer continues at its "+
 				"first unacked message. Retry counts and delays start again, "+
 				"and messages from there on may be delivered twice.",
 			c.From.Consumer, c.From.Stream)
 		policy := natstopology.DeliverPolicy
-		add(&c.Notes, c.From.ConsumerSettings[policy] != "" &&
+		appendIf(&c.Notes, c.From.ConsumerSettings[policy] != "" &&
 			c.From.ConsumerSettings[policy] != c.To.ConsumerSettings[policy],
 			"Consumer %q keeps its position, because deliver_policy applies only when it is created. "+
 				"To start again, use -replace.", c.To.Consumer)
@@ -118,34 +119,36 @@ func (c *checker) checkFrom(ctx context.Context) error {
 	return c.checkSubjects(ctx, live)
 }
 
-// recently is how long after its last message a stream counts as having publishers.
-const recently = 5 * time.Minute
+// publisherActivityWindow is how long after its last message a stream counts as having publishers.
+const publisherActivityWindow = 5 * time.Minute
 
+// checkUse sets Use if the queue has active consumers or publishers.
 func (c *checker) checkUse(live liveQueue) {
 	switch state := live.stream.State; {
 	case live.consumer != nil && live.consumer.NumWaiting > 0:
 		c.Use = fmt.Sprintf("Clients are pulling from consumer %q.", live.consumer.Name)
-	case !c.From.Existing && state.LastSeq > 0 && time.Since(state.LastTime) < recently:
-		c.Use = "It received a message in the last " + topology.FormatDuration(recently) + "."
+	case !c.From.Existing && state.LastSeq > 0 && time.Since(state.LastTime) < publisherActivityWindow:
+		c.Use = "It received a message in the last " + topology.FormatDuration(publisherActivityWindow) + "."
 	}
 }
 
 func (c *checker) checkStreamDelete(ctx context.Context, live liveQueue) error {
-	held := live.stream.State.Msgs
-	add(&c.Losses, held > 0, "Stream %q holds %s, and this change deletes the stream.", c.From.Stream, messages(held))
-	add(&c.Losses, held > 0 && natstopology.IsClosed(c.From.Stream, live.stream.Settings()),
+	messageCount := live.stream.State.Msgs
+	appendIf(&c.Losses, messageCount > 0, "Stream %q holds %s, and this change deletes the stream.", c.From.Stream,
+		formatMessages(messageCount))
+	appendIf(&c.Losses, messageCount > 0 && natstopology.IsClosed(c.From.Stream, live.stream.Settings()),
 		"It refuses publishes, because an earlier delete was interrupted. To reopen it, keep the resource and apply.")
-	if live.renamed != nil {
-		add(&c.Conflicts, true,
+	if live.renameTarget != nil {
+		appendIf(&c.Conflicts, true,
 			"The rename of stream %q to %q was interrupted. Apply either name before you delete the queue.",
-			c.From.Stream, live.renamed.Name())
+			c.From.Stream, live.renameTarget.Name())
 	}
 	return c.checkOtherConsumers(ctx)
 }
 
 func (c *checker) checkOtherConsumers(ctx context.Context) error {
 	others, err := c.otherConsumers(ctx, c.From.Stream, []string{">"})
-	add(&c.Conflicts, len(others) > 0, "Stream %q has other consumers, which would be deleted with it: %s. "+
+	appendIf(&c.Conflicts, len(others) > 0, "Stream %q has other consumers, which would be deleted with it: %s. "+
 		"Delete them first, or keep the stream with a removed block.", c.From.Stream, topology.QuotedList(others))
 	return err
 }
@@ -155,20 +158,20 @@ const copyOverhead = 160
 
 func (c *checker) checkRename(ctx context.Context, live liveQueue) error {
 	from, to := c.From.Stream, c.To.Stream
-	add(&c.Repeats, true, "Stream %q moves its messages to stream %q, and is deleted. "+
+	appendIf(&c.Repeats, true, "Stream %q moves its messages to stream %q, and is deleted. "+
 		"Their retry counts and delays start again, and a message in progress may be delivered twice.", from, to)
-	add(&c.Conflicts, live.stream.Config["sources"] != nil,
+	appendIf(&c.Conflicts, live.stream.Config["sources"] != nil,
 		"Stream %q has sources, which a new stream would read again from the start. Remove them first.", from)
-	held, size := live.stream.State.Msgs, live.stream.State.Bytes
-	size += held * uint64(copyOverhead+len(from)+len(to)+len(c.To.Subjects[0]))
-	if live.renamed != nil {
-		held, size = held+live.renamed.State.Msgs, size+live.renamed.State.Bytes
+	messageCount, size := live.stream.State.Msgs, live.stream.State.Bytes
+	size += messageCount * uint64(copyOverhead+len(from)+len(to)+len(c.To.Subjects[0]))
+	if live.renameTarget != nil {
+		messageCount, size = messageCount+live.renameTarget.State.Msgs, size+live.renameTarget.State.Bytes
 	}
-	for name, need := range map[string]uint64{natstopology.MaxMessages: held, natstopology.MaxBytes: size} {
+	for name, required := range map[string]uint64{natstopology.MaxMessages: messageCount, natstopology.MaxBytes: size} {
 		limit := uint64(max(0, natstopology.LimitOf(c.To.StreamSettings, name)))
-		add(&c.Conflicts, limit > 0 && need > limit,
+		appendIf(&c.Conflicts, limit > 0 && required > limit,
 			"The messages of stream %q do not fit into stream %q. Raise its %s to %d, or drain the queue first.",
-			from, to, strings.Replace(name, "msgs", "messages", 1), need)
+			from, to, strings.Replace(name, "msgs", "messages", 1), required)
 	}
 	return c.checkOtherConsumers(ctx)
 }
@@ -178,21 +181,29 @@ func (c *checker) checkConsumerDelete(live liveQueue) {
 		return
 	}
 	consumer := fmt.Sprintf("Consumer %q of stream %q", c.From.Consumer, c.From.Stream)
-	recreated := c.To != nil && c.To.Stream == c.From.Stream
+	isRecreated := c.To != nil && c.To.Stream == c.From.Stream
 	switch backlog := live.consumer.Backlog(); {
-	case !recreated:
-		add(&c.Losses, backlog > 0, "%s has not acked %s, and this change deletes the consumer.", consumer, messages(backlog))
-	case live.has(natstopology.RetentionInterest):
-		add(&c.Losses, backlog > 0, "%s has not acked %s, which an interest stream drops with the consumer.", consumer, messages(backlog))
-		add(&c.Losses, true, "%s would be missing for a moment, and an interest stream drops the "+
+	case !isRecreated:
+		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, and this change deletes the consumer.", consumer,
+			formatMessages(backlog))
+	case live.hasRetention(natstopology.RetentionInterest):
+		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, which an interest stream drops with the consumer.",
+			consumer, formatMessages(backlog))
+		appendIf(&c.Losses, true, "%s would be missing for a moment, and an interest stream drops the "+
 			"messages that arrive then; changing its name instead has no such gap.", consumer)
 	case c.To.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverNew:
-		add(&c.Losses, backlog > 0, "%s has not acked %s, which the new consumer would skip.", consumer, messages(backlog))
-		add(&c.Losses, backlog == 0, "%s would be replaced by one that starts after the last message, and skips those that arrive meanwhile.", consumer)
+		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, which the new consumer would skip.", consumer,
+			formatMessages(backlog))
+		appendIf(&c.Losses, backlog == 0,
+			"%s would be replaced by one that starts after the last message, and skips those that arrive meanwhile.",
+			consumer)
 	default:
-		add(&c.Losses, live.unacked() > 0, "%s has %s in progress or waiting for a retry, and a new consumer resets retry counts and delays.", consumer, messages(live.unacked()))
-		add(&c.Losses, live.has(natstopology.RetentionLimits) && live.stream.State.Msgs > backlog,
-			"%s would start again at the first of the stream's %s, and repeat those that it has acked.", consumer, messages(live.stream.State.Msgs))
+		appendIf(&c.Losses, live.unacked() > 0,
+			"%s has %s in progress or waiting for a retry, and a new consumer resets retry counts and delays.",
+			consumer, formatMessages(live.unacked()))
+		appendIf(&c.Losses, live.hasRetention(natstopology.RetentionLimits) && live.stream.State.Msgs > backlog,
+			"%s would start again at the first of the stream's %s, and repeat those that it has acked.", consumer,
+			formatMessages(live.stream.State.Msgs))
 	}
 }
 
@@ -206,22 +217,27 @@ func (c *checker) checkLimits(live liveQueue) {
 		}
 		switch limit := uint64(max(0, natstopology.LimitOf(want, d.Key))); d.Key {
 		case natstopology.MaxMessages:
-			add(&c.Losses, state.Msgs > limit, "Stream %q holds %s. At max_messages = %d it refuses new ones, and the server may delete the oldest.", c.To.Stream, messages(state.Msgs), limit)
+			appendIf(&c.Losses, state.Msgs > limit,
+				"Stream %q holds %s. At max_messages = %d it refuses new ones, and the server may delete the oldest.",
+				c.To.Stream, formatMessages(state.Msgs), limit)
 		case natstopology.MaxBytes:
-			add(&c.Losses, state.Bytes > limit, "Stream %q holds %d bytes. At max_bytes = %d it refuses new messages, and the server may delete the oldest.", c.To.Stream, state.Bytes, limit)
+			appendIf(&c.Losses, state.Bytes > limit,
+				"Stream %q holds %d bytes. At max_bytes = %d it refuses new messages, and the server may delete the oldest.",
+				c.To.Stream, state.Bytes, limit)
 		case natstopology.MaxAge:
-			age, next, now := time.Since(state.FirstTime), natstopology.DurationOf(want, d.Key), natstopology.DurationOf(stream.Settings(), d.Key)
-			lowered := now == 0 || next < now
-			if lowered && live.consumer != nil {
+			age, newMaxAge, oldMaxAge := time.Since(state.FirstTime), natstopology.DurationOf(want, d.Key),
+				natstopology.DurationOf(stream.Settings(), d.Key)
+			isLowered := oldMaxAge == 0 || newMaxAge < oldMaxAge
+			if isLowered && live.consumer != nil {
 				list := &c.Notes // only a delay that a handler chose can be too long
-				if c.FormerWait > topology.WaitsUntil(next)-age {
+				if c.FormerWait > topology.WaitsUntil(newMaxAge)-age {
 					list = &c.Losses
 				}
-				add(list, live.unacked() > 0, "Stream %q has %s in progress or waiting for a retry. "+
+				appendIf(list, live.unacked() > 0, "Stream %q has %s in progress or waiting for a retry. "+
 					"NATS does not tell when a retry is due, "+
-					"and deletes one that waits beyond max_age = %q.", c.To.Stream, messages(live.unacked()), d.Want)
+					"and deletes one that waits beyond max_age = %q.", c.To.Stream, formatMessages(live.unacked()), d.Want)
 			}
-			add(&c.Losses, lowered && age > topology.WaitsUntil(next),
+			appendIf(&c.Losses, isLowered && age > topology.WaitsUntil(newMaxAge),
 				"The oldest message of stream %q is %s old, and NATS deletes it at max_age = %q.", c.To.Stream, topology.FormatDuration(age.Round(time.Second)), d.Want)
 		}
 	}
@@ -232,8 +248,8 @@ func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 	if !c.To.Existing {
 		n, err := countDropped(ctx, c.conn, c.To.Stream,
 			natstopology.ListOf(live.stream.Settings(), natstopology.Subjects), c.To.Subjects, 0)
-		add(&c.Notes, n > 0, "Stream %q holds %s on subjects that this change removes. They are still delivered; "+
-			"if they fail, replay them with --routing-key.", c.To.Stream, messages(n))
+		appendIf(&c.Notes, n > 0, "Stream %q holds %s on subjects that this change removes. They are still delivered; "+
+			"if they fail, replay them with --routing-key.", c.To.Stream, formatMessages(n))
 		return err
 	}
 	if live.consumer == nil || live.consumer.Backlog() == 0 {
@@ -242,7 +258,8 @@ func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 	n, err := countDropped(ctx, c.conn, c.To.Stream, live.consumer.Filter(),
 		natstopology.FilterOf(c.To.ConsumerSettings),
 		live.consumer.Position())
-	add(&c.Losses, n > 0, "Consumer %q of stream %q has not acked up to %s on subjects that this change removes from its filter.",
-		c.From.Consumer, c.To.Stream, messages(min(n, live.consumer.Backlog())))
+	appendIf(&c.Losses, n > 0,
+		"Consumer %q of stream %q has not acked up to %s on subjects that this change removes from its filter.",
+		c.From.Consumer, c.To.Stream, formatMessages(min(n, live.consumer.Backlog())))
 	return err
 }

@@ -9,26 +9,26 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// checkTo finds what is in the way of the queue that is wanted.
+// checkTo finds the conflicts that prevent creating or updating the desired queue, To.
 func (c *checker) checkTo(ctx context.Context) error {
 	to := *c.To
-	live, err := read(ctx, c.conn, to)
+	live, err := readQueue(ctx, c.conn, to)
 	if err != nil {
 		return err
 	}
 	sameStream := c.From != nil && c.From.Stream == to.Stream
-	ownStream := sameStream && !c.From.Existing
-	resumed := c.old.renamed != nil && c.old.renamed.Name() == to.Stream
-	if ownStream && c.Replace {
+	ownsStream := sameStream && !c.From.Existing
+	resumesRename := c.old.renameTarget != nil && c.old.renameTarget.Name() == to.Stream
+	if ownsStream && c.Replace {
 		live = liveQueue{}
 	}
 	switch {
 	case live.stream == nil:
 		c.NoStream = to.Existing
-	case resumed:
-		add(&c.Conflicts, live.stream.Settings()[natstopology.Storage] != to.StreamSettings[natstopology.Storage],
+	case resumesRename:
+		appendIf(&c.Conflicts, live.stream.Settings()[natstopology.Storage] != to.StreamSettings[natstopology.Storage],
 			"An interrupted rename created stream %q with other storage. Finish or undo that rename first.", to.Stream)
-	case !to.Existing && !ownStream:
+	case !to.Existing && !ownsStream:
 		c.Taken = fmt.Sprintf("Stream %q", to.Stream)
 	case live.consumer != nil && !c.old.owns(to.Stream, live.consumer.Name):
 		c.Taken = fmt.Sprintf("Consumer %q of stream %q", live.consumer.Name, to.Stream)
@@ -48,30 +48,31 @@ func (c *checker) checkTo(ctx context.Context) error {
 
 func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	to := *c.To
-	all := to.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverAll
-	if held := live.stream.State.Msgs; live.consumer == nil && !c.replacesConsumer {
-		add(&c.Notes, to.Existing && all && held > 0,
+	deliversAll := to.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverAll
+	if messageCount := live.stream.State.Msgs; live.consumer == nil && !c.replacesConsumer {
+		appendIf(&c.Notes, to.Existing && deliversAll && messageCount > 0,
 			"Stream %q holds %s, and new consumer %q receives all that match its subjects.",
-			to.Stream, messages(held), to.Consumer)
+			to.Stream, formatMessages(messageCount), to.Consumer)
 	}
-	if stored := natstopology.ListOf(live.stream.Settings(), natstopology.Subjects); to.Existing && len(stored) > 0 {
+	streamSubjects := natstopology.ListOf(live.stream.Settings(), natstopology.Subjects)
+	if to.Existing && len(streamSubjects) > 0 {
 		for _, subject := range to.Subjects {
-			add(&c.Notes, !natstopology.OverlapsAny(stored, subject),
+			appendIf(&c.Notes, !natstopology.OverlapsAny(streamSubjects, subject),
 				"Subject %q matches none of the subjects of stream %q: %s.",
-				subject, to.Stream, topology.QuotedList(stored))
+				subject, to.Stream, topology.QuotedList(streamSubjects))
 		}
 	}
-	if !live.has(natstopology.RetentionWorkQueue) {
+	if !live.hasRetention(natstopology.RetentionWorkQueue) {
 		return nil
 	}
-	add(&c.Conflicts, !all, "Stream %q is a work queue, whose consumers must start at the first message. "+
+	appendIf(&c.Conflicts, !deliversAll, "Stream %q is a work queue, whose consumers must start at the first message. "+
 		"Remove deliver_policy.", to.Stream)
 	filter := natstopology.FilterOf(to.ConsumerSettings)
 	others, err := c.otherConsumers(ctx, to.Stream, filter)
 	if len(others) == 0 {
 		others = c.budget.claimFilter(to, filter)
 	}
-	add(&c.Conflicts, len(others) > 0,
+	appendIf(&c.Conflicts, len(others) > 0,
 		"Stream %q is a work queue, which allows one consumer for each subject, and already has %s. "+
 			"Import or delete that consumer, or choose other subjects.", to.Stream, topology.QuotedList(others))
 	return err
@@ -80,26 +81,26 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 func (c *checker) checkStream(ctx context.Context, live liveQueue) error {
 	to := *c.To
 	replicas := natstopology.LimitOf(to.StreamSettings, natstopology.Replicas)
-	// In a domain, the connection may end at a server that stores nothing.
+	// With a JetStream domain, the connection may end at a server that stores nothing.
 	if c.conn.Domain == "" && (live.stream == nil || replicas > live.stream.Config.Number(natstopology.Replicas)) {
-		add(&c.Conflicts, replicas > 1 && c.conn.ConnectedClusterName() == "",
+		appendIf(&c.Conflicts, replicas > 1 && c.conn.ConnectedClusterName() == "",
 			"Stream %q cannot have %d replicas, because the server is not in a cluster. Remove replicas.", to.Stream,
 			replicas)
 		servers := len(c.conn.Servers()) // the whole cluster, if it advertises its servers
-		add(&c.Conflicts, len(c.conn.DiscoveredServers()) > 0 && replicas > int64(servers),
+		appendIf(&c.Conflicts, len(c.conn.DiscoveredServers()) > 0 && replicas > int64(servers),
 			"Stream %q cannot have %d replicas, because the cluster has only %d servers. Lower replicas.", to.Stream,
 			replicas, servers)
 	}
 	for _, subject := range to.Subjects {
-		streams, err := streamsOf(ctx, c.conn, subject)
+		streams, err := streamsWithSubject(ctx, c.conn, subject)
 		if err != nil {
 			return err
 		}
 		streams = slices.DeleteFunc(streams, func(name string) bool {
 			return name == to.Stream || c.From != nil && !c.From.Existing && name == c.From.Stream ||
-				c.old.renamed != nil && name == c.old.renamed.Name()
+				c.old.renameTarget != nil && name == c.old.renameTarget.Name()
 		})
-		add(&c.Conflicts, len(streams) > 0,
+		appendIf(&c.Conflicts, len(streams) > 0,
 			"Subject %q of stream %q overlaps the subjects of stream %s. Choose another subject, "+
 				"or bind a topic to that stream with existing_stream.", subject, to.Stream,
 			topology.QuotedList(streams))

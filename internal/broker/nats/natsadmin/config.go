@@ -27,7 +27,7 @@ func EnvName(setting string) string { return "REDELIVER_NATS_" + strings.ToUpper
 
 // Text is the text of a setting, "" if it is not set.
 func (s Settings) Text(setting string) string {
-	if text, given := s.Given[setting]; given {
+	if text, ok := s.Given[setting]; ok {
 		return text
 	}
 	return s.Getenv(EnvName(setting))
@@ -45,12 +45,12 @@ func (s Settings) Read() (natsapi.Config, error) {
 	if err := natstopology.ValidateDomain(cfg.Domain); err != nil {
 		return cfg, err
 	}
-	identity, err := s.identity()
+	authOption, err := s.authOption()
 	if err != nil {
 		return cfg, err
 	}
-	if identity != nil {
-		cfg.Options = append(cfg.Options, identity)
+	if authOption != nil {
+		cfg.Options = append(cfg.Options, authOption)
 	}
 	if ca, cert, key := s.Text("ca_cert"), s.Text("client_cert"), s.Text("client_key"); ca+cert+key != "" {
 		if cfg.TLS, err = tlsconfig.Load(ca, cert, key); err != nil {
@@ -58,53 +58,54 @@ func (s Settings) Read() (natsapi.Config, error) {
 		}
 	}
 	if text := s.Text("tls_first"); text != "" {
-		first, err := strconv.ParseBool(text)
+		tlsFirst, err := strconv.ParseBool(text)
 		if err != nil {
 			return cfg, fmt.Errorf("%s is %q: use true or false", EnvName("tls_first"), text)
 		}
-		if first {
+		if tlsFirst {
 			cfg.Options = append(cfg.Options, nats.TLSHandshakeFirst())
 		}
 	}
 	return cfg, nil
 }
 
-// identity is the option that authenticates; nil if there is none. A given identity replaces any in the environment.
-func (s Settings) identity() (nats.Option, error) {
-	var given, set []string
+// authOption returns the option that authenticates the connection, or nil. Credentials in Given take precedence over
+// credentials in the environment.
+func (s Settings) authOption() (nats.Option, error) {
+	var explicitMethods, methods []string
 	for _, setting := range []string{"username", "token", "credentials", "nkey_seed"} {
 		if s.Given[setting] != "" {
-			given = append(given, setting)
+			explicitMethods = append(explicitMethods, setting)
 		}
 		if s.Text(setting) != "" {
-			set = append(set, setting)
+			methods = append(methods, setting)
 		}
 	}
-	if len(given) > 0 {
-		set = given
+	if len(explicitMethods) > 0 {
+		methods = explicitMethods
 	}
 	switch {
-	case len(set) > 1:
-		return nil, fmt.Errorf("the NATS settings %s are both set: use only one", strings.Join(set[:2], " and "))
-	case len(set) == 0 && s.Text("password") != "":
+	case len(methods) > 1:
+		return nil, fmt.Errorf("the NATS settings %s are both set: use only one", strings.Join(methods[:2], " and "))
+	case len(methods) == 0 && s.Text("password") != "":
 		return nil, errors.New("a NATS password is set without a username: set both, or neither")
-	case len(set) == 0:
+	case len(methods) == 0:
 		return nil, nil
 	}
-	switch text := s.Text(set[0]); set[0] {
+	switch text := s.Text(methods[0]); methods[0] {
 	case "username":
 		return nats.UserInfo(text, s.Text("password")), nil
 	case "token":
 		return nats.Token(text), nil
 	case "credentials":
-		return credentials(text)
+		return credentialsOption(text)
 	default:
-		return nkey(text)
+		return nkeyOption(text)
 	}
 }
 
-// credentials takes the content of a .creds file, or its name.
-func credentials(text string) (nats.Option, error) {
+// credentialsOption takes the content of a .creds file, or its name.
+func credentialsOption(text string) (nats.Option, error) {
 	content, err := tlsconfig.Read(tlsconfig.Key, text)
 	if err == nil {
 		_, err = nkeys.ParseDecoratedUserNKey(content)
@@ -115,7 +116,7 @@ func credentials(text string) (nats.Option, error) {
 	return nats.UserCredentialBytes(content), nil
 }
 
-func nkey(seed string) (nats.Option, error) {
+func nkeyOption(seed string) (nats.Option, error) {
 	pair, err := nkeys.ParseDecoratedUserNKey([]byte(strings.TrimSpace(seed)))
 	if err != nil {
 		return nil, errors.New("the NATS nkey_seed is invalid: give a user's seed, which starts with SU")

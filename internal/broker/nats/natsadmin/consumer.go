@@ -13,7 +13,7 @@ import (
 
 // updateConsumer changes a queue's consumer within its stream, and replaces it if the server cannot change it.
 func (w *writer) updateConsumer(ctx context.Context, from, to topology.JetStreamQueue) error {
-	live, err := read(ctx, w.conn, from)
+	live, err := readQueue(ctx, w.conn, from)
 	if err != nil {
 		return err
 	}
@@ -22,7 +22,7 @@ func (w *writer) updateConsumer(ctx context.Context, from, to topology.JetStream
 		config.SetNote(natstopology.Owner, w.owner)
 		return w.writeConsumer(ctx, create, to.Stream, to.Consumer, config)
 	}
-	for _, c := range live.spare {
+	for _, c := range live.leftoverConsumers {
 		if err := w.deleteConsumer(ctx, to.Stream, c.Name); err != nil {
 			return err
 		}
@@ -34,27 +34,28 @@ func (w *writer) updateConsumer(ctx context.Context, from, to topology.JetStream
 	if err != nil || !replace && len(differences) == 0 {
 		return err
 	}
-	// This also removes the note of a replacement.
+	// This also removes the metadata entry that marks a replacement.
 	return w.writeConsumer(ctx, update, to.Stream, to.Consumer,
 		natstopology.Consumer.Write(live.consumer.Config, to.ConsumerSettings))
 }
 
-// replaceConsumer returns the new consumer. Until the caller's last write, every consumer involved has a note with the
-// name that the state knows, by which [read] finds it.
+// replaceConsumer replaces the live consumer, and returns the new consumer. Until the caller's last write, the metadata
+// of every consumer involved holds stateName, the consumer's name in the Terraform state. [readQueue] finds the
+// consumers by that name after an interruption.
 func (w *writer) replaceConsumer(
-	ctx context.Context, live liveQueue, known string, to topology.JetStreamQueue,
+	ctx context.Context, live liveQueue, stateName string, to topology.JetStreamQueue,
 ) (natsapi.Consumer, error) {
 	old, base := *live.consumer, live.consumer.Config
 	if old.Settings()[natstopology.DeliverSubject] != "" {
 		base = nil // the other fields of a push consumer are invalid too
 	}
 	config := natstopology.Consumer.Write(base, to.ConsumerSettings)
-	config.SetNote(natstopology.Replacing, known)
+	config.SetNote(natstopology.Replacing, stateName)
 	config.SetNote(natstopology.Owner, w.owner)
 	var err error
 	switch {
-	case live.has(natstopology.RetentionWorkQueue):
-		// A work queue allows no second consumer, and keeps its messages without one.
+	case live.hasRetention(natstopology.RetentionWorkQueue):
+		// A work queue allows no second consumer, and keeps its messages while it has no consumer.
 		config.StartAt(0)
 		if err = w.deleteConsumer(ctx, to.Stream, old.Name); err != nil {
 			break
@@ -64,9 +65,9 @@ func (w *writer) replaceConsumer(
 		}
 	case old.Name == to.Consumer:
 		// A temporary consumer keeps the position, and the messages of an interest stream, while the name is free.
-		temporary := fmt.Sprintf("redeliver-%08x", crc32.ChecksumIEEE([]byte(old.Name)))
-		if err = w.handOver(ctx, to.Stream, old.Name, temporary, config); err == nil {
-			err = w.handOver(ctx, to.Stream, temporary, to.Consumer, config)
+		temporaryName := fmt.Sprintf("redeliver-%08x", crc32.ChecksumIEEE([]byte(old.Name)))
+		if err = w.handOver(ctx, to.Stream, old.Name, temporaryName, config); err == nil {
+			err = w.handOver(ctx, to.Stream, temporaryName, to.Consumer, config)
 		}
 	default:
 		err = w.handOver(ctx, to.Stream, old.Name, to.Consumer, config)
@@ -77,7 +78,7 @@ func (w *writer) replaceConsumer(
 	return w.conn.Consumer(ctx, to.Stream, to.Consumer)
 }
 
-// handOver creates a consumer at the position of another one, and then deletes that.
+// handOver creates the consumer named to at the position of the consumer named from, and then deletes the latter.
 func (w *writer) handOver(ctx context.Context, stream, from, to string, config natstopology.Config) error {
 	old, err := w.conn.Consumer(ctx, stream, from)
 	if err != nil {

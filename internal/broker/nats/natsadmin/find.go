@@ -10,15 +10,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// FindStream reads a queue's stream. If that is missing, it returns the stream that the same owner renamed it to: an
-// apply can be killed after its last write, and before the new name is saved.
+// FindStream reads a queue's stream. If the stream is missing, it returns the stream whose metadata names the same
+// owner. That finds a renamed stream: a Terraform apply can be killed after its last write, and before the new name is
+// saved.
 func FindStream(ctx context.Context, conn *natsapi.Conn, name, owner string) (natsapi.Stream, error) {
-	stream, missing := conn.Stream(ctx, name)
-	if !natsapi.IsMissing(missing) || owner == "" {
-		return stream, missing
+	stream, readErr := conn.Stream(ctx, name)
+	if !natsapi.IsMissing(readErr) || owner == "" {
+		return stream, readErr
 	}
-	all, err := conn.Streams(ctx)
-	for _, s := range all {
+	streams, err := conn.Streams(ctx)
+	for _, s := range streams {
 		if s.Config.Note(natstopology.Owner) == owner {
 			return s, nil
 		}
@@ -26,17 +27,17 @@ func FindStream(ctx context.Context, conn *natsapi.Conn, name, owner string) (na
 	if err != nil && !natsapi.IsDenied(err) {
 		return stream, err
 	}
-	return stream, missing
+	return stream, readErr
 }
 
 // FindConsumer is [FindStream] for a consumer. It leaves an unfinished replacement to the next update.
 func FindConsumer(ctx context.Context, conn *natsapi.Conn, stream, name, owner string) (natsapi.Consumer, error) {
-	consumer, missing := conn.Consumer(ctx, stream, name)
-	if !errors.Is(missing, jetstream.ErrConsumerNotFound) || owner == "" {
-		return consumer, missing
+	consumer, readErr := conn.Consumer(ctx, stream, name)
+	if !errors.Is(readErr, jetstream.ErrConsumerNotFound) || owner == "" {
+		return consumer, readErr
 	}
-	all, err := conn.Consumers(ctx, stream)
-	for _, c := range all {
+	consumers, err := conn.Consumers(ctx, stream)
+	for _, c := range consumers {
 		if c.Config.Note(natstopology.Owner) == owner && c.Config.Note(natstopology.Replacing) == "" {
 			return c, nil
 		}
@@ -44,5 +45,5 @@ func FindConsumer(ctx context.Context, conn *natsapi.Conn, stream, name, owner s
 	if err != nil && !natsapi.IsDenied(err) {
 		return consumer, err
 	}
-	return consumer, missing
+	return consumer, readErr
 }

@@ -14,29 +14,29 @@ import (
 // liveQueue is a queue on the server. A missing stream or consumer is nil.
 type liveQueue struct {
 	stream *natsapi.Stream
-	// consumer has another name if an interrupted replacement has deleted the queue's own.
+	// consumer has another name if an interrupted replacement has deleted the queue's original consumer.
 	consumer *natsapi.Consumer
-	// renamed is the stream that an interrupted rename created, and spare are the consumers that an interrupted
-	// replacement left.
-	renamed *natsapi.Stream
-	spare   []natsapi.Consumer
+	// renameTarget is the stream that an interrupted rename created, and leftoverConsumers are the consumers that an
+	// interrupted replacement left.
+	renameTarget      *natsapi.Stream
+	leftoverConsumers []natsapi.Consumer
 }
 
-func read(ctx context.Context, c *natsapi.Conn, q topology.JetStreamQueue) (live liveQueue, err error) {
+func readQueue(ctx context.Context, c *natsapi.Conn, q topology.JetStreamQueue) (live liveQueue, err error) {
 	stream, err := c.Stream(ctx, q.Stream)
 	if err != nil {
-		return live, unlessMissing(err)
+		return live, ignoreMissing(err)
 	}
 	if cluster := stream.Cluster; cluster != nil && cluster.Name != "" && cluster.Leader == "" {
 		return live, fmt.Errorf("stream %q has no leader, so its messages cannot be counted: try again when the cluster has recovered", q.Stream)
 	}
 	live.stream = &stream
 	if name := stream.Config.Note(natstopology.RenamingTo); name != "" && !q.Existing {
-		switch renamed, err := c.Stream(ctx, name); {
-		case unlessMissing(err) != nil:
+		switch renameTarget, err := c.Stream(ctx, name); {
+		case ignoreMissing(err) != nil:
 			return live, err
-		case renamed.Config.Note(natstopology.RenamedFrom) == q.Stream:
-			live.renamed = &renamed
+		case renameTarget.Config.Note(natstopology.RenamedFrom) == q.Stream:
+			live.renameTarget = &renameTarget
 		}
 	}
 	return live, live.readConsumers(ctx, c, q)
@@ -47,16 +47,16 @@ func (l *liveQueue) readConsumers(ctx context.Context, c *natsapi.Conn, q topolo
 	if err == nil {
 		l.consumer = &consumer
 	}
-	if unlessMissing(err) != nil || err == nil && consumer.Config.Note(natstopology.Replacing) == "" ||
+	if ignoreMissing(err) != nil || err == nil && consumer.Config.Note(natstopology.Replacing) == "" ||
 		l.stream.State.Consumers == 0 {
-		return unlessMissing(err)
+		return ignoreMissing(err)
 	}
 	all, err := c.Consumers(ctx, q.Stream)
-	l.spare = slices.DeleteFunc(all, func(other natsapi.Consumer) bool {
+	l.leftoverConsumers = slices.DeleteFunc(all, func(other natsapi.Consumer) bool {
 		return other.Name == q.Consumer || other.Config.Note(natstopology.Replacing) != q.Consumer
 	})
-	if l.consumer == nil && len(l.spare) > 0 {
-		l.consumer, l.spare = &l.spare[0], l.spare[1:]
+	if l.consumer == nil && len(l.leftoverConsumers) > 0 {
+		l.consumer, l.leftoverConsumers = &l.leftoverConsumers[0], l.leftoverConsumers[1:]
 	}
 	if natsapi.IsDenied(err) && l.consumer == nil { // creating a consumer needs no permission to list the others
 		return nil
@@ -67,20 +67,20 @@ func (l *liveQueue) readConsumers(ctx context.Context, c *natsapi.Conn, q topolo
 // owns reports whether a consumer belongs to the queue.
 func (l liveQueue) owns(stream, consumer string) bool {
 	return l.consumer != nil && l.consumer.Stream == stream &&
-		(l.consumer.Name == consumer || slices.ContainsFunc(l.spare, func(c natsapi.Consumer) bool {
+		(l.consumer.Name == consumer || slices.ContainsFunc(l.leftoverConsumers, func(c natsapi.Consumer) bool {
 			return c.Name == consumer
 		}))
 }
 
-func (l liveQueue) has(retention string) bool {
+func (l liveQueue) hasRetention(retention string) bool {
 	return l.stream.Settings()[natstopology.Retention] == retention
 }
 
 func (l liveQueue) unacked() uint64 { return uint64(max(0, l.consumer.NumAckPending)) }
 
-// compareConsumer lists how the live consumer differs from that of to, and reports whether an update cannot change
-// that. An update keeps the consumer's position, so a work queue would keep forever its stranded messages, and the
-// earlier messages of a subject that is added to the filter.
+// compareConsumer lists how the live consumer differs from the desired consumer, and reports whether it must be
+// replaced instead of updated. An update keeps the consumer's position. A work queue would then never deliver its
+// stranded messages (which reached max_deliver), or the earlier messages of a subject that is added to the filter.
 func (l liveQueue) compareConsumer(
 	ctx context.Context, c *natsapi.Conn, to topology.JetStreamQueue,
 ) (differences []topology.Difference, replace bool, err error) {
@@ -89,27 +89,30 @@ func (l liveQueue) compareConsumer(
 	return differences, l.consumer.Name != to.Consumer ||
 		slices.ContainsFunc(differences, func(d topology.Difference) bool {
 			return natstopology.Consumer.Fixed(d.Key) || d.Key == natstopology.Stranded ||
-				d.Key == natstopology.FilterSubjects && l.has(natstopology.RetentionWorkQueue)
+				d.Key == natstopology.FilterSubjects && l.hasRetention(natstopology.RetentionWorkQueue)
 		}), err
 }
 
-// maxLookups bounds the subjects whose last message countDropped reads. It counts all messages of the others.
+// maxLookups bounds the subjects whose last message countDropped reads. It counts all messages of any further subjects.
 const maxLookups = 256
 
-// countDropped counts a stream's messages whose subjects match before and do not match after. It leaves out the
+// countDropped counts a stream's messages whose subjects match oldPatterns but not newPatterns. It leaves out the
 // subjects that have no message at or after a position.
 func countDropped(
-	ctx context.Context, c *natsapi.Conn, stream string, before, after []string, position uint64,
+	ctx context.Context, c *natsapi.Conn, stream string, oldPatterns, newPatterns []string, position uint64,
 ) (dropped uint64, err error) {
-	counts, err := c.Subjects(ctx, stream, slices.DeleteFunc(before, func(pattern string) bool {
-		return slices.ContainsFunc(after, func(kept string) bool { return natstopology.Covers(kept, pattern) })
+	counts, err := c.Subjects(ctx, stream, slices.DeleteFunc(oldPatterns, func(pattern string) bool {
+		return slices.ContainsFunc(newPatterns, func(newPattern string) bool {
+			return natstopology.Covers(newPattern, pattern)
+		})
 	}))
 	lookups := 0
 	for subject, n := range counts {
-		if natstopology.OverlapsAny(after, subject) {
+		if natstopology.OverlapsAny(newPatterns, subject) {
 			continue
 		}
-		if lookups++; position == 0 || lookups > maxLookups || !endsBefore(ctx, c, stream, subject, position) {
+		lookups++
+		if position == 0 || lookups > maxLookups || !endsBefore(ctx, c, stream, subject, position) {
 			dropped += n
 		}
 	}
@@ -127,8 +130,8 @@ func endsBefore(ctx context.Context, c *natsapi.Conn, stream, subject string, po
 	return err == nil && last.Message.Sequence < position
 }
 
-// streamsOf names the streams with a subject that overlaps this one.
-func streamsOf(ctx context.Context, c *natsapi.Conn, subject string) ([]string, error) {
+// streamsWithSubject names the streams with a subject that overlaps the given subject.
+func streamsWithSubject(ctx context.Context, c *natsapi.Conn, subject string) ([]string, error) {
 	filter, _ := json.Marshal(subject) // a string always encodes
 	names, err := natsapi.Call[struct {
 		Streams []string `json:"streams"`
@@ -136,7 +139,7 @@ func streamsOf(ctx context.Context, c *natsapi.Conn, subject string) ([]string, 
 	return names.Streams, err
 }
 
-func messages(n uint64) string {
+func formatMessages(n uint64) string {
 	if n == 1 {
 		return "1 message"
 	}

@@ -10,16 +10,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Obstacle says why no update leads from From to To while messages flow, and what to do instead; "" if one does.
+// Obstacle explains why From cannot be updated to To while messages flow, and names an alternative. It returns "" if
+// the update is possible.
 func (c Change) Obstacle() string {
 	if c.From == nil || c.To == nil || c.Replace {
 		return ""
 	}
 	const (
-		optOut = " To replace it now, and accept the interruption and the loss of its messages, " +
+		forceAdvice = " To replace it now, and accept the interruption and the loss of its messages, " +
 			"set delete_non_empty = true."
-		recreate = "Drain the queue, remove the resource in one apply, and add it in the next." + optOut
-		add      = "Add a second topic, and remove this one when it is drained." + optOut
+		recreateAdvice = "Drain the queue, remove the resource in one apply, and add it in the next." + forceAdvice
+		addTopicAdvice = "Add a second topic, and remove this one when it is drained." + forceAdvice
 	)
 	from, to := c.From, c.To
 	if from.Stream == to.Stream {
@@ -28,31 +29,31 @@ func (c Change) Obstacle() string {
 				return fmt.Sprintf("NATS cannot change %s of stream %q, "+
 					"and publishes fail while a stream is replaced. If the queue's "+
 					"subject may change, give the queue a new name too, which moves its messages. Otherwise: %s", d.Key,
-					from.Stream, recreate)
+					from.Stream, recreateAdvice)
 			}
 		}
 		return ""
 	}
-	old, next := natstopology.ListOf(from.StreamSettings, natstopology.Subjects), to.Subjects
+	oldSubjects, newSubjects := natstopology.ListOf(from.StreamSettings, natstopology.Subjects), to.Subjects
 	switch {
 	case from.Existing || to.Existing:
 		return fmt.Sprintf("NATS cannot move consumer %q with its backlog from stream %q to stream %q. %s",
-			from.Consumer, from.Stream, to.Stream, add)
-	case natstopology.Intersect(old, next):
+			from.Consumer, from.Stream, to.Stream, addTopicAdvice)
+	case natstopology.Intersect(oldSubjects, newSubjects):
 		return fmt.Sprintf("NATS cannot hand the subjects of stream %q to stream %q without refusing publishes in "+
-			"between. %s", from.Stream, to.Stream, recreate)
+			"between. %s", from.Stream, to.Stream, recreateAdvice)
 	case onlySubject(from.StreamSettings) == "" || onlySubject(to.StreamSettings) == "":
 		return fmt.Sprintf("The messages of stream %q cannot move to stream %q, "+
-			"because one of them has wildcards or several subjects. %s", from.Stream, to.Stream, add)
+			"because one of them has wildcards or several subjects. %s", from.Stream, to.Stream, addTopicAdvice)
 	case from.StreamSettings[natstopology.DenyDelete] != "" ||
 		from.StreamSettings[natstopology.Retention] != natstopology.RetentionWorkQueue:
 		return fmt.Sprintf("The messages of stream %q cannot move, because it denies deletes or is no work queue. %s",
-			from.Stream, add)
+			from.Stream, addTopicAdvice)
 	}
 	return ""
 }
 
-// onlySubject is the subject of a stream that has one, without wildcards; otherwise it is "".
+// onlySubject returns the subject of a stream that has exactly one subject, without wildcards. Otherwise it returns "".
 func onlySubject(stream topology.JetStreamSettings) string {
 	subjects := natstopology.ListOf(stream, natstopology.Subjects)
 	if len(subjects) == 1 && natstopology.IsLiteral(subjects[0]) {
@@ -61,48 +62,49 @@ func onlySubject(stream topology.JetStreamSettings) string {
 	return ""
 }
 
-// rename creates the new stream, moves the messages, and deletes the old one. Each stream has a note that names the
-// other.
+// rename creates the new stream, moves the messages, and deletes the old stream. The metadata of each stream names the
+// other stream, so that an interrupted rename can be resumed or undone.
 func (w *writer) rename(ctx context.Context, from, to topology.JetStreamQueue) error {
 	old, err := w.conn.Stream(ctx, from.Stream)
 	if err == nil {
 		old.Config.SetNote(natstopology.RenamingTo, to.Stream)
 		err = w.writeStream(ctx, update, from.Stream, old.Config)
 	}
-	if unlessMissing(err) != nil {
+	if ignoreMissing(err) != nil {
 		return err
 	}
 	live, err := w.conn.Stream(ctx, to.Stream)
-	if unlessMissing(err) != nil {
+	if ignoreMissing(err) != nil {
 		return err
 	}
-	do, base := update, live.Config
+	verb, base := update, live.Config
 	if err != nil {
-		do, base = create, old.Config // for its placement, compression and description
+		verb, base = create, old.Config // for its placement, compression and description
 	}
 	config := natstopology.Stream.Write(base, withoutSizeLimit(to.StreamSettings))
 	config.SetNote(natstopology.RenamedFrom, from.Stream)
 	config.SetNote(natstopology.Owner, w.owner)
-	if err := w.writeStream(ctx, do, to.Stream, config); err != nil {
+	if err := w.writeStream(ctx, verb, to.Stream, config); err != nil {
 		return err
 	}
 	if err := w.updateConsumer(ctx, to, to); err != nil {
 		return err
 	}
-	return w.merge(ctx, from, to.Stream, func() error { return w.applyStream(ctx, to.Stream, to.StreamSettings) })
+	return w.mergeStream(ctx, from, to.Stream, func() error { return w.applyStream(ctx, to.Stream, to.StreamSettings) })
 }
 
 // undoRename moves the messages of an interrupted rename back, and deletes the stream that it created.
 func (w *writer) undoRename(ctx context.Context, live liveQueue, to topology.JetStreamQueue) error {
 	name, settings := live.stream.Name(), withoutSizeLimit(live.stream.Settings())
 	if subject := onlySubject(to.StreamSettings); to.Stream == name && subject != "" {
-		settings[natstopology.Subjects] = subject // the rename may have closed the stream
+		settings[natstopology.Subjects] = subject // the rename may have removed the stream's subjects
 	}
 	if err := w.applyStream(ctx, name, settings); err != nil {
 		return err
 	}
-	return w.merge(ctx, topology.JetStreamQueue{Stream: live.renamed.Name(), StreamSettings: live.renamed.Settings()},
-		name, func() error { return nil })
+	return w.mergeStream(ctx, topology.JetStreamQueue{
+		Stream: live.renameTarget.Name(), StreamSettings: live.renameTarget.Settings(),
+	}, name, func() error { return nil })
 }
 
 // withoutSizeLimit lets a stream take copies, which are larger than their originals by some headers.
@@ -112,13 +114,13 @@ func withoutSizeLimit(stream topology.JetStreamSettings) topology.JetStreamSetti
 	return out
 }
 
-// merge moves a stream's messages to another stream, calls finish, and deletes the first. The stream takes publishes
-// until only its newest messages are left.
-func (w *writer) merge(ctx context.Context, from topology.JetStreamQueue, to string, finish func() error) error {
-	if err := w.move(w.stop, from.Stream, to); err != nil { //nolint:contextcheck // this step may be interrupted
+// mergeStream moves a stream's messages to another stream, calls finish, and deletes the source stream. The source
+// accepts publishes until only its newest messages are left.
+func (w *writer) mergeStream(ctx context.Context, from topology.JetStreamQueue, to string, finish func() error) error {
+	if err := w.move(w.callerCtx, from.Stream, to); err != nil { //nolint:contextcheck // this step may be interrupted
 		return err
 	}
-	err := w.retire(ctx, from, func() error {
+	err := w.drainAndDelete(ctx, from, func() error {
 		if err := w.move(ctx, from.Stream, to); err != nil {
 			return err
 		}
@@ -127,12 +129,12 @@ func (w *writer) merge(ctx context.Context, from topology.JetStreamQueue, to str
 	if err != nil {
 		return err
 	}
-	return finish() // again, for a repetition after the delete
+	return finish() // in case an earlier attempt had already deleted the source
 }
 
 func (w *writer) move(ctx context.Context, from, to string) error {
 	if _, err := w.conn.Stream(ctx, from); err != nil {
-		return unlessMissing(err)
+		return ignoreMissing(err)
 	}
 	report, err := natstransfer.Move(ctx, natstransfer.Options{Conn: w.conn, Source: from, Target: natstransfer.Target{Stream: to}})
 	if err == nil && len(report.Failures) > 0 {

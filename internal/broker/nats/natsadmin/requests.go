@@ -25,17 +25,17 @@ const (
 	update action = "update"
 )
 
-func sendStream(ctx context.Context, conn *natsapi.Conn, do action, name string, config natstopology.Config) error {
+func sendStream(ctx context.Context, conn *natsapi.Conn, verb action, name string, config natstopology.Config) error {
 	config["name"], _ = json.Marshal(name) // a string always encodes
 	body, err := json.Marshal(config)
 	if err == nil {
-		_, err = natsapi.Call[struct{}](ctx, conn, "STREAM."+strings.ToUpper(string(do))+"."+name, body)
+		_, err = natsapi.Call[struct{}](ctx, conn, "STREAM."+strings.ToUpper(string(verb))+"."+name, body)
 	}
 	return err
 }
 
 func sendConsumer(
-	ctx context.Context, conn *natsapi.Conn, do action, stream, name string, config natstopology.Config,
+	ctx context.Context, conn *natsapi.Conn, verb action, stream, name string, config natstopology.Config,
 ) error {
 	config["durable_name"], _ = json.Marshal(name) // a string always encodes
 	config["name"] = config["durable_name"]
@@ -43,7 +43,7 @@ func sendConsumer(
 		Stream string              `json:"stream_name"`
 		Config natstopology.Config `json:"config"`
 		Action action              `json:"action"`
-	}{stream, config, do})
+	}{stream, config, verb})
 	if err == nil {
 		_, err = natsapi.Call[struct{}](ctx, conn, "CONSUMER.CREATE."+stream+"."+name, body)
 	}
@@ -56,8 +56,8 @@ var limitErrors = map[string]*regexp.Regexp{
 	natstopology.DuplicateWindow: regexp.MustCompile(`duplicates window can not be larger th[ae]n server limit of (\S+)`),
 }
 
-// exceeded returns the limit on a setting that an error names, in the API's unit; 0 if it names none.
-func exceeded(err error, setting string) int64 {
+// exceededLimit returns the limit on a setting that an error names, in the API's unit; 0 if it names none.
+func exceededLimit(err error, setting string) int64 {
 	refusal, ok := errors.AsType[*jetstream.APIError](err)
 	if !ok {
 		return 0
@@ -73,13 +73,14 @@ func exceeded(err error, setting string) int64 {
 	return n
 }
 
-// capping sends a configuration, and lowers the default of a setting to each limit that the server names.
-func (w *writer) capping(
+// sendWithinLimits sends a configuration. If the server refuses it because a setting's default exceeds a limit, it
+// lowers the setting to that limit, adds a warning, and sends the configuration again.
+func (w *writer) sendWithinLimits(
 	object, setting string, o natstopology.Object, config natstopology.Config, send func() error,
 ) error {
 	for {
 		err := send()
-		limit := exceeded(err, setting)
+		limit := exceededLimit(err, setting)
 		if limit <= 0 || limit >= config.Number(setting) || !natstopology.IsDefault(o.Read(config), setting) {
 			return err
 		}
@@ -89,19 +90,21 @@ func (w *writer) capping(
 	}
 }
 
-func (w *writer) writeStream(ctx context.Context, do action, name string, config natstopology.Config) error {
-	send := func() error { return sendStream(ctx, w.conn, do, name, config) }
+func (w *writer) writeStream(ctx context.Context, verb action, name string, config natstopology.Config) error {
+	send := func() error { return sendStream(ctx, w.conn, verb, name, config) }
 	object := fmt.Sprintf("Stream %q", name)
-	if err := w.capping(object, natstopology.DuplicateWindow, natstopology.Stream, config, send); err != nil {
+	if err := w.sendWithinLimits(object, natstopology.DuplicateWindow, natstopology.Stream, config, send); err != nil {
 		return fmt.Errorf("writing stream %q: %w", name, err)
 	}
 	return nil
 }
 
-func (w *writer) writeConsumer(ctx context.Context, do action, stream, name string, config natstopology.Config) error {
-	send := func() error { return sendConsumer(ctx, w.conn, do, stream, name, config) }
+func (w *writer) writeConsumer(
+	ctx context.Context, verb action, stream, name string, config natstopology.Config,
+) error {
+	send := func() error { return sendConsumer(ctx, w.conn, verb, stream, name, config) }
 	object := fmt.Sprintf("Consumer %q", name)
-	if err := w.capping(object, natstopology.MaxAckPending, natstopology.Consumer, config, send); err != nil {
+	if err := w.sendWithinLimits(object, natstopology.MaxAckPending, natstopology.Consumer, config, send); err != nil {
 		return fmt.Errorf("writing consumer %q of stream %q: %w", name, stream, err)
 	}
 	return nil
@@ -110,33 +113,33 @@ func (w *writer) writeConsumer(ctx context.Context, do action, stream, name stri
 // applyStream creates a stream, or updates it if it differs.
 func (w *writer) applyStream(ctx context.Context, name string, settings topology.JetStreamSettings) error {
 	live, err := w.conn.Stream(ctx, name)
-	do := update
+	verb := update
 	switch {
 	case natsapi.IsMissing(err):
-		do = create
+		verb = create
 	case err != nil:
 		return err
 	case len(natstopology.Stream.Diff(settings, live.Settings())) == 0:
 		return nil
 	}
-	return w.writeStream(ctx, do, name, natstopology.Stream.Write(live.Config, settings))
+	return w.writeStream(ctx, verb, name, natstopology.Stream.Write(live.Config, settings))
 }
 
 func (w *writer) deleteStream(ctx context.Context, name string) error {
-	if _, err := natsapi.Call[struct{}](ctx, w.conn, "STREAM.DELETE."+name, nil); unlessMissing(err) != nil {
+	if _, err := natsapi.Call[struct{}](ctx, w.conn, "STREAM.DELETE."+name, nil); ignoreMissing(err) != nil {
 		return fmt.Errorf("deleting stream %q: %w", name, err)
 	}
 	return nil
 }
 
 func (w *writer) deleteConsumer(ctx context.Context, stream, name string) error {
-	if _, err := natsapi.Call[struct{}](ctx, w.conn, "CONSUMER.DELETE."+stream+"."+name, nil); unlessMissing(err) != nil {
+	if _, err := natsapi.Call[struct{}](ctx, w.conn, "CONSUMER.DELETE."+stream+"."+name, nil); ignoreMissing(err) != nil {
 		return fmt.Errorf("deleting consumer %q of stream %q: %w", name, stream, err)
 	}
 	return nil
 }
 
-func unlessMissing(err error) error {
+func ignoreMissing(err error) error {
 	if natsapi.IsMissing(err) {
 		return nil
 	}

@@ -17,7 +17,8 @@ const (
 	Consumer verify.Kind = "consumer"
 )
 
-// Verify reads each stream and consumer of a topic. One that the user may not read is unknown, and is no error.
+// Verify reads each stream and consumer of a topic. An object that the user may not read is reported as unknown, and
+// causes no error.
 func Verify(ctx context.Context, conn *natsapi.Conn, m topology.Manifest) (verify.Report, error) {
 	r := report{verify.Report{Topic: m.Topic}}
 	for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
@@ -29,7 +30,7 @@ func Verify(ctx context.Context, conn *natsapi.Conn, m topology.Manifest) (verif
 		stream, err := conn.Stream(ctx, q.Stream)
 		if err == nil {
 			o.Messages = &verify.Depth{Queue: q.Stream, Total: int64(stream.State.Msgs), Exists: true, Known: true} //nolint:gosec // no stream has 2^63 messages
-			o.Differences = r.stream(m, role, q, stream)
+			o.Differences = r.streamDrift(m, role, q, stream)
 			if IsSingle(conn) {
 				r.AcceptOneReplica(&o, natstopology.Replicas)
 			}
@@ -39,8 +40,8 @@ func Verify(ctx context.Context, conn *natsapi.Conn, m topology.Manifest) (verif
 		}
 		o = verify.Object{Kind: Consumer, Name: q.Stream + "/" + q.Consumer, Role: role}
 		consumer, err := conn.Consumer(ctx, q.Stream, q.Consumer)
-		if paused := consumer.Pause(); paused != "" {
-			r.Warnings = append(r.Warnings, "The "+paused+".")
+		if pauseText := consumer.Pause(); pauseText != "" {
+			r.Warnings = append(r.Warnings, "The "+pauseText+".")
 		}
 		r.Warnings = append(r.Warnings, stream.Config.CapWarnings("Stream "+strconv.Quote(q.Stream))...)
 		r.Warnings = append(r.Warnings, consumer.Config.CapWarnings("Consumer "+strconv.Quote(q.Consumer))...)
@@ -88,8 +89,11 @@ func (r *report) warn(findings []topology.Finding) {
 	}
 }
 
-// stream returns a stream's drift. If the manifest has no settings for it, only those that break the topic count.
-func (r *report) stream(m topology.Manifest, role topology.Role, q *topology.JetStreamQueue, stream natsapi.Stream) []topology.Difference {
+// streamDrift returns a stream's drift. If the manifest has no settings for it, only the differences that break the
+// topic count.
+func (r *report) streamDrift(
+	m topology.Manifest, role topology.Role, q *topology.JetStreamQueue, stream natsapi.Stream,
+) []topology.Difference {
 	live := stream.Settings()
 	if q.StreamSettings != nil {
 		return natstopology.Stream.Diff(q.StreamSettings, live)
