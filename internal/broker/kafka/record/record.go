@@ -19,7 +19,7 @@ const headerShoveID = "Shove-Message-Id"
 
 // ID is the id in a record's headers, or else its position as TOPIC:PARTITION:OFFSET.
 func ID(r *kgo.Record) string {
-	if id := ownID(r); len(id) > 0 {
+	if id := headerID(r); len(id) > 0 {
 		return string(id)
 	}
 	var buffer [64]byte
@@ -28,14 +28,14 @@ func ID(r *kgo.Record) string {
 	return string(strconv.AppendInt(b, r.Offset, 10))
 }
 
-func ownID(r *kgo.Record) []byte {
-	if id := last(r, topology.HeaderMessageID); len(id) > 0 {
+func headerID(r *kgo.Record) []byte {
+	if id := lastHeader(r, topology.HeaderMessageID); len(id) > 0 {
 		return id
 	}
-	return last(r, headerShoveID)
+	return lastHeader(r, headerShoveID)
 }
 
-func last(r *kgo.Record, header string) []byte {
+func lastHeader(r *kgo.Record, header string) []byte {
 	for i := len(r.Headers) - 1; i >= 0; i-- {
 		if r.Headers[i].Key == header {
 			return r.Headers[i].Value
@@ -45,7 +45,8 @@ func last(r *kgo.Record, header string) []byte {
 }
 
 // Headers returns a record's headers without its id, or nil. A value is a string, or bytes if it is not UTF-8. A
-// repeated header is a []any of those. Of Spring's headers only the last counts, and its numbers are int64.
+// repeated header is a []any of such values. For Spring Kafka's headers, only the last value counts, and numbers are
+// int64.
 func Headers(r *kgo.Record) (headers map[string]any) {
 	for _, h := range r.Headers {
 		if h.Key == topology.HeaderMessageID {
@@ -55,14 +56,14 @@ func Headers(r *kgo.Record) (headers map[string]any) {
 			headers = make(map[string]any, len(r.Headers))
 		}
 		value := decode(h)
-		switch earlier := headers[h.Key].(type) {
+		switch previous := headers[h.Key].(type) {
 		case nil:
 		case []any:
-			earlier = append(earlier, value)
-			value = earlier
+			previous = append(previous, value)
+			value = previous
 		default:
 			if !isSpring(h.Key) {
-				value = []any{earlier, value}
+				value = []any{previous, value}
 			}
 		}
 		headers[h.Key] = value
@@ -71,7 +72,7 @@ func Headers(r *kgo.Record) (headers map[string]any) {
 }
 
 func decode(h kgo.RecordHeader) any {
-	if width, binary := springNumbers[h.Key]; binary {
+	if width, isBinary := springNumberWidths[h.Key]; isBinary {
 		if n, ok := decodeNumber(h.Value, width); ok {
 			return n
 		}
@@ -84,10 +85,10 @@ func decode(h kgo.RecordHeader) any {
 }
 
 // AppendHeaders appends headers in the order of their names. It reverses [Headers], and writes other scalars as text.
-func AppendHeaders(to []kgo.RecordHeader, headers map[string]any) ([]kgo.RecordHeader, error) {
+func AppendHeaders(dst []kgo.RecordHeader, headers map[string]any) ([]kgo.RecordHeader, error) {
 	const usualCount, usualSize = 16, 16
 	names := slices.AppendSeq(make([]string, 0, usualCount), maps.Keys(headers))
-	all := make([]byte, 0, usualSize*len(headers)) // the values share it
+	buffer := make([]byte, 0, usualSize*len(headers)) // the values share it
 	slices.Sort(names)
 	for _, name := range names {
 		values := []any{headers[name]}
@@ -97,26 +98,26 @@ func AppendHeaders(to []kgo.RecordHeader, headers map[string]any) ([]kgo.RecordH
 		for _, value := range values {
 			b, ok := value.([]byte)
 			if !ok && value != nil {
-				if b, ok = encode(all, name, value); !ok {
+				if b, ok = encode(buffer, name, value); !ok {
 					return nil, fmt.Errorf("header %q is a %T, which Kafka cannot carry: use text, bytes or a number",
 						name, value)
 				}
-				b, all = slices.Clip(b), b[len(b):]
+				b, buffer = slices.Clip(b), b[len(b):]
 			}
-			to = append(to, kgo.RecordHeader{Key: name, Value: b})
+			dst = append(dst, kgo.RecordHeader{Key: name, Value: b})
 		}
 	}
-	return to, nil
+	return dst, nil
 }
 
 // encode appends a value that is not bytes.
 func encode(b []byte, name string, value any) ([]byte, bool) {
-	if width, binary := springNumbers[name]; binary {
+	if width, isBinary := springNumberWidths[name]; isBinary {
 		if n, ok := topology.HeaderInteger(value); ok {
 			return append(b, encodeNumber(n, width)...), true
 		}
 	}
-	switch v := value.(type) { // every copy has these
+	switch v := value.(type) { // a fast path for the types that every copy has
 	case string:
 		return append(b, v...), true
 	case int32:
@@ -129,7 +130,8 @@ func encode(b []byte, name string, value any) ([]byte, bool) {
 }
 
 // Copy returns a record for another topic, with the same id, key and value. It has the headers in set, and the
-// original's other headers byte for byte, except those in unset. It has no timestamp, so the producer stamps it afresh.
+// original's other headers byte for byte, except the headers in unset. It has no timestamp, so the producer stamps it
+// afresh.
 func Copy(r *kgo.Record, topic string, set map[string]any, unset []string) (*kgo.Record, error) {
 	headers := make([]kgo.RecordHeader, 0, len(r.Headers)+len(set)+1)
 	for _, h := range r.Headers {
@@ -138,11 +140,11 @@ func Copy(r *kgo.Record, topic string, set map[string]any, unset []string) (*kgo
 		}
 	}
 	headers, err := AppendHeaders(headers, set)
-	made := &kgo.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: headers}
-	if len(ownID(made)) == 0 {
-		made.Headers = append(made.Headers, kgo.RecordHeader{Key: topology.HeaderMessageID, Value: []byte(ID(r))})
+	result := &kgo.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: headers}
+	if len(headerID(result)) == 0 {
+		result.Headers = append(result.Headers, kgo.RecordHeader{Key: topology.HeaderMessageID, Value: []byte(ID(r))})
 	}
-	return made, err
+	return result, err
 }
 
 // SetOrigin adds a record's position, and the group that read it, to the headers for its copy.
@@ -156,7 +158,7 @@ func SetOrigin(set map[string]any, r *kgo.Record, group string, c topology.Conve
 
 // HasOrigin reports whether a record is a copy that says where it was first read.
 func HasOrigin(r *kgo.Record) bool {
-	return last(r, kafkatopology.HeaderTopic) != nil || last(r, springOriginal+"topic") != nil
+	return lastHeader(r, kafkatopology.HeaderTopic) != nil || lastHeader(r, springOriginal+"topic") != nil
 }
 
 func isSpring(header string) bool {

@@ -56,7 +56,7 @@ func TestSpringOriginIsBinary(t *testing.T) {
 		"kafka_original-offset": "\x00\x00\x00\x00\x00\x00\x01\x02", "retry_topic-original-timestamp": "\x00\x80",
 		"kafka_dlt-original-consumer-group": "billing", kafkatopology.HeaderOffset: "258",
 	} {
-		if got := string(last(made, name)); got != want {
+		if got := string(lastHeader(made, name)); got != want {
 			t.Errorf("%s = %q, want %q", name, got, want)
 		}
 	}

@@ -17,14 +17,15 @@ const (
 	springDLTOriginal = "kafka_dlt-original-"
 )
 
-// springNumbers are the widths of Spring's big-endian headers in bytes. 0 is as few as the number needs.
-var springNumbers = map[string]int{
+// springNumberWidths are the widths of Spring's big-endian headers in bytes. 0 means as few bytes as the number needs.
+var springNumberWidths = map[string]int{
 	"retry_topic-attempts": 4, HeaderSpringDue: 0, HeaderSpringFirstSeen: 0,
 	springOriginal + "partition": 4, springOriginal + "offset": 8, springOriginal + "timestamp": 8,
 	springDLTOriginal + "partition": 4, springDLTOriginal + "offset": 8, springDLTOriginal + "timestamp": 8,
 }
 
-// decodeNumber also accepts fewer bytes than the width: old records count attempts in one.
+// decodeNumber reads a signed big-endian number. It also accepts fewer bytes than width, because old records store the
+// attempts in one byte.
 func decodeNumber(b []byte, width int) (int64, bool) {
 	if len(b) == 0 || len(b) > 8 || width > 0 && len(b) > width {
 		return 0, false
@@ -44,18 +45,18 @@ func encodeNumber(n int64, width int) []byte {
 	return binary.BigEndian.AppendUint64(nil, uint64(n))[8-width:] //nolint:gosec // two's complement
 }
 
-func setSpringOrigin(set map[string]any, r *kgo.Record, group string) {
-	set[springOriginal+"topic"], set[springDLTOriginal+"consumer-group"] = r.Topic, group
-	set[springOriginal+"partition"], set[springOriginal+"offset"] = r.Partition, r.Offset
-	set[springOriginal+"timestamp"], set[HeaderSpringFirstSeen] = r.Timestamp.UnixMilli(), r.Timestamp.UnixMilli()
-	set[springOriginal+"timestamp-type"] = "CreateTime"
+func setSpringOrigin(headers map[string]any, r *kgo.Record, group string) {
+	headers[springOriginal+"topic"], headers[springDLTOriginal+"consumer-group"] = r.Topic, group
+	headers[springOriginal+"partition"], headers[springOriginal+"offset"] = r.Partition, r.Offset
+	headers[springOriginal+"timestamp"], headers[HeaderSpringFirstSeen] = r.Timestamp.UnixMilli(), r.Timestamp.UnixMilli()
+	headers[springOriginal+"timestamp-type"] = "CreateTime"
 	if r.Attrs.TimestampType() == 1 {
-		set[springOriginal+"timestamp-type"] = "LogAppendTime"
+		headers[springOriginal+"timestamp-type"] = "LogAppendTime"
 	}
 }
 
 // SpringDue reads [HeaderSpringDue]. It is 0 if the record has none.
 func SpringDue(r *kgo.Record) int64 {
-	due, _ := decodeNumber(last(r, HeaderSpringDue), 0)
+	due, _ := decodeNumber(lastHeader(r, HeaderSpringDue), 0)
 	return due
 }
