@@ -12,9 +12,9 @@ import (
 // MaxMetadata is Kafka's default limit for the metadata of a commit, in characters.
 const MaxMetadata = 4096
 
-// Metadata is the prefix, and then these in base64. Numbers are varints.
+// Metadata is the prefix, and then these fields of a [State] in base64. Numbers are varints.
 //
-//	offset             the committed one
+//	offset             the committed offset
 //	mark - offset
 //	open               0 or 1
 //	for each run:
@@ -39,75 +39,77 @@ const (
 	maxTicks = 1_000_000_000_000
 )
 
-var text = base64.RawStdEncoding.Strict()
+var base64Encoding = base64.RawStdEncoding.Strict()
 
 // Encode returns the metadata to commit with [State.Offset], in at most limit characters. If the runs do not fit, it
 // lowers the mark and returns by how much. A reader then takes the offsets above the lower mark for unsettled.
-func (s State) Encode(limit int) (metadata string, lowered int64) {
+func (s State) Encode(limit int) (metadata string, loweredBy int64) {
 	offset := s.Offset()
-	head := func(mark int64) []byte {
+	header := func(mark int64) []byte {
 		b := appendNumber(appendNumber(nil, offset), mark-offset)
 		if s.Open {
 			return append(b, 1)
 		}
 		return append(b, 0)
 	}
-	space := text.DecodedLen(max(0, limit-len(prefix))) - len(head(s.Mark)) - crc32.Size
+	space := base64Encoding.DecodedLen(max(0, limit-len(prefix))) - len(header(s.Mark)) - crc32.Size
 	if space < 0 {
 		return "", s.Mark - offset
 	}
 	var runs []byte
 	mark, end, due := s.Mark, offset, int64(0)
 	for _, r := range s.Unsettled {
-		before := len(runs)
-		if runs, due = appendRun(runs, r, end, due); len(runs) > space {
-			runs, mark = runs[:before], r.From
+		previousLen := len(runs)
+		runs, due = appendRun(runs, r, end, due)
+		if len(runs) > space {
+			runs, mark = runs[:previousLen], r.From
 			break
 		}
 		end = r.To
 	}
-	b := append(head(mark), runs...)
-	return prefix + text.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))), s.Mark - mark
+	b := append(header(mark), runs...)
+	return prefix + base64Encoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))), s.Mark - mark
 }
 
 func appendNumber(b []byte, n int64) []byte {
 	return binary.AppendUvarint(b, uint64(n)) //nolint:gosec // it is not negative
 }
 
-// appendRun appends a run that follows the given end and due time. It returns the due time for the next.
+// appendRun appends a run that follows the given end and due time. It returns the due time for the next run.
 func appendRun(b []byte, r Run, end, due int64) ([]byte, int64) {
-	var more []byte
+	var optionalFields []byte
 	flags := int64(r.Retries) << flagBits
 	if r.To-r.From > 1 {
-		flags, more = flags|hasLength, appendNumber(more, r.To-r.From)
+		flags, optionalFields = flags|hasLength, appendNumber(optionalFields, r.To-r.From)
 	}
 	if r.Crashes > 0 {
-		flags, more = flags|hasCrashes, appendNumber(more, int64(r.Crashes))
+		flags, optionalFields = flags|hasCrashes, appendNumber(optionalFields, int64(r.Crashes))
 	}
 	if !r.Due.IsZero() {
 		ticks := min(max(1, r.Due.Add(tickMillis*time.Millisecond-1).UnixMilli()/tickMillis), maxTicks)
-		flags, more, due = flags|hasDue, binary.AppendVarint(more, ticks-due), ticks
+		flags, optionalFields, due = flags|hasDue, binary.AppendVarint(optionalFields, ticks-due), ticks
 	}
-	return append(appendNumber(appendNumber(b, r.From-end), flags), more...), due
+	return append(appendNumber(appendNumber(b, r.From-end), flags), optionalFields...), due
 }
 
-// Decode returns the state of a commit. ok is false if the metadata is foreign, damaged or for another offset. All
-// offsets from the committed one on are then unsettled. A negative offset, which Kafka reports for no commit, is 0.
+// Decode returns the state of a commit. ok is false if the metadata is another client's, damaged or for another offset.
+// All offsets from the committed offset on are then unsettled. A negative offset, which Kafka reports for no commit, is
+// 0.
 func Decode(offset int64, metadata string) (s State, ok bool) {
-	plain := State{Mark: max(0, offset)}
+	fallback := State{Mark: max(0, offset)}
 	encoded, ok := strings.CutPrefix(metadata, prefix)
-	b, err := text.DecodeString(encoded)
+	b, err := base64Encoding.DecodeString(encoded)
 	size := len(b) - crc32.Size
 	if !ok || err != nil || size < 0 || crc32.ChecksumIEEE(b[:size]) != binary.BigEndian.Uint32(b[size:]) {
-		return plain, false
+		return fallback, false
 	}
 	in := reader{rest: b[:size]}
 	if in.number(math.MaxInt64) != offset {
-		return plain, false
+		return fallback, false
 	}
 	s.Mark = offset + in.number(math.MaxInt64-offset)
 	s.Open = in.number(1) == 1
-	for end, due := offset, int64(0); len(in.rest) > 0 && !in.failed; {
+	for end, due := offset, int64(0); len(in.rest) > 0 && !in.hasFailed; {
 		r := Run{From: end + in.number(s.Mark-end-1)}
 		flags := in.number(math.MaxInt32<<flagBits | (1<<flagBits - 1))
 		r.To, r.Retries = r.From+1, int(flags>>flagBits)
@@ -121,29 +123,29 @@ func Decode(offset int64, metadata string) (s State, ok bool) {
 			zigzag := in.number(2 * maxTicks)
 			due += zigzag>>1 ^ -(zigzag & 1)
 			r.Due = time.UnixMilli(due * tickMillis)
-			in.failed = in.failed || due < 1 || due > maxTicks
+			in.hasFailed = in.hasFailed || due < 1 || due > maxTicks
 		}
-		in.failed = in.failed || r.To <= r.From
+		in.hasFailed = in.hasFailed || r.To <= r.From
 		s.Unsettled, end = append(s.Unsettled, r), r.To
 	}
-	if in.failed || s.Offset() != offset {
-		return plain, false
+	if in.hasFailed || s.Offset() != offset {
+		return fallback, false
 	}
 	return s, true
 }
 
 // reader reads numbers, and remembers a failure.
 type reader struct {
-	rest   []byte
-	failed bool
+	rest      []byte
+	hasFailed bool
 }
 
-func (r *reader) number(most int64) int64 {
+func (r *reader) number(limit int64) int64 {
 	n, size := binary.Uvarint(r.rest)
-	if size <= 0 || most < 0 || n > uint64(most) {
-		r.failed = true
+	if size <= 0 || limit < 0 || n > uint64(limit) {
+		r.hasFailed = true
 		return 0
 	}
 	r.rest = r.rest[size:]
-	return int64(n) //nolint:gosec // it is at most most
+	return int64(n) //nolint:gosec // it is at most limit
 }

@@ -105,13 +105,13 @@ func TestSettleAgreesWithASet(t *testing.T) {
 
 // FuzzDecode adds a valid checksum, so that the input reaches the parser.
 func FuzzDecode(f *testing.F) {
-	b, _ := text.DecodeString(golden[len(prefix):])
+	b, _ := base64Encoding.DecodeString(golden[len(prefix):])
 	f.Add(int64(100), b[:len(b)-crc32.Size])
 	f.Add(int64(0), []byte{0, 5, 0, 0, 1, 0})
 	f.Fuzz(func(t *testing.T, offset int64, b []byte) {
 		Decode(offset, string(b))
 		sum := binary.BigEndian.AppendUint32(b[:len(b):len(b)], crc32.ChecksumIEEE(b))
-		s, ok := Decode(offset, prefix+text.EncodeToString(sum))
+		s, ok := Decode(offset, prefix+base64Encoding.EncodeToString(sum))
 		if s.Offset() != max(0, offset) {
 			t.Fatalf("the offset of %+v is not %d", s, offset)
 		}

@@ -1,5 +1,6 @@
-// Package progress records which records of a Kafka partition are settled, in the offset and the metadata of a commit.
-// Consumers and the cursors of dead-letter queues share this stored format. The package does no I/O.
+// Package progress records which records of a Kafka partition are settled (need no more handling), in the offset and
+// the metadata of a commit. Consumers and the cursors of dead-letter queues share this stored format. The package does
+// no I/O.
 package progress
 
 import (
@@ -18,13 +19,13 @@ type State struct {
 	Open bool
 }
 
-// Run is the unsettled offsets from From to To, without To. Some of them may have no record.
+// Run is a range of unsettled offsets, [From, To). Some of them may have no record.
 type Run struct {
 	From, To int64
 	History
 }
 
-// History is what has happened to an unsettled record.
+// History holds the retry state of an unsettled record.
 type History struct {
 	// Retries is its retry count.
 	Retries int
@@ -34,7 +35,7 @@ type History struct {
 	Due time.Time
 }
 
-// Offset is the offset to commit: the lowest unsettled one.
+// Offset is the offset to commit: the lowest unsettled offset.
 func (s State) Offset() int64 {
 	if len(s.Unsettled) > 0 {
 		return s.Unsettled[0].From
@@ -42,14 +43,14 @@ func (s State) Offset() int64 {
 	return s.Mark
 }
 
-// after returns the index of the first run that ends above an offset.
-func (s State) after(offset int64) int {
+// firstRunAbove returns the index of the first run that ends above an offset.
+func (s State) firstRunAbove(offset int64) int {
 	return sort.Search(len(s.Unsettled), func(i int) bool { return s.Unsettled[i].To > offset })
 }
 
-// Next returns the lowest unsettled offset that is not below the given one, and its history.
+// Next returns the lowest unsettled offset that is not below the given offset, and its history.
 func (s State) Next(offset int64) (int64, History) {
-	if i := s.after(offset); i < len(s.Unsettled) {
+	if i := s.firstRunAbove(offset); i < len(s.Unsettled) {
 		return max(offset, s.Unsettled[i].From), s.Unsettled[i].History
 	}
 	return max(offset, s.Mark), History{}
@@ -61,7 +62,7 @@ func (s State) Settled(offset int64) bool {
 	return next != offset
 }
 
-// Count returns the number of unsettled offsets from start to end, without end.
+// Count returns the number of unsettled offsets in [start, end).
 func (s State) Count(start, end int64) int64 {
 	n := max(0, end-max(start, s.Mark))
 	for _, r := range s.Unsettled {
@@ -70,7 +71,8 @@ func (s State) Count(start, end int64) int64 {
 	return n
 }
 
-// Append adds unsettled offsets at or above the mark, and moves the mark to their end. It settles those between.
+// Append adds unsettled offsets at or above the mark, and moves the mark to their end. It settles the offsets between
+// the old mark and r.From.
 func (s *State) Append(r Run) {
 	if r.From >= r.To {
 		return
@@ -85,32 +87,32 @@ func (s *State) Append(r Run) {
 
 // WithoutHistory returns the same offsets without their counts and due times.
 func (s State) WithoutHistory() State {
-	bare := State{Open: s.Open}
+	result := State{Open: s.Open}
 	for _, r := range s.Unsettled {
-		bare.Append(Run{From: r.From, To: r.To})
+		result.Append(Run{From: r.From, To: r.To})
 	}
-	bare.Mark = s.Mark
-	return bare
+	result.Mark = s.Mark
+	return result
 }
 
-// Settle settles the offsets from from to to, without to. It changes Unsettled in place.
+// Settle settles the offsets in [from, to). It changes Unsettled in place.
 func (s *State) Settle(from, to int64) {
 	if from >= to {
 		return
 	}
 	s.Append(Run{From: s.Mark, To: from})
 	s.Mark = max(s.Mark, to)
-	first := s.after(from)
+	first := s.firstRunAbove(from)
 	last := first
-	var rest []Run
+	var remainders []Run
 	for ; last < len(s.Unsettled) && s.Unsettled[last].From < to; last++ {
 		r := s.Unsettled[last]
 		if r.From < from {
-			rest = append(rest, Run{r.From, from, r.History})
+			remainders = append(remainders, Run{r.From, from, r.History})
 		}
 		if r.To > to {
-			rest = append(rest, Run{to, r.To, r.History})
+			remainders = append(remainders, Run{to, r.To, r.History})
 		}
 	}
-	s.Unsettled = slices.Replace(s.Unsettled, first, last, rest...)
+	s.Unsettled = slices.Replace(s.Unsettled, first, last, remainders...)
 }
