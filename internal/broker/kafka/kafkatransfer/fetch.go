@@ -27,31 +27,32 @@ const (
 
 var (
 	decompressor = kgo.DefaultDecompressor()
-	// errEmpty does not mean that there is no record: a throttled fetch and a slow remote one are empty too.
-	errEmpty = errors.New("the broker returned no records")
+	// errEmptyFetch does not mean that there is no record: a throttled fetch and a slow fetch from remote storage are
+	// empty too.
+	errEmptyFetch = errors.New("the broker returned no records")
 )
 
-// fetch returns the committed records from an offset on, and the higher offset to go on from. The client's own
-// consumer does not tell that offset, so a scan with it could not end after aborted or compacted records.
+// fetch returns the committed records from an offset on, and the offset for the next fetch, which is always higher. The
+// client's own consumer does not tell that offset, so a scan with it could not end after aborted or compacted records.
 func (s *source) fetch(ctx context.Context, id int32, offset int64) ([]*kgo.Record, int64, error) {
-	limited, cancel := context.WithTimeout(ctx, fetchTimeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	for {
-		records, next, err := s.fetchOnce(limited, id, offset)
+		records, next, err := s.fetchOnce(timeoutCtx, id, offset)
 		if errors.Is(err, kerr.OffsetOutOfRange) { // retention may have deleted the records
-			starts, _ := cursor.Offsets(limited, kadm.NewClient(s.client).ListStartOffsets, s.Topic)
+			starts, _ := cursor.Offsets(timeoutCtx, kadm.NewClient(s.client).ListStartOffsets, s.Topic)
 			next = starts[id].Offset
 		}
 		if next > offset {
 			return records, next, nil
 		}
-		err = cmp.Or(err, errEmpty)
-		if answer, answered := errors.AsType[*kerr.Error](err); !answered || answer.Retriable {
-			if sleep.For(limited, fetchPause) == nil {
-				if failed := s.refresh(limited); failed == nil {
+		err = cmp.Or(err, errEmptyFetch)
+		if kafkaErr, ok := errors.AsType[*kerr.Error](err); !ok || kafkaErr.Retriable {
+			if sleep.For(timeoutCtx, fetchPause) == nil {
+				if refreshErr := s.refresh(timeoutCtx); refreshErr == nil {
 					continue
-				} else if limited.Err() == nil {
-					err = failed
+				} else if timeoutCtx.Err() == nil {
+					err = refreshErr
 				}
 			}
 		}
@@ -61,12 +62,12 @@ func (s *source) fetch(ctx context.Context, id int32, offset int64) ([]*kgo.Reco
 }
 
 func (s *source) fetchOnce(ctx context.Context, id int32, offset int64) ([]*kgo.Record, int64, error) {
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = id, offset, fetchBytes
+	partitionRequest := kmsg.NewFetchRequestTopicPartition()
+	partitionRequest.Partition, partitionRequest.FetchOffset, partitionRequest.PartitionMaxBytes = id, offset, fetchBytes
 	request := kmsg.NewPtrFetchRequest()
 	request.ReplicaID, request.IsolationLevel, request.MinBytes, request.MaxWaitMillis = -1, 1, 1, 500
 	request.Topics = []kmsg.FetchRequestTopic{
-		{Topic: s.Topic, TopicID: s.detail.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}},
+		{Topic: s.Topic, TopicID: s.detail.ID, Partitions: []kmsg.FetchRequestTopicPartition{partitionRequest}},
 	}
 	response, err := request.RequestWith(ctx, s.client.Broker(int(s.detail.Partitions[id].Leader)))
 	if err == nil {
@@ -75,8 +76,8 @@ func (s *source) fetchOnce(ctx context.Context, id int32, offset int64) ([]*kgo.
 	if err != nil || len(response.Topics) == 0 || len(response.Topics[0].Partitions) == 0 {
 		return nil, 0, err
 	}
-	got, next := kgo.ProcessFetchPartition(
+	result, next := kgo.ProcessFetchPartition(
 		kgo.ProcessFetchPartitionOpts{Topic: s.Topic, Partition: id, Offset: offset, IsolationLevel: kgo.ReadCommitted()},
 		&response.Topics[0].Partitions[0], decompressor, nil)
-	return got.Records, next, got.Err
+	return result.Records, next, result.Err
 }

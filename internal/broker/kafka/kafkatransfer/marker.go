@@ -16,42 +16,44 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 )
 
-// errFull stops a run before the cursor forgets what is done.
-var errFull = errors.New("the queue's cursor cannot list more skipped messages, because Kafka limits its size: " +
+// errCursorFull stops a run before the cursor outgrows the commit metadata, and so forgets which records are done.
+var errCursorFull = errors.New("the queue's cursor cannot list more skipped messages, because Kafka limits its size: " +
 	"replay, move or purge the older messages that were skipped, and then run the command again; " +
 	"a move with --other-topics and no filter always fits")
 
-// slack is the space that a run which skips records leaves free, so that one which skips none always fits.
-const slack = 32
+// reservedMetadata is the metadata space that a run leaves free if it skips records, so that a run that skips nothing
+// always fits.
+const reservedMetadata = 32
 
-// marker changes the cursor of a source.
-type marker struct {
+// cursorWriter changes the cursor of a source. The cursor is a group's committed offsets, whose metadata lists the
+// skipped records that still wait.
+type cursorWriter struct {
 	*source
 	// lock is nil in a dry run.
 	lock *cursor.Lock
-	// limit is a length of metadata that the broker accepts.
-	limit int
+	// metadataLimit is a length of metadata that the broker accepts.
+	metadataLimit int
 }
 
 // acquire locks the cursor, and reads it again, because another run may have changed it meanwhile.
-func (m *marker) acquire(ctx context.Context) (err error) {
+func (m *cursorWriter) acquire(ctx context.Context) (err error) {
 	if m.lock, err = cursor.Acquire(ctx, m.client, m.KafkaQueue); err != nil {
 		return err
 	}
-	now, err := m.stored(ctx)
+	livePartitions, err := m.readCursor(ctx)
 	if err != nil {
 		return err
 	}
 	for _, p := range m.partitions {
-		p.State = now[p.ID].State
+		p.State = livePartitions[p.ID].State
 	}
 	return m.probe(ctx)
 }
 
-// stored reads the cursor. It fails if the Kafka topic is no longer the same.
-func (m *marker) stored(ctx context.Context) (now []cursor.Partition, err error) {
+// readCursor reads the cursor. It fails if the Kafka topic was deleted or recreated.
+func (m *cursorWriter) readCursor(ctx context.Context) (livePartitions []cursor.Partition, err error) {
 	err = cursor.Persist(ctx, func(ctx context.Context) (err error) {
-		now, err = cursor.Read(ctx, m.client, m.KafkaQueue)
+		livePartitions, err = cursor.Read(ctx, m.client, m.KafkaQueue)
 		return err
 	})
 	if err != nil && !kafkaapi.IsMissing(err) {
@@ -59,34 +61,35 @@ func (m *marker) stored(ctx context.Context) (now []cursor.Partition, err error)
 	}
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
-	return now, cmp.Or(m.refresh(ctx), err)
+	return livePartitions, cmp.Or(m.refresh(ctx), err)
 }
 
 // probe commits the cursor unchanged, before anything is copied. That shows whether the broker allows commits, and how
 // long their metadata may be.
-func (m *marker) probe(ctx context.Context) error {
+func (m *cursorWriter) probe(ctx context.Context) error {
 	for {
-		err := m.commit(ctx, m.limit, map[int32]progress.State{0: m.partitions[0].State})
-		if !errors.Is(err, kerr.OffsetMetadataTooLarge) || m.limit == 0 {
+		err := m.commit(ctx, m.metadataLimit, map[int32]progress.State{0: m.partitions[0].State})
+		if !errors.Is(err, kerr.OffsetMetadataTooLarge) || m.metadataLimit == 0 {
 			return err
 		}
-		m.limit /= 2
+		m.metadataLimit /= 2
 	}
 }
 
-// after returns the cursor of one partition when it has passed some records of the last read.
-func (m *marker) after(records []*kgo.Record) progress.State {
-	state := marksOf(m.partitions[records[0].Partition].State)
+// stateAfter returns the state that a partition's cursor has once records are marked as done. The records must come
+// from the last read.
+func (m *cursorWriter) stateAfter(records []*kgo.Record) progress.State {
+	state := withoutHistory(m.partitions[records[0].Partition].State)
 	for _, r := range records {
-		state.Settle(m.spans[r], r.Offset+1)
+		state.Settle(m.spanStarts[r], r.Offset+1)
 	}
 	return state
 }
 
-// fitting returns how many of the records, from the first, the cursor can pass.
-func (m *marker) fitting(records []*kgo.Record) int {
+// countFitting returns how many of the leading records can be marked as done within the metadata limit.
+func (m *cursorWriter) countFitting(records []*kgo.Record) int {
 	for n := len(records); n > 0; n-- {
-		state, limit := m.after(records[:n]), m.limit-slack
+		state, limit := m.stateAfter(records[:n]), m.metadataLimit-reservedMetadata
 		if state.Offset() > records[n-1].Offset { // nothing was skipped
 			limit = progress.MaxMetadata
 		}
@@ -97,28 +100,28 @@ func (m *marker) fitting(records []*kgo.Record) int {
 	return 0
 }
 
-// pretend passes records in memory only.
-func (m *marker) pretend(records []*kgo.Record) {
-	m.partitions[records[0].Partition].State = m.after(records)
+// markDoneInMemory marks records as done without a commit, for a dry run.
+func (m *cursorWriter) markDoneInMemory(records []*kgo.Record) {
+	m.partitions[records[0].Partition].State = m.stateAfter(records)
 }
 
-// pass commits the cursor of one partition past some records.
-func (m *marker) pass(ctx context.Context, records []*kgo.Record) error {
+// markDone marks records of one partition as done, and commits the cursor.
+func (m *cursorWriter) markDone(ctx context.Context, records []*kgo.Record) error {
 	p := m.partitions[records[0].Partition]
-	err := m.commit(ctx, 0, map[int32]progress.State{p.ID: m.after(records)})
+	err := m.commit(ctx, 0, map[int32]progress.State{p.ID: m.stateAfter(records)})
 	if err == nil {
-		p.passed += len(records)
+		p.doneCount += len(records)
 	}
 	return err
 }
 
-// tidy commits every partition, which removes the probe's padding and keeps older commits from expiring. If no record
-// stays, the cursor also passes the offsets without a record at the end.
-func (m *marker) tidy(ctx context.Context) error {
+// commitAll commits every partition, which removes the probe's padding and keeps older commits from expiring. If all
+// records that were read are done, it also marks the trailing offsets that have no record, such as transaction markers.
+func (m *cursorWriter) commitAll(ctx context.Context) error {
 	states := map[int32]progress.State{}
 	for _, p := range m.partitions {
-		state := marksOf(p.State)
-		if p.taken == p.passed {
+		state := withoutHistory(p.State)
+		if p.readCount == p.doneCount {
 			state.Settle(0, p.next)
 		}
 		states[p.ID] = state
@@ -126,22 +129,22 @@ func (m *marker) tidy(ctx context.Context) error {
 	return m.commit(ctx, 0, states)
 }
 
-// commit stores the states of some partitions. It pads the metadata to a length.
-func (m *marker) commit(ctx context.Context, length int, states map[int32]progress.State) error {
-	now, err := m.stored(ctx)
+// commit stores the states of some partitions. It pads the metadata to padTo characters.
+func (m *cursorWriter) commit(ctx context.Context, padTo int, states map[int32]progress.State) error {
+	livePartitions, err := m.readCursor(ctx)
 	if err != nil {
 		return err
 	}
 	var commits []cursor.Commit
 	for id, state := range states {
-		if state.Mark > now[id].End {
+		if state.Mark > livePartitions[id].End {
 			return fmt.Errorf("partition %d of Kafka topic %q was truncated: run the command again", id, m.Topic)
 		}
-		state = marksOf(state)
-		state.Settle(0, now[id].Start)
+		state = withoutHistory(state)
+		state.Settle(0, livePartitions[id].Start)
 		states[id] = state
 		metadata := encode(state)
-		metadata += strings.Repeat("\n", max(0, length-len(metadata))) // base64 ignores line feeds
+		metadata += strings.Repeat("\n", max(0, padTo-len(metadata))) // base64 ignores line feeds
 		commits = append(commits, cursor.Commit{Partition: id, Offset: state.Offset(), Metadata: metadata})
 	}
 	if err := m.lock.Commit(ctx, commits); err != nil {
@@ -153,24 +156,24 @@ func (m *marker) commit(ctx context.Context, length int, states map[int32]progre
 	return nil
 }
 
-func (m *marker) explain(err error) error {
-	answer, answered := errors.AsType[*kerr.Error](err)
-	if !errors.Is(err, cursor.ErrLost) && (!answered || answer.Retriable) {
+func (m *cursorWriter) explain(err error) error {
+	kafkaErr, isKafkaErr := errors.AsType[*kerr.Error](err)
+	if !errors.Is(err, cursor.ErrLost) && (!isKafkaErr || kafkaErr.Retriable) {
 		err = fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	}
 	return fmt.Errorf("committing the offsets of group %q: %w", m.Group, err)
 }
 
-// marksOf copies a state without the retry counts of a handler of dead letters, which would take the space of skipped
-// records.
-func marksOf(state progress.State) (marks progress.State) {
+// withoutHistory copies a state without the retry counts of a handler of dead letters, which would take the space of
+// skipped records.
+func withoutHistory(state progress.State) (stripped progress.State) {
 	from := int64(0)
 	for _, r := range state.Unsettled {
-		marks.Settle(from, r.From)
+		stripped.Settle(from, r.From)
 		from = r.To
 	}
-	marks.Settle(from, state.Mark)
-	return marks
+	stripped.Settle(from, state.Mark)
+	return stripped
 }
 
 // encode returns the complete metadata of a state, however long it is. An offset alone needs none.

@@ -19,16 +19,16 @@ import (
 type Selection = transfer.Selection[*kgo.Record]
 
 type queue struct {
-	client *kgo.Client
-	m      topology.Manifest
-	source topology.KafkaQueue
+	client   *kgo.Client
+	manifest topology.Manifest
+	source   topology.KafkaQueue
 }
 
-// Open opens a topic's dead-letter or parked queue. A run that writes opens further clients with the options of this
-// one, which must not consume.
+// Open opens a topic's dead-letter or parked queue. A run that writes opens further clients with the options of client,
+// which must not consume.
 func Open(client *kgo.Client, m topology.Manifest, source topology.ManifestQueue) transfer.Queue[*kgo.Record] {
 	q := queue{client, m, *source.Kafka}
-	if m.Discovery != nil { // a Kafka topic that was selected by name has its consumers' group, which must not move
+	if m.Discovery != nil { // a discovered manifest may name the consumers' own group, whose offsets must not move
 		q.source.Group = kafkatopology.CursorGroup(q.source.Topic)
 	}
 	return q
@@ -40,10 +40,10 @@ func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transf
 	r := &run{Selection: s, Report: transfer.Report{Left: -1}}
 	defer r.close()
 	if err := q.prepare(ctx, r, to); err != nil {
-		return r.Report, cmp.Or(context.Cause(ctx), advise(err))
+		return r.Report, cmp.Or(context.Cause(ctx), withACLAdvice(err))
 	}
 	err := r.run(ctx)
-	return r.Report, advise(err)
+	return r.Report, withACLAdvice(err)
 }
 
 // prepare runs every check before anything changes.
@@ -55,7 +55,7 @@ func (q queue) prepare(ctx context.Context, r *run, to transfer.Target) (err err
 		return err
 	}
 	if to.IsSet() {
-		target := TargetOf(q.m, to)
+		target := TargetOf(q.manifest, to)
 		if target.Topic == q.source.Topic {
 			return errors.New("the target is the source queue")
 		}
@@ -64,15 +64,15 @@ func (q queue) prepare(ctx context.Context, r *run, to transfer.Target) (err err
 		}
 		r.RoutingKey = target.Topic
 	}
-	r.marker = &marker{source: r.source, limit: progress.MaxMetadata}
+	r.cursor = &cursorWriter{source: r.source, metadataLimit: progress.MaxMetadata}
 	if r.DryRun {
 		return nil
 	}
-	return r.marker.acquire(ctx)
+	return r.cursor.acquire(ctx)
 }
 
-// advise adds the fix to an error that an ACL caused.
-func advise(err error) error {
+// withACLAdvice adds the fix to an error that an ACL caused.
+func withACLAdvice(err error) error {
 	if kafkaapi.IsDenied(err) {
 		return fmt.Errorf("%w; redeliver permissions MANIFEST --role operator prints the ACLs to add", err)
 	}

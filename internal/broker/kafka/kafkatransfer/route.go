@@ -20,14 +20,14 @@ import (
 var ErrUnconfirmed = errors.New("the broker did not confirm the request")
 
 const (
-	// largestBatch is below Kafka's limit for a request.
-	largestBatch = 96 << 20
-	// overhead is more than a record and its batch need beside the key, the value and the headers.
-	overhead = 128
+	// maxBatchBytes is below Kafka's limit for a request.
+	maxBatchBytes = 96 << 20
+	// recordOverhead is more than a record and its batch need beside the key, the value and the headers.
+	recordOverhead = 128
 )
 
-// history lists the headers that a replay removes.
-var history = slices.DeleteFunc(
+// historyHeaders lists the headers that a replay removes.
+var historyHeaders = slices.DeleteFunc(
 	append(transfer.HistoryHeaders(kafkatopology.Conventions(), kafkatopology.Headers),
 		record.HeaderSpringDue, record.HeaderSpringFirstSeen),
 	func(name string) bool { return name == "" })
@@ -41,11 +41,11 @@ type Route struct {
 	maxBytes int
 }
 
-func newRoute(like *kgo.Client, t Target, maxBytes int, warnings []string) (*Route, error) {
-	producer, err := kgo.NewClient(append(slices.Clone(like.Opts()),
+func newRoute(baseClient *kgo.Client, t Target, maxBytes int, warnings []string) (*Route, error) {
+	producer, err := kgo.NewClient(append(slices.Clone(baseClient.Opts()),
 		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.AllowIdempotentProduceCancellation(),
 		// The target's limit applies after compression. Every client can read gzip.
-		kgo.ProducerBatchMaxBytes(largestBatch), kgo.ProducerBatchCompression(kgo.GzipCompression()),
+		kgo.ProducerBatchMaxBytes(maxBatchBytes), kgo.ProducerBatchCompression(kgo.GzipCompression()),
 	)...)
 	if err != nil {
 		return nil, err
@@ -64,14 +64,15 @@ func (r *Route) Add(ctx context.Context, records []*kgo.Record) (errs []error) {
 		// Kafka refuses a whole batch, so a record that may be too large goes alone.
 		for size := 0; len(copies) < len(records); {
 			next := r.copyOf(records[len(copies)])
-			if size += sizeOf(next); size > min(r.maxBytes, largestBatch) && len(copies) > 0 {
+			size += sizeOf(next)
+			if size > min(r.maxBytes, maxBatchBytes) && len(copies) > 0 {
 				break
 			}
 			copies = append(copies, next)
 		}
 		results := r.produce(ctx, copies)
 		errs, records = append(errs, results...), records[len(copies):]
-		if slices.ContainsFunc(results, func(err error) bool { return err != nil && !isAboutRecord(err) }) {
+		if slices.ContainsFunc(results, func(err error) bool { return err != nil && !isRecordError(err) }) {
 			break
 		}
 	}
@@ -90,26 +91,28 @@ func (r *Route) produce(ctx context.Context, copies []*kgo.Record) []error {
 	return errs
 }
 
-// copyOf has no timestamp, so the producer stamps it afresh. With the old one, retention could delete it at once.
-func (r *Route) copyOf(from *kgo.Record) *kgo.Record {
+// copyOf returns the copy of a record. The copy has no timestamp, so the producer sets the current time. With the
+// original timestamp, retention could delete the copy at once.
+func (r *Route) copyOf(original *kgo.Record) *kgo.Record {
 	if !r.Replay {
-		return &kgo.Record{Topic: r.Topic, Key: from.Key, Value: from.Value, Headers: from.Headers}
+		return &kgo.Record{Topic: r.Topic, Key: original.Key, Value: original.Value, Headers: original.Headers}
 	}
-	replays := topology.Replays(record.Headers(from)[topology.HeaderReplays]) + 1
-	made, _ := record.Copy(from, r.Topic, map[string]any{topology.HeaderReplays: replays}, history) // a number is valid
-	return made
+	replays := topology.Replays(record.Headers(original)[topology.HeaderReplays]) + 1
+	// Copy cannot fail, because a number is a valid header value.
+	replayCopy, _ := record.Copy(original, r.Topic, map[string]any{topology.HeaderReplays: replays}, historyHeaders)
+	return replayCopy
 }
 
 func sizeOf(r *kgo.Record) int {
-	size := overhead + len(r.Key) + len(r.Value)
+	size := recordOverhead + len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
 		size += len(h.Key) + len(h.Value) + 10 // and their two lengths
 	}
 	return size
 }
 
-// isAboutRecord reports whether other records may still be accepted.
-func isAboutRecord(err error) bool {
+// isRecordError reports whether an error concerns only one record, so that other records may still be accepted.
+func isRecordError(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) ||
 		errors.Is(err, kerr.InvalidRecord)
 }
@@ -117,7 +120,7 @@ func isAboutRecord(err error) bool {
 func (r *Route) explain(err error) error {
 	switch {
 	case errors.Is(err, kerr.InvalidRecord):
-	case isAboutRecord(err):
+	case isRecordError(err):
 		err = fmt.Errorf("%w; raise its %s", err, kafkatopology.MaxMessageBytes)
 	case kafkaapi.IsDenied(err):
 		return fmt.Errorf("this user may not write to Kafka topic %q: allow Write on it", r.Topic)

@@ -12,7 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 )
 
-// Window is the most records that are copied before the cursor passes them.
+// Window is the most records that are copied before they are marked as done in the queue's cursor (its committed
+// offsets).
 const Window = 256
 
 // run is one scan, move or purge.
@@ -20,7 +21,7 @@ type run struct {
 	Selection
 	transfer.Report
 	source *source
-	marker *marker
+	cursor *cursorWriter
 	// route is nil if nothing is copied.
 	route *Route
 }
@@ -29,31 +30,31 @@ func (r *run) close() {
 	if r.route != nil {
 		r.route.Close()
 	}
-	if r.marker != nil && r.marker.lock != nil {
-		r.marker.lock.Release()
+	if r.cursor != nil && r.cursor.lock != nil {
+		r.cursor.lock.Release()
 	}
 }
 
-// run moves the selected records. If ctx ends, it finishes those in flight.
+// run moves the selected records. If ctx ends, it finishes the records in flight.
 func (r *run) run(ctx context.Context) error {
-	r.Found = r.source.unread()
+	r.Found = r.source.unreadCount()
 	if r.route != nil {
 		r.Warnings = r.route.Warnings
 	}
-	finish := context.WithoutCancel(ctx)
+	detachedCtx := context.WithoutCancel(ctx)
 	err := r.Run(ctx, transfer.Stream[*kgo.Record]{
 		Window: Window,
 		ID:     record.ID,
 		Done:   r.source.done,
 		Read:   func(n int) ([]*kgo.Record, error) { return r.source.read(ctx, n) },
-		Move:   func(records []*kgo.Record) error { return r.move(finish, records) },
+		Move:   func(records []*kgo.Record) error { return r.move(detachedCtx, records) },
 	}, &r.Report)
 	if !r.DryRun && r.Doubtful == 0 {
-		_ = r.marker.tidy(finish) // the counts hold without it
+		_ = r.cursor.commitAll(detachedCtx) // the report is correct even if this fails
 	}
-	r.count(finish)
-	if hidden := r.source.hidden(); hidden > 0 && err == nil && (r.Limit == 0 || r.Moved < r.Limit) {
-		r.Missed = hidden
+	r.updateCounts(detachedCtx)
+	if hiddenCount := r.source.hiddenCount(); hiddenCount > 0 && err == nil && (r.Limit == 0 || r.Moved < r.Limit) {
+		r.Missed = hiddenCount
 		r.Advice = "an open transaction hides the newest records; run the command again when it has ended"
 	}
 	if !r.DryRun && r.Moved > 0 {
@@ -65,74 +66,77 @@ func (r *run) run(ctx context.Context) error {
 	return err
 }
 
-// count corrects Found, which counted offsets without a record too, and sets Left.
-func (r *run) count(ctx context.Context) {
-	r.Found = r.source.taken() + r.source.unread()
-	if later, err := r.source.unreadNow(ctx); err == nil {
-		if r.Left = r.source.taken() + later; !r.DryRun {
+// updateCounts corrects Found, which counted offsets without a record too, and sets Left.
+func (r *run) updateCounts(ctx context.Context) {
+	r.Found = r.source.readCount() + r.source.unreadCount()
+	if unreadCount, err := r.source.currentUnreadCount(ctx); err == nil {
+		r.Left = r.source.readCount() + unreadCount
+		if !r.DryRun {
 			r.Left -= r.Moved
 		}
 	}
 }
 
-// move takes records of one partition, as far as the cursor can list those that stay.
+// move copies or purges records of one partition. It stops with errCursorFull if the cursor's metadata has no space to
+// list the skipped records.
 func (r *run) move(ctx context.Context, records []*kgo.Record) error {
 	if r.DryRun && r.route == nil {
 		r.Moved += len(records)
 		return nil
 	}
-	var full error
-	if n := r.marker.fitting(records); n < len(records) {
-		records, full = records[:n], errFull
+	var fullErr error
+	if n := r.cursor.countFitting(records); n < len(records) {
+		records, fullErr = records[:n], errCursorFull
 	}
 	switch {
 	case len(records) == 0:
-		return full
+		return fullErr
 	case r.DryRun:
-		r.marker.pretend(records)
+		r.cursor.markDoneInMemory(records)
 		r.Moved += len(records)
-		return full
+		return fullErr
 	case r.route == nil:
-		return cmp.Or(r.pass(ctx, records), full)
+		return cmp.Or(r.markDone(ctx, records), fullErr)
 	}
-	if err := r.marker.lock.Check(ctx); err != nil { // another run may have these records by now
+	if err := r.cursor.lock.Check(ctx); err != nil { // another run may have these records by now
 		return fmt.Errorf("checking group %q: %w", r.source.Group, err)
 	}
-	var copied []*kgo.Record
-	var fatal error
+	var copiedRecords []*kgo.Record
+	var fatalErr error
 	for i, err := range r.route.Add(ctx, records) {
 		if err == nil {
-			copied = append(copied, records[i])
+			copiedRecords = append(copiedRecords, records[i])
 			continue
 		}
-		if r.fail(err, errors.Is(err, ErrUnconfirmed), records[i]); !isAboutRecord(err) {
-			fatal = cmp.Or(fatal, err)
+		r.fail(err, errors.Is(err, ErrUnconfirmed), records[i])
+		if !isRecordError(err) {
+			fatalErr = cmp.Or(fatalErr, err)
 		}
 	}
-	if n := r.marker.fitting(copied); n < len(copied) { // the failures need space too
-		r.fail(errFull, true, copied[n:]...)
-		copied, full = copied[:n], errFull
+	if n := r.cursor.countFitting(copiedRecords); n < len(copiedRecords) { // the failures need space too
+		r.fail(errCursorFull, true, copiedRecords[n:]...)
+		copiedRecords, fullErr = copiedRecords[:n], errCursorFull
 	}
-	return cmp.Or(r.pass(ctx, copied), fatal, full)
+	return cmp.Or(r.markDone(ctx, copiedRecords), fatalErr, fullErr)
 }
 
-// pass moves the cursor past records.
-func (r *run) pass(ctx context.Context, records []*kgo.Record) error {
+// markDone marks records as done in the cursor, and counts them in the report.
+func (r *run) markDone(ctx context.Context, records []*kgo.Record) error {
 	if len(records) == 0 {
 		return nil
 	}
-	if err := r.marker.pass(ctx, records); err != nil {
+	if err := r.cursor.markDone(ctx, records); err != nil {
 		r.fail(err, r.route != nil || errors.Is(err, ErrUnconfirmed), records...)
 		return err
 	}
-	for _, done := range records {
-		r.Count(record.ID(done), transfer.Done)
+	for _, rec := range records {
+		r.Count(record.ID(rec), transfer.Done)
 	}
 	return nil
 }
 
-func (r *run) fail(err error, unknown bool, records ...*kgo.Record) {
-	for _, failed := range records {
-		r.Fail(record.ID(failed), err, unknown, func(a, b error) bool { return a.Error() == b.Error() })
+func (r *run) fail(err error, isUnconfirmed bool, records ...*kgo.Record) {
+	for _, rec := range records {
+		r.Fail(record.ID(rec), err, isUnconfirmed, func(a, b error) bool { return a.Error() == b.Error() })
 	}
 }

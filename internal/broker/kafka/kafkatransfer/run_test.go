@@ -82,7 +82,7 @@ func TestTransactions(t *testing.T) {
 		f.must(producer.EndTransaction(t.Context(), how))
 		f.await("the markers", func() bool {
 			s, err := openSource(t.Context(), f.root, f.dlq)
-			return err == nil && s.hidden() == 0
+			return err == nil && s.hiddenCount() == 0
 		})
 	}
 	begin(f.letters(0, 0, 3))
@@ -128,7 +128,7 @@ func fillCursor(f *fixture, n int) (fitted int) {
 	f.Helper()
 	f.store(f.letters(0, 0, n)...)
 	r, err := f.run(replay, Selection{Filter: odd})
-	if !errors.Is(err, errFull) || r.Doubtful > 0 || r.Left != n-r.Moved || len(f.copied()) != r.Moved {
+	if !errors.Is(err, errCursorFull) || r.Doubtful > 0 || r.Left != n-r.Moved || len(f.copied()) != r.Moved {
 		f.Fatalf("got %v, error %v", r, err)
 	}
 	f.refused(transfer.Target{}, Selection{Discard: true, Filter: odd}, "cannot list more")
@@ -149,7 +149,7 @@ func TestFullCursor(t *testing.T) {
 	fitted := fillCursor(f, 8000)
 	t.Logf("%d gaps fit", fitted)
 	f.store(f.letters(1, 0, 4000)...)
-	if r, err := f.run(replay, Selection{DryRun: true, Filter: odd}); !errors.Is(err, errFull) || r.Moved != fitted {
+	if r, err := f.run(replay, Selection{DryRun: true, Filter: odd}); !errors.Is(err, errCursorFull) || r.Moved != fitted {
 		t.Errorf("a dry run: %v, error %v; a real one moved %d", r, err, fitted)
 	}
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// source reads the records that waited at the start, one partition after the other.
+// source reads the records that were waiting (not marked as done in the queue's cursor) at the start of a run, one
+// partition after the other.
 type source struct {
 	topology.KafkaQueue
 	client     *kgo.Client
@@ -21,22 +22,23 @@ type source struct {
 	partitions []*partition
 	// current is the first partition that may have unread records.
 	current int
-	// buffer has fetched records of that partition, and fetched is the offset after the last fetch.
-	buffer  []*kgo.Record
-	fetched int64
-	// spans has, for each record of the last read, the offset from which it is the only record that waits.
-	spans map[*kgo.Record]int64
+	// buffer has fetched records of that partition, and fetchEnd is the offset after the last fetch.
+	buffer   []*kgo.Record
+	fetchEnd int64
+	// spanStarts maps each record of the last read to the offset after the previous waiting record. No other record
+	// waits in that span, so the whole span is marked as done with the record.
+	spanStarts map[*kgo.Record]int64
 }
 
 // partition is a partition with the cursor as this run last committed it.
 type partition struct {
 	cursor.Partition
-	// stable is where reading ends: at End, or before that at an open transaction.
-	stable int64
-	// next is the offset to read on from, and after is the one after the last record that was read.
-	next, after int64
-	// taken counts the records that were read, and passed those that the cursor has passed since.
-	taken, passed int
+	// stableEnd is where reading ends: at End, or before that at an open transaction.
+	stableEnd int64
+	// next is the next offset to read. lastReadEnd is the offset after the last record that was read.
+	next, lastReadEnd int64
+	// readCount counts the records that were read, and doneCount how many of them were marked as done.
+	readCount, doneCount int
 }
 
 func openSource(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) (*source, error) {
@@ -44,25 +46,25 @@ func openSource(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) 
 	defer cancel()
 	s := &source{KafkaQueue: q, client: client}
 	var err error
-	if s.detail, err = describe(ctx, client, q.Topic); err != nil {
+	if s.detail, err = describeTopic(ctx, client, q.Topic); err != nil {
 		return nil, err
 	}
 	partitions, err := cursor.Read(ctx, client, q)
 	if err != nil {
 		return nil, err
 	}
-	stable, err := cursor.Offsets(ctx, kadm.NewClient(client).ListCommittedOffsets, q.Topic)
+	stableOffsets, err := cursor.Offsets(ctx, kadm.NewClient(client).ListCommittedOffsets, q.Topic)
 	if err != nil {
 		return nil, err
 	}
 	for _, p := range partitions {
-		s.partitions = append(s.partitions, &partition{Partition: p, stable: min(p.End, stable[p.ID].Offset)})
+		s.partitions = append(s.partitions, &partition{Partition: p, stableEnd: min(p.End, stableOffsets[p.ID].Offset)})
 	}
 	return s, nil
 }
 
-// describe asks a broker about a topic, and not the client's cache.
-func describe(ctx context.Context, client *kgo.Client, topic string) (kadm.TopicDetail, error) {
+// describeTopic asks a broker about a topic, and not the client's cache.
+func describeTopic(ctx context.Context, client *kgo.Client, topic string) (kadm.TopicDetail, error) {
 	topics, err := kafkaapi.Retried(ctx, func() (kadm.TopicDetails, error) {
 		topics, err := kadm.NewClient(client).ListTopicsWithInternal(kadm.WithAuthorizedOps(ctx), topic)
 		return topics, cmp.Or(err, topics.Error())
@@ -76,17 +78,17 @@ func describe(ctx context.Context, client *kgo.Client, topic string) (kadm.Topic
 	return topics[topic], err
 }
 
-// refresh finds the leaders again. It fails if the topic is no longer the same, because its offsets then mean other
+// refresh finds the leaders again. It fails if the topic was recreated, because its offsets then mean other
 // records.
 func (s *source) refresh(ctx context.Context) error {
-	now, err := describe(ctx, s.client, s.Topic)
+	detail, err := describeTopic(ctx, s.client, s.Topic)
 	if err != nil {
 		return err
 	}
-	if now.ID != s.detail.ID {
+	if detail.ID != s.detail.ID {
 		return fmt.Errorf("the Kafka topic %q was deleted and created again: run the command again", s.Topic)
 	}
-	s.detail = now
+	s.detail = detail
 	return nil
 }
 
@@ -94,10 +96,11 @@ func (s *source) refresh(ctx context.Context) error {
 func (s *source) done() bool {
 	for ; s.current < len(s.partitions); s.current++ {
 		p := s.partitions[s.current]
-		if p.next, _ = p.Next(p.next); p.next < p.stable {
+		p.next, _ = p.Next(p.next)
+		if p.next < p.stableEnd {
 			return false
 		}
-		p.next, s.buffer, s.fetched = p.stable, nil, 0
+		p.next, s.buffer, s.fetchEnd = p.stableEnd, nil, 0
 	}
 	return true
 }
@@ -105,52 +108,53 @@ func (s *source) done() bool {
 // read returns up to n waiting records of one partition. It may return none before the source is done.
 func (s *source) read(ctx context.Context, n int) (records []*kgo.Record, err error) {
 	p := s.partitions[s.current]
-	if p.next >= s.fetched {
-		if s.buffer, s.fetched, err = s.fetch(ctx, p.ID, p.next); err != nil {
+	if p.next >= s.fetchEnd {
+		if s.buffer, s.fetchEnd, err = s.fetch(ctx, p.ID, p.next); err != nil {
 			return nil, err
 		}
 	}
-	s.spans = map[*kgo.Record]int64{}
+	s.spanStarts = map[*kgo.Record]int64{}
 	for ; len(s.buffer) > 0 && len(records) < n; s.buffer = s.buffer[1:] {
-		if r := s.buffer[0]; r.Offset < p.stable && !p.Settled(r.Offset) {
-			records, s.spans[r], p.after = append(records, r), p.after, r.Offset+1
+		if r := s.buffer[0]; r.Offset < p.stableEnd && !p.Settled(r.Offset) {
+			records, s.spanStarts[r], p.lastReadEnd = append(records, r), p.lastReadEnd, r.Offset+1
 		}
 	}
-	if p.taken, p.next = p.taken+len(records), s.fetched; len(s.buffer) > 0 {
+	p.readCount, p.next = p.readCount+len(records), s.fetchEnd
+	if len(s.buffer) > 0 {
 		p.next = s.buffer[0].Offset
 	}
-	p.next = min(p.next, p.stable)
+	p.next = min(p.next, p.stableEnd)
 	return records, nil
 }
 
-// taken counts the records that were read.
-func (s *source) taken() (n int) {
+// readCount counts the records that were read.
+func (s *source) readCount() (n int) {
 	for _, p := range s.partitions {
-		n += p.taken
+		n += p.readCount
 	}
 	return n
 }
 
-// unread counts the waiting offsets that are still to be read.
-func (s *source) unread() (n int) {
+// unreadCount counts the waiting offsets that are still to be read.
+func (s *source) unreadCount() (n int) {
 	for _, p := range s.partitions {
-		n += int(p.Count(p.next, p.stable))
+		n += int(p.Count(p.next, p.stableEnd))
 	}
 	return n
 }
 
-// hidden counts the offsets that an open transaction kept from this run.
-func (s *source) hidden() (n int) {
+// hiddenCount counts the offsets that an open transaction kept from this run.
+func (s *source) hiddenCount() (n int) {
 	for _, p := range s.partitions {
-		n += int(p.Count(p.stable, p.End))
+		n += int(p.Count(p.stableEnd, p.End))
 	}
 	return n
 }
 
-// unreadNow is [source.unread] with what has arrived since the start.
-func (s *source) unreadNow(ctx context.Context) (n int, err error) {
-	now, err := cursor.Read(ctx, s.client, s.KafkaQueue)
-	for i, p := range now {
+// currentUnreadCount is like [source.unreadCount], but includes the records that have arrived since the start.
+func (s *source) currentUnreadCount(ctx context.Context) (n int, err error) {
+	partitions, err := cursor.Read(ctx, s.client, s.KafkaQueue)
+	for i, p := range partitions {
 		from := p.Start
 		if i < len(s.partitions) {
 			from = s.partitions[i].next

@@ -25,9 +25,9 @@ type Target struct {
 	Topic string
 	// Work is the work queue that the copies are for, if Topic is its replay topic, or its work topic in a replay.
 	Work *topology.KafkaQueue
-	// Discovered says that only names link Work to Topic.
+	// Discovered says that the manifest was inferred from the cluster, so only their names link Work to Topic.
 	Discovered bool
-	// Own says that Topic is the topic's own dead-letter or parked queue.
+	// Own says that Topic is the manifest's own dead-letter or parked queue.
 	Own bool
 	// Replay resets each record's history, and counts the replay in a header.
 	Replay bool
@@ -35,7 +35,7 @@ type Target struct {
 	AcceptLoss bool
 }
 
-// TargetOf resolves a target. A name is that of a Kafka topic, or else that of one group's work queue, which stands for
+// TargetOf resolves a target. to.Queue names a Kafka topic, or else one group's work queue, which stands for
 // the group's replay target.
 func TargetOf(m topology.Manifest, to transfer.Target) Target {
 	t := Target{Topic: to.Queue, Replay: to.Replay, AcceptLoss: to.AcceptLoss}
@@ -61,13 +61,13 @@ func OpenRoute(ctx context.Context, client *kgo.Client, t Target) (*Route, error
 	if err := kafkatopology.ValidateName("the target", t.Topic); err != nil {
 		return nil, err
 	}
-	if _, err := describe(ctx, client, t.Topic); kafkaapi.IsDenied(err) {
+	if _, err := describeTopic(ctx, client, t.Topic); kafkaapi.IsDenied(err) {
 		return nil, fmt.Errorf("this user may not write to Kafka topic %q: check the name, and allow Write on it", t.Topic)
 	} else if err != nil {
 		return nil, err
 	}
-	c := check{Target: t, adm: kadm.NewClient(client), maxBytes: kafkatopology.DefaultMaxMessageBytes}
-	if err := cmp.Or(kafkaapi.Retry(ctx, func() error { return c.configs(ctx) }), c.readers(ctx)); err != nil {
+	c := targetChecker{Target: t, adm: kadm.NewClient(client), maxBytes: kafkatopology.DefaultMaxMessageBytes}
+	if err := cmp.Or(kafkaapi.Retry(ctx, func() error { return c.checkConfigs(ctx) }), c.checkReaders(ctx)); err != nil {
 		return nil, err
 	}
 	if len(c.risks) > 0 && !t.AcceptLoss {
@@ -79,8 +79,8 @@ func OpenRoute(ctx context.Context, client *kgo.Client, t Target) (*Route, error
 	return newRoute(client, t, c.maxBytes, c.warnings)
 }
 
-// check collects what is known about a target. It skips a read that an ACL denies, and says so.
-type check struct {
+// targetChecker collects the risks and warnings about a target. It skips a read that an ACL denies, with a warning.
+type targetChecker struct {
 	Target
 	adm             *kadm.Client
 	risks, warnings []string
@@ -90,19 +90,19 @@ type check struct {
 	retention time.Duration
 }
 
-func (c *check) risk(format string, args ...any) {
+func (c *targetChecker) risk(format string, args ...any) {
 	c.risks = append(c.risks, fmt.Sprintf(format, args...))
 }
 
-func (c *check) warn(format string, args ...any) {
+func (c *targetChecker) warn(format string, args ...any) {
 	c.warnings = append(c.warnings, fmt.Sprintf(format, args...))
 }
 
-func (c *check) configs(ctx context.Context) error {
-	described, err := c.adm.DescribeTopicConfigs(ctx, c.Topic)
+func (c *targetChecker) checkConfigs(ctx context.Context) error {
+	configs, err := c.adm.DescribeTopicConfigs(ctx, c.Topic)
 	var topic kadm.ResourceConfig
 	if err == nil {
-		topic, err = described.On(c.Topic, nil)
+		topic, err = configs.On(c.Topic, nil)
 	}
 	if err = cmp.Or(err, topic.Err); kafkaapi.IsDenied(err) {
 		c.warn("the retention of Kafka topic %q was not checked: allow DescribeConfigs on it.", c.Topic)
@@ -129,40 +129,43 @@ func (c *check) configs(ctx context.Context) error {
 	return nil
 }
 
-// readers says who receives the copies.
-func (c *check) readers(ctx context.Context) error {
+// checkReaders adds the warnings and risks that concern the groups that receive the copies.
+func (c *targetChecker) checkReaders(ctx context.Context) error {
 	switch {
 	case c.Work != nil && c.Topic == c.Work.ReplayTopic:
-		return c.ownGroup(ctx)
+		return c.checkOwnGroup(ctx)
 	case c.Own:
 		return nil
 	}
-	groups, others := c.otherGroups(ctx), "This user can see no other group that does."
+	groups, groupsNote := c.otherGroups(ctx), "This user can see no other group that does."
 	if len(groups) > 0 {
-		others = "The others that this user can see are " + topology.QuotedList(groups) + "."
+		groupsNote = "The others that this user can see are " + topology.QuotedList(groups) + "."
 	} else if c.Work == nil && c.retention > 0 {
 		c.risk("Kafka topic %q deletes records after %s, and this user can see no group that reads it: set its %s to -1",
 			c.Topic, topology.FormatDuration(c.retention), kafkatopology.RetentionMs)
 	}
 	if c.Replay || len(groups) > 0 {
-		c.warn("every group that reads Kafka topic %q receives these messages. %s", c.Topic, others)
+		c.warn("every group that reads Kafka topic %q receives these messages. %s", c.Topic, groupsNote)
 	}
 	return nil
 }
 
-// ownGroup checks that the group reads its replay topic. The topic keeps the copies for a group that is not running.
-func (c *check) ownGroup(ctx context.Context) error {
+// checkOwnGroup checks that the group reads its replay topic. The topic keeps the copies for a group that is not
+// running.
+func (c *targetChecker) checkOwnGroup(ctx context.Context) error {
 	group := c.Work.Group
-	subscribed, err := kafkaapi.Retried(ctx, func() (map[string][]string, error) { return subscriptions(ctx, c.adm, group) })
-	switch topics, running := subscribed[group]; {
+	topicsByGroup, err := kafkaapi.Retried(ctx, func() (map[string][]string, error) {
+		return subscriptions(ctx, c.adm, group)
+	})
+	switch topics, isRunning := topicsByGroup[group]; {
 	case kafkaapi.IsDenied(err):
 		c.warn("the consumers of group %q were not checked: allow Describe on it.", group)
 	case err != nil:
 		return fmt.Errorf("describing group %q: %w", group, err)
-	case !running:
+	case !isRunning:
 		c.warn("group %q has no running consumer. The messages wait in Kafka topic %q, which only consumers of the "+
 			"redeliver library read.", group, c.Topic)
-		return c.retired(ctx)
+		return c.checkRetired(ctx)
 	case !slices.Contains(topics, c.Topic):
 		c.risk("no running consumer of group %q reads its replay topic %q: deploy a consumer with this manifest, or "+
 			"reach every group with --to %s", group, c.Topic, c.Work.Topic)
@@ -170,9 +173,9 @@ func (c *check) ownGroup(ctx context.Context) error {
 	return nil
 }
 
-// retired refuses a discovered replay topic without consumers if its work topic has another one. A change of
-// consumer_group leaves the old one behind, and Kafka does not record which is current.
-func (c *check) retired(ctx context.Context) error {
+// checkRetired refuses a discovered replay topic without consumers if its work topic has another replay topic. A change
+// of consumer_group leaves the old replay topic behind, and Kafka does not record which is current.
+func (c *targetChecker) checkRetired(ctx context.Context) error {
 	if !c.Discovered {
 		return nil
 	}
@@ -180,53 +183,55 @@ func (c *check) retired(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("listing the Kafka topics: %w", err)
 	}
-	others := slices.DeleteFunc(topics.Names(), func(name string) bool {
+	otherReplayTopics := slices.DeleteFunc(topics.Names(), func(name string) bool {
 		return name == c.Topic || !kafkatopology.IsReplayTopicOf(name, c.Work.Topic, topics.Has)
 	})
-	if len(others) > 0 {
+	if len(otherReplayTopics) > 0 {
 		c.risk("replay topic %q may be retired, because group %q has no running consumer and Kafka topic %q also has %s: "+
 			"start the consumers, or pass the current manifest, with --other-topics if consumer_group has changed",
-			c.Topic, c.Work.Group, c.Work.Topic, topology.QuotedList(others))
+			c.Topic, c.Work.Group, c.Work.Topic, topology.QuotedList(otherReplayTopics))
 	}
 	return nil
 }
 
-// otherGroups lists the other groups that read the topic. Kafka shows only those that the user may describe, so a
+// otherGroups lists the other groups that read the topic. Kafka shows only the groups that the user may describe, so a
 // failed request only shortens a list that is incomplete anyway.
-func (c *check) otherGroups(ctx context.Context) []string {
-	listed, _ := kafkaapi.Retried(ctx, func() (kadm.ListedGroups, error) { return c.adm.ListGroups(ctx) })
-	groups := slices.DeleteFunc(listed.Groups(), func(group string) bool { return c.Work != nil && group == c.Work.Group })
+func (c *targetChecker) otherGroups(ctx context.Context) []string {
+	listing, _ := kafkaapi.Retried(ctx, func() (kadm.ListedGroups, error) { return c.adm.ListGroups(ctx) })
+	groups := slices.DeleteFunc(listing.Groups(), func(group string) bool {
+		return c.Work != nil && group == c.Work.Group
+	})
 	if len(groups) == 0 {
 		return nil
 	}
-	subscribed, _ := subscriptions(ctx, c.adm, groups...)
+	topicsByGroup, _ := subscriptions(ctx, c.adm, groups...)
 	commits := c.adm.FetchManyOffsets(ctx, groups...)
 	return slices.DeleteFunc(groups, func(group string) bool {
-		reads := len(commits[group].Fetched[c.Topic]) > 0 || slices.Contains(subscribed[group], c.Topic)
-		return !reads || group == kafkatopology.CursorGroup(c.Topic)
+		readsTopic := len(commits[group].Fetched[c.Topic]) > 0 || slices.Contains(topicsByGroup[group], c.Topic)
+		return !readsTopic || group == kafkatopology.CursorGroup(c.Topic)
 	})
 }
 
 // subscriptions returns the topics that the members of each running group read, under either group protocol.
 func subscriptions(ctx context.Context, adm *kadm.Client, groups ...string) (map[string][]string, error) {
 	topics := map[string][]string{}
-	classic, err := adm.DescribeGroups(ctx, groups...)
-	var others []string
-	for name, group := range classic {
+	classicGroups, err := adm.DescribeGroups(ctx, groups...)
+	var nonClassicNames []string
+	for name, group := range classicGroups {
 		if kafkaapi.IsMissing(group.Err) || group.State == "Dead" {
-			others = append(others, name)
+			nonClassicNames = append(nonClassicNames, name)
 		} else {
 			err = cmp.Or(err, group.Err)
 		}
 		for _, member := range group.Members {
-			if joined, ok := member.Join.AsConsumer(); ok && len(joined.Topics) > 0 { // none during a rebalance
-				topics[name] = append(topics[name], joined.Topics...)
+			if metadata, ok := member.Join.AsConsumer(); ok && len(metadata.Topics) > 0 { // none during a rebalance
+				topics[name] = append(topics[name], metadata.Topics...)
 			}
 		}
 	}
-	if len(others) > 0 {
-		modern, _ := adm.DescribeConsumerGroups(ctx, others...) // a broker may lack this protocol
-		for name, group := range modern {
+	if len(nonClassicNames) > 0 {
+		consumerGroups, _ := adm.DescribeConsumerGroups(ctx, nonClassicNames...) // a broker may lack this protocol
+		for name, group := range consumerGroups {
 			for _, member := range group.Members {
 				topics[name] = slices.Concat(topics[name], member.SubscribedTopics, member.TargetAssignment.Topics())
 			}
