@@ -35,7 +35,7 @@ func Mechanisms() []string { return []string{Plain, ScramSHA256, ScramSHA512, OA
 // Config says how to connect.
 type Config struct {
 	// Brokers are the bootstrap servers, each HOST or HOST:PORT. The default port is 9092. An address may
-	// start with a security protocol, such as SASL_SSL://. One with SSL makes TLS mandatory.
+	// start with a security protocol, such as SASL_SSL://. A protocol with SSL makes TLS mandatory.
 	Brokers []string
 	// TLS, if set, makes TLS mandatory. [MSKIAM] always uses TLS.
 	TLS *tls.Config
@@ -113,31 +113,32 @@ func validAddress(address string) bool {
 func (cfg Config) sasl() (sasl.Mechanism, error) {
 	name := strings.ToUpper(cfg.Mechanism)
 	var (
-		mechanism sasl.Mechanism
-		needs     string
-		has       bool
+		mechanism   sasl.Mechanism
+		requirement string
+		isMet       bool
 	)
 	const login = "a username and a password"
 	hasLogin := cfg.Username != "" && cfg.Password != ""
+	scramAuth := scram.Auth{User: cfg.Username, Pass: cfg.Password}
 	switch name {
 	case "":
 	case Plain:
-		mechanism, needs, has = plain.Auth{User: cfg.Username, Pass: cfg.Password}.AsMechanism(), login, hasLogin
+		mechanism, requirement, isMet = plain.Auth{User: cfg.Username, Pass: cfg.Password}.AsMechanism(), login, hasLogin
 	case ScramSHA256:
-		mechanism, needs, has = scram.Auth{User: cfg.Username, Pass: cfg.Password}.AsSha256Mechanism(), login, hasLogin
+		mechanism, requirement, isMet = scramAuth.AsSha256Mechanism(), login, hasLogin
 	case ScramSHA512:
-		mechanism, needs, has = scram.Auth{User: cfg.Username, Pass: cfg.Password}.AsSha512Mechanism(), login, hasLogin
+		mechanism, requirement, isMet = scramAuth.AsSha512Mechanism(), login, hasLogin
 	case OAuthBearer:
-		mechanism, needs, has = oauth.Oauth(cfg.bearer), "a token", cfg.Token != nil
+		mechanism, requirement, isMet = oauth.Oauth(cfg.bearer), "a token", cfg.Token != nil
 	case MSKIAM:
-		mechanism, needs, has = aws.ManagedStreamingIAM(cfg.AWS), "AWS credentials", cfg.AWS != nil
+		mechanism, requirement, isMet = aws.ManagedStreamingIAM(cfg.AWS), "AWS credentials", cfg.AWS != nil
 	default:
 		return nil, fmt.Errorf("the SASL mechanism for Kafka is unknown: use one of %s", strings.Join(Mechanisms(), ", "))
 	}
 	switch {
-	case mechanism != nil && !has:
-		return nil, fmt.Errorf("the SASL mechanism %s for Kafka needs %s", name, needs)
-	case cfg.Username+cfg.Password != "" && needs != login:
+	case mechanism != nil && !isMet:
+		return nil, fmt.Errorf("the SASL mechanism %s for Kafka needs %s", name, requirement)
+	case cfg.Username+cfg.Password != "" && requirement != login:
 		return nil, fmt.Errorf("a username or password for Kafka is set: set the SASL mechanism to %s, %s or %s",
 			ScramSHA512, ScramSHA256, Plain)
 	case cfg.Token != nil && name != OAuthBearer:

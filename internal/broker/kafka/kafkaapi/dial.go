@@ -18,14 +18,14 @@ import (
 // RequestTimeout bounds a request that does not wait for records.
 const RequestTimeout = 15 * time.Second
 
-// Dial returns a client once a broker has answered it. The options come after those of the configuration. The context
-// bounds only this call.
-func Dial(ctx context.Context, cfg Config, more ...kgo.Opt) (*kgo.Client, error) {
+// Dial returns a client once a broker has answered it. extraOpts are applied after the options of the configuration.
+// The context bounds only this call.
+func Dial(ctx context.Context, cfg Config, extraOpts ...kgo.Opt) (*kgo.Client, error) {
 	opts, err := cfg.Opts()
 	if err != nil {
 		return nil, err
 	}
-	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{offsetsByName()}, opts, more)...)
+	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{offsetsByName()}, opts, extraOpts)...)
 	if err != nil {
 		return nil, fmt.Errorf("the options for Kafka are invalid: %w", err)
 	}
@@ -37,18 +37,19 @@ func Dial(ctx context.Context, cfg Config, more ...kgo.Opt) (*kgo.Client, error)
 }
 
 // offsetsByName makes Kafka name the topics of a group's offsets. Later versions of the request return ids. The client
-// looks those up in a cache that concurrent requests prune, and then reports a live topic as missing.
+// looks the ids up in a cache that concurrent requests prune, and then reports a live topic as missing.
 func offsetsByName() kgo.Opt {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 9)
 	return kgo.MaxVersions(versions)
 }
 
-// probe asks the bootstrap servers for the cluster's brokers. If those have other addresses, it asks a few of them too.
+// probe asks the bootstrap servers for the cluster's brokers. If the brokers have other addresses, it asks a few of
+// them too.
 func (cfg Config) probe(ctx context.Context, client *kgo.Client) error {
-	limited, cancel := context.WithTimeout(ctx, RequestTimeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	cluster, err := askAny(limited, client.SeedBrokers())
+	cluster, err := firstMetadata(timeoutCtx, client.SeedBrokers())
 	if err != nil {
 		return cfg.explain(err)
 	}
@@ -65,17 +66,17 @@ func (cfg Config) probe(ctx context.Context, client *kgo.Client) error {
 			brokers, addresses = append(brokers, client.Broker(int(b.NodeID))), append(addresses, address)
 		}
 	}
-	// A lack of time proves nothing here: the client may have spent it on a bootstrap server that is down.
-	if _, err := askAny(limited, brokers); err != nil && limited.Err() == nil {
+	// A timeout proves nothing here: the client may have spent the time on a bootstrap server that is down.
+	if _, err := firstMetadata(timeoutCtx, brokers); err != nil && timeoutCtx.Err() == nil {
 		return fmt.Errorf("the cluster sends clients to %s: %w; check the brokers' advertised.listeners",
 			strings.Join(addresses, ","), err)
 	}
 	return ctx.Err()
 }
 
-// askAny asks all brokers at once, so that a silent one delays nothing. If none answers, it prefers the error of one
-// that accepted the connection.
-func askAny(ctx context.Context, brokers []*kgo.Broker) (*kmsg.MetadataResponse, error) {
+// firstMetadata asks all brokers for metadata at once, so that a silent broker delays nothing, and returns the first
+// response. If no broker answers, it prefers the error of a broker that accepted the connection.
+func firstMetadata(ctx context.Context, brokers []*kgo.Broker) (*kmsg.MetadataResponse, error) {
 	answers, failures := make(chan *kmsg.MetadataResponse, len(brokers)), make(chan error, len(brokers))
 	for _, broker := range brokers {
 		go func() {
@@ -105,6 +106,6 @@ func askAny(ctx context.Context, brokers []*kgo.Broker) (*kmsg.MetadataResponse,
 }
 
 func isDialError(err error) bool {
-	failed, ok := errors.AsType[*net.OpError](err)
-	return ok && failed.Op == "dial"
+	opErr, ok := errors.AsType[*net.OpError](err)
+	return ok && opErr.Op == "dial"
 }

@@ -18,8 +18,8 @@ func Retry(ctx context.Context, send func() error) error {
 	err := send()
 	deadline := time.Now().Add(RequestTimeout)
 	for IsRetriable(err) && time.Now().Before(deadline) && sleep.For(ctx, 250*time.Millisecond) == nil {
-		if next := send(); next == nil || ctx.Err() == nil {
-			err = next
+		if retryErr := send(); retryErr == nil || ctx.Err() == nil {
+			err = retryErr
 		}
 	}
 	return err

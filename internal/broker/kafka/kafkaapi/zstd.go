@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// BestZstd compresses as well as the producer of a record may have. The client's own zstd finds no repetition beyond
-// 64 KiB. It is slow, and meant for a record that is otherwise too large.
+// BestZstd selects the highest zstd level, so that a copy compresses as well as its original may have. The client's own
+// zstd finds no repetition beyond 64 KiB. BestZstd is slow, and meant for a record that is otherwise too large.
 func BestZstd() kgo.Opt { return kgo.WithCompressor(bestZstd{}) }
 
 type bestZstd struct{}
