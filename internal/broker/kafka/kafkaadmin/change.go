@@ -1,5 +1,5 @@
 // Package kafkaadmin reads, checks and changes topics and consumer groups on Apache Kafka. [Check] says what a [Change]
-// would do to records, [Write] makes it, and [Verify] compares a manifest with the cluster.
+// would do to records, [Write] applies it, and [Verify] compares a manifest with the cluster.
 package kafkaadmin
 
 import (
@@ -9,16 +9,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Queues are the Kafka topics of one resource, and how they are read.
+// Queues are the Kafka topics of one Terraform resource, and how they are read.
 type Queues struct {
-	// Topics are those that the resource owns, and the work topic even if it is managed elsewhere.
+	// Topics are the Kafka topics that the resource owns, and the work topic even if it is managed elsewhere.
 	Topics  []topology.KafkaQueue
 	Sources []Source
-	// SizedBy names the work topic if no size limit is configured. Kafka topics for copies then follow its limit.
+	// SizedBy names the work topic if no size limit is configured. The size limits of the topics that receive copies of
+	// its records are then derived from its limit.
 	SizedBy string
 }
 
-// Source is a Kafka topic whose records the resource must not strand.
+// Source is a Kafka topic whose records the resource must not leave without a reader.
 type Source struct {
 	// Group reads the topic. It is "" if the resource does not know its readers.
 	Topic, Group string
@@ -52,13 +53,13 @@ func (q Queues) source(topic string) (Source, bool) {
 	return q.Sources[i], true
 }
 
-// Change is what one resource does to the cluster. From is empty in a create, and To in a destroy.
+// Change describes one Terraform resource's change to the cluster. From is empty in a create, and To in a destroy.
 //
 // Clients keep the names of their manifest until they are redeployed. An update therefore retires the Kafka topics
-// that it leaves: they stay until a destroy, or until a change accepts their loss.
+// that it no longer uses: they stay until a destroy, or until a change accepts their loss.
 type Change struct {
 	From, To Queues
-	// Retired are the Kafka topics that earlier changes retired, and FormerGroups the groups that they left.
+	// Retired are the Kafka topics that earlier changes retired, and FormerGroups the groups that they stopped using.
 	Retired, FormerGroups []string
 	// Replace says that From is destroyed before To is created.
 	Replace bool
@@ -70,9 +71,9 @@ type Change struct {
 	Sequenced bool
 	// StartAtEnd makes a new group skip the records that an existing work topic has.
 	StartAtEnd bool
-	// GroupAssumed says that an import took the group of From from the convention.
+	// GroupAssumed says that an import guessed the group of From by the naming convention.
 	GroupAssumed bool
-	// AcceptLoss allows what [Report.Losses] lists.
+	// AcceptLoss allows the losses in [Report.Losses].
 	AcceptLoss bool
 	// Applying says that the change is about to be written.
 	Applying bool
@@ -86,11 +87,11 @@ func (c Change) Had() []string {
 }
 
 // Left lists the Kafka topics that the change retires, keeps retired or deletes. A topic that To names as existing is
-// handed over instead.
+// not listed, because it is managed elsewhere from then on.
 func (c Change) Left() []string {
 	return slices.DeleteFunc(c.Had(), func(name string) bool {
-		_, stays := c.To.topic(name)
-		return stays && !c.Replace
+		_, isKept := c.To.topic(name)
+		return isKept && !c.Replace
 	})
 }
 

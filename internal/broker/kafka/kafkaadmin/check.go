@@ -20,11 +20,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// Report is what a change would do to the cluster. Its texts are whole sentences.
+// Report describes the effects that a change would have on the cluster. Its texts are whole sentences.
 type Report struct {
 	// Taken lists Kafka topics that the change would create, and that exist already.
 	Taken []string
-	// Missing names the existing work topic if it does not exist.
+	// Missing names the work topic if it is managed elsewhere and does not exist.
 	Missing string
 	// Conflicts always forbid the change, and Losses do unless they are accepted.
 	Conflicts, Losses []string
@@ -42,10 +42,10 @@ type Report struct {
 	Planned []topology.KafkaQueue
 
 	// commits and writes are the requests that make the change, in order.
-	commits, writes []write
+	commits, writes []writeRequest
 }
 
-func (r Report) requests() []write { return slices.Concat(r.commits, r.writes) }
+func (r Report) requests() []writeRequest { return slices.Concat(r.commits, r.writes) }
 
 type checker struct {
 	Change
@@ -53,11 +53,11 @@ type checker struct {
 	client *kgo.Client
 	// cluster has the groups once readGroups has run.
 	cluster kafkatopology.Cluster
-	// denied says why a listed group is not among them.
-	denied error
+	// groupDeniedErr is the ACL error that kept a listed group out of cluster.
+	groupDeniedErr error
 }
 
-// Check reads what a change would do, and has Kafka validate its requests. It changes nothing.
+// Check reports the effects that a change would have, and has Kafka validate its requests. It changes nothing.
 func Check(ctx context.Context, client *kgo.Client, change Change) (Report, error) {
 	c := checker{Change: change, client: client}
 	names := c.Had()
@@ -69,7 +69,7 @@ func Check(ctx context.Context, client *kgo.Client, change Change) (Report, erro
 		return Report{}, err
 	}
 	for _, step := range []func(context.Context) error{
-		c.checkLeft, c.checkSources, c.fitSizes, c.checkTopics, c.validate,
+		c.checkRemovedTopics, c.checkSources, c.planSizeLimits, c.checkTopics, c.validate,
 	} {
 		if err := step(ctx); err != nil {
 			return Report{}, err
@@ -78,11 +78,11 @@ func Check(ctx context.Context, client *kgo.Client, change Change) (Report, erro
 	return c.Report, nil
 }
 
-func say(lines *[]string, format string, args ...any) {
+func appendf(lines *[]string, format string, args ...any) {
 	*lines = append(*lines, fmt.Sprintf(format, args...))
 }
 
-func messages(n int64) string {
+func formatMessages(n int64) string {
 	if n == 1 {
 		return "1 message"
 	}
@@ -94,47 +94,49 @@ func (c *checker) readGroups(ctx context.Context) error {
 	if c.cluster.Groups != nil {
 		return nil
 	}
-	all, err := readListedGroups(ctx, c.client)
-	if kafkaapi.IsDenied(err) && all != nil {
-		c.denied = err
+	groups, err := readListedGroups(ctx, c.client)
+	if kafkaapi.IsDenied(err) && groups != nil {
+		c.groupDeniedErr = err
 	} else if err != nil {
 		return err
 	}
-	var unlisted []string
+	var unlistedNames []string
 	for _, s := range slices.Concat(c.From.Sources, c.To.Sources) {
-		if _, listed := all[s.Group]; s.Group != "" && !listed {
-			unlisted = append(unlisted, s.Group)
+		if _, listed := groups[s.Group]; s.Group != "" && !listed {
+			unlistedNames = append(unlistedNames, s.Group)
 		}
 	}
-	own, err := ReadGroups(ctx, c.client, unlisted...)
-	maps.Copy(all, own)
-	c.cluster.Groups = all
+	ownGroups, err := ReadGroups(ctx, c.client, unlistedNames...)
+	maps.Copy(groups, ownGroups)
+	c.cluster.Groups = groups
 	return err
 }
 
-// readers lists the groups of a Kafka topic. Without any, it lists one that has no name and has read nothing.
+// readers lists the groups of a Kafka topic. If there are none, it returns a placeholder group that has no name and has
+// read nothing.
 func (c *checker) readers(topic string) []kafkatopology.Group {
 	readers := c.cluster.Readers(topic)
-	own, _ := c.From.source(topic)
+	source, _ := c.From.source(topic)
 	if c.FailureQueue {
-		own.Group = kafkatopology.CursorGroup(topic)
+		source.Group = kafkatopology.CursorGroup(topic)
 	}
-	isOwn := func(g kafkatopology.Group) bool { return g.Name == own.Group }
+	isOwn := func(g kafkatopology.Group) bool { return g.Name == source.Group }
 	// A former group has handed its position over, unless it still runs.
 	readers = slices.DeleteFunc(readers, func(g kafkatopology.Group) bool {
-		return !isOwn(g) && own.Group != "" && g.Members == 0 && slices.Contains(c.FormerGroups, g.Name)
+		return !isOwn(g) && source.Group != "" && g.Members == 0 && slices.Contains(c.FormerGroups, g.Name)
 	})
-	if len(readers) == 0 || own.Group != "" && !slices.ContainsFunc(readers, isOwn) {
-		readers = append(readers, kafkatopology.Group{Name: own.Group})
+	if len(readers) == 0 || source.Group != "" && !slices.ContainsFunc(readers, isOwn) {
+		readers = append(readers, kafkatopology.Group{Name: source.Group})
 	}
 	return readers
 }
 
-// unsettled counts the offsets before end that a group has not settled.
-func unsettled(g kafkatopology.Group, t kafkatopology.Topic, end []int64) (n int64) {
+// countUnsettled counts the offsets before end that a group has not settled.
+func countUnsettled(g kafkatopology.Group, t kafkatopology.Topic, end []int64) (n int64) {
 	for partition := range t.Partitions {
 		from, commit := g.Position(t, partition), g.Commits[t.Name][partition]
-		if state, ours := progress.Decode(commit.Offset, commit.Metadata); ours && state.Mark <= t.End[partition] {
+		state, isOwnFormat := progress.Decode(commit.Offset, commit.Metadata)
+		if isOwnFormat && state.Mark <= t.End[partition] {
 			n += state.Count(from, end[partition])
 		} else {
 			n += max(0, end[partition]-from)
@@ -143,16 +145,16 @@ func unsettled(g kafkatopology.Group, t kafkatopology.Topic, end []int64) (n int
 	return n
 }
 
-// unknownReaders reports a listed group whose offsets are denied, because it may read the topic.
-func (c *checker) unknownReaders(t kafkatopology.Topic) {
-	if c.denied != nil && !slices.Equal(t.Start, t.End) {
-		say(&c.Losses, "Topic %q may hold messages that another group has not read: %v.", t.Name, c.denied)
+// checkUnknownReaders adds a loss if an ACL hides the offsets of a listed group, because that group may read the topic.
+func (c *checker) checkUnknownReaders(t kafkatopology.Topic) {
+	if c.groupDeniedErr != nil && !slices.Equal(t.Start, t.End) {
+		appendf(&c.Losses, "Topic %q may hold messages that another group has not read: %v.", t.Name, c.groupDeniedErr)
 	}
 }
 
-// unread describes the records before end that a group has not read; "" if there are none.
-func (c *checker) unread(t kafkatopology.Topic, g kafkatopology.Group, end []int64) string {
-	n := unsettled(g, t, end)
+// describeUnread describes the records before end that a group has not read; "" if there are none.
+func (c *checker) describeUnread(t kafkatopology.Topic, g kafkatopology.Group, end []int64) string {
+	n := countUnsettled(g, t, end)
 	switch {
 	case n == 0:
 		return ""
@@ -162,13 +164,14 @@ func (c *checker) unread(t kafkatopology.Topic, g kafkatopology.Group, end []int
 		}
 		return fmt.Sprintf("Topic %q holds %d messages that were not replayed or purged.", t.Name, n)
 	case g.Name == "":
-		return fmt.Sprintf("Topic %q holds %s that no group has read.", t.Name, messages(n))
+		return fmt.Sprintf("Topic %q holds %s that no group has read.", t.Name, formatMessages(n))
 	}
-	return fmt.Sprintf("Topic %q holds %s that group %q has not finished.", t.Name, messages(n), g.Name)
+	return fmt.Sprintf("Topic %q holds %s that group %q has not finished.", t.Name, formatMessages(n), g.Name)
 }
 
-// checkLeft checks the Kafka topics that the change deletes, and describes those that it retires.
-func (c *checker) checkLeft(ctx context.Context) error {
+// checkRemovedTopics checks the Kafka topics that the change deletes, and describes the topics that it retires (keeps,
+// but no longer uses).
+func (c *checker) checkRemovedTopics(ctx context.Context) error {
 	c.Report.Retired = map[string]string{}
 	for _, name := range c.Left() {
 		t, found := c.Live[name]
@@ -180,11 +183,11 @@ func (c *checker) checkLeft(ctx context.Context) error {
 		}
 		var uses []string
 		for _, g := range c.readers(name) {
-			if text := c.unread(t, g, t.End); text != "" {
+			if text := c.describeUnread(t, g, t.End); text != "" {
 				uses = append(uses, text)
 			}
 			if g.Consumes(name) {
-				say(&uses, "Topic %q has consumers in group %q.", name, g.Name)
+				appendf(&uses, "Topic %q has consumers in group %q.", name, g.Name)
 				if c.Deletes() {
 					c.Running++
 				}
@@ -192,7 +195,7 @@ func (c *checker) checkLeft(ctx context.Context) error {
 		}
 		if c.Deletes() {
 			c.Losses = append(c.Losses, uses...)
-			c.unknownReaders(t)
+			c.checkUnknownReaders(t)
 		} else {
 			c.Report.Retired[name] = cmp.Or(strings.Join(uses, " "), "It has no unread messages and no consumers.")
 		}
@@ -204,19 +207,19 @@ func (c *checker) checkLeft(ctx context.Context) error {
 func (c *checker) checkTopics(ctx context.Context) error {
 	for _, q := range c.Planned {
 		live, found := c.Live[q.Topic]
-		owned := slices.Contains(c.Had(), q.Topic)
+		isOwned := slices.Contains(c.Had(), q.Topic)
 		switch {
 		case q.Existing && !found:
 			c.Missing = q.Topic
-		case q.Existing, owned && c.Replace:
+		case q.Existing, isOwned && c.Replace:
 		case !found:
-			c.writes = append(c.writes, create(q))
-		case !owned && !c.resumes(q, live):
+			c.writes = append(c.writes, createRequest(q))
+		case !isOwned && !c.isFromInterruptedUpdate(q, live):
 			c.Taken = append(c.Taken, q.Topic)
 		case live.Configs == nil:
 			return ConfigsDenied(q.Topic)
 		default:
-			if err := errors.Join(c.checkSize(ctx, q, live), c.checkConfigs(ctx, q, live)); err != nil {
+			if err := errors.Join(c.checkPartitionsAndReplicas(ctx, q, live), c.checkConfigs(ctx, q, live)); err != nil {
 				return err
 			}
 		}
@@ -224,31 +227,34 @@ func (c *checker) checkTopics(ctx context.Context) error {
 	return nil
 }
 
-// resumes reports whether an interrupted update may have created a Kafka topic. Kafka has no place for an owner's
-// mark, so the topic must have the wanted settings and never have had a record.
-func (c *checker) resumes(q topology.KafkaQueue, live kafkatopology.Topic) bool {
+// isFromInterruptedUpdate reports whether an interrupted update may have created a Kafka topic. Kafka has no place for
+// an owner's mark, so the topic must have the wanted settings and never have had a record.
+func (c *checker) isFromInterruptedUpdate(q topology.KafkaQueue, live kafkatopology.Topic) bool {
 	return len(c.From.Topics) > 0 && !c.Replace && slices.Max(live.End) == 0 && live.Configs != nil &&
 		len(kafkatopology.Diff(q, live)) == 0
 }
 
-// checkSize checks the partitions and replicas. A difference that Kafka cannot repair is a conflict only if this
-// change asks for it.
-func (c *checker) checkSize(ctx context.Context, q topology.KafkaQueue, live kafkatopology.Topic) error {
-	before, _ := c.From.topic(q.Topic)
-	if q.Partitions < live.Partitions && q.Partitions != before.Partitions {
-		say(&c.Conflicts, "Topic %q has %d partitions, and Kafka cannot remove any. Set partitions to %[2]d or more, "+
+// checkPartitionsAndReplicas checks the partitions and replicas. A difference that Kafka cannot repair is a conflict
+// only if this change asks for it.
+func (c *checker) checkPartitionsAndReplicas(
+	ctx context.Context, q topology.KafkaQueue, live kafkatopology.Topic,
+) error {
+	oldTopic, _ := c.From.topic(q.Topic)
+	if q.Partitions < live.Partitions && q.Partitions != oldTopic.Partitions {
+		appendf(&c.Conflicts, "Topic %q has %d partitions, and Kafka cannot remove any. Set partitions to %[2]d or more, "+
 			"or add a topic with another name.", q.Topic, live.Partitions)
 	}
-	if n := q.ReplicationFactor; n != 0 && n != live.ReplicationFactor && n != before.ReplicationFactor {
-		say(&c.Conflicts, "Topic %q has a replication factor of %d. Change it with kafka-reassign-partitions.sh first, "+
+	if n := q.ReplicationFactor; n != 0 && n != live.ReplicationFactor && n != oldTopic.ReplicationFactor {
+		appendf(&c.Conflicts, "Topic %q has a replication factor of %d. Change it with kafka-reassign-partitions.sh first, "+
 			"and then set replication_factor to %d.", q.Topic, live.ReplicationFactor, n)
 	}
 	if q.Partitions <= live.Partitions {
 		return nil
 	}
-	c.writes = append(c.writes, grow(q))
-	say(&c.Notes, "Topic %q grows from %d to %d partitions, which cannot be undone. Keys move to other partitions, so a "+
-		"new record can pass an older one of its key.", q.Topic, live.Partitions, q.Partitions)
+	c.writes = append(c.writes, growRequest(q))
+	appendf(&c.Notes,
+		"Topic %q grows from %d to %d partitions, which cannot be undone. Keys move to other partitions, so a "+
+			"new record can pass an older one of its key.", q.Topic, live.Partitions, q.Partitions)
 	if !c.Sequenced {
 		return nil
 	}
@@ -256,8 +262,8 @@ func (c *checker) checkSize(ctx context.Context, q topology.KafkaQueue, live kaf
 		return err
 	}
 	s, _ := c.From.source(q.Topic)
-	if use := c.inUse(live, c.cluster.Groups[s.Group], true); use != "" {
-		say(&c.Losses, "%s More partitions would break the order of its keys. Stop the publishers, let the consumers "+
+	if use := c.describeUse(live, c.cluster.Groups[s.Group], true); use != "" {
+		appendf(&c.Losses, "%s More partitions would break the order of its keys. Stop the publishers, let the consumers "+
 			"finish, and stop them.", use)
 	}
 	return nil
@@ -265,46 +271,47 @@ func (c *checker) checkSize(ctx context.Context, q topology.KafkaQueue, live kaf
 
 // checkConfigs collects the configs that differ, and checks lower limits.
 func (c *checker) checkConfigs(ctx context.Context, q topology.KafkaQueue, live kafkatopology.Topic) error {
-	var changed []kadm.AlterConfig
+	var alterations []kadm.AlterConfig
 	for _, d := range kafkatopology.Diff(topology.KafkaQueue{Configs: q.Configs}, live) {
-		changed = append(changed, kadm.AlterConfig{Op: kadm.SetConfig, Name: d.Key, Value: &d.Want})
+		alterations = append(alterations, kadm.AlterConfig{Op: kadm.SetConfig, Name: d.Key, Value: &d.Want})
 		if d.Key == kafkatopology.MaxMessageBytes && kafkatopology.Limit(d.Want) < kafkatopology.Limit(d.Live) {
-			say(&c.Notes, "Topic %q accepts batches of %s bytes, and will refuse those over %s.", q.Topic, d.Live, d.Want)
+			appendf(&c.Notes, "Topic %q accepts batches of %s bytes, and will refuse those over %s.", q.Topic, d.Live, d.Want)
 			if err := c.checkLargeRecords(ctx, live); err != nil {
 				return err
 			}
 		}
 	}
-	before, _ := c.From.topic(q.Topic)
+	oldTopic, _ := c.From.topic(q.Topic)
 	for _, key := range kafkatopology.Unmanaged(q, live) {
-		if _, managed := before.Configs[key]; managed {
-			changed = append(changed, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
+		if _, wasManaged := oldTopic.Configs[key]; wasManaged {
+			alterations = append(alterations, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
 		}
 	}
-	if len(changed) > 0 {
-		c.writes = append(c.writes, alter(q.Topic, changed))
+	if len(alterations) > 0 {
+		c.writes = append(c.writes, alterRequest(q.Topic, alterations))
 	}
-	had, retention := kafkatopology.RetentionOf(live.Configs), kafkatopology.RetentionOf(q.Configs)
-	if retention == 0 || had != 0 && had <= retention {
+	oldRetention, retention := kafkatopology.RetentionOf(live.Configs), kafkatopology.RetentionOf(q.Configs)
+	if retention == 0 || oldRetention != 0 && oldRetention <= retention {
 		return nil
 	}
 	return errors.Join(c.checkRunningRetries(ctx, live, retention), c.checkRetention(ctx, live, retention))
 }
 
-// checkLargeRecords finds unread records that were accepted under a higher size limit. Queues that follow the lower
-// one could not take their copies. Running consumers always have some, and lose none, so they only get a note.
+// checkLargeRecords finds unread records that were accepted under a higher size limit. Queues that are sized by the
+// lower limit could not take their copies. Running consumers always have unread records, and lose none of them, so that
+// case is only a note.
 func (c *checker) checkLargeRecords(ctx context.Context, t kafkatopology.Topic) error {
 	s, _ := c.From.source(t.Name)
 	if c.FailureQueue || s.Group == "" {
 		return nil
 	}
 	err := c.readGroups(ctx)
-	if text := c.unread(t, c.cluster.Groups[s.Group], t.End); text != "" {
+	if text := c.describeUnread(t, c.cluster.Groups[s.Group], t.End); text != "" {
 		lines := &c.Losses
 		if c.cluster.Groups[s.Group].Consumes(t.Name) {
 			lines = &c.Notes
 		}
-		say(lines, "%s They may be too large to dead-letter under the lower limit.", text)
+		appendf(lines, "%s They may be too large to dead-letter under the lower limit.", text)
 	}
 	return err
 }
@@ -317,8 +324,9 @@ func (c *checker) checkRunningRetries(ctx context.Context, t kafkatopology.Topic
 	err := c.readGroups(ctx)
 	if s, _ := c.From.source(t.Name); c.cluster.Groups[s.Group].Consumes(t.Name) {
 		c.Running++
-		say(&c.Losses, "Topic %q has consumers whose retries can take %s, which a retention of %s does not cover. Shorten "+
-			"the retries and redeploy the consumers first.", t.Name, topology.FormatDuration(c.FormerWait.Round(time.Second)),
+		appendf(&c.Losses,
+			"Topic %q has consumers whose retries can take %s, which a retention of %s does not cover. Shorten "+
+				"the retries and redeploy the consumers first.", t.Name, topology.FormatDuration(c.FormerWait.Round(time.Second)),
 			topology.FormatDuration(retention))
 	}
 	return err
@@ -327,14 +335,14 @@ func (c *checker) checkRunningRetries(ctx context.Context, t kafkatopology.Topic
 // checkRetention finds the records that a shorter retention deletes before their retries end.
 func (c *checker) checkRetention(ctx context.Context, t kafkatopology.Topic, retention time.Duration) error {
 	cutoff := max(0, time.Now().Add(c.Wait-retention).UnixMilli())
-	kept, err := listOffsets(ctx, map[string]kafkatopology.Topic{t.Name: t},
+	cutoffOffsets, err := listOffsets(ctx, map[string]kafkatopology.Topic{t.Name: t},
 		func(ctx context.Context, names ...string) (kadm.ListedOffsets, error) {
 			return kadm.NewClient(c.client).ListOffsetsAfterMilli(ctx, cutoff, names...)
 		})
-	if err != nil || kept[t.Name] == nil {
+	if err != nil || cutoffOffsets[t.Name] == nil {
 		return err
 	}
-	n := unsettled(kafkatopology.Group{}, t, kept[t.Name])
+	n := countUnsettled(kafkatopology.Group{}, t, cutoffOffsets[t.Name])
 	if n == 0 {
 		return nil
 	}
@@ -342,18 +350,19 @@ func (c *checker) checkRetention(ctx context.Context, t kafkatopology.Topic, ret
 		return err
 	}
 	limit := topology.FormatDuration(retention)
-	say(&c.Notes, "With a retention of %s, Kafka soon deletes %s of topic %q.", limit, messages(n), t.Name)
-	c.unknownReaders(t)
+	appendf(&c.Notes, "With a retention of %s, Kafka soon deletes %s of topic %q.", limit, formatMessages(n), t.Name)
+	c.checkUnknownReaders(t)
 	for _, g := range c.readers(t.Name) {
-		if text := c.unread(t, g, kept[t.Name]); text != "" {
-			say(&c.Losses, "%s They are too old for a retention of %s.", text, limit)
+		if text := c.describeUnread(t, g, cutoffOffsets[t.Name]); text != "" {
+			appendf(&c.Losses, "%s They are too old for a retention of %s.", text, limit)
 		}
 	}
 	return nil
 }
 
 // validate has Kafka check the requests. That finds invalid configs, policies, quotas and missing permissions. An
-// apply repeats it if a later request could fail after an earlier one, because another user may have planned.
+// apply validates again if it has several requests and so could fail halfway, because the plan may have run as another
+// user.
 func (c *checker) validate(ctx context.Context) error {
 	if c.Applying && len(c.requests()) < 2 {
 		return nil
@@ -364,7 +373,7 @@ func (c *checker) validate(ctx context.Context) error {
 		case kafkaapi.IsDenied(err) && !c.Applying:
 			c.Unchecked = err
 		case ok && !refusal.Retriable && !kafkaapi.IsDenied(err):
-			say(&c.Conflicts, "Kafka refused %s.", strings.TrimSuffix(err.Error(), "."))
+			appendf(&c.Conflicts, "Kafka refused %s.", strings.TrimSuffix(err.Error(), "."))
 		case err != nil:
 			return err
 		}

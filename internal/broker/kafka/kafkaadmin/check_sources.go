@@ -20,8 +20,8 @@ func (c *checker) checkSources(ctx context.Context) error {
 		}
 	}
 	for _, q := range c.To.Topics {
-		if _, had := c.From.source(q.Topic); q.Existing && (!had || c.Replace) {
-			if err := c.start(ctx, q.Topic, q.Group); err != nil {
+		if _, wasSource := c.From.source(q.Topic); q.Existing && (!wasSource || c.Replace) {
+			if err := c.planStartOffsets(ctx, q.Topic, q.Group); err != nil {
 				return err
 			}
 		}
@@ -30,101 +30,108 @@ func (c *checker) checkSources(ctx context.Context) error {
 }
 
 func (c *checker) checkOldSource(ctx context.Context, s Source) error {
-	next, stays := c.To.source(s.Topic)
+	newSource, isKept := c.To.source(s.Topic)
 	t, found := c.Live[s.Topic]
-	if !found || stays && next.Group == s.Group {
+	if !found || isKept && newSource.Group == s.Group {
 		return nil
 	}
 	if err := c.readGroups(ctx); err != nil {
 		return err
 	}
 	switch {
-	case stays && c.GroupAssumed && len(c.cluster.Groups[s.Group].Commits) == 0 && c.cluster.Groups[s.Group].Members == 0:
+	case isKept && c.GroupAssumed && len(c.cluster.Groups[s.Group].Commits) == 0 && c.cluster.Groups[s.Group].Members == 0:
 		// That group never ran, so it has nothing to hand over.
-	case stays:
-		c.handOver(t, c.cluster.Groups[s.Group], c.cluster.Groups[next.Group])
-	case c.Deletes() && slices.Contains(c.Left(), s.Topic): // checkLeft has reported it
+	case isKept:
+		c.planHandover(t, c.cluster.Groups[s.Group], c.cluster.Groups[newSource.Group])
+	case c.Deletes() && slices.Contains(c.Left(), s.Topic): // checkRemovedTopics has reported it
 	case c.Applying && c.FailureQueue: // dead letters keep arriving, and the retired topic keeps them
 	case s.Group == "":
-		// A ladder does not know its topic's former groups. They have no consumers, and their successor has passed them.
+		// A ladder (the resource that owns the retry topics) does not know its topic's former groups. A group counts as
+		// former if it has no consumers and another group is ahead of it.
 		readers := c.readers(s.Topic)
 		for _, g := range readers {
-			ahead := func(other kafkatopology.Group) bool { return unsettled(other, t, t.End) < unsettled(g, t, t.End) }
-			if c.FailureQueue || g.Members > 0 || !slices.ContainsFunc(readers, ahead) {
-				c.refuseStranding(s, c.inUse(t, g, false))
+			isAhead := func(other kafkatopology.Group) bool {
+				return countUnsettled(other, t, t.End) < countUnsettled(g, t, t.End)
+			}
+			if c.FailureQueue || g.Members > 0 || !slices.ContainsFunc(readers, isAhead) {
+				c.reportStranding(s, c.describeUse(t, g, false))
 			}
 		}
 	default:
-		c.refuseStranding(s, c.inUse(t, c.cluster.Groups[s.Group], s.Fed))
+		c.reportStranding(s, c.describeUse(t, c.cluster.Groups[s.Group], s.Fed))
 	}
 	return nil
 }
 
-// inUse describes a loss: a group's unread records or, if the topic is fed, its consumers; "" if it has neither.
-func (c *checker) inUse(t kafkatopology.Topic, g kafkatopology.Group, fed bool) string {
-	text := c.unread(t, g, t.End)
-	if text == "" && fed && g.Members > 0 && (len(g.Subscribed) == 0 || g.Consumes(t.Name)) {
+// describeUse describes a group's unread records or, if expectsRecords is true, its running consumers. It returns "" if
+// the group has neither.
+func (c *checker) describeUse(t kafkatopology.Topic, g kafkatopology.Group, expectsRecords bool) string {
+	text := c.describeUnread(t, g, t.End)
+	if text == "" && expectsRecords && g.Members > 0 && (len(g.Subscribed) == 0 || g.Consumes(t.Name)) {
 		c.Running++
 		return fmt.Sprintf("Topic %q has consumers in group %q.", t.Name, g.Name)
 	}
 	return text
 }
 
-func (c *checker) refuseStranding(s Source, use string) {
+// reportStranding adds a loss for a source that consumers would stop reading, unless its description, use, is empty.
+func (c *checker) reportStranding(s Source, use string) {
 	_, isTopic := c.From.topic(s.Topic)
 	switch {
 	case use == "":
 	case c.FailureQueue:
-		say(&c.Losses, "%s The change would leave them behind. Replay or purge them.", use)
+		appendf(&c.Losses, "%s The change would leave them behind. Replay or purge them.", use)
 	case isTopic && s.Fed:
-		say(&c.Losses, "%s Consumers with the new manifest would not read it. To move under traffic, add a second "+
+		appendf(&c.Losses, "%s Consumers with the new manifest would not read it. To move under traffic, add a second "+
 			"resource, move the publishers, and remove this one when it is drained.", use)
 	case isTopic && s.Group != "":
-		say(&c.Losses, "%s Consumers with the new manifest would not read these replays.", use)
+		appendf(&c.Losses, "%s Consumers with the new manifest would not read these replays.", use)
 	default:
-		say(&c.Losses, "%s Consumers with the new manifest would not read its retries. Keep the tier in the ladder and "+
+		appendf(&c.Losses, "%s Consumers with the new manifest would not read its retries. Keep the tier in the ladder and "+
 			"in hold_queues, take it out of retry.delays, and redeploy. Remove it when it is drained.", use)
 	}
 }
 
-// handOver gives a topic's new group the old one's position and retry counts. It never moves an offset that the new
-// group has, because another application may use that group.
-func (c *checker) handOver(t kafkatopology.Topic, old, next kafkatopology.Group) {
+// planHandover plans a commit that gives a topic's new group the old group's position and retry counts. It never moves
+// an offset that the new group has, because another application may use that group.
+func (c *checker) planHandover(t kafkatopology.Topic, oldGroup, newGroup kafkatopology.Group) {
 	var offsets kadm.Offsets
-	var skipped, repeated int64
+	var skipCount, repeatCount int64
 	for partition := range t.Partitions {
-		commit, had := old.Commits[t.Name][partition]
-		if _, has := next.Commits[t.Name][partition]; had && !has && next.Members == 0 {
+		commit, oldHasCommit := oldGroup.Commits[t.Name][partition]
+		if _, newHasCommit := newGroup.Commits[t.Name][partition]; oldHasCommit && !newHasCommit && newGroup.Members == 0 {
 			offsets.Add(kadm.Offset{
 				Topic: t.Name, Partition: partition, At: commit.Offset, Metadata: commit.Metadata, LeaderEpoch: -1,
 			})
 			continue
 		}
-		ahead := next.Position(t, partition) - old.Position(t, partition)
-		skipped, repeated = skipped+max(0, ahead), repeated+max(0, -ahead)
+		distance := newGroup.Position(t, partition) - oldGroup.Position(t, partition)
+		skipCount, repeatCount = skipCount+max(0, distance), repeatCount+max(0, -distance)
 	}
 	if len(offsets) > 0 {
-		c.commits = append(c.commits, commit(next.Name, offsets))
+		c.commits = append(c.commits, commitRequest(newGroup.Name, offsets))
 	}
-	if skipped > 0 && !slices.Contains(c.FormerGroups, next.Name) {
+	if skipCount > 0 && !slices.Contains(c.FormerGroups, newGroup.Name) {
 		advice := "Choose an unused group."
 		if c.GroupAssumed {
 			advice = "If that is your application's group, add the parameter group_id to the import id. Otherwise " +
 				"choose an unused group."
 		}
-		say(&c.Losses, "Topic %q holds %s that group %q has not finished, and that group %q has passed. %s",
-			t.Name, messages(skipped), old.Name, next.Name, advice)
+		appendf(&c.Losses, "Topic %q holds %s that group %q has not finished, and that group %q has passed. %s",
+			t.Name, formatMessages(skipCount), oldGroup.Name, newGroup.Name, advice)
 	}
-	if repeated > 0 {
-		say(&c.Repeats, "Group %q is %s behind group %q in topic %q.", next.Name, messages(repeated), old.Name, t.Name)
+	if repeatCount > 0 {
+		appendf(&c.Repeats, "Group %q is %s behind group %q in topic %q.", newGroup.Name, formatMessages(repeatCount),
+			oldGroup.Name, t.Name)
 	}
-	say(&c.Repeats, "Group %q repeats what the consumers of group %q handle in topic %q after the apply. To avoid that, "+
-		"stop them first.", next.Name, old.Name, t.Name)
+	appendf(&c.Repeats,
+		"Group %q repeats what the consumers of group %q handle in topic %q after the apply. To avoid that, "+
+			"stop them first.", newGroup.Name, oldGroup.Name, t.Name)
 }
 
-// start commits the position of a new group of an existing topic. A client that starts at the end by default would
-// otherwise skip what is published before it joins.
-func (c *checker) start(ctx context.Context, topic, group string) error {
+// planStartOffsets plans a commit of the start position for a new group of an existing topic. A client that starts at
+// the end by default would otherwise skip the records that are published before it joins.
+func (c *checker) planStartOffsets(ctx context.Context, topic, group string) error {
 	t, found := c.Live[topic]
 	if !found {
 		return nil
@@ -135,18 +142,18 @@ func (c *checker) start(ctx context.Context, topic, group string) error {
 		return err
 	}
 	if g.Members > 0 {
-		say(&c.Notes, "Group %q has consumers of other topics, so Kafka accepts no start position for topic %q. "+
+		appendf(&c.Notes, "Group %q has consumers of other topics, so Kafka accepts no start position for topic %q. "+
 			"Consumers that use this library start at the first record.", group, topic)
 		return nil
 	}
-	at := t.Start
+	startOffsets := t.Start
 	if c.StartAtEnd {
-		at = t.End
+		startOffsets = t.End
 	}
 	var offsets kadm.Offsets
 	for partition := range t.Partitions {
-		offsets.AddOffset(topic, partition, at[partition], -1)
+		offsets.AddOffset(topic, partition, startOffsets[partition], -1)
 	}
-	c.commits = append(c.commits, commit(group, offsets))
+	c.commits = append(c.commits, commitRequest(group, offsets))
 	return nil
 }

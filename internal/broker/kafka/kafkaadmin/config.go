@@ -30,7 +30,7 @@ func EnvName(setting string) string { return "REDELIVER_KAFKA_" + strings.ToUppe
 
 // Text is the text of a setting, "" if it is not set.
 func (s Settings) Text(setting string) string {
-	if text, given := s.Given[setting]; given {
+	if text, ok := s.Given[setting]; ok {
 		return text
 	}
 	return s.Getenv(EnvName(setting))
@@ -59,19 +59,19 @@ func (s Settings) Read() (kafkaapi.Config, error) {
 
 func (s Settings) readTLS(cfg *kafkaapi.Config) (err error) {
 	ca, cert, key := s.Text("ca_cert"), s.Text("client_cert"), s.Text("client_key")
-	implied := ca+cert+key != "" || cfg.NeedsTLS()
-	wanted := implied
+	isImplied := ca+cert+key != "" || cfg.NeedsTLS()
+	useTLS := isImplied
 	if text := s.Text("tls"); text != "" {
-		if wanted, err = strconv.ParseBool(text); err != nil {
+		if useTLS, err = strconv.ParseBool(text); err != nil {
 			return fmt.Errorf("%s is not valid: use true or false", EnvName("tls"))
 		}
 	}
 	switch {
-	case wanted:
+	case useTLS:
 		if cfg.TLS, err = tlsconfig.Load(ca, cert, key); err != nil {
 			return fmt.Errorf("TLS for Kafka: %w", err)
 		}
-	case implied:
+	case isImplied:
 		return fmt.Errorf("the Kafka setting tls is false, but certificates, addresses with SSL:// and %s need TLS: "+
 			"remove one of them", kafkaapi.MSKIAM)
 	}
@@ -82,11 +82,11 @@ func (s Settings) readTLS(cfg *kafkaapi.Config) (err error) {
 func defaultAWSCredentials() func(context.Context) (mskiam.Auth, error) {
 	load := sync.OnceValues(func() (aws.Config, error) { return awsconfig.LoadDefaultConfig(context.Background()) })
 	return func(ctx context.Context) (mskiam.Auth, error) {
-		loaded, err := load()
+		awsConfig, err := load()
 		if err != nil {
 			return mskiam.Auth{}, fmt.Errorf("cannot read the configuration of the AWS SDK: %w", err)
 		}
-		c, err := loaded.Credentials.Retrieve(ctx)
+		c, err := awsConfig.Credentials.Retrieve(ctx)
 		if err != nil {
 			return mskiam.Auth{}, fmt.Errorf("cannot get AWS credentials: %w", err)
 		}

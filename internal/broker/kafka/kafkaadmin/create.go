@@ -14,34 +14,36 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// isSingle reports whether the last metadata had one broker.
-func isSingle(client *kgo.Client) bool { return len(client.DiscoveredBrokers()) == 1 }
+// isSingleBroker reports whether the last metadata had one broker.
+func isSingleBroker(client *kgo.Client) bool { return len(client.DiscoveredBrokers()) == 1 }
 
 // CreateMissing creates a topic for development, unless it exists. The topic has one replica on a single broker. It
-// lacks the configs that the broker does not know, such as those of a hosted service.
+// lacks the configs that the broker does not know, such as the configs of a hosted service.
 func CreateMissing(
 	ctx context.Context, client *kgo.Client, q topology.KafkaQueue,
-) (created bool, unknown []string, err error) {
+) (created bool, unknownConfigs []string, err error) {
 	if live, err := ReadSettings(ctx, client, q.Topic); err != nil || len(live) > 0 {
 		return false, nil, err
 	}
-	if q.Configs = maps.Clone(q.Configs); isSingle(client) {
-		if q.ReplicationFactor = 1; q.Configs[kafkatopology.MinInSync] != "" {
+	q.Configs = maps.Clone(q.Configs)
+	if isSingleBroker(client) {
+		q.ReplicationFactor = 1
+		if q.Configs[kafkatopology.MinInSync] != "" {
 			q.Configs[kafkatopology.MinInSync] = "1"
 		}
 	}
 	for {
-		w := create(q)
+		w := createRequest(q)
 		err := w.run(ctx, kadm.NewClient(client), false)
 		if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
-			await(ctx, client, q.Topic, w.shows)
-			return err == nil, unknown, nil
+			awaitApplied(ctx, client, q.Topic, w.isApplied)
+			return err == nil, unknownConfigs, nil
 		}
 		_, key, _ := strings.Cut(err.Error(), "Unknown topic config name: ")
-		if _, sent := q.Configs[key]; !sent {
+		if _, wasSent := q.Configs[key]; !wasSent {
 			return false, nil, err
 		}
 		delete(q.Configs, key)
-		unknown = append(unknown, key)
+		unknownConfigs = append(unknownConfigs, key)
 	}
 }

@@ -28,7 +28,7 @@ func ReadCluster(ctx context.Context, client *kgo.Client) (c kafkatopology.Clust
 	return c, err
 }
 
-// ReadTopics reads Kafka topics with their configs and offsets. It leaves out those that do not exist.
+// ReadTopics reads Kafka topics with their configs and offsets. It leaves out topics that do not exist.
 func ReadTopics(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Topic, error) {
 	if len(names) == 0 {
 		return map[string]kafkatopology.Topic{}, nil
@@ -45,32 +45,33 @@ func ReadTopics(ctx context.Context, client *kgo.Client, names ...string) (map[s
 	end, err := listOffsets(ctx, topics, adm.ListEndOffsets)
 	for name, t := range topics {
 		t.Start, t.End = start[name], end[name]
-		if topics[name] = t; t.Start == nil || t.End == nil {
+		topics[name] = t
+		if t.Start == nil || t.End == nil {
 			delete(topics, name) // it was deleted meanwhile
 		}
 	}
 	return topics, err
 }
 
-// fresh makes kadm ask a broker instead of the client's cache of metadata.
-func fresh(ctx context.Context) context.Context { return kadm.WithAuthorizedOps(ctx) }
+// withoutCache makes kadm ask a broker instead of the client's cache of metadata.
+func withoutCache(ctx context.Context) context.Context { return kadm.WithAuthorizedOps(ctx) }
 
-// ReadSettings reads topics without their offsets. No names stand for all topics.
+// ReadSettings reads topics without their offsets. Without names, it reads all topics.
 func ReadSettings(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Topic, error) {
 	return kafkaapi.Retried(ctx, func() (map[string]kafkatopology.Topic, error) { return readSettings(ctx, client, names) })
 }
 
 func readSettings(ctx context.Context, client *kgo.Client, names []string) (map[string]kafkatopology.Topic, error) {
-	details, err := kadm.NewClient(client).ListTopics(fresh(ctx), names...)
+	details, err := kadm.NewClient(client).ListTopics(withoutCache(ctx), names...)
 	if err != nil {
-		return nil, failed("describing", "topics", names, "Describe", err)
+		return nil, requestError("describing", "topics", names, "Describe", err)
 	}
 	topics, request := map[string]kafkatopology.Topic{}, kmsg.NewPtrDescribeConfigsRequest()
 	for name, d := range details {
 		if kafkaapi.IsMissing(d.Err) {
 			continue
 		} else if d.Err != nil {
-			return nil, failed("describing", "topic", []string{name}, "Describe", d.Err)
+			return nil, requestError("describing", "topic", []string{name}, "Describe", d.Err)
 		}
 		t := kafkatopology.Topic{Name: name, Partitions: int32(len(d.Partitions))}
 		for _, p := range d.Partitions {
@@ -86,7 +87,7 @@ func readSettings(ctx context.Context, client *kgo.Client, names []string) (map[
 	}
 	response, err := request.RequestWith(ctx, client) // kadm would stop at the first topic that is denied
 	if err != nil {
-		return nil, failed("reading the configs of", "topics", names, "DescribeConfigs", err)
+		return nil, requestError("reading the configs of", "topics", names, "DescribeConfigs", err)
 	}
 	for _, r := range response.Resources {
 		switch err := kerr.ErrorForCode(r.ErrorCode); {
@@ -95,7 +96,7 @@ func readSettings(ctx context.Context, client *kgo.Client, names []string) (map[
 		case kafkaapi.IsMissing(err):
 			delete(topics, r.ResourceName)
 		case !kafkaapi.IsDenied(err):
-			return nil, failed("reading the configs of", "topic", []string{r.ResourceName}, "DescribeConfigs", err)
+			return nil, requestError("reading the configs of", "topic", []string{r.ResourceName}, "DescribeConfigs", err)
 		}
 	}
 	return topics, nil
@@ -121,19 +122,19 @@ func listOffsets(
 	list func(context.Context, ...string) (kadm.ListedOffsets, error),
 ) (map[string][]int64, error) {
 	return kafkaapi.Retried(ctx, func() (map[string][]int64, error) {
-		listed, err := list(fresh(ctx), slices.Collect(maps.Keys(topics))...)
+		listing, err := list(withoutCache(ctx), slices.Collect(maps.Keys(topics))...)
 		if err != nil {
 			return nil, fmt.Errorf("listing offsets: %w", err)
 		}
-		return offsetsOf(topics, listed)
+		return offsetsOf(topics, listing)
 	})
 }
 
-func offsetsOf(topics map[string]kafkatopology.Topic, listed kadm.ListedOffsets) (map[string][]int64, error) {
+func offsetsOf(topics map[string]kafkatopology.Topic, listing kadm.ListedOffsets) (map[string][]int64, error) {
 	offsets := map[string][]int64{}
 	for name, t := range topics {
 		for partition := range t.Partitions {
-			o, found := listed.Lookup(name, partition)
+			o, found := listing.Lookup(name, partition)
 			if !found || kafkaapi.IsMissing(o.Err) {
 				delete(offsets, name)
 				break
@@ -156,104 +157,109 @@ func ReadAllGroups(ctx context.Context, client *kgo.Client) (map[string]kafkatop
 }
 
 func readListedGroups(ctx context.Context, client *kgo.Client) (map[string]kafkatopology.Group, error) {
-	listed, err := kafkaapi.Retried(ctx, func() (kadm.ListedGroups, error) { return kadm.NewClient(client).ListGroups(ctx) })
+	listing, err := kafkaapi.Retried(ctx, func() (kadm.ListedGroups, error) {
+		return kadm.NewClient(client).ListGroups(ctx)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("listing the consumer groups: %w", err)
 	}
-	maps.DeleteFunc(listed, func(_ string, g kadm.ListedGroup) bool {
+	maps.DeleteFunc(listing, func(_ string, g kadm.ListedGroup) bool {
 		return !slices.Contains([]string{"", "consumer", "streams"}, g.ProtocolType)
 	})
-	return ReadGroups(ctx, client, listed.Groups()...)
+	return ReadGroups(ctx, client, listing.Groups()...)
 }
 
-// ReadGroups reads consumer groups. One that does not exist has no members and no commits.
+// ReadGroups reads consumer groups. A group that does not exist has no members and no commits.
 func ReadGroups(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Group, error) {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	return kafkaapi.Retried(ctx, func() (map[string]kafkatopology.Group, error) { return readGroups(ctx, client, names) })
 }
 
-// readGroups returns the other groups too if its error is a denial.
+// readGroups reads the groups' commits and members. If an ACL denies some groups, it returns the readable groups
+// together with that error.
 func readGroups(ctx context.Context, client *kgo.Client, names []string) (map[string]kafkatopology.Group, error) {
 	adm, groups := kadm.NewClient(client), map[string]kafkatopology.Group{}
-	var denied error
-	for name, fetched := range adm.FetchManyOffsets(ctx, names...) {
-		if err := cmp.Or(fetched.Err, fetched.Fetched.Error()); err != nil && !kafkaapi.IsMissing(err) {
-			if denied = failed("reading the offsets of", "group", []string{name}, "Describe", err); !kafkaapi.IsDenied(err) {
+	var groupErr error
+	for name, response := range adm.FetchManyOffsets(ctx, names...) {
+		if err := cmp.Or(response.Err, response.Fetched.Error()); err != nil && !kafkaapi.IsMissing(err) {
+			groupErr = requestError("reading the offsets of", "group", []string{name}, "Describe", err)
+			if !kafkaapi.IsDenied(err) {
 				kafkaapi.ForgetCoordinator(ctx, client, name, err)
-				return nil, denied
+				return nil, groupErr
 			}
 			continue
 		}
 		g := kafkatopology.Group{Name: name, Commits: map[string]map[int32]kafkatopology.Commit{}}
-		fetched.Fetched.Each(func(o kadm.OffsetResponse) {
+		response.Fetched.Each(func(o kadm.OffsetResponse) {
 			if o.At < 0 {
 				return
 			}
 			if g.Commits[o.Topic] == nil {
 				g.Commits[o.Topic] = map[int32]kafkatopology.Commit{}
 			}
-			_, ours := progress.Decode(o.At, o.Metadata)
-			g.Commits[o.Topic][o.Partition] = kafkatopology.Commit{Offset: o.At, Metadata: o.Metadata, Ours: ours}
+			_, isOwnFormat := progress.Decode(o.At, o.Metadata)
+			g.Commits[o.Topic][o.Partition] = kafkatopology.Commit{Offset: o.At, Metadata: o.Metadata, Ours: isOwnFormat}
 		})
 		groups[name] = g
 	}
 	if err := readMembers(ctx, adm, groups); err != nil {
 		return nil, fmt.Errorf("describing consumer groups: %w", err)
 	}
-	return groups, denied
+	return groups, groupErr
 }
 
-// readMembers asks for groups of the classic protocol, and then for those of the consumer protocol.
+// readMembers asks for groups of the classic protocol, and then for groups of the consumer protocol.
 func readMembers(ctx context.Context, adm *kadm.Client, groups map[string]kafkatopology.Group) error {
 	if len(groups) == 0 {
 		return nil
 	}
-	classic, err := adm.DescribeGroups(ctx, slices.Collect(maps.Keys(groups))...)
+	classicGroups, err := adm.DescribeGroups(ctx, slices.Collect(maps.Keys(groups))...)
 	if err != nil {
 		return err
 	}
-	var others []string
-	for name, g := range classic {
+	var nonClassicNames []string
+	for name, g := range classicGroups {
 		if kafkaapi.IsMissing(g.Err) || g.State == "Dead" {
-			others = append(others, name)
+			nonClassicNames = append(nonClassicNames, name)
 		} else if g.Err != nil {
 			return g.Err
 		}
-		assigned := map[string]kadm.TopicsSet{}
+		assignments := map[string]kadm.TopicsSet{}
 		for _, member := range g.Members {
-			alone := kadm.DescribedGroup{Members: []kadm.DescribedGroupMember{member}}
-			assigned[member.MemberID] = alone.AssignedPartitions()
+			singleMemberGroup := kadm.DescribedGroup{Members: []kadm.DescribedGroupMember{member}}
+			assignments[member.MemberID] = singleMemberGroup.AssignedPartitions()
 		}
-		groups[name] = withMembers(groups[name], g.State, g.JoinTopics(), assigned)
+		groups[name] = withMembers(groups[name], g.State, g.JoinTopics(), assignments)
 	}
-	if len(others) == 0 {
+	if len(nonClassicNames) == 0 {
 		return nil
 	}
 	versions, err := adm.ApiVersions(ctx)
 	if err != nil || slices.ContainsFunc(versions.Sorted(), lacksConsumerProtocol) {
 		return err
 	}
-	described, err := adm.DescribeConsumerGroups(ctx, others...)
-	for name, g := range described {
+	consumerGroups, err := adm.DescribeConsumerGroups(ctx, nonClassicNames...)
+	for name, g := range consumerGroups {
 		if g.Err != nil && !kafkaapi.IsMissing(g.Err) && !errors.Is(g.Err, kerr.UnsupportedVersion) {
 			return g.Err
 		}
-		assigned := map[string]kadm.TopicsSet{}
+		assignments := map[string]kadm.TopicsSet{}
 		for _, member := range g.Members {
-			assigned[member.MemberID] = member.Assignment
+			assignments[member.MemberID] = member.Assignment
 		}
-		groups[name] = withMembers(groups[name], g.State, g.SubscribedTopics(), assigned)
+		groups[name] = withMembers(groups[name], g.State, g.SubscribedTopics(), assignments)
 	}
 	return err
 }
 
-// withMembers adds what a description of a group says. assigned has the partitions of each member.
+// withMembers returns g with its members, partition owners and subscriptions. assignments has the partitions of each
+// member.
 func withMembers(
-	g kafkatopology.Group, state string, topics []string, assigned map[string]kadm.TopicsSet,
+	g kafkatopology.Group, state string, topics []string, assignments map[string]kadm.TopicsSet,
 ) kafkatopology.Group {
-	g.Members, g.Rebalancing = len(assigned), len(assigned) > 0 && state != "Stable"
+	g.Members, g.Rebalancing = len(assignments), len(assignments) > 0 && state != "Stable"
 	g.Owners = map[string]map[int32]string{}
-	for member, partitions := range assigned {
+	for member, partitions := range assignments {
 		partitions.Each(func(topic string, partition int32) {
 			if g.Owners[topic] == nil {
 				g.Owners[topic], topics = map[int32]string{}, append(topics, topic)
@@ -270,13 +276,13 @@ func lacksConsumerProtocol(broker kadm.BrokerApiVersions) bool {
 	return broker.Err == nil && !has
 }
 
-// failed describes an error of a request. operation is the ACL operation that the request needs.
-func failed(doing, kind string, names []string, operation string, err error) error {
+// requestError describes an error of a request. operation is the ACL operation that the request needs.
+func requestError(action, kind string, names []string, operation string, err error) error {
 	if len(names) > 0 {
 		kind += " " + topology.QuotedList(names)
 	}
 	if kafkaapi.IsDenied(err) {
-		return fmt.Errorf("%s %s: %w; allow the user %s on it", doing, kind, err, operation)
+		return fmt.Errorf("%s %s: %w; allow the user %s on it", action, kind, err, operation)
 	}
-	return fmt.Errorf("%s %s: %w", doing, kind, err)
+	return fmt.Errorf("%s %s: %w", action, kind, err)
 }

@@ -13,40 +13,41 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// sizeLimit is 0 if the configs have none.
+// sizeLimit returns max.message.bytes, or 0 if the configs do not have it.
 func sizeLimit(configs map[string]string) int64 {
 	n, _ := strconv.ParseInt(configs[kafkatopology.MaxMessageBytes], 10, 64)
 	return n
 }
 
-func atLeast(q topology.KafkaQueue, limit int64) topology.KafkaQueue {
+func withMinSizeLimit(q topology.KafkaQueue, limit int64) topology.KafkaQueue {
 	q.Configs = maps.Clone(q.Configs)
 	q.Configs[kafkatopology.MaxMessageBytes] = strconv.FormatInt(max(sizeLimit(q.Configs), limit), 10)
 	return q
 }
 
-// follows reports whether a Kafka topic's size limit is only a minimum. It is not if the resource owns the work topic,
-// whose limit is in the manifest.
-func (q Queues) follows(t topology.KafkaQueue) bool {
+// followsWorkLimit reports whether a Kafka topic's size limit is only a minimum, which is raised to fit the work
+// topic's records. That is not the case if the resource owns the work topic, whose limit is then in the manifest.
+func (q Queues) followsWorkLimit(t topology.KafkaQueue) bool {
 	return q.SizedBy != "" && !t.Existing && !slices.Contains(q.Owned(), q.SizedBy)
 }
 
-// Fitted is one of the Kafka topics with its live size limit, if that is higher than a minimum.
+// Fitted returns t with its live size limit, if the configured limit is only a minimum and the live limit is higher.
 func (q Queues) Fitted(t topology.KafkaQueue, live kafkatopology.Topic) topology.KafkaQueue {
-	if q.follows(t) {
-		return atLeast(t, sizeLimit(live.Configs))
+	if q.followsWorkLimit(t) {
+		return withMinSizeLimit(t, sizeLimit(live.Configs))
 	}
 	return t
 }
 
-// fitSizes gives each new Kafka topic for copies the size limit that the work topic's records need.
-func (c *checker) fitSizes(ctx context.Context) error {
-	const largest = 1<<31 - 1
+// planSizeLimits gives each new Kafka topic that receives copies (retries, replays or dead letters) the size limit that
+// the work topic's records need.
+func (c *checker) planSizeLimits(ctx context.Context) error {
+	const maxLimit = 1<<31 - 1
 	for _, q := range c.To.Topics {
 		switch live, found := c.Live[q.Topic]; {
 		case found || q.Existing:
 			q = c.To.Fitted(q, live)
-		case c.To.follows(q):
+		case c.To.followsWorkLimit(q):
 			work, err := ReadSettings(ctx, c.client, c.To.SizedBy)
 			if err != nil && !kafkaapi.IsDenied(err) {
 				return err
@@ -55,10 +56,10 @@ func (c *checker) fitSizes(ctx context.Context) error {
 			if limit == 0 {
 				limit = c.brokerLimit(ctx, q)
 			}
-			q = atLeast(q, min(largest, limit+kafkatopology.HeaderBytes))
+			q = withMinSizeLimit(q, min(maxLimit, limit+kafkatopology.HeaderBytes))
 		case q.Topic == c.To.SizedBy && !c.Applying:
 			if limit := c.brokerLimit(ctx, q); limit > sizeLimit(q.Configs) {
-				say(&c.Notes, "Topic %q will accept batches of %d bytes, although the broker's default is %d. "+
+				appendf(&c.Notes, "Topic %q will accept batches of %d bytes, although the broker's default is %d. "+
 					"To use that, set max_message_bytes = %[3]d.", q.Topic, sizeLimit(q.Configs), limit)
 			}
 		}
@@ -67,14 +68,14 @@ func (c *checker) fitSizes(ctx context.Context) error {
 	return nil
 }
 
-// brokerLimit is the broker's message.max.bytes; 0 if Kafka does not tell it. The answer to a trial of a create has it,
-// and needs no ACL on the cluster.
+// brokerLimit is the broker's message.max.bytes; 0 if Kafka does not tell it. It comes from a validate-only
+// CreateTopics request, which needs no ACL on the cluster.
 func (c *checker) brokerLimit(ctx context.Context, q topology.KafkaQueue) int64 {
 	q.Configs = maps.Clone(q.Configs)
 	delete(q.Configs, kafkatopology.MaxMessageBytes)
-	trial, _ := kafkaapi.Retried(ctx, func() (kadm.CreateTopicResponse, error) {
+	response, _ := kafkaapi.Retried(ctx, func() (kadm.CreateTopicResponse, error) {
 		return sendCreate(ctx, kadm.NewClient(c.client), q, true)
 	})
-	config := trial.Configs[kafkatopology.MaxMessageBytes]
+	config := response.Configs[kafkatopology.MaxMessageBytes]
 	return sizeLimit(map[string]string{config.Key: config.MaybeValue()})
 }

@@ -14,10 +14,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// KindTopic is the kind of every object on Kafka. A group is none: it exists only while it has members or offsets.
+// KindTopic is the kind of every object on Kafka. A group is not verified, because it exists only while it has members
+// or offsets.
 const KindTopic verify.Kind = "topic"
 
-// Verify reads each Kafka topic of a manifest. One that the user may not read is unknown, and is no error.
+// Verify reads each Kafka topic of a manifest. A topic that the user may not read is reported as unknown, and causes no
+// error.
 func Verify(ctx context.Context, client *kgo.Client, m topology.Manifest) (verify.Report, error) {
 	v := verifier{Report: verify.Report{Topic: m.Topic}, manifest: m}
 	for _, q := range kafkatopology.Parts(m) {
@@ -32,7 +34,7 @@ func Verify(ctx context.Context, client *kgo.Client, m topology.Manifest) (verif
 			o.Status, v.Unseen = verify.Unknown, append(v.Unseen, ConfigsDenied(q.Topic).Error())
 		case found:
 			o.Status, o.Differences = verify.Present, v.compare(q, live)
-			if live.ReplicationFactor == 1 && isSingle(client) {
+			if live.ReplicationFactor == 1 && isSingleBroker(client) {
 				v.AcceptOneReplica(&o, kafkatopology.KeyReplicationFactor, kafkatopology.MinInSync)
 			}
 			if topology.Breaking(o.Differences) {
@@ -49,10 +51,12 @@ func Verify(ctx context.Context, client *kgo.Client, m topology.Manifest) (verif
 
 // ConfigsDenied is the error about a topic whose configs the user may not read.
 func ConfigsDenied(topic string) error {
-	return failed("reading the configs of", "topic", []string{topic}, "DescribeConfigs", kerr.TopicAuthorizationFailed)
+	return requestError("reading the configs of", "topic", []string{topic}, "DescribeConfigs",
+		kerr.TopicAuthorizationFailed)
 }
 
-// unreadFailures counts the records of a dead-letter or parked queue. It is nil for other queues, and if it is denied.
+// unreadFailures counts the records of a dead-letter or parked queue. It is nil for other queues, and if an ACL denies
+// reading the group.
 func unreadFailures(
 	ctx context.Context, client *kgo.Client, q kafkatopology.Part, live kafkatopology.Topic,
 ) (*verify.Depth, error) {
@@ -63,18 +67,18 @@ func unreadFailures(
 	if kafkaapi.IsDenied(err) {
 		return nil, nil //nolint:nilnil // as above
 	}
-	unread := unsettled(groups[q.Group], live, live.End)
-	return &verify.Depth{Queue: q.Topic, Total: unread, Ready: unread, Exists: true, Known: true}, err
+	unreadCount := countUnsettled(groups[q.Group], live, live.End)
+	return &verify.Depth{Queue: q.Topic, Total: unreadCount, Ready: unreadCount, Exists: true, Known: true}, err
 }
 
 type verifier struct {
 	verify.Report
 	manifest topology.Manifest
-	// workConfigs are the live configs of the work topic, which comes first.
+	// workConfigs are the live configs of the work topic, which is verified first.
 	workConfigs map[string]string
 }
 
-// compare lists the differences from the manifest's settings, and from what the queue's role needs.
+// compare lists the differences from the manifest's settings, and from the settings that the queue's role needs.
 func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []topology.Difference {
 	diffs := kafkatopology.Diff(q.KafkaQueue, live)
 	add := func(d topology.Difference) {
@@ -87,15 +91,15 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 		v.workConfigs = live.Configs
 	}
 	for _, d := range kafkatopology.Losses(live.Configs) {
-		acceptable := d.Key == kafkatopology.RetentionBytes && q.Role != topology.RoleHold &&
+		isAcceptable := d.Key == kafkatopology.RetentionBytes && q.Role != topology.RoleHold &&
 			v.manifest.WorkQueue.Kafka.AcceptsSizeLimits
-		if acceptable || isWork && len(q.Configs) == 0 { // its owner may want this
+		if isAcceptable || isWork && len(q.Configs) == 0 { // its owner may want this
 			v.warn(q, d)
 		} else {
 			add(d)
 		}
 	}
-	if d, small := kafkatopology.TooSmall(live.Configs, v.workConfigs); small {
+	if d, isTooSmall := kafkatopology.TooSmall(live.Configs, v.workConfigs); isTooSmall {
 		add(d)
 	}
 	retention := kafkatopology.RetentionOf(live.Configs)
