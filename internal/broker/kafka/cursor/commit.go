@@ -13,35 +13,37 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Kafka deletes the offsets of an idle group after seven days, and all records would then wait again. A commit of this
-// version can name its own retention, which is a century here. Later versions cannot.
+// Kafka deletes the offsets of an idle group after seven days, and all records would then count as unread again. An
+// OffsetCommit request of this version can name its own retention, which is a century here. Later versions cannot.
 const (
 	commitVersion   = 4
 	retentionMillis = 100 * 365 * 24 * 60 * 60 * 1000
 )
 
-// joinVersion is the last one in which a join is a single request. Later ones leave a pending member after a refusal.
+// joinVersion is the last version of JoinGroup in which a join is a single request. Later versions leave a pending
+// member after a refusal.
 const joinVersion = 3
 
-func oldVersions() kgo.Opt {
+func pinRequestVersions() kgo.Opt {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), commitVersion)
 	versions.SetMaxKeyVersion(kmsg.JoinGroup.Int16(), joinVersion)
 	return kgo.MaxVersions(versions)
 }
 
-// Commit is what is stored for one partition.
+// Commit is the offset and metadata to store for one partition.
 type Commit struct {
 	Partition int32
 	Offset    int64
 	Metadata  string
 }
 
-// committer stores commits that do not expire. Without a member, Kafka refuses it while the group has any.
+// committer stores commits that do not expire. If memberID is empty, Kafka refuses the commits while the group has
+// members.
 type committer struct {
 	client     *kgo.Client
 	queue      topology.KafkaQueue
-	member     string
+	memberID   string
 	generation int32
 }
 
@@ -55,7 +57,7 @@ func (c *committer) commit(ctx context.Context, commits []Commit) error {
 	}
 	request := kmsg.NewPtrOffsetCommitRequest()
 	request.Group, request.RetentionTimeMillis = c.queue.Group, retentionMillis
-	request.MemberID, request.Generation = c.member, c.generation
+	request.MemberID, request.Generation = c.memberID, c.generation
 	request.Topics = []kmsg.OffsetCommitRequestTopic{topic}
 	response, err := request.RequestWith(ctx, c.client)
 	if err != nil {
@@ -77,28 +79,29 @@ func (c *committer) commit(ctx context.Context, commits []Commit) error {
 func Keep(ctx context.Context, cfg kafkaapi.Config, q topology.KafkaQueue) error {
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
-	client, err := kafkaapi.Dial(ctx, cfg, oldVersions())
+	client, err := kafkaapi.Dial(ctx, cfg, pinRequestVersions())
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	stored, err := fetchCommits(ctx, client, q.Group)
-	if err != nil || len(stored[q.Topic]) == 0 {
+	storedCommits, err := fetchCommits(ctx, client, q.Group)
+	if err != nil || len(storedCommits[q.Topic]) == 0 {
 		return err
 	}
 	var commits []Commit
-	for id, commit := range stored[q.Topic] {
+	for id, commit := range storedCommits[q.Topic] {
 		commits = append(commits, Commit{id, commit.At, commit.Metadata})
 	}
 	c := committer{client: client, queue: q, generation: -1}
-	if err = kafkaapi.Retry(ctx, func() error { return c.commit(ctx, commits) }); hasMembers(err) {
+	if err = kafkaapi.Retry(ctx, func() error { return c.commit(ctx, commits) }); isMembershipError(err) {
 		return nil
 	}
 	return err
 }
 
-// hasMembers reports whether Kafka refused a request because the group's members are others.
-func hasMembers(err error) bool {
+// isMembershipError reports whether Kafka refused a request because the sender is not a current member of the group, or
+// the group is rebalancing.
+func isMembershipError(err error) bool {
 	return errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.RebalanceInProgress) ||
 		errors.Is(err, kerr.IllegalGeneration)
 }

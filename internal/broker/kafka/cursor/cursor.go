@@ -1,5 +1,6 @@
 // Package cursor reads which records of a Kafka topic still wait for a group. Kafka cannot delete one record, so the
-// group of a dead-letter or parked queue records what was replayed, moved, purged or handled.
+// group of a dead-letter or parked queue commits which records were replayed, moved, purged or handled. These records
+// are called settled, and the commits are the queue's cursor.
 package cursor
 
 import (
@@ -18,7 +19,7 @@ import (
 // Partition is a partition with a group's progress in it.
 type Partition struct {
 	ID int32
-	// Start is the offset of its first record, and End the offset after its last one.
+	// Start is the offset of its first record, and End the offset after its last record.
 	Start, End int64
 	// State counts the offsets below Start as settled.
 	progress.State
@@ -42,7 +43,8 @@ func Read(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) ([]Par
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
 	adm := kadm.NewClient(client)
-	commits, err := fetchCommits(ctx, client, q.Group) // before the ends, which no commit can then have passed
+	// The commits are read before the end offsets, so that no commit is beyond an end offset.
+	commits, err := fetchCommits(ctx, client, q.Group)
 	if err != nil && !kafkaapi.IsMissing(err) {
 		kafkaapi.ForgetCoordinator(ctx, client, q.Group, err)
 		return nil, fmt.Errorf("reading the offsets of group %q: %w", q.Group, err)
@@ -81,12 +83,12 @@ func fetchCommits(ctx context.Context, client *kgo.Client, group string) (kadm.O
 func Offsets(
 	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string,
 ) (map[int32]kadm.ListedOffset, error) {
-	listed, err := kafkaapi.Retried(ctx, func() (kadm.ListedOffsets, error) {
-		listed, err := list(ctx, topic)
-		return listed, cmp.Or(err, listed.Error())
+	offsets, err := kafkaapi.Retried(ctx, func() (kadm.ListedOffsets, error) {
+		offsets, err := list(ctx, topic)
+		return offsets, cmp.Or(err, offsets.Error())
 	})
 	if err != nil {
 		return nil, fmt.Errorf("reading the offsets of Kafka topic %q: %w", topic, err)
 	}
-	return listed[topic], nil
+	return offsets[topic], nil
 }

@@ -21,9 +21,9 @@ import (
 )
 
 const (
-	// session is how long a killed run keeps the lock, unless the broker demands longer.
-	session   = 10 * time.Second
-	heartbeat = time.Second
+	// sessionTimeout is how long a killed process keeps the lock, unless the broker demands longer.
+	sessionTimeout    = 10 * time.Second
+	heartbeatInterval = time.Second
 	// lockProtocol starts the name of a lock's group protocol.
 	lockProtocol = "redeliver-run-"
 )
@@ -40,25 +40,26 @@ var (
 // has a random name, and Kafka admits no member that shares no protocol with the others.
 type Lock struct {
 	committer
-	stop context.CancelFunc
+	stopHeartbeats context.CancelFunc
 }
 
-// Acquire takes the options of a client that does not consume. It waits long enough for a killed run to expire.
-func Acquire(ctx context.Context, like *kgo.Client, q topology.KafkaQueue) (*Lock, error) {
-	client, err := kgo.NewClient(append(slices.Clone(like.Opts()), oldVersions())...)
+// Acquire locks a queue's cursor. It opens a new client with the options of baseClient, which must not consume. It
+// waits long enough for the lock of a killed process to expire.
+func Acquire(ctx context.Context, baseClient *kgo.Client, q topology.KafkaQueue) (*Lock, error) {
+	client, err := kgo.NewClient(append(slices.Clone(baseClient.Opts()), pinRequestVersions())...)
 	if err != nil {
 		return nil, err
 	}
-	beating, stop := context.WithCancel(context.WithoutCancel(ctx))
-	l := &Lock{committer{client: client, queue: q}, stop}
+	heartbeatCtx, stopHeartbeats := context.WithCancel(context.WithoutCancel(ctx))
+	l := &Lock{committer{client: client, queue: q}, stopHeartbeats}
 	if err := l.acquire(ctx); err != nil {
 		l.Release()
 		return nil, fmt.Errorf("joining group %q: %w", q.Group, err)
 	}
 	go func() {
-		for sleep.For(beating, heartbeat) == nil {
-			limited, cancel := context.WithTimeout(beating, session/2)
-			_ = l.beat(limited) // Check and Commit report a lost lock
+		for sleep.For(heartbeatCtx, heartbeatInterval) == nil {
+			timeoutCtx, cancel := context.WithTimeout(heartbeatCtx, sessionTimeout/2)
+			_ = l.sendHeartbeat(timeoutCtx) // Check and Commit report a lost lock
 			cancel()
 		}
 	}()
@@ -66,8 +67,8 @@ func Acquire(ctx context.Context, like *kgo.Client, q topology.KafkaQueue) (*Loc
 }
 
 func (l *Lock) acquire(ctx context.Context) error {
-	protocol, timeout := lockProtocol+rand.Text(), session
-	for began := time.Now(); ; {
+	protocol, timeout := lockProtocol+rand.Text(), sessionTimeout
+	for start := time.Now(); ; {
 		if l.hasConsumers(ctx) {
 			return ErrConsumers
 		}
@@ -76,69 +77,69 @@ func (l *Lock) acquire(ctx context.Context) error {
 		case errors.Is(err, kerr.InvalidSessionTimeout) && timeout < time.Minute:
 			timeout *= 2
 			continue
-		case !errors.Is(err, kerr.InconsistentGroupProtocol) && !hasMembers(err):
+		case !errors.Is(err, kerr.InconsistentGroupProtocol) && !isMembershipError(err):
 			return err
-		case time.Since(began) > timeout+3*heartbeat:
+		case time.Since(start) > timeout+3*heartbeatInterval:
 			return ErrLocked
 		}
 		l.leave()
-		l.member = ""
-		if err := sleep.For(ctx, heartbeat/4); err != nil {
+		l.memberID = ""
+		if err := sleep.For(ctx, heartbeatInterval/4); err != nil {
 			return err
 		}
 	}
 }
 
-// hasConsumers reports whether the group is known to have members that are no lock.
+// hasConsumers reports whether the group is known to have members other than a [Lock].
 func (l *Lock) hasConsumers(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
 	adm, group := kadm.NewClient(l.client), l.queue.Group
-	classic, _ := adm.DescribeGroups(ctx, group)
-	if g := classic[group]; len(g.Members) > 0 {
-		return g.Protocol != "" && !strings.HasPrefix(g.Protocol, lockProtocol) // it has none during a rebalance
+	classicGroups, _ := adm.DescribeGroups(ctx, group)
+	if g := classicGroups[group]; len(g.Members) > 0 {
+		return g.Protocol != "" && !strings.HasPrefix(g.Protocol, lockProtocol) // Protocol is "" during a rebalance
 	}
-	modern, _ := adm.DescribeConsumerGroups(ctx, group)
-	return len(modern[group].Members) > 0
+	consumerGroups, _ := adm.DescribeConsumerGroups(ctx, group)
+	return len(consumerGroups[group].Members) > 0
 }
 
 func (l *Lock) join(ctx context.Context, protocol string, timeout time.Duration) error {
 	millis := int32(timeout.Milliseconds()) //nolint:gosec // it is at most a few minutes
 	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{l.queue.Topic}}
 	join := kmsg.JoinGroupRequest{
-		Group: l.queue.Group, MemberID: l.member, SessionTimeoutMillis: millis, RebalanceTimeoutMillis: millis,
+		Group: l.queue.Group, MemberID: l.memberID, SessionTimeoutMillis: millis, RebalanceTimeoutMillis: millis,
 		ProtocolType: "consumer", // Kafka's own tools show the offsets of no other type
 		Protocols:    []kmsg.JoinGroupRequestProtocol{{Name: protocol, Metadata: subscription.AppendTo(nil)}},
 	}
-	joined, err := join.RequestWith(ctx, l.client)
+	joinResponse, err := join.RequestWith(ctx, l.client)
 	if err == nil {
-		err = kerr.ErrorForCode(joined.ErrorCode)
+		err = kerr.ErrorForCode(joinResponse.ErrorCode)
 	}
 	if err != nil {
 		return err
 	}
-	l.member, l.generation = joined.MemberID, joined.Generation
-	if joined.LeaderID != l.member { // a group of the newer protocol admits any member, and has no leader
+	l.memberID, l.generation = joinResponse.MemberID, joinResponse.Generation
+	if joinResponse.LeaderID != l.memberID { // a KIP-848 group admits any member, and has no leader
 		return kerr.InconsistentGroupProtocol
 	}
-	// With user data, Kafka does not convert the group for a consumer of the newer protocol, and refuses that consumer.
+	// With user data, Kafka does not convert the group for a consumer of the KIP-848 protocol, and refuses that consumer.
 	assignment := kmsg.ConsumerMemberAssignment{UserData: []byte(protocol)}
 	sync := kmsg.SyncGroupRequest{
-		Group: l.queue.Group, MemberID: l.member, Generation: l.generation,
+		Group: l.queue.Group, MemberID: l.memberID, Generation: l.generation,
 		ProtocolType: &join.ProtocolType, Protocol: &protocol,
 		GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{
-			{MemberID: l.member, MemberAssignment: assignment.AppendTo(nil)},
+			{MemberID: l.memberID, MemberAssignment: assignment.AppendTo(nil)},
 		},
 	}
-	synced, err := sync.RequestWith(ctx, l.client)
+	syncResponse, err := sync.RequestWith(ctx, l.client)
 	if err != nil {
 		return err
 	}
-	return kerr.ErrorForCode(synced.ErrorCode)
+	return kerr.ErrorForCode(syncResponse.ErrorCode)
 }
 
-func (l *Lock) beat(ctx context.Context) error {
-	request := kmsg.HeartbeatRequest{Group: l.queue.Group, MemberID: l.member, Generation: l.generation}
+func (l *Lock) sendHeartbeat(ctx context.Context) error {
+	request := kmsg.HeartbeatRequest{Group: l.queue.Group, MemberID: l.memberID, Generation: l.generation}
 	response, err := request.RequestWith(ctx, l.client)
 	if err != nil {
 		return err
@@ -147,15 +148,17 @@ func (l *Lock) beat(ctx context.Context) error {
 }
 
 // Check fails unless the lock is still held.
-func (l *Lock) Check(ctx context.Context) error { return lost(Persist(ctx, l.beat)) }
+func (l *Lock) Check(ctx context.Context) error {
+	return translateLockError(Persist(ctx, l.sendHeartbeat))
+}
 
 // Commit stores commits that do not expire. Kafka refuses them if the lock is lost.
 func (l *Lock) Commit(ctx context.Context, commits []Commit) error {
-	return lost(Persist(ctx, func(ctx context.Context) error { return l.commit(ctx, commits) }))
+	return translateLockError(Persist(ctx, func(ctx context.Context) error { return l.commit(ctx, commits) }))
 }
 
-func lost(err error) error {
-	if hasMembers(err) || errors.Is(err, kerr.GroupIDNotFound) {
+func translateLockError(err error) error {
+	if isMembershipError(err) || errors.Is(err, kerr.GroupIDNotFound) {
 		return ErrLost
 	}
 	return err
@@ -163,34 +166,34 @@ func lost(err error) error {
 
 // Release leaves the group. If that fails, the lock ends with its session.
 func (l *Lock) Release() {
-	l.stop()
+	l.stopHeartbeats()
 	l.leave()
 	l.client.Close()
 }
 
 func (l *Lock) leave() {
-	if l.member == "" {
+	if l.memberID == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), session/2)
+	ctx, cancel := context.WithTimeout(context.Background(), sessionTimeout/2)
 	defer cancel()
 	request := kmsg.LeaveGroupRequest{
-		Group: l.queue.Group, MemberID: l.member, Members: []kmsg.LeaveGroupRequestMember{{MemberID: l.member}},
+		Group: l.queue.Group, MemberID: l.memberID, Members: []kmsg.LeaveGroupRequestMember{{MemberID: l.memberID}},
 	}
 	_, _ = request.RequestWith(ctx, l.client)
 }
 
 // Persist repeats requests while a broker is down, or while Kafka chooses another coordinator or leader.
 func Persist(ctx context.Context, send func(context.Context) error) error {
-	limited, cancel := context.WithTimeout(ctx, 2*kafkaapi.RequestTimeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, 2*kafkaapi.RequestTimeout)
 	defer cancel()
 	for {
-		err := send(limited)
-		if answer, answered := errors.AsType[*kerr.Error](err); err == nil || answered && !answer.Retriable ||
+		err := send(timeoutCtx)
+		if kafkaErr, ok := errors.AsType[*kerr.Error](err); err == nil || ok && !kafkaErr.Retriable ||
 			kafkaapi.IsMissing(err) {
 			return err
 		}
-		if sleep.For(limited, heartbeat/4) != nil {
+		if sleep.For(timeoutCtx, heartbeatInterval/4) != nil {
 			return cmp.Or(context.Cause(ctx), err)
 		}
 	}
