@@ -49,17 +49,18 @@ func (f *findings) add(applies bool, rule topology.AuditRule, severity topology.
 	}
 }
 
-// Use is what a Kafka topic is for. It is the zero value if no group reads the topic and its name says nothing.
+// Use describes the purpose of a Kafka topic. It is the zero value if no group reads the topic and its name implies
+// no role.
 type Use struct {
 	Role topology.Role
-	// Source is the work topic whose copies it receives, if that is known. A replay topic has the work queue's role and a
-	// source.
+	// Source is the work topic whose records are copied to this topic, if known. A replay topic has the work
+	// queue's role and a source.
 	Source Topic
-	// Delay is that of a hold queue, if it is known.
+	// Delay is the retry delay of a hold queue, if known.
 	Delay time.Duration
 }
 
-// AuditTopic reports the settings by which a Kafka topic on a cluster of so many brokers loses records.
+// AuditTopic reports the settings that can make a Kafka topic lose records. brokers is the size of the cluster.
 func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 	f, subject := findings{object: t.Name}, fmt.Sprintf("Kafka topic %q", t.Name)
 	f.add(t.ReplicationFactor == 1 && brokers > 1, RuleOneReplica, topology.SeverityWarning,
@@ -73,14 +74,14 @@ func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 	if use.Role == "" {
 		return f.list
 	}
-	copies, retention := use.Role != topology.RoleWork || use.Source.Name != "", RetentionOf(t.Configs)
+	holdsCopies, retention := use.Role != topology.RoleWork || use.Source.Name != "", RetentionOf(t.Configs)
 	f.add(Deletes(t.Configs) && Limit(t.Configs[RetentionBytes]) < math.MaxInt64, RuleSizeLimit, topology.SeverityWarning,
 		fmt.Sprintf("%s deletes the oldest records of a partition at %s bytes, even if they are unread.", subject,
 			t.Configs[RetentionBytes]), "Set "+RetentionBytes+" to -1.")
-	f.add(copies && Compacts(t.Configs), RuleCompacted, topology.SeverityError,
+	f.add(holdsCopies && Compacts(t.Configs), RuleCompacted, topology.SeverityError,
 		subject+" holds failed records, but keeps only the last one of each key and refuses those without a key.",
 		"Set "+CleanupPolicy+" to delete.")
-	f.add(copies && use.Role != topology.RoleHold && retention > 0, RuleExpires, topology.SeverityWarning,
+	f.add(holdsCopies && use.Role != topology.RoleHold && retention > 0, RuleExpires, topology.SeverityWarning,
 		fmt.Sprintf("%s deletes failed records after %s, even if they are unread.", subject,
 			topology.FormatDuration(retention)),
 		"Set "+RetentionMs+" to -1, or alert on its depth well within that time.")
@@ -88,11 +89,11 @@ func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 		fmt.Sprintf("%s deletes records after %s, but a retry waits there for %s.", subject,
 			topology.FormatDuration(retention), topology.FormatDuration(use.Delay)),
 		"Raise "+RetentionMs+" to the delay plus the longest outage of its consumers.")
-	size, small := TooSmall(t.Configs, use.Source.Configs)
-	f.add(small, RuleMessageSize, topology.SeverityError,
+	sizeDiff, isTooSmall := TooSmall(t.Configs, use.Source.Configs)
+	f.add(isTooSmall, RuleMessageSize, topology.SeverityError,
 		fmt.Sprintf("%s refuses copies of large records from %q, because it accepts %s bytes and not %s.", subject,
-			use.Source.Name, size.Live, size.Want),
-		fmt.Sprintf("Set %s to %s plus %d for headers.", MaxMessageBytes, size.Want, HeaderBytes))
+			use.Source.Name, sizeDiff.Live, sizeDiff.Want),
+		fmt.Sprintf("Set %s to %s plus %d for headers.", MaxMessageBytes, sizeDiff.Want, HeaderBytes))
 	return f.list
 }
 
@@ -102,7 +103,8 @@ func ExpiringAge(retention, delay time.Duration) time.Duration {
 	return retention - max(0, retention-delay)/5
 }
 
-// AuditBacklog reports a group with so many unsettled records that have reached [ExpiringAge].
+// AuditBacklog reports a group whose backlog is about to expire. expiring is the number of its unhandled records
+// that have reached [ExpiringAge].
 func AuditBacklog(t Topic, group string, expiring int64) []topology.Finding {
 	f := findings{object: GroupObject(t.Name, group)}
 	f.add(expiring > 0, RuleBacklogExpires, topology.SeverityWarning,
@@ -112,9 +114,9 @@ func AuditBacklog(t Topic, group string, expiring int64) []topology.Finding {
 	return f.list
 }
 
-// Missed is what a group's commits say about records that it never gets.
+// Missed describes the records that a group will never receive, judging by its committed offsets.
 type Missed struct {
-	// Deleted counts the unsettled offsets before the start of their partitions.
+	// Deleted counts the unhandled offsets before the start of their partitions.
 	Deleted int64
 	// PastEnd says that a commit is beyond the end of its partition.
 	PastEnd bool

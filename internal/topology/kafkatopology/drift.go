@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The keys of differences that are no topic configs.
+// The keys of differences that are not topic configs.
 const (
 	KeyPartitions        = "partitions"
 	KeyReplicationFactor = "replication_factor"
@@ -42,7 +42,7 @@ func Diff(want topology.KafkaQueue, live Topic) (diffs []topology.Difference) {
 
 // sameValue ignores how Kafka spells a value: it reports "0.50" as "0.5", "TRUE" as "true" and "a, b" as "a,b".
 func sameValue(a, b string) bool {
-	normal := func(text string) string {
+	normalise := func(text string) string {
 		text = strings.ToLower(strings.ReplaceAll(text, " ", ""))
 		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 			return strconv.FormatInt(n, 10)
@@ -52,7 +52,7 @@ func sameValue(a, b string) bool {
 		}
 		return text
 	}
-	return normal(a) == normal(b)
+	return normalise(a) == normalise(b)
 }
 
 // Limit reads a number in which -1 stands for no limit. It is the largest number if there is no limit or no number.
@@ -64,7 +64,8 @@ func Limit(text string) int64 {
 	return n
 }
 
-// consequences say what a live value does if it is lower than the wanted one, and if it is higher or otherwise differs.
+// consequences explains, for each key, the effect of a live value that differs from the configured value. lower
+// applies if the live value is lower, and other applies in all other cases.
 var consequences = map[string]struct{ lower, other string }{
 	KeyPartitions: {
 		"Fewer consumers can share the records, and keys map to other partitions.",
@@ -93,7 +94,7 @@ var consequences = map[string]struct{ lower, other string }{
 	UncleanElection: {other: "If it is true, a replica that lacks confirmed records can become the leader."},
 }
 
-// Difference explains a live value that is not the wanted one.
+// Difference describes a live value that differs from the configured value.
 func Difference(key, want, live string) topology.Difference {
 	c := consequences[key]
 	if Limit(live) >= Limit(want) {
@@ -134,8 +135,9 @@ func Losses(configs map[string]string) (diffs []topology.Difference) {
 	return diffs
 }
 
-// TooSmall reports a Kafka topic for copies that refuses records which the work topic accepts.
-func TooSmall(copies, work map[string]string) (topology.Difference, bool) {
-	want, live := work[MaxMessageBytes], copies[MaxMessageBytes]
+// TooSmall reports whether a Kafka topic that receives copies of failed records has a lower max.message.bytes than
+// the work topic.
+func TooSmall(targetConfigs, workConfigs map[string]string) (topology.Difference, bool) {
+	want, live := workConfigs[MaxMessageBytes], targetConfigs[MaxMessageBytes]
 	return Difference(MaxMessageBytes, want, live), want != "" && Limit(live) < Limit(want)
 }

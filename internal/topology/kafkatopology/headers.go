@@ -8,7 +8,7 @@ const (
 	HeaderGroup     = "x-redeliver-original-group"
 )
 
-// OriginHeaders lists them.
+// OriginHeaders lists the headers that record where a failed record was first read.
 func OriginHeaders() []string {
 	return []string{HeaderTopic, HeaderPartition, HeaderOffset, HeaderGroup}
 }

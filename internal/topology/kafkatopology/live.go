@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// Cluster is what a user sees of a cluster's topics and groups, by name.
+// Cluster holds the topics and groups that are visible to the Kafka user, by name.
 type Cluster struct {
 	Topics map[string]Topic
 	Groups map[string]Group
 }
 
-// Topic is a Kafka topic as the cluster has it.
+// Topic is the live state of a Kafka topic.
 type Topic struct {
 	Name       string
 	Partitions int32
@@ -25,7 +25,7 @@ type Topic struct {
 	Start, End []int64
 }
 
-// Group is a consumer group as the cluster has it.
+// Group is the live state of a consumer group.
 type Group struct {
 	Name string
 	// Members is the number of running consumers, and Subscribed lists the topics that they read.
@@ -43,7 +43,7 @@ type Group struct {
 type Commit struct {
 	Offset   int64
 	Metadata string
-	// Ours says that the metadata is that of this product's consumers.
+	// Ours is true if a redeliver consumer wrote the metadata.
 	Ours bool
 }
 
@@ -55,7 +55,8 @@ func (g Group) Consumes(topic string) bool {
 	return slices.Contains(g.Subscribed, topic)
 }
 
-// Position is the offset at which the group continues in a partition. Without a commit, it is the first.
+// Position is the offset at which the group continues in a partition. Without a commit, it is the partition's start
+// offset.
 func (g Group) Position(t Topic, partition int32) int64 {
 	return max(t.Start[partition], g.Commits[t.Name][partition].Offset)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Manifest computes the topic's manifest. It refuses what [Spec.Validate] refuses. Only the work queue has its
-// settings there, because other resources own the rest.
+// Manifest validates the spec and computes the topic's manifest. The manifest has settings only for the work queue,
+// because other Terraform resources own the other queues.
 func (s Spec) Manifest() (topology.Manifest, error) {
 	if err := s.Validate(); err != nil {
 		return topology.Manifest{}, err
@@ -24,8 +24,8 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 	if s.Sequenced {
 		m.Sequence = &topology.ManifestSequence{}
 	}
-	written, _ := s.Holds()
-	for tier, q := range written {
+	activeHolds, _ := s.Holds()
+	for tier, q := range activeHolds {
 		m.HoldQueues = append(m.HoldQueues, topology.ManifestHoldQueue{
 			ManifestQueue: topology.ManifestQueue{Name: q.Topic, Kafka: &topology.KafkaQueue{Topic: q.Topic, Group: q.Group}},
 			Delay:         q.Delay, Tier: tier,
@@ -80,7 +80,7 @@ func Parts(m topology.Manifest) (parts []Part) {
 	return parts
 }
 
-// inPlaceWait is how long all retries of a record take in its own Kafka topic.
+// inPlaceWait returns the total time that a record waits for in-place retries. It is 0 under other strategies.
 func inPlaceWait(r topology.ManifestRetry) time.Duration {
 	if r.Strategy != topology.InPlace {
 		return 0
@@ -131,7 +131,7 @@ func validateManifest(m topology.Manifest) error {
 		}
 		m.HoldQueues, m.Retry.Strategy = nil, topology.InPlace
 	}
-	m.Sequence = nil // the rest is as on other brokers of streams
+	m.Sequence = nil // the remaining rules apply to all stream-based brokers
 	return m.ValidateStream("Kafka", topicOf)
 }
 

@@ -18,7 +18,8 @@ func Conventions() []topology.Convention {
 	return []topology.Convention{topology.Redeliver, topology.Shove, topology.Spring}
 }
 
-// Identity is what names are derived from. Topic is the Kafka topic. ConsumerGroup tells several readers of it apart.
+// Identity holds the inputs from which names are derived. Topic is the Kafka topic. ConsumerGroup distinguishes the
+// groups that read it.
 type Identity struct {
 	topology.Names
 	// GroupID replaces the convention's id of the consumer group.
@@ -36,8 +37,8 @@ func (id Identity) Group() string {
 // WorkName is the work queue's name in manifests, dead letters and reports. It differs between the groups of a topic.
 func (id Identity) WorkName() string { return id.Base() }
 
-// stem starts every derived name. Spring's names have no group.
-func (id Identity) stem() string {
+// namePrefix returns the prefix of every derived name. Spring's names do not include the group.
+func (id Identity) namePrefix() string {
 	if id.Convention == topology.Spring {
 		return id.Topic
 	}
@@ -46,7 +47,7 @@ func (id Identity) stem() string {
 
 // FailureTopic is the convention's name for the dead-letter or parked queue; "" if it has none.
 func (id Identity) FailureTopic(role topology.Role) string {
-	names := topology.Names{Topic: id.stem(), Convention: id.Convention}
+	names := topology.Names{Topic: id.namePrefix(), Convention: id.Convention}
 	if role == topology.RoleParked {
 		return names.ParkedQueue()
 	}
@@ -61,12 +62,13 @@ func (id Identity) ReplayTopic() string { return id.Base() + ReplaySuffix }
 
 // IsReplayTopicOf reports whether a name is that of a replay topic of a work topic, under any consumer group.
 func IsReplayTopicOf(name, work string, exists func(topic string) bool) bool {
-	stem, found := strings.CutSuffix(name, ReplaySuffix)
-	return found && (stem == work || strings.HasPrefix(stem, work+"-") && !exists(stem))
+	namePrefix, found := strings.CutSuffix(name, ReplaySuffix)
+	return found && (namePrefix == work || strings.HasPrefix(namePrefix, work+"-") && !exists(namePrefix))
 }
 
-// hold returns the Kafka topic of a tier, and the group that reads it. Spring has a group for each.
-func (id Identity) hold(tier int, delays []time.Duration) (topic, group string) {
+// holdTopicAndGroup returns the Kafka topic in which retries wait for delays[tier], and the group that reads it.
+// Spring uses a separate group for each such topic.
+func (id Identity) holdTopicAndGroup(tier int, delays []time.Duration) (topic, group string) {
 	if id.Convention != topology.Spring {
 		return id.HoldQueue(tier, delays[tier]), id.Group()
 	}
@@ -77,7 +79,7 @@ func (id Identity) hold(tier int, delays []time.Duration) (topic, group string) 
 	return id.Topic + suffix, id.Group() + suffix
 }
 
-// springDelay is Spring's default delay. The name of a single retry topic has none.
+// springDelay is Spring's default delay. It is assumed for a single retry topic, whose name includes no delay.
 const springDelay = time.Second
 
 // FindDelays returns the delays of the topic's hold queues among Kafka topics, shortest first.
@@ -88,11 +90,12 @@ func (id Identity) FindDelays(topics []string) (delays []time.Duration) {
 			text += "ms"
 		}
 		delay, err := topology.ParseDuration(text)
-		if name, _ := id.hold(0, []time.Duration{delay, delay}); err == nil && name == topic {
+		if name, _ := id.holdTopicAndGroup(0, []time.Duration{delay, delay}); err == nil && name == topic {
 			delays = append(delays, delay)
 		}
 	}
-	if single, _ := id.hold(0, []time.Duration{springDelay}); len(delays) == 0 && slices.Contains(topics, single) {
+	if singleTopic, _ := id.holdTopicAndGroup(0, []time.Duration{springDelay}); len(delays) == 0 &&
+		slices.Contains(topics, singleTopic) {
 		return []time.Duration{springDelay}
 	}
 	slices.Sort(delays)

@@ -27,7 +27,7 @@ const (
 	OperationDescribeConfigs = "DescribeConfigs"
 )
 
-// ACLs computes the least that a role needs.
+// ACLs computes the minimum ACLs that a role needs.
 func ACLs(m topology.Manifest, role topology.AccessRole) (acls []ACL, err error) {
 	allow := func(resource, name string, operations ...string) {
 		for _, operation := range operations {

@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The topic configs that resources own.
+// The topic configs that the Terraform resources manage.
 const (
 	CleanupPolicy   = "cleanup.policy"
 	RetentionMs     = "retention.ms"
@@ -24,11 +24,13 @@ const UncleanElection = "unclean.leader.election.enable"
 // Defaults and limits.
 const (
 	DefaultPartitions = 6
-	// DefaultRetention is that of a work topic. A hold queue keeps a record that much longer than its delay.
+	// DefaultRetention is the retention of a work topic. A hold queue keeps a record that much longer than its
+	// delay.
 	DefaultRetention = 7 * topology.Day
 	// Forever is a retention without a limit.
 	Forever time.Duration = -time.Millisecond
-	// DefaultMaxMessageBytes is Kafka's limit for a batch. A derived topic accepts HeaderBytes more, for a copy's headers.
+	// DefaultMaxMessageBytes is Kafka's limit for a batch. A derived (hold, replay, dead-letter or parked) topic
+	// accepts HeaderBytes more, for a copy's headers.
 	DefaultMaxMessageBytes = 1048588
 	HeaderBytes            = 64 << 10
 	// MaxDelay is the longest delay of a retry.
@@ -50,8 +52,11 @@ type TopicOptions struct {
 	ExtraConfigs map[string]string
 }
 
-// queue computes a Kafka topic. A derived one has space for the headers of a copy.
-func (o TopicOptions) queue(id Identity, topic, group string, retention time.Duration, derived bool) topology.KafkaQueue {
+// queue computes the settings of a Kafka topic. A derived topic accepts larger records, because a copy has extra
+// headers.
+func (o TopicOptions) queue(
+	id Identity, topic, group string, retention time.Duration, isDerived bool,
+) topology.KafkaQueue {
 	q := topology.KafkaQueue{
 		Topic: topic, Group: group, Partitions: cmp.Or(o.Partitions, DefaultPartitions),
 		ReplicationFactor: o.ReplicationFactor, Configs: map[string]string{
@@ -62,7 +67,7 @@ func (o TopicOptions) queue(id Identity, topic, group string, retention time.Dur
 		q.Partitions = shovePartitions
 	}
 	limit := cmp.Or(o.MaxMessageBytes, DefaultMaxMessageBytes)
-	if derived {
+	if isDerived {
 		limit += HeaderBytes
 	}
 	q.Configs[MaxMessageBytes] = strconv.Itoa(limit)
@@ -96,26 +101,27 @@ type Spec struct {
 	AcknowledgesSizeLimit bool
 	// Retry has the delays of the hold queues that consumers write to under [topology.Republish].
 	Retry topology.RetryPolicy
-	// Ladder has the delays of all hold queues, if there are more. Consumers only drain the others.
+	// Ladder lists the delays of all hold queues, if there are more than Retry uses. Consumers only drain the extra
+	// hold queues.
 	Ladder []time.Duration
 }
 
 // Holds computes the hold queues that consumers write to, shortest first, and those that they only drain.
-func (s Spec) Holds() (written, drained []topology.KafkaSource) {
+func (s Spec) Holds() (active, draining []topology.KafkaSource) {
 	ladder, republishes := s.Ladder, s.Retry.Strategy == topology.Republish
 	if len(ladder) == 0 && republishes {
 		ladder = s.Retry.Delays
 	}
 	for tier, delay := range ladder {
-		topic, group := s.hold(tier, ladder)
+		topic, group := s.holdTopicAndGroup(tier, ladder)
 		source := topology.KafkaSource{Topic: topic, Group: group, Delay: topology.Duration(delay)}
 		if republishes && slices.Contains(s.Retry.Delays, delay) {
-			written = append(written, source)
+			active = append(active, source)
 		} else {
-			drained = append(drained, source)
+			draining = append(draining, source)
 		}
 	}
-	return written, drained
+	return active, draining
 }
 
 // Wait is how long a record can wait in the work topic for its retries.
@@ -146,15 +152,16 @@ func (s Spec) Queue() topology.KafkaQueue {
 // ReplayQueue computes the Kafka topic for replays; nil if there is none. Its records have left the dead-letter queue,
 // so by default they never expire.
 func (s Spec) ReplayQueue() *topology.KafkaQueue {
-	wanted := s.Convention.OrDefault() == topology.Redeliver && (s.DeadLetterQueue != "" || s.ParkedQueue != "")
-	if !*cmp.Or(s.ReplayTopic, &wanted) {
+	enabledByDefault := s.Convention.OrDefault() == topology.Redeliver && (s.DeadLetterQueue != "" || s.ParkedQueue != "")
+	if !*cmp.Or(s.ReplayTopic, &enabledByDefault) {
 		return nil
 	}
 	o := s.replayOptions()
 	return new(o.queue(s.Identity, s.Identity.ReplayTopic(), s.Group(), o.Retention, true))
 }
 
-// replayOptions inherit the configs that decide whether a confirmed record survives a failed broker.
+// replayOptions returns the replay topic's options. They inherit the work topic's configs that decide whether a
+// confirmed record survives a failed broker.
 func (s Spec) replayOptions() TopicOptions {
 	configs := map[string]string{}
 	for _, key := range []string{MinInSync, UncleanElection, "flush.messages", "flush.ms"} {
@@ -185,7 +192,7 @@ func (l Ladder) Queues() []topology.KafkaQueue {
 		if retention != Forever {
 			retention = delay + cmp.Or(retention, DefaultRetention)
 		}
-		topic, group := l.hold(tier, l.Delays)
+		topic, group := l.holdTopicAndGroup(tier, l.Delays)
 		queues[tier] = l.queue(l.Identity, topic, group, retention, true)
 	}
 	return queues
@@ -206,7 +213,7 @@ type FailureQueue struct {
 // QueueName is the name of the queue's Kafka topic.
 func (q FailureQueue) QueueName() string { return cmp.Or(q.Name, q.FailureTopic(q.Role)) }
 
-// Queue computes the Kafka topic and its cursor.
+// Queue computes the Kafka topic and its [CursorGroup].
 func (q FailureQueue) Queue() topology.KafkaQueue {
 	if q.Partitions == 0 && q.Convention.OrDefault() == topology.Redeliver {
 		q.Partitions = 1
@@ -214,7 +221,8 @@ func (q FailureQueue) Queue() topology.KafkaQueue {
 	return q.queue(q.Identity, q.QueueName(), CursorGroup(q.QueueName()), cmp.Or(q.Retention, Forever), true)
 }
 
-// RetentionOf reads the retention of topic configs. It is 0 if there is no limit, or if they do not say.
+// RetentionOf reads the retention of topic configs. It is 0 if there is no limit, or if the configs do not state
+// it.
 func RetentionOf(configs map[string]string) time.Duration {
 	ms, err := strconv.ParseInt(configs[RetentionMs], 10, 64)
 	if err != nil || !Deletes(configs) || ms < 0 || ms > topology.MaxDelay.Milliseconds() {

@@ -6,8 +6,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// StandIn returns a part with settings for development if its manifest states none: it has one partition, keeps its
-// records, and accepts the copies of the work topic's.
+// StandIn returns the part's queue. If the manifest has no configs for it, StandIn fills in settings for
+// development: one partition, unlimited retention, and a size limit that fits copies of the work topic's records.
 func (p Part) StandIn(workConfigs map[string]string) topology.KafkaQueue {
 	if len(p.Configs) > 0 {
 		return p.KafkaQueue

@@ -19,15 +19,15 @@ const maxName = 249
 
 var legalName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
-// ValidateName refuses a name that a Kafka topic cannot have. what is the attribute that holds it.
-func ValidateName(what, name string) error {
+// ValidateName refuses a name that a Kafka topic cannot have. attribute labels the name in the error.
+func ValidateName(attribute, name string) error {
 	switch {
 	case !legalName.MatchString(name) || name == "." || name == "..":
-		return fmt.Errorf(`%s %q is not a valid Kafka topic: use letters, digits, ".", "_" and "-"`, what, name)
+		return fmt.Errorf(`%s %q is not a valid Kafka topic: use letters, digits, ".", "_" and "-"`, attribute, name)
 	case len(name) > maxName:
-		return fmt.Errorf("%s %q is too long for Kafka: use at most %d characters", what, name, maxName)
+		return fmt.Errorf("%s %q is too long for Kafka: use at most %d characters", attribute, name, maxName)
 	case strings.HasPrefix(name, "__"):
-		return fmt.Errorf(`%s %q starts with "__", as Kafka's own topics do: choose another name`, what, name)
+		return fmt.Errorf(`%s %q starts with "__", as Kafka's own topics do: choose another name`, attribute, name)
 	}
 	return nil
 }
@@ -59,33 +59,35 @@ func (id Identity) validate() error {
 	return ValidateGroup(id.Group())
 }
 
-// refuseReserved refuses a name that looks derived. It is not for an existing topic, which the user cannot rename.
+// refuseReserved refuses a name with a suffix that the convention reserves. Do not call it for an existing topic,
+// which the user cannot rename.
 func (id Identity) refuseReserved(name string) error {
 	c := id.Convention.OrDefault()
-	_, ending := c.Reserved(name)
+	_, suffix := c.Reserved(name)
 	if c == topology.Redeliver && strings.HasSuffix(name, ReplaySuffix) {
-		ending = ReplaySuffix
+		suffix = ReplaySuffix
 	}
-	if ending == "" {
+	if suffix == "" {
 		return nil
 	}
 	return fmt.Errorf("name %q: the %s convention reserves names that end in %q; rename the topic or its group",
-		name, c, ending)
+		name, c, suffix)
 }
 
-// acceptLoss ends the refusal of a limit on a resource that has allow_message_loss.
-const acceptLoss = ", or accept the loss with allow_message_loss = true"
+// acceptLossHint ends the error about a limit if the resource has the attribute allow_message_loss.
+const acceptLossHint = ", or accept the loss with allow_message_loss = true"
 
 // refuseSizeLimit refuses retention.bytes unless the loss is allowed.
-func (o TopicOptions) refuseSizeLimit(allowed bool, otherwise string) error {
-	if value, set := o.ExtraConfigs[RetentionBytes]; !set || value == "-1" || allowed {
+func (o TopicOptions) refuseSizeLimit(allowLoss bool, hint string) error {
+	if value, set := o.ExtraConfigs[RetentionBytes]; !set || value == "-1" || allowLoss {
 		return nil
 	}
 	return fmt.Errorf("extra_configs must not set %q: a size limit deletes unread records, so remove it%s",
-		RetentionBytes, otherwise)
+		RetentionBytes, hint)
 }
 
-// validate takes the Kafka topics that have the options. An extra config may repeat what they have anyway.
+// validate checks the options against the Kafka topics that were computed from them. An extra config may set a
+// managed key only to its computed value.
 func (o TopicOptions) validate(queues ...topology.KafkaQueue) error {
 	switch {
 	case o.Partitions < 0 || o.ReplicationFactor < 0 || o.MaxMessageBytes < 0:
@@ -93,22 +95,22 @@ func (o TopicOptions) validate(queues ...topology.KafkaQueue) error {
 	case o.Retention != Forever && (o.Retention < 0 || o.Retention%time.Millisecond != 0):
 		return fmt.Errorf("retention %s is not valid: use a positive duration in whole milliseconds", o.Retention)
 	}
-	for _, owned := range [][2]string{
+	for _, keyAndFix := range [][2]string{
 		{CleanupPolicy, "compaction deletes unread records, so remove it"},
 		{RetentionMs, "set retention instead"},
 		{MaxMessageBytes, "set max_message_bytes instead"},
 		{KeyPartitions, "set the attribute of that name instead"},
 	} {
-		value, set := o.ExtraConfigs[owned[0]]
-		differs := func(q topology.KafkaQueue) bool { return q.Configs[owned[0]] != value }
-		if set && (owned[0] == KeyPartitions || slices.ContainsFunc(queues, differs)) {
-			return fmt.Errorf("extra_configs must not set %q: %s", owned[0], owned[1])
+		value, set := o.ExtraConfigs[keyAndFix[0]]
+		differs := func(q topology.KafkaQueue) bool { return q.Configs[keyAndFix[0]] != value }
+		if set && (keyAndFix[0] == KeyPartitions || slices.ContainsFunc(queues, differs)) {
+			return fmt.Errorf("extra_configs must not set %q: %s", keyAndFix[0], keyAndFix[1])
 		}
 	}
 	return nil
 }
 
-// Validate refuses a topic that Kafka cannot carry, or that would lose messages.
+// Validate refuses a topic that Kafka cannot support, or that would lose messages.
 func (s Spec) Validate() error {
 	if err := cmp.Or(s.Identity.validate(), s.TopicOptions.validate(s.Queue())); err != nil {
 		return err
@@ -118,7 +120,7 @@ func (s Spec) Validate() error {
 	}
 	err := s.ValidateFailureQueues(s.DeadLetterQueue, s.ParkedQueue, s.FailureTopic(topology.RoleDeadLetter), s.AllowMessageLoss)
 	if !s.Existing {
-		err = cmp.Or(s.refuseReserved(s.Topic), s.refuseSizeLimit(s.AllowMessageLoss, acceptLoss), err)
+		err = cmp.Or(s.refuseReserved(s.Topic), s.refuseSizeLimit(s.AllowMessageLoss, acceptLossHint), err)
 	}
 	if s.DeadLetterQueue != "" {
 		err = cmp.Or(err, s.validateFailureTopic(topology.RoleDeadLetter, s.DeadLetterQueue))
@@ -136,9 +138,9 @@ func (s Spec) validateReplay(q topology.KafkaQueue) error {
 	o := s.replayOptions()
 	if o.Retention > 0 && !s.AllowMessageLoss {
 		return fmt.Errorf("replay topic %q would delete unread records after %s: remove replay_retention%s",
-			q.Topic, topology.FormatDuration(o.Retention), acceptLoss)
+			q.Topic, topology.FormatDuration(o.Retention), acceptLossHint)
 	}
-	err := cmp.Or(o.validate(q), o.refuseSizeLimit(s.AllowMessageLoss, acceptLoss),
+	err := cmp.Or(o.validate(q), o.refuseSizeLimit(s.AllowMessageLoss, acceptLossHint),
 		CheckRetention(q.Topic, RetentionOf(q.Configs), s.retry()))
 	if err != nil {
 		return fmt.Errorf("in replay_retention or replay_extra_configs: %w", err)
@@ -188,13 +190,13 @@ func (s Spec) CheckRetention(retention time.Duration) error {
 // CheckRetention refuses a work topic that would delete a record while it waits for a retry in place. A retention of 0
 // has no limit.
 func CheckRetention(topic string, retention time.Duration, r topology.ManifestRetry) error {
-	life := inPlaceWait(r)
-	if retention == 0 || life <= topology.WaitsUntil(retention) {
+	totalWait := inPlaceWait(r)
+	if retention == 0 || totalWait <= topology.WaitsUntil(retention) {
 		return nil
 	}
 	return fmt.Errorf("topic %q deletes records after %s, but their retries can take %s: raise its retention, or "+
 		"shorten the retries", topic, topology.FormatDuration(retention),
-		topology.FormatDuration(life.Round(time.Second)))
+		topology.FormatDuration(totalWait.Round(time.Second)))
 }
 
 // Validate refuses a ladder that Kafka or the convention cannot have.
@@ -234,7 +236,7 @@ func (q FailureQueue) Validate() error {
 		return fmt.Errorf("%s %q would delete unread records after %s: remove retention, or accept the loss with "+
 			"allow_message_loss = true", q.Role.Text(), q.QueueName(), topology.FormatDuration(q.Retention))
 	}
-	return cmp.Or(q.refuseSizeLimit(q.AllowMessageLoss, acceptLoss), q.validateFailureTopic(q.Role, q.QueueName()))
+	return cmp.Or(q.refuseSizeLimit(q.AllowMessageLoss, acceptLossHint), q.validateFailureTopic(q.Role, q.QueueName()))
 }
 
 func (id Identity) validateFailureTopic(role topology.Role, name string) error {

@@ -16,19 +16,22 @@ import (
 // delay of Spring's single retry topic.
 const guessedDelay, springDelay = 30 * time.Second, time.Second
 
-// options returns the options in which a Kafka topic differs from the defaults. delay is its retry delay, if it is a
-// hold queue.
-func options(defaults topology.KafkaQueue, live kafkatopology.Topic, delay time.Duration) kafkatopology.TopicOptions {
+// nonDefaultOptions returns the options in which a Kafka topic differs from the defaults. delay is its retry
+// delay, if it is a hold queue.
+func nonDefaultOptions(
+	defaults topology.KafkaQueue, live kafkatopology.Topic, delay time.Duration,
+) kafkatopology.TopicOptions {
 	var o kafkatopology.TopicOptions
 	for _, d := range kafkatopology.Diff(defaults, live) {
 		switch d.Key {
 		case kafkatopology.KeyPartitions:
 			o.Partitions = live.Partitions
 		case kafkatopology.MaxMessageBytes:
-			headers := kafkatopology.Limit(d.Want) - kafkatopology.DefaultMaxMessageBytes
-			o.MaxMessageBytes = int(max(0, kafkatopology.Limit(d.Live)-headers))
+			headerBytes := kafkatopology.Limit(d.Want) - kafkatopology.DefaultMaxMessageBytes
+			o.MaxMessageBytes = int(max(0, kafkatopology.Limit(d.Live)-headerBytes))
 		case kafkatopology.RetentionMs:
-			if o.Retention = kafkatopology.Forever; kafkatopology.RetentionOf(live.Configs) > 0 {
+			o.Retention = kafkatopology.Forever
+			if kafkatopology.RetentionOf(live.Configs) > 0 {
 				o.Retention = max(0, kafkatopology.RetentionOf(live.Configs)-delay)
 			}
 		}
@@ -36,8 +39,9 @@ func options(defaults topology.KafkaQueue, live kafkatopology.Topic, delay time.
 	return o
 }
 
-// unchanged returns an error that lists the changes the provider would make to the queues, or nil if there are none.
-func (f Found) unchanged(queues ...topology.KafkaQueue) error {
+// checkUnchanged returns an error that lists the changes the provider would make to the queues, or nil if there
+// are none.
+func (f Found) checkUnchanged(queues ...topology.KafkaQueue) error {
 	for _, q := range queues {
 		live := f.Cluster.Topics[q.Topic]
 		if live.Configs == nil {
@@ -77,9 +81,9 @@ func (f Found) FailureQueue(name string) (kafkatopology.FailureQueue, error) {
 	if q.QueueName() != name {
 		q.Name = name
 	}
-	q.TopicOptions = options(q.Queue(), f.Cluster.Topics[name], 0)
+	q.TopicOptions = nonDefaultOptions(q.Queue(), f.Cluster.Topics[name], 0)
 	q.AllowMessageLoss = q.Retention > 0
-	return q, cmp.Or(f.unchanged(q.Queue()), q.Validate())
+	return q, cmp.Or(f.checkUnchanged(q.Queue()), q.Validate())
 }
 
 // Ladder returns the configuration of a topic's hold queues. It fails if no configuration matches, but the returned
@@ -90,9 +94,9 @@ func (f Found) Ladder(t Topic) (kafkatopology.Ladder, error) {
 		l.Delays = append(l.Delays, cmp.Or(hold.Delay, springDelay))
 	}
 	if last := len(t.Holds) - 1; last >= 0 {
-		l.TopicOptions = options(l.Queues()[last], f.Cluster.Topics[t.Holds[last].Topic], l.Delays[last])
+		l.TopicOptions = nonDefaultOptions(l.Queues()[last], f.Cluster.Topics[t.Holds[last].Topic], l.Delays[last])
 	}
-	return l, cmp.Or(l.Validate(), f.unchanged(l.Queues()...))
+	return l, cmp.Or(l.Validate(), f.checkUnchanged(l.Queues()...))
 }
 
 // Spec returns a configuration of the topic that leaves its Kafka topics unchanged. It fails if there is none.
@@ -115,29 +119,33 @@ func (f Found) Spec(t Topic) (kafkatopology.Spec, error) {
 		}
 		s.Retry.Strategy, s.Retry.Delays = topology.Republish, ladder.Delays
 	}
-	if has := t.Replay != ""; has != (s.ReplayQueue() != nil) {
-		s.ReplayTopic = &has
+	if hasReplay := t.Replay != ""; hasReplay != (s.ReplayQueue() != nil) {
+		s.ReplayTopic = &hasReplay
 	}
 	live := f.Cluster.Topics[t.Topic]
-	own := s
-	own.TopicOptions = options(s.Queue(), live, 0)
-	shared := slices.ContainsFunc(f.Topics, func(other Topic) bool {
+	managedSpec := s
+	managedSpec.TopicOptions = nonDefaultOptions(s.Queue(), live, 0)
+	isShared := slices.ContainsFunc(f.Topics, func(other Topic) bool {
 		return other.Topic == t.Topic && other.WorkName() != t.WorkName()
 	})
-	if (t.ConsumerGroup == "" || !shared) && f.unchanged(own.Queue()) == nil {
-		s = own
-	} else if s.Existing = true; t.Replay != "" {
-		s.MaxMessageBytes = options(*s.ReplayQueue(), f.Cluster.Topics[t.Replay], 0).MaxMessageBytes
+	if (t.ConsumerGroup == "" || !isShared) && f.checkUnchanged(managedSpec.Queue()) == nil {
+		s = managedSpec
+	} else {
+		s.Existing = true
+		if t.Replay != "" {
+			s.MaxMessageBytes = nonDefaultOptions(*s.ReplayQueue(), f.Cluster.Topics[t.Replay], 0).MaxMessageBytes
+		}
 	}
-	err := cmp.Or(f.unchanged(s.Queue()), s.Validate(), s.CheckRetention(kafkatopology.RetentionOf(live.Configs)))
+	err := cmp.Or(f.checkUnchanged(s.Queue()), s.Validate(), s.CheckRetention(kafkatopology.RetentionOf(live.Configs)))
 	if q := s.ReplayQueue(); q != nil {
-		err = cmp.Or(err, f.unchanged(*q))
+		err = cmp.Or(err, f.checkUnchanged(*q))
 	}
-	return s, cmp.Or(err, f.refused(t))
+	return s, cmp.Or(err, f.checkDerivedQueues(t))
 }
 
-// refused returns the first flaw of a topic's other queues that would fail its plan.
-func (f Found) refused(t Topic) error {
+// checkDerivedQueues returns the first problem in a topic's hold, replay, dead-letter or parked queues that
+// would fail a Terraform plan.
+func (f Found) checkDerivedQueues(t Topic) error {
 	for _, part := range kafkatopology.Parts(t.Manifest())[1:] {
 		use := kafkatopology.Use{Role: part.Role, Source: f.Cluster.Topics[t.Topic], Delay: part.Wait}
 		for _, finding := range kafkatopology.AuditTopic(f.Cluster.Topics[part.Topic], use, 0) {

@@ -8,7 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// Manifest describes the topic as it is.
+// Manifest describes the topic's live state.
 func (t Topic) Manifest() topology.Manifest {
 	work := &topology.KafkaQueue{Topic: t.Topic, Existing: true, Group: t.Group(), ReplayTopic: t.Replay}
 	m := topology.Manifest{
@@ -42,17 +42,17 @@ func (f Found) Manifests() []topology.Manifest {
 
 // Plain describes each Kafka topic that is not a queue in [Found.Manifests] as a standalone work queue. Such a topic
 // may hold the dead letters of any library, or be their origin.
-func (f Found) Plain() (plain []topology.Manifest) {
-	taken := map[string]bool{}
+func (f Found) Plain() (manifests []topology.Manifest) {
+	hasTopic := map[string]bool{}
 	for _, t := range f.Topics {
 		for _, name := range append(t.KafkaTopics()[1:], t.WorkName()) {
-			taken[name] = true
+			hasTopic[name] = true
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Cluster.Topics)) {
-		if !taken[name] && f.Failures[name] == "" {
-			plain = append(plain, Topic{Identity: kafkatopology.Identity{Names: topology.Names{Topic: name}}}.Manifest())
+		if !hasTopic[name] && f.Failures[name] == "" {
+			manifests = append(manifests, Topic{Identity: kafkatopology.Identity{Names: topology.Names{Topic: name}}}.Manifest())
 		}
 	}
-	return plain
+	return manifests
 }

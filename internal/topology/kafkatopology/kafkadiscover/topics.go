@@ -49,22 +49,23 @@ func (t Topic) KafkaTopics() []string {
 }
 
 var (
-	deadLetterName = regexp.MustCompile(`(?i)^dl[qt][._-].|.[._-](dl[qt]|dead[._-]?letters?([._-]?(queue|topic))?)$`)
-	holdName       = regexp.MustCompile(`^(.+)-hold-([0-9]+m?s)$`)
-	springHoldName = regexp.MustCompile(`^(.+)-retry(?:-([0-9]+))?(?:-[0-9]+)?$`)
-	notInNames     = regexp.MustCompile(`[^A-Za-z0-9._-]`)
+	deadLetterName   = regexp.MustCompile(`(?i)^dl[qt][._-].|.[._-](dl[qt]|dead[._-]?letters?([._-]?(queue|topic))?)$`)
+	holdName         = regexp.MustCompile(`^(.+)-hold-([0-9]+m?s)$`)
+	springHoldName   = regexp.MustCompile(`^(.+)-retry(?:-([0-9]+))?(?:-[0-9]+)?$`)
+	illegalNameChars = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 )
 
 // finder has the indexes of a cluster.
 type finder struct {
 	Found
-	// readers has the sorted groups of each Kafka topic, except the group of its dead-letter cursor. reads has the
-	// Kafka topics of each group.
-	readers, reads map[string][]string
+	// groupsByTopic has the sorted groups of each Kafka topic, except its [kafkatopology.CursorGroup].
+	// topicsByGroup has the Kafka topics that each group reads.
+	groupsByTopic, topicsByGroup map[string][]string
 	// holds and springHolds have the hold queues by the start of their names.
 	holds, springHolds map[string][]Hold
-	// linked has the Kafka topics that belong to a topic, and named the names of the work queues.
-	linked, named map[string]bool
+	// linkedTopics is the set of Kafka topics that already belong to a Topic. usedNames is the set of assigned work
+	// queue names.
+	linkedTopics, usedNames map[string]bool
 }
 
 // Find finds the topics of a cluster. It leaves out Kafka's own topics, and those that lack the prefix.
@@ -76,12 +77,12 @@ func Find(c kafkatopology.Cluster, prefix string) Found {
 	f := newFinder(c)
 	names := slices.Sorted(maps.Keys(c.Topics)) // a name comes before those that are derived from it
 	for _, name := range names {
-		if f.Failures[name] == "" && !f.linked[name] {
+		if f.Failures[name] == "" && !f.linkedTopics[name] {
 			f.addGroups(name)
 		}
 	}
 	for _, name := range names {
-		if !f.linked[name] {
+		if !f.linkedTopics[name] {
 			f.addUnstarted(name)
 		}
 	}
@@ -91,35 +92,35 @@ func Find(c kafkatopology.Cluster, prefix string) Found {
 
 func newFinder(c kafkatopology.Cluster) *finder {
 	f := &finder{
-		Found:   Found{Cluster: c, Failures: map[string]topology.Role{}},
-		readers: map[string][]string{}, reads: map[string][]string{}, holds: map[string][]Hold{},
-		springHolds: map[string][]Hold{}, linked: map[string]bool{}, named: map[string]bool{},
+		Found:         Found{Cluster: c, Failures: map[string]topology.Role{}},
+		groupsByTopic: map[string][]string{}, topicsByGroup: map[string][]string{}, holds: map[string][]Hold{},
+		springHolds: map[string][]Hold{}, linkedTopics: map[string]bool{}, usedNames: map[string]bool{},
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.Groups)) {
 		names := slices.AppendSeq(slices.Clone(c.Groups[id].Subscribed), maps.Keys(c.Groups[id].Commits))
 		slices.Sort(names)
 		for _, name := range slices.Compact(names) {
-			if f.existing(name) != "" && id != kafkatopology.CursorGroup(name) {
-				f.readers[name], f.reads[id] = append(f.readers[name], id), append(f.reads[id], name)
+			if f.firstExisting(name) != "" && id != kafkatopology.CursorGroup(name) {
+				f.groupsByTopic[name], f.topicsByGroup[id] = append(f.groupsByTopic[name], id), append(f.topicsByGroup[id], name)
 			}
 		}
 	}
 	for name := range c.Topics {
 		_, hasCursor := c.Groups[kafkatopology.CursorGroup(name)]
 		hold := Hold{KafkaSource: topology.KafkaSource{Topic: name}}
-		switch own, spring := holdName.FindStringSubmatch(name), springHoldName.FindStringSubmatch(name); {
+		switch holdMatch, springMatch := holdName.FindStringSubmatch(name), springHoldName.FindStringSubmatch(name); {
 		case strings.HasSuffix(name, topology.Names{}.ParkedQueue()):
 			f.Failures[name] = topology.RoleParked
-		case deadLetterName.MatchString(name), hasCursor && len(f.readers[name]) == 0:
+		case deadLetterName.MatchString(name), hasCursor && len(f.groupsByTopic[name]) == 0:
 			f.Failures[name] = topology.RoleDeadLetter
-		case own != nil:
-			hold.Delay = delayOf(own[2])
-			f.holds[own[1]] = append(f.holds[own[1]], hold)
-		case spring != nil:
-			if f.existing(spring[1]+"-retry-0") == "" { // otherwise the numbers count attempts
-				hold.Delay = delayOf(spring[2] + "ms")
+		case holdMatch != nil:
+			hold.Delay = delayOf(holdMatch[2])
+			f.holds[holdMatch[1]] = append(f.holds[holdMatch[1]], hold)
+		case springMatch != nil:
+			if f.firstExisting(springMatch[1]+"-retry-0") == "" { // otherwise the numbers count attempts
+				hold.Delay = delayOf(springMatch[2] + "ms")
 			}
-			f.springHolds[spring[1]] = append(f.springHolds[spring[1]], hold)
+			f.springHolds[springMatch[1]] = append(f.springHolds[springMatch[1]], hold)
 		}
 	}
 	return f
@@ -133,8 +134,8 @@ func delayOf(text string) time.Duration {
 	return 0
 }
 
-// existing returns the first of the names that exists as a Kafka topic, or "".
-func (f *finder) existing(names ...string) string {
+// firstExisting returns the first of the names that exists as a Kafka topic, or "".
+func (f *finder) firstExisting(names ...string) string {
 	for _, name := range names {
 		if _, found := f.Cluster.Topics[name]; found {
 			return name
@@ -143,13 +144,13 @@ func (f *finder) existing(names ...string) string {
 	return ""
 }
 
-// stemOf returns the name that a hold or replay topic is derived from, or "".
-func stemOf(name string) string {
+// baseNameOf returns the name that a hold or replay topic is derived from, or "".
+func baseNameOf(name string) string {
 	if match := holdName.FindStringSubmatch(name); match != nil {
 		return match[1]
 	}
-	if stem, found := strings.CutSuffix(name, kafkatopology.ReplaySuffix); found {
-		return stem
+	if baseName, found := strings.CutSuffix(name, kafkatopology.ReplaySuffix); found {
+		return baseName
 	}
 	return ""
 }
@@ -157,55 +158,58 @@ func stemOf(name string) string {
 // addGroups adds a topic for each group of a Kafka topic.
 func (f *finder) addGroups(name string) {
 	var topics []Topic
-	for _, group := range f.readers[name] {
-		if !f.isFormer(name, group) {
+	for _, group := range f.groupsByTopic[name] {
+		if !f.isSuperseded(name, group) {
 			topics = append(topics, f.link(f.identify(name, group), group))
 		}
 	}
-	var free []*Topic
+	var unlinkedTopics []*Topic
 	for i := range topics {
 		if t := &topics[i]; t.DeadLetterQueue+t.ParkedQueue == "" && len(t.Holds) == 0 {
-			free = append(free, t)
+			unlinkedTopics = append(unlinkedTopics, t)
 		}
 	}
-	if len(free) == 1 && free[0].Replay == "" && !f.named[name] { // no other group can own the topic's queues
+	if len(unlinkedTopics) == 1 && unlinkedTopics[0].Replay == "" && !f.usedNames[name] {
+		// no other group can own the topic's queues
 		id := kafkatopology.Identity{Names: topology.Names{Topic: name}}
-		if t := f.link(id, free[0].Group()); t.DeadLetterQueue != "" {
-			*free[0], free, f.named[name] = t, nil, true
+		if t := f.link(id, unlinkedTopics[0].Group()); t.DeadLetterQueue != "" {
+			*unlinkedTopics[0], unlinkedTopics, f.usedNames[name] = t, nil, true
 		}
 	}
-	f.linkSpring(name, free)
+	f.linkSpring(name, unlinkedTopics)
 	for _, t := range topics {
 		f.add(t)
 	}
 }
 
-// isFormer reports whether an idle group of redeliver consumers was superseded on a Kafka topic by a change of
+// isSuperseded reports whether an idle group of redeliver consumers was superseded on a Kafka topic by a change of
 // group_id. Groups never share a replay topic. Another group that reads this group's replay topic is therefore its
 // successor, if that group is running or has higher offsets.
-func (f *finder) isFormer(name, group string) bool {
+func (f *finder) isSuperseded(name, group string) bool {
 	old := f.Cluster.Groups[group]
-	ours := slices.ContainsFunc(slices.Collect(maps.Values(old.Commits[name])),
+	isRedeliverGroup := slices.ContainsFunc(slices.Collect(maps.Values(old.Commits[name])),
 		func(c kafkatopology.Commit) bool { return c.Ours })
-	if !ours || old.Consumes(name) {
+	if !isRedeliverGroup || old.Consumes(name) {
 		return false
 	}
-	named := kafkatopology.Identity{Names: topology.Names{Topic: name}}
-	if named.Group() != group {
-		named.ConsumerGroup = group
+	identity := kafkatopology.Identity{Names: topology.Names{Topic: name}}
+	if identity.Group() != group {
+		identity.ConsumerGroup = group
 	}
-	exists := func(topic string) bool { return f.existing(topic) != "" }
-	succeeds := func(id string) bool {
+	exists := func(topic string) bool { return f.firstExisting(topic) != "" }
+	isSuccessor := func(id string) bool {
 		next := f.Cluster.Groups[id]
-		return next.Consumes(name) || passed(next, name) > passed(old, name)
+		return next.Consumes(name) || sumOffsets(next, name) > sumOffsets(old, name)
 	}
-	return slices.ContainsFunc(append([]string{named.ReplayTopic()}, f.reads[group]...), func(replay string) bool {
-		return kafkatopology.IsReplayTopicOf(replay, name, exists) && slices.ContainsFunc(f.readers[replay], succeeds)
-	})
+	return slices.ContainsFunc(append([]string{identity.ReplayTopic()}, f.topicsByGroup[group]...),
+		func(replay string) bool {
+			return kafkatopology.IsReplayTopicOf(replay, name, exists) &&
+				slices.ContainsFunc(f.groupsByTopic[replay], isSuccessor)
+		})
 }
 
-// passed adds up a group's offsets in a Kafka topic.
-func passed(g kafkatopology.Group, topic string) (n int64) {
+// sumOffsets adds up a group's offsets in a Kafka topic.
+func sumOffsets(g kafkatopology.Group, topic string) (n int64) {
 	for _, commit := range g.Commits[topic] {
 		n += commit.Offset
 	}
@@ -215,47 +219,49 @@ func passed(g kafkatopology.Group, topic string) (n int64) {
 // identify returns the names of a group's topic. Its work queue gets a unique name.
 func (f *finder) identify(name, group string) kafkatopology.Identity {
 	id := kafkatopology.Identity{Names: topology.Names{Topic: name, ConsumerGroup: group}}
-	if rest, own := strings.CutPrefix(group, name+"-"); own {
+	if rest, hasPrefix := strings.CutPrefix(group, name+"-"); hasPrefix {
 		if part, found := strings.CutSuffix(rest, "-consumer"); found {
 			id.Convention, id.ConsumerGroup = topology.Shove, part
 		} else if rest == "consumer" || rest == "fifo" {
 			id.Convention, id.ConsumerGroup = topology.Shove, ""
 		}
 	}
-	for _, other := range f.reads[group] {
-		if stem := stemOf(other); stem == name {
+	for _, other := range f.topicsByGroup[group] {
+		if baseName := baseNameOf(other); baseName == name {
 			id.ConsumerGroup = ""
-		} else if part, found := strings.CutPrefix(stem, name+"-"); found && f.existing(stem) == "" {
+		} else if part, found := strings.CutPrefix(baseName, name+"-"); found && f.firstExisting(baseName) == "" {
 			id.ConsumerGroup = part
 		}
 	}
-	id.ConsumerGroup = notInNames.ReplaceAllString(id.ConsumerGroup, "_")
-	for f.named[id.WorkName()] || id.ConsumerGroup != "" && f.existing(id.WorkName()) != "" {
-		id.ConsumerGroup = cmp.Or(id.ConsumerGroup, strings.TrimPrefix(notInNames.ReplaceAllString(group, "_"), name+"-"))
-		if f.named[id.WorkName()] || f.existing(id.WorkName()) != "" {
+	id.ConsumerGroup = illegalNameChars.ReplaceAllString(id.ConsumerGroup, "_")
+	for f.usedNames[id.WorkName()] || id.ConsumerGroup != "" && f.firstExisting(id.WorkName()) != "" {
+		id.ConsumerGroup = cmp.Or(id.ConsumerGroup,
+			strings.TrimPrefix(illegalNameChars.ReplaceAllString(group, "_"), name+"-"))
+		if f.usedNames[id.WorkName()] || f.firstExisting(id.WorkName()) != "" {
 			id.ConsumerGroup += "_"
 		}
 	}
-	f.named[id.WorkName()] = true
+	f.usedNames[id.WorkName()] = true
 	return id
 }
 
 // link finds the queues that the conventions redeliver and shove name after a topic. It keeps the shove convention only
 // if the topic has a dead-letter queue and no kind of queue that shove lacks.
 func (f *finder) link(id kafkatopology.Identity, group string) Topic {
-	shove := id.Convention == topology.Shove
+	isShove := id.Convention == topology.Shove
 	id.Convention = topology.Redeliver
 	t := Topic{Identity: id, Holds: slices.Clone(f.holds[id.Base()])}
-	t.DeadLetterQueue, t.ParkedQueue = f.existing(id.DeadLetterQueue()), f.existing(id.ParkedQueue())
-	if readers := f.readers[id.ReplayTopic()]; len(readers) == 0 || slices.Contains(readers, group) {
-		t.Replay = f.existing(id.ReplayTopic())
+	t.DeadLetterQueue, t.ParkedQueue = f.firstExisting(id.DeadLetterQueue()), f.firstExisting(id.ParkedQueue())
+	if readers := f.groupsByTopic[id.ReplayTopic()]; len(readers) == 0 || slices.Contains(readers, group) {
+		t.Replay = f.firstExisting(id.ReplayTopic())
 	}
 	for i := range t.Holds {
 		t.Holds[i].Group = group
 	}
-	if shove && t.Replay+t.ParkedQueue == "" && len(t.Holds) == 0 {
-		shared := topology.Names{Topic: id.Topic}.DeadLetterQueue()
-		if t.DeadLetterQueue = f.existing(t.DeadLetterQueue, shared); t.DeadLetterQueue != "" {
+	if isShove && t.Replay+t.ParkedQueue == "" && len(t.Holds) == 0 {
+		sharedQueue := topology.Names{Topic: id.Topic}.DeadLetterQueue()
+		t.DeadLetterQueue = f.firstExisting(t.DeadLetterQueue, sharedQueue)
+		if t.DeadLetterQueue != "" {
 			t.Convention = topology.Shove
 		}
 	}
@@ -264,17 +270,20 @@ func (f *finder) link(id kafkatopology.Identity, group string) Topic {
 }
 
 func (t *Topic) setGroup(group string) {
-	if t.GroupID = ""; t.Group() != group {
+	t.GroupID = ""
+	if t.Group() != group {
 		t.GroupID = group
 	}
 }
 
-// linkSpring links Spring's queues, whose names have no group. Spring reads each of them with a group of the same
-// suffix. If no such group exists, all groups share them.
+// linkSpring assigns Spring's retry and dead-letter topics, whose names include no group. Spring reads each of them
+// with a group that has the same suffix. If no such group exists, all groups share them.
 func (f *finder) linkSpring(name string, topics []*Topic) {
-	deadLetters := f.existing(name+"-dlt", name+".DLT")
-	reader := func(t *Topic, queue string) string { return t.Group() + strings.TrimPrefix(queue, name) }
-	reads := func(t *Topic, queue string) bool { return slices.Contains(f.readers[queue], reader(t, queue)) }
+	deadLetters := f.firstExisting(name+"-dlt", name+".DLT")
+	springGroup := func(t *Topic, queue string) string { return t.Group() + strings.TrimPrefix(queue, name) }
+	reads := func(t *Topic, queue string) bool {
+		return slices.Contains(f.groupsByTopic[queue], springGroup(t, queue))
+	}
 	owners := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool {
 		return !reads(t, deadLetters) &&
 			!slices.ContainsFunc(f.springHolds[name], func(hold Hold) bool { return reads(t, hold.Topic) })
@@ -285,7 +294,8 @@ func (f *finder) linkSpring(name string, topics []*Topic) {
 	for _, t := range owners {
 		t.Convention, t.DeadLetterQueue = topology.Spring, deadLetters
 		for _, hold := range f.springHolds[name] {
-			if hold.Group = reader(t, hold.Topic); reads(t, hold.Topic) || len(f.readers[hold.Topic]) == 0 {
+			hold.Group = springGroup(t, hold.Topic)
+			if reads(t, hold.Topic) || len(f.groupsByTopic[hold.Topic]) == 0 {
 				t.Holds = append(t.Holds, hold)
 			}
 		}
@@ -294,21 +304,22 @@ func (f *finder) linkSpring(name string, topics []*Topic) {
 
 // addUnstarted adds the topic that a queue is named after, if its group has not started or has expired.
 func (f *finder) addUnstarted(queue string) {
-	stem := stemOf(queue)
-	if base, found := strings.CutSuffix(queue, topology.Names{}.DeadLetterQueue()); found && len(f.readers[base]) == 0 {
-		stem = f.existing(base) // only a hold or replay topic shows that the name contains a group
+	baseName := baseNameOf(queue)
+	if base, found := strings.CutSuffix(queue, topology.Names{}.DeadLetterQueue()); found &&
+		len(f.groupsByTopic[base]) == 0 {
+		baseName = f.firstExisting(base) // only a hold or replay topic shows that the name contains a group
 	}
-	name := stem
-	for name != "" && f.existing(name) == "" {
+	name := baseName
+	for name != "" && f.firstExisting(name) == "" {
 		name = name[:max(0, strings.LastIndex(name, "-"))]
 	}
 	id := kafkatopology.Identity{Names: topology.Names{Topic: name}}
-	id.ConsumerGroup = strings.TrimPrefix(stem[len(name):], "-")
-	if name == "" || f.Failures[name] != "" || f.named[stem] || id.WorkName() != stem {
+	id.ConsumerGroup = strings.TrimPrefix(baseName[len(name):], "-")
+	if name == "" || f.Failures[name] != "" || f.usedNames[baseName] || id.WorkName() != baseName {
 		return
 	}
-	if t := f.link(id, id.Group()); t.DeadLetterQueue+t.ParkedQueue != "" || stem == name {
-		f.named[stem] = true
+	if t := f.link(id, id.Group()); t.DeadLetterQueue+t.ParkedQueue != "" || baseName == name {
+		f.usedNames[baseName] = true
 		f.add(t)
 	}
 }
@@ -318,7 +329,7 @@ func (f *finder) add(t Topic) {
 		return cmp.Or(cmp.Compare(a.Delay, b.Delay), cmp.Compare(a.Topic, b.Topic))
 	})
 	for _, name := range t.KafkaTopics() {
-		f.linked[name] = true
+		f.linkedTopics[name] = true
 	}
 	f.Topics = append(f.Topics, t)
 }
