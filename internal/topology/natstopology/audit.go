@@ -42,7 +42,8 @@ func (f *findings) add(applies bool, rule topology.AuditRule, severity topology.
 	}
 }
 
-// AuditStream reports the settings by which a stream with so many consumers loses messages. The findings have no scope.
+// AuditStream reports the settings that can make a stream lose messages. consumers is its number of consumers. The
+// findings have no scope.
 func AuditStream(name string, s topology.JetStreamSettings, consumers int) []topology.Finding {
 	f := findings{object: name}
 	f.add(s[Storage] == StorageMemory || s[PersistMode] != "", RuleMemoryStorage, topology.SeverityWarning,
@@ -63,7 +64,7 @@ func AuditStream(name string, s topology.JetStreamSettings, consumers int) []top
 	return f.list
 }
 
-// IsClosed reports whether a stream has given up its subjects in order to be deleted.
+// IsClosed reports whether the provider has replaced a stream's subjects with [DeletingSubject] before deleting it.
 func IsClosed(name string, s topology.JetStreamSettings) bool {
 	return s[Subjects] == DeletingSubject(name)
 }
@@ -98,7 +99,8 @@ func AuditConsumer(stream, name string, c topology.JetStreamSettings) []topology
 	return f.list
 }
 
-// FailureStreamDiff lists the settings by which a dead-letter or parked queue's stream does not take or confirm messages.
+// FailureStreamDiff lists the settings that prevent a dead-letter or parked queue's stream from storing or
+// confirming messages.
 func FailureStreamDiff(name string, live topology.JetStreamSettings) []topology.Difference {
 	want := maps.Clone(live)
 	if !OverlapsAny(ListOf(live, Subjects), name) {
@@ -110,12 +112,12 @@ func FailureStreamDiff(name string, live topology.JetStreamSettings) []topology.
 	return Stream.Diff(want, live)
 }
 
-// IsStore reports whether a stream backs a key-value store, an object store or MQTT, and so is no queue.
+// IsStore reports whether a stream backs a key-value store, an object store or MQTT, and so is not a queue.
 func IsStore(s topology.JetStreamSettings) bool {
 	return slices.ContainsFunc([]string{"$KV.", "$O.", "$MQTT."}, func(prefix string) bool { return strings.HasPrefix(s[Subjects], prefix) })
 }
 
 // IsDurable reports whether a consumer is meant to outlive its clients.
 func IsDurable(c Config) bool {
-	return text.read(c["durable_name"]) != "" || duration.read(c[InactiveTimeout]) == ""
+	return kindText.read(c["durable_name"]) != "" || kindDuration.read(c[InactiveTimeout]) == ""
 }

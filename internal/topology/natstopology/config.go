@@ -14,24 +14,26 @@ import (
 // know.
 type Config map[string]json.RawMessage
 
-// The notes that record an unfinished change on the server, so that the next apply can finish or undo it.
+// The names of notes, which are the provider's entries in a stream's or consumer's metadata. They record an
+// unfinished change on the server, so that the next apply can finish or undo it.
 const (
 	// RenamingTo is on the old stream of a rename, and RenamedFrom on the new one.
 	RenamingTo  = "renaming_to"
 	RenamedFrom = "renamed_from"
-	// Replacing is on a consumer that is being replaced, and on its replacement. It names the first.
+	// Replacing is on a consumer that is being replaced, and on its replacement. Its value is the old consumer's
+	// name.
 	Replacing = "replacing"
-	// Owner stays on a stream or consumer that an update created. It is a random text that the resource's state has
-	// too.
+	// Owner stays on a stream or consumer that an update created. Its value is a random token that is also in the
+	// resource's Terraform state.
 	Owner = "owner"
 )
 
-// Stranded stands among a consumer's settings for the number of messages that it will never deliver again.
+// Stranded is a pseudo-setting of a consumer: the number of messages that it will never deliver again.
 const Stranded = "stranded_messages"
 
 const (
-	notePrefix = "redeliver."
-	cappedNote = "capped."
+	notePrefix    = "redeliver."
+	capNotePrefix = "capped."
 )
 
 // Note returns one of the provider's entries in the metadata; "" if there is none.
@@ -46,7 +48,8 @@ func (c Config) SetNote(name, value string) {
 	}
 	metadata := map[string]string{}
 	maps.Copy(metadata, decode[map[string]string](c["metadata"]))
-	if metadata[notePrefix+name] = value; value == "" {
+	metadata[notePrefix+name] = value
+	if value == "" {
 		delete(metadata, notePrefix+name)
 	}
 	c["metadata"] = encode(metadata)
@@ -55,28 +58,29 @@ func (c Config) SetNote(name, value string) {
 // Cap is a default that was lowered to a limit of the server, the account or the stream.
 type Cap struct{ Wanted, Limit string }
 
-// cappable are the settings whose defaults can exceed a limit.
-var cappable = map[string]kind{MaxAckPending: limit, DuplicateWindow: duration}
+// cappableSettings are the settings whose defaults can exceed a limit.
+var cappableSettings = map[string]kind{MaxAckPending: kindLimit, DuplicateWindow: kindDuration}
 
-// Cap lowers a setting to a limit in its API form, and records that.
+// Cap lowers a setting to limit, which is in the API's unit, and records both values in a note.
 func (c Config) Cap(name string, limit int64) {
-	wanted := cmp.Or(c.Capped()[name].Wanted, cappable[name].read(c[name]))
+	wanted := cmp.Or(c.Capped()[name].Wanted, cappableSettings[name].read(c[name]))
 	c[name] = encode(limit)
-	c.SetNote(cappedNote+name, wanted+" "+cappable[name].read(c[name]))
+	c.SetNote(capNotePrefix+name, wanted+" "+cappableSettings[name].read(c[name]))
 }
 
 // Capped returns the settings that still have the value that [Config.Cap] gave them.
 func (c Config) Capped() map[string]Cap {
 	caps := map[string]Cap{}
-	for name, kind := range cappable {
-		if wanted, limit, ok := strings.Cut(c.Note(cappedNote+name), " "); ok && limit == kind.read(c[name]) {
+	for name, kind := range cappableSettings {
+		if wanted, limit, ok := strings.Cut(c.Note(capNotePrefix+name), " "); ok && limit == kind.read(c[name]) {
 			caps[name] = Cap{wanted, limit}
 		}
 	}
 	return caps
 }
 
-// CapWarnings has a sentence for each capped setting of an object, which is named like `Stream "orders"`.
+// CapWarnings returns a warning for each capped setting. object is the warning's subject, such as `Stream
+// "orders"`.
 func (c Config) CapWarnings(object string) (sentences []string) {
 	for name, capped := range c.Capped() { // an object has at most one
 		sentences = append(sentences, fmt.Sprintf("%s is subject to a limit of NATS, so its %s is %s instead of %s.",
@@ -85,7 +89,7 @@ func (c Config) CapWarnings(object string) (sentences []string) {
 	return sentences
 }
 
-// IsDefault reports whether a setting has a default that yields to limits.
+// IsDefault reports whether a setting has its default value, which may be lowered to a limit of the server.
 func IsDefault(s topology.JetStreamSettings, name string) bool {
 	defaults := Spec{StreamOptions: StreamOptions{MaxAge: DurationOf(s, MaxAge)}}.Queue()
 	return s[name] != "" && s[name] == cmp.Or(defaults.StreamSettings[name], defaults.ConsumerSettings[name])

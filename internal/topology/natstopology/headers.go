@@ -47,8 +47,9 @@ func Headers(c topology.Convention) topology.Headers {
 // HeaderUnreadable holds, as a quoted string, the header block of a stored message that is malformed.
 const HeaderUnreadable = "x-redeliver-unreadable-headers"
 
-// DecodeHeaders returns a message's id, and its headers as a handler gets them: a string each, or a []any of strings if
-// a name repeats. A copy has a new deduplication id, so [topology.HeaderMessageID] comes first.
+// DecodeHeaders returns a message's id, and its headers as a handler gets them: a string each, or a []any of
+// strings if a name repeats. A copy has a new deduplication id, so [topology.HeaderMessageID] takes precedence as
+// the id.
 func DecodeHeaders(wire map[string][]string) (id string, headers map[string]any) {
 	for name, values := range wire {
 		if name == HeaderMessageID || len(values) == 0 {
@@ -80,11 +81,11 @@ func EncodeHeaders(id string, headers map[string]any) (map[string][]string, erro
 		if IsServerHeader(name) {
 			continue
 		}
-		if name == "" || validName(name) != name {
+		if name == "" || sanitiseName(name) != name {
 			return nil, fmt.Errorf("header %q: NATS does not allow this name; use ASCII letters, digits and any of %s", name, namePunctuation)
 		}
-		values, repeats := value.([]any)
-		if !repeats {
+		values, isList := value.([]any)
+		if !isList {
 			values = []any{value}
 		}
 		for _, value := range values {
@@ -104,15 +105,15 @@ func EncodeHeaders(id string, headers map[string]any) (map[string][]string, erro
 	return wire, nil
 }
 
-// CopyHeaders returns the headers of a dead letter: the message's own without those in unset, and those in set. It adds the
-// message's id and the queue that it failed in.
-func CopyHeaders(id, failedIn string, own, set map[string]any, unset []string) map[string]any {
-	headers := make(map[string]any, len(own)+len(set)+2)
+// CopyHeaders returns the headers of a dead letter: the original headers, minus the names in unset, plus the
+// entries of set. It adds the message's id and the queue that it failed in.
+func CopyHeaders(id, failedIn string, original, set map[string]any, unset []string) map[string]any {
+	headers := make(map[string]any, len(original)+len(set)+2)
 	if id != "" {
 		headers[topology.HeaderMessageID] = id
 	}
-	for name, value := range own {
-		headers[validName(name)] = value // other clients allow more names than nats.go
+	for name, value := range original {
+		headers[sanitiseName(name)] = value // other clients allow more names than nats.go
 	}
 	for _, name := range unset {
 		delete(headers, name)
@@ -128,8 +129,8 @@ func CopyHeaders(id, failedIn string, own, set map[string]any, unset []string) m
 
 const namePunctuation = "!#$%&'*+-.^_`|~"
 
-// validName replaces the characters that a header's name cannot have.
-func validName(name string) string {
+// sanitiseName replaces the characters that a header's name cannot have.
+func sanitiseName(name string) string {
 	return strings.Map(func(r rune) rune {
 		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune(namePunctuation, r) {
 			return r
@@ -140,5 +141,5 @@ func validName(name string) string {
 
 var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")
 
-// oneLine is a header's value as it arrives.
+// oneLine returns a header value as a receiver sees it: line breaks become spaces, and the ends are trimmed.
 func oneLine(text string) string { return strings.Trim(lineBreaks.Replace(text), " \t") }

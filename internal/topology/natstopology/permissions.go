@@ -9,34 +9,34 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// InboxPrefix is where a role's connections get their replies. Roles and topics have their own, so that no user can read
-// another one's messages.
+// InboxPrefix returns the subject prefix for replies to a role's connections. Each role and topic has its own
+// prefix, so that no user can read another user's messages.
 func InboxPrefix(topic string, role topology.AccessRole) string {
 	return "_INBOX.redeliver." + string(role) + "." + topic
 }
 
-// DiscoveryInbox is where the command gets its replies if it has no manifest.
+// DiscoveryInbox is the subject prefix for replies to the redeliver command if it has no manifest.
 const DiscoveryInbox = "_INBOX.redeliver.discovery"
 
 // permissions has the form of a user's permissions in the server's configuration.
 type permissions struct {
-	Publish   allowed `json:"publish"`
-	Subscribe allowed `json:"subscribe"`
+	Publish   allowList `json:"publish"`
+	Subscribe allowList `json:"subscribe"`
 }
 
-type allowed struct {
+type allowList struct {
 	Allow []string `json:"allow"`
 }
 
 func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
 	var (
-		g       topology.Grant
-		publish []string
-		failure []*topology.JetStreamQueue
+		g             topology.Grant
+		publish       []string
+		failureQueues []*topology.JetStreamQueue
 	)
 	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
 		if q := QueueOf(m, role); q != nil {
-			failure = append(failure, q)
+			failureQueues = append(failureQueues, q)
 		}
 	}
 	work := m.WorkQueue.JetStream
@@ -47,8 +47,8 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	})
 	switch role {
 	case topology.AccessConsumer, topology.AccessConfirmingConsumer:
-		publish = consuming(work)
-		for _, q := range failure {
+		publish = consumerSubjects(work)
+		for _, q := range failureQueues {
 			publish = append(publish, q.Stream, streamAPI("INFO", q))
 		}
 	case topology.AccessPublisher:
@@ -58,9 +58,9 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 			streamAPI("INFO", work), consumerAPI("INFO", work),
 			"$JS.API.CONSUMER.LIST." + work.Stream,
 		}, subjects...)
-		for _, q := range failure {
+		for _, q := range failureQueues {
 			publish = append(publish, q.Stream, streamAPI("MSG.GET", q), streamAPI("MSG.DELETE", q), streamAPI("PURGE", q))
-			publish = append(publish, consuming(q)...)
+			publish = append(publish, consumerSubjects(q)...)
 		}
 		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow publishing to $JS.API.STREAM.LIST and "+
 			"$JS.API.CONSUMER.LIST.*, and subscribing to "+DiscoveryInbox+".>.")
@@ -79,13 +79,14 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false) // ">" is a wildcard
 	encoder.SetIndent("", "  ")
-	err := encoder.Encode(permissions{allowed{publish}, allowed{[]string{InboxPrefix(m.Topic, role) + ".>"}}})
+	err := encoder.Encode(permissions{allowList{publish}, allowList{[]string{InboxPrefix(m.Topic, role) + ".>"}}})
 	g.Policy = strings.TrimSpace(text.String())
 	return g, err
 }
 
-// consuming lists what a consumer of a queue publishes to. Acks have a longer subject in the format that 2.14 added.
-func consuming(q *topology.JetStreamQueue) []string {
+// consumerSubjects lists the subjects that a consumer of a queue publishes to. Acks have a longer subject in the format
+// that NATS 2.14 added.
+func consumerSubjects(q *topology.JetStreamQueue) []string {
 	ack := q.Stream + "." + q.Consumer + ".>"
 	return []string{streamAPI("INFO", q), consumerAPI("INFO", q), consumerAPI("MSG.NEXT", q), "$JS.ACK." + ack, "$JS.ACK.*.*." + ack}
 }

@@ -52,95 +52,120 @@ type Object map[string]setting
 
 type setting struct {
 	kind kind
-	// fixed: the server cannot change the setting, or cannot unset it.
-	fixed       bool
+	// isImmutable is true if the server cannot change the setting, or cannot unset it.
+	isImmutable bool
 	consequence string
 }
 
+// kind is the type of a setting's value. It selects the conversion between JSON and text.
 type kind uint8
 
 const (
-	text kind = iota
-	flag
-	limit
-	duration
-	list
-	durations
-	document
-	// note is kept in the object's metadata.
-	note
-	// observed is not configuration, and is neither read nor written.
-	observed
+	kindText kind = iota
+	kindFlag
+	kindLimit
+	kindDuration
+	kindList
+	kindDurations
+	kindDocument
+	// kindNote is stored in the object's metadata.
+	kindNote
+	// kindObserved is live state and not configuration, so it is neither read nor written.
+	kindObserved
 )
 
-// Stream is the settings of streams.
+// Stream describes the settings of streams.
 var Stream = Object{
-	Subjects:            {list, false, "The stream stores only the listed subjects, and the consumer receives all of them."},
-	Retention:           {text, true, "Retention decides whether an acked message is deleted, and whether one without a consumer is kept."},
-	Storage:             {text, true, "A stream in memory loses its messages when the server restarts."},
-	Discard:             {text, false, "With \"old\", a full stream deletes its oldest messages, also unacked ones, instead of refusing new ones."},
-	Replicas:            {limit, false, "The number of replicas decides how many servers can fail without an outage or a loss."},
-	MaxAge:              {duration, false, "The server deletes older messages, also those that wait for a retry."},
-	MaxMessages:         {limit, false, "The stream is full when it holds this many messages."},
-	MaxBytes:            {limit, false, "The stream is full when it holds this many bytes."},
-	MaxMessageSize:      {limit, false, "The stream refuses larger messages, headers included."},
-	MaxPerSubject:       {limit, false, "The server deletes the oldest messages of a subject beyond this number, also unacked ones."},
-	DuplicateWindow:     {duration, false, "A message that is published again after this time is stored twice."},
-	PersistMode:         {text, true, "With \"async\", the server confirms messages before it writes them, and a crash loses them."},
-	NoAck:               {flag, false, "The server confirms no message, so every publish times out."},
-	"sealed":            {flag, true, "A sealed stream takes no new messages."},
-	DenyDelete:          {flag, true, "Single messages cannot be deleted, so a replay cannot remove them."},
-	"deny_purge":        {flag, true, "The stream cannot be purged."},
-	"allow_rollup_hdrs": {flag, false, "One message with a rollup header deletes all earlier messages."},
-	"allow_msg_ttl":     {flag, true, "A message with a TTL header expires, also while it waits for a retry."},
-	SubjectTransform:    {document, false, "Messages are stored under other subjects than they were published to."},
-	"mirror":            {document, true, "A mirror takes no published messages."},
-	RenamingTo:          {note, false, "A rename was interrupted, and the named stream may have some of the messages."},
+	Subjects: {
+		kindList, false, "The stream stores only the listed subjects, and the consumer receives all of them.",
+	},
+	Retention: {
+		kindText, true, "Retention decides whether an acked message is deleted, and whether one without a consumer is kept.",
+	},
+	Storage: {kindText, true, "A stream in memory loses its messages when the server restarts."},
+	Discard: {
+		kindText, false,
+		"With \"old\", a full stream deletes its oldest messages, also unacked ones, instead of refusing new ones.",
+	},
+	Replicas: {
+		kindLimit, false, "The number of replicas decides how many servers can fail without an outage or a loss.",
+	},
+	MaxAge:         {kindDuration, false, "The server deletes older messages, also those that wait for a retry."},
+	MaxMessages:    {kindLimit, false, "The stream is full when it holds this many messages."},
+	MaxBytes:       {kindLimit, false, "The stream is full when it holds this many bytes."},
+	MaxMessageSize: {kindLimit, false, "The stream refuses larger messages, headers included."},
+	MaxPerSubject: {
+		kindLimit, false, "The server deletes the oldest messages of a subject beyond this number, also unacked ones.",
+	},
+	DuplicateWindow: {kindDuration, false, "A message that is published again after this time is stored twice."},
+	PersistMode: {
+		kindText, true, "With \"async\", the server confirms messages before it writes them, and a crash loses them.",
+	},
+	NoAck:               {kindFlag, false, "The server confirms no message, so every publish times out."},
+	"sealed":            {kindFlag, true, "A sealed stream takes no new messages."},
+	DenyDelete:          {kindFlag, true, "Single messages cannot be deleted, so a replay cannot remove them."},
+	"deny_purge":        {kindFlag, true, "The stream cannot be purged."},
+	"allow_rollup_hdrs": {kindFlag, false, "One message with a rollup header deletes all earlier messages."},
+	"allow_msg_ttl":     {kindFlag, true, "A message with a TTL header expires, also while it waits for a retry."},
+	SubjectTransform:    {kindDocument, false, "Messages are stored under other subjects than they were published to."},
+	"mirror":            {kindDocument, true, "A mirror takes no published messages."},
+	RenamingTo: {
+		kindNote, false, "A rename was interrupted, and the named stream may have some of the messages.",
+	},
 }
 
-// Consumer is the settings of consumers. max_batch is not among them, because a server with max_request_batch sets it.
+// Consumer describes the settings of consumers. max_batch is not among them, because a server with
+// max_request_batch sets it.
 var Consumer = Object{
-	AckPolicy:         {text, true, "Without explicit acks, the server drops messages that failed or still wait for a retry."},
-	AckWait:           {duration, false, "Messages of a crashed consumer come back after another time, and waiting retries shift by the difference."},
-	MaxAckPending:     {limit, false, "Deliveries stop when this many messages are unacked or wait for a retry."},
-	DeliverPolicy:     {text, false, "The policy applies only when the consumer is created."},
-	ReplayPolicy:      {text, true, "With \"original\", a backlog is delivered only as fast as it was published."},
-	FilterSubjects:    {list, false, "The consumer receives other subjects, and skips messages outside its filter."},
-	MaxDeliver:        {limit, false, "After this many deliveries a message is stuck: it is neither redelivered nor dead-lettered."},
-	BackOff:           {durations, false, "BackOff is added to the delay of each retry, and replaces ack_wait."},
-	InactiveTimeout:   {duration, false, "The server deletes the idle consumer with its retry counts."},
-	DeliverSubject:    {text, true, "A push consumer cannot be pulled from."},
-	HeadersOnly:       {flag, false, "Handlers and dead letters get no message bodies."},
-	MemoryConsumer:    {flag, true, "A restart loses the consumer with its retry counts and delays."},
-	"max_expires":     {duration, false, "The server refuses pull requests that wait longer."},
-	MaxBytes:          {limit, false, "The server refuses pull requests for more bytes."},
-	"priority_groups": {list, false, "The server refuses pull requests that name no priority group."},
-	PriorityPolicy:    {text, false, "The server prefers some pull requests to others."},
-	PriorityTimeout:   {duration, false, "The server keeps an idle client pinned for this long."},
+	AckPolicy: {
+		kindText, true, "Without explicit acks, the server drops messages that failed or still wait for a retry.",
+	},
+	AckWait: {
+		kindDuration, false,
+		"Messages of a crashed consumer come back after another time, and waiting retries shift by the difference.",
+	},
+	MaxAckPending:  {kindLimit, false, "Deliveries stop when this many messages are unacked or wait for a retry."},
+	DeliverPolicy:  {kindText, false, "The policy applies only when the consumer is created."},
+	ReplayPolicy:   {kindText, true, "With \"original\", a backlog is delivered only as fast as it was published."},
+	FilterSubjects: {kindList, false, "The consumer receives other subjects, and skips messages outside its filter."},
+	MaxDeliver: {
+		kindLimit, false, "After this many deliveries a message is stuck: it is neither redelivered nor dead-lettered.",
+	},
+	BackOff:           {kindDurations, false, "BackOff is added to the delay of each retry, and replaces ack_wait."},
+	InactiveTimeout:   {kindDuration, false, "The server deletes the idle consumer with its retry counts."},
+	DeliverSubject:    {kindText, true, "A push consumer cannot be pulled from."},
+	HeadersOnly:       {kindFlag, false, "Handlers and dead letters get no message bodies."},
+	MemoryConsumer:    {kindFlag, true, "A restart loses the consumer with its retry counts and delays."},
+	"max_expires":     {kindDuration, false, "The server refuses pull requests that wait longer."},
+	MaxBytes:          {kindLimit, false, "The server refuses pull requests for more bytes."},
+	"priority_groups": {kindList, false, "The server refuses pull requests that name no priority group."},
+	PriorityPolicy:    {kindText, false, "The server prefers some pull requests to others."},
+	PriorityTimeout:   {kindDuration, false, "The server keeps an idle client pinned for this long."},
 	Replacing: {
-		note, false,
+		kindNote, false,
 		"A replacement of the consumer was interrupted, and may have left a second consumer.",
 	},
-	Stranded: {observed, false, "These messages reached max_deliver, and only a new consumer receives them."},
+	Stranded: {kindObserved, false, "These messages reached max_deliver, and only a new consumer receives them."},
 }
 
 // Fixed reports whether only recreating the object repairs a setting.
-func (o Object) Fixed(name string) bool { return o[name].fixed }
+func (o Object) Fixed(name string) bool { return o[name].isImmutable }
 
 // Read returns the settings of a configuration in canonical form. Unset ones are absent, however the server spells them.
 // A default that a limit has capped reads as the default.
 func (o Object) Read(config Config) topology.JetStreamSettings {
 	out := topology.JetStreamSettings{}
 	for name, s := range o {
-		if out[name] = s.kind.read(config[name]); s.kind == note {
+		out[name] = s.kind.read(config[name])
+		if s.kind == kindNote {
 			out[name] = config.Note(name)
 		}
 	}
 	for name, c := range config.Capped() {
 		out[name] = c.Wanted
 	}
-	if _, filters := o[FilterSubjects]; filters {
-		out[FilterSubjects] = cmp.Or(out[FilterSubjects], text.read(config[filterSubjectOld]))
+	if _, hasFilters := o[FilterSubjects]; hasFilters {
+		out[FilterSubjects] = cmp.Or(out[FilterSubjects], kindText.read(config[filterSubjectOld]))
 	}
 	if out[PersistMode] == "default" {
 		delete(out, PersistMode)
@@ -154,20 +179,20 @@ func (o Object) Write(base Config, settings topology.JetStreamSettings) Config {
 	maps.Copy(out, base)
 	for name, s := range o {
 		switch {
-		case s.kind == note:
+		case s.kind == kindNote:
 			out.SetNote(name, settings[name])
-		case s.kind == observed, name == DeliverPolicy && base != nil:
+		case s.kind == kindObserved, name == DeliverPolicy && base != nil:
 		case settings[name] == "":
 			delete(out, name)
 		default:
 			out[name] = s.kind.write(settings[name])
 		}
-		out.SetNote(cappedNote+name, "")
+		out.SetNote(capNotePrefix+name, "")
 	}
 	delete(out, "discard_new_per_subject") // it needs max_msgs_per_subject
-	if _, filters := o[FilterSubjects]; filters {
+	if _, hasFilters := o[FilterSubjects]; hasFilters {
 		delete(out, filterSubjectOld)
-		out[MaxAckPending] = limit.write(cmp.Or(settings[MaxAckPending], "-1")) // omitted is 1,000
+		out[MaxAckPending] = kindLimit.write(cmp.Or(settings[MaxAckPending], "-1")) // omitted is 1,000
 	}
 	return out
 }
@@ -198,21 +223,21 @@ func (o Object) validate(settings topology.JetStreamSettings) error {
 
 func (k kind) read(raw json.RawMessage) string {
 	switch k {
-	case text, note:
+	case kindText, kindNote:
 		return decode[string](raw)
-	case flag:
+	case kindFlag:
 		if decode[bool](raw) {
 			return "true"
 		}
-	case limit:
+	case kindLimit:
 		return limitText(decode[int64](raw))
-	case duration:
+	case kindDuration:
 		return durationText(decode[time.Duration](raw))
-	case list:
+	case kindList:
 		return listText(decode[[]string](raw))
-	case durations:
+	case kindDurations:
 		return topology.JoinDurations(toDurations(decode[[]time.Duration](raw)))
-	case document:
+	case kindDocument:
 		if string(raw) != "null" {
 			return string(raw)
 		}
@@ -220,20 +245,20 @@ func (k kind) read(raw json.RawMessage) string {
 	return ""
 }
 
-// write encodes a value. No spec sets a document.
+// write encodes a value. It has no case for kindDocument, because no spec sets such a value.
 func (k kind) write(value string) json.RawMessage {
 	switch k {
-	case flag:
+	case kindFlag:
 		return encode(value == "true")
-	case limit:
+	case kindLimit:
 		n, _ := strconv.ParseInt(value, 10, 64)
 		return encode(n)
-	case duration:
+	case kindDuration:
 		d, _ := topology.ParseDuration(value)
 		return encode(d)
-	case list:
+	case kindList:
 		return encode(strings.Fields(value))
-	case durations:
+	case kindDurations:
 		var all []time.Duration
 		for text := range strings.SplitSeq(value, ",") {
 			d, _ := topology.ParseDuration(strings.TrimSpace(text))

@@ -49,8 +49,8 @@ func ExtraSettings() []string {
 	}
 }
 
-// RefusedSettings lists the consumer's settings under which the library's retries or dead letters would go wrong,
-// unless they have a topic's defaults.
+// RefusedSettings lists the consumer settings that must keep a topic's defaults, because other values would break
+// the library's retries or dead letters.
 func RefusedSettings() []string {
 	return []string{AckPolicy, BackOff, MaxDeliver, DeliverSubject, HeadersOnly, PriorityGroups}
 }
@@ -142,17 +142,18 @@ func (s Spec) Queue() topology.JetStreamQueue {
 	}
 	filter := out.Subjects
 	if !out.Existing {
-		if filter = nil; len(out.Subjects) == 0 {
+		filter = nil
+		if len(out.Subjects) == 0 {
 			out.Subjects = []string{s.Topic}
 		}
 		out.StreamSettings = s.settings(out.Subjects)
 	}
 	out.ConsumerSettings = consumerSettings(cmp.Or(s.AckWait, DefaultAckWait), cmp.Or(s.MaxAckPending, DefaultMaxAckPending), cmp.Or(s.DeliverPolicy, DeliverAll), filter)
-	if backOff := decode[[]time.Duration](durations.write(s.Extra[BackOff])); backOff[0] > 0 {
-		out.ConsumerSettings[AckWait] = durationText(backOff[0]) // the server does this
+	if backOff := decode[[]time.Duration](kindDurations.write(s.Extra[BackOff])); backOff[0] > 0 {
+		out.ConsumerSettings[AckWait] = durationText(backOff[0]) // the server overrides ack_wait too
 	}
 	for name, value := range s.Extra {
-		if restates(out.ConsumerSettings, name, value) {
+		if isRedundant(out.ConsumerSettings, name, value) {
 			continue
 		}
 		kind := Consumer[name].kind
@@ -161,11 +162,11 @@ func (s Spec) Queue() topology.JetStreamQueue {
 	return out
 }
 
-// restates reports whether an extra setting has the value that the consumer has without it.
-func restates(computed topology.JetStreamSettings, name, value string) bool {
-	unset := map[kind]string{flag: "false", limit: "-1"}
+// isRedundant reports whether an extra setting has the value that the consumer has without it.
+func isRedundant(computed topology.JetStreamSettings, name, value string) bool {
+	unsetValues := map[kind]string{kindFlag: "false", kindLimit: "-1"}
 	s, known := Consumer[name]
-	return known && value != "" && value == cmp.Or(computed[name], unset[s.kind])
+	return known && value != "" && value == cmp.Or(computed[name], unsetValues[s.kind])
 }
 
 func (o StreamOptions) settings(subjects []string) topology.JetStreamSettings {
@@ -180,9 +181,12 @@ func (o StreamOptions) settings(subjects []string) topology.JetStreamSettings {
 	})
 }
 
-func consumerSettings(ackWait time.Duration, pending int64, deliver string, filter []string) topology.JetStreamSettings {
+func consumerSettings(
+	ackWait time.Duration, maxAckPending int64, deliverPolicy string, filter []string,
+) topology.JetStreamSettings {
 	return withoutUnset(topology.JetStreamSettings{
-		AckPolicy: "explicit", AckWait: durationText(ackWait), MaxAckPending: limitText(pending), DeliverPolicy: deliver,
+		AckPolicy: "explicit", AckWait: durationText(ackWait),
+		MaxAckPending: limitText(maxAckPending), DeliverPolicy: deliverPolicy,
 		ReplayPolicy: "instant", FilterSubjects: listText(filter),
 	})
 }

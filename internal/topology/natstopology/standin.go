@@ -27,7 +27,8 @@ func StandInStream(name string, manifests []topology.Manifest) topology.JetStrea
 	return settings
 }
 
-// addSubject joins overlapping subjects, which a stream cannot have, into their common prefix and ">".
+// addSubject adds a subject to the list. A stream cannot have overlapping subjects, so it merges them into their
+// common prefix and ">".
 func addSubject(subjects []string, subject string) []string {
 	at := slices.IndexFunc(subjects, func(other string) bool { return Overlap(other, subject) })
 	if at < 0 {

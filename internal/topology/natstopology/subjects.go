@@ -8,22 +8,23 @@ import (
 	"unicode/utf8"
 )
 
-// maxName is the longest name of a stream or consumer, in bytes.
-const maxName = 255
+// maxNameBytes is the longest name of a stream or consumer, in bytes.
+const maxNameBytes = 255
 
-func unprintable(r rune) bool {
+func isUnprintable(r rune) bool {
 	return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == utf8.RuneError
 }
 
-// ValidateName refuses a name that no stream or consumer can have. what is the attribute that holds it.
-func ValidateName(what, name string) error {
+// ValidateName refuses a name that no stream or consumer can have. attribute labels the name in the error.
+func ValidateName(attribute, name string) error {
 	switch {
 	case name == "":
-		return fmt.Errorf("%s is empty: give it a name", what)
-	case len(name) > maxName:
-		return fmt.Errorf("%s %q is %d bytes long, and NATS allows %d; shorten it", what, name, len(name), maxName)
-	case strings.ContainsAny(name, `.*>/\"`) || strings.ContainsFunc(name, unprintable) || name[0] == '$':
-		return fmt.Errorf(`%s %q: a name on NATS cannot start with $ or contain spaces or any of . * > / \ "; use - or _ instead`, what, name)
+		return fmt.Errorf("%s is empty: give it a name", attribute)
+	case len(name) > maxNameBytes:
+		return fmt.Errorf("%s %q is %d bytes long, and NATS allows %d; shorten it", attribute, name, len(name), maxNameBytes)
+	case strings.ContainsAny(name, `.*>/\"`) || strings.ContainsFunc(name, isUnprintable) || name[0] == '$':
+		return fmt.Errorf(`%s %q: a name on NATS cannot start with $ or contain spaces or any of . * > / \ "; `+
+			`use - or _ instead`, attribute, name)
 	}
 	return nil
 }
@@ -31,7 +32,8 @@ func ValidateName(what, name string) error {
 // ValidateSubject refuses a malformed subject. Wildcards are allowed.
 func ValidateSubject(subject string) error {
 	tokens := strings.Split(subject, ".")
-	if slices.Contains(tokens, "") || slices.Contains(tokens[:len(tokens)-1], ">") || strings.ContainsFunc(subject, unprintable) {
+	if slices.Contains(tokens, "") || slices.Contains(tokens[:len(tokens)-1], ">") ||
+		strings.ContainsFunc(subject, isUnprintable) {
 		return fmt.Errorf(`subject %q is invalid: use words without spaces, separated by dots, and ">" only as the last word`, subject)
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Validate refuses a topic that NATS cannot carry, or that would lose messages.
+// Validate refuses a topic that NATS cannot support, or that would lose messages.
 func (s Spec) Validate() error {
 	if err := validateNames(s.Names); err != nil {
 		return err
@@ -38,9 +38,9 @@ func (q FailureQueue) Validate() error {
 
 // CheckMaxAge refuses a max_age at which the server deletes a message before its retries are spent.
 func CheckMaxAge(topic string, maxAge time.Duration, retry topology.ManifestRetry) error {
-	if life := retry.LongestLife(0, 0); maxAge > 0 && life > float64(topology.WaitsUntil(maxAge)) {
+	if totalWait := retry.LongestLife(0, 0); maxAge > 0 && totalWait > float64(topology.WaitsUntil(maxAge)) {
 		return fmt.Errorf("max_age %s is too short for topic %q: its retries take up to %s, and NATS deletes a waiting retry at max_age; "+
-			"raise max_age, or shorten the retries", topology.FormatDuration(maxAge), topic, topology.FormatWait(life))
+			"raise max_age, or shorten the retries", topology.FormatDuration(maxAge), topic, topology.FormatWait(totalWait))
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (s Spec) validateStream() error {
 		if err := ValidateSubject(subject); err != nil {
 			return err
 		}
-		conflicts := func(other string) bool { // a filter only must not contain another
+		conflicts := func(other string) bool { // filters may overlap, unless one covers the other
 			return Overlap(other, subject) &&
 				(s.ExistingStream == "" || Covers(other, subject) || Covers(subject, other))
 		}
@@ -90,7 +90,9 @@ func (s Spec) validateStream() error {
 		return ValidateName("existing_stream", s.ExistingStream)
 	}
 	for _, subject := range s.Queue().Subjects {
-		if slices.ContainsFunc([]string{"$JS.>", "$JSC.>", "$NRG.>", "$SYS.>", "_INBOX.>"}, func(own string) bool { return Overlap(own, subject) }) {
+		if slices.ContainsFunc([]string{"$JS.>", "$JSC.>", "$NRG.>", "$SYS.>", "_INBOX.>"}, func(systemSubject string) bool {
+			return Overlap(systemSubject, subject)
+		}) {
 			return fmt.Errorf("subject %q also matches the server's own requests and replies: start it with a word of your own, such as %q", subject, "orders.>")
 		}
 	}
@@ -100,10 +102,10 @@ func (s Spec) validateStream() error {
 func (s Spec) validateExtra() error {
 	const attribute = "extra_consumer_settings"
 	settings := s.Queue().ConsumerSettings
-	plain := s
-	plain.Extra = nil
+	withoutExtra := s
+	withoutExtra.Extra = nil
 	for _, name := range slices.Sorted(maps.Keys(s.Extra)) {
-		if restates(plain.Queue().ConsumerSettings, name, s.Extra[name]) {
+		if isRedundant(withoutExtra.Queue().ConsumerSettings, name, s.Extra[name]) {
 			continue
 		}
 		if !slices.Contains(ExtraSettings(), name) {
@@ -115,17 +117,18 @@ func (s Spec) validateExtra() error {
 				"or leave it out", attribute, s.Extra[name], name)
 		}
 	}
-	first, _, _ := strings.Cut(settings[BackOff], ",")
-	attempts, pinned := LimitOf(settings, MaxDeliver), settings[PriorityPolicy] == "pinned_client"
+	firstBackOff, _, _ := strings.Cut(settings[BackOff], ",")
+	attempts, isPinned := LimitOf(settings, MaxDeliver), settings[PriorityPolicy] == "pinned_client"
 	switch {
-	case s.AckWait != 0 && durationText(s.AckWait) != settings[AckWait], first != "" && first != settings[AckWait]:
+	case s.AckWait != 0 && durationText(s.AckWait) != settings[AckWait],
+		firstBackOff != "" && firstBackOff != settings[AckWait]:
 		return fmt.Errorf("ack_wait conflicts with backoff or ack_wait in %s: remove one", attribute)
 	case attempts > 0 && int64(strings.Count(settings[BackOff], ",")) >= attempts:
 		return fmt.Errorf("backoff in %s has more delays than max_deliver: remove some", attribute)
 	case settings[ReplayPolicy] != "instant" && settings[ReplayPolicy] != "original":
 		return fmt.Errorf(`replay_policy in %s is unknown: use "original", or leave it out`, attribute)
 	case (settings[PriorityGroups] == "") != (settings[PriorityPolicy] == ""),
-		pinned != (settings[PriorityTimeout] != ""):
+		isPinned != (settings[PriorityTimeout] != ""):
 		return fmt.Errorf(`%s is incomplete: set priority_groups together with priority_policy, and priority_timeout `+
 			`together with the policy "pinned_client"`, attribute)
 	}

@@ -20,7 +20,7 @@ type Stream struct {
 	Name      string
 	Settings  topology.JetStreamSettings
 	Consumers []Consumer
-	// AllConsumers also counts those that are not durable, and Ephemeral names those.
+	// AllConsumers counts durable and ephemeral consumers. Ephemeral lists the names of the ephemeral consumers.
 	AllConsumers int
 	Ephemeral    []string
 }
@@ -29,13 +29,13 @@ type Stream struct {
 type Consumer struct {
 	Name     string
 	Settings topology.JetStreamSettings
-	// Expires is its inactive_threshold. Settings leaves out one that the stream imposes.
+	// Expires is the consumer's inactive_threshold. Settings omits the threshold if the stream imposes it.
 	Expires string
 	// Stranded is the number of messages that reached max_deliver, and are still in a work queue.
 	Stranded uint64
 }
 
-// Role is what a stream's name and subject say that it is for.
+// Role infers the stream's role from its name and subject.
 func (s Stream) Role() topology.Role {
 	var suffixes topology.Names
 	switch {
@@ -48,11 +48,11 @@ func (s Stream) Role() topology.Role {
 	return topology.RoleWork
 }
 
-func (s Stream) workQueue() bool {
+func (s Stream) isWorkQueue() bool {
 	return s.Settings[natstopology.Retention] == natstopology.RetentionWorkQueue
 }
 
-// Topic is a consumer of a stream that is no dead-letter or parked queue.
+// Topic is a consumer of a stream that is not a dead-letter or parked queue.
 type Topic struct {
 	Name   string
 	Stream Stream
@@ -64,20 +64,22 @@ type Topic struct {
 
 // OwnsStream reports whether the stream exists for this topic alone.
 func (t Topic) OwnsStream() bool {
-	return t.Name == t.Stream.Name && t.Stream.workQueue() && len(t.Stream.Consumers) <= 1 && t.Consumer.Settings[natstopology.FilterSubjects] == ""
+	return t.Name == t.Stream.Name && t.Stream.isWorkQueue() && len(t.Stream.Consumers) <= 1 &&
+		t.Consumer.Settings[natstopology.FilterSubjects] == ""
 }
 
 // Topics lists the topics. Each is named after its consumer, or else after its own stream.
 func (a Account) Topics() []Topic {
 	var topics []Topic
-	uses, roles := map[string]int{}, map[string]topology.Role{}
+	nameCounts, roles := map[string]int{}, map[string]topology.Role{}
 	for _, s := range a {
-		if roles[s.Name] = s.Role(); s.Role() != topology.RoleWork {
-			uses[s.Name]++
+		roles[s.Name] = s.Role()
+		if s.Role() != topology.RoleWork {
+			nameCounts[s.Name]++
 			continue
 		}
 		consumers := s.Consumers
-		if len(consumers) == 0 && s.workQueue() {
+		if len(consumers) == 0 && s.isWorkQueue() {
 			consumers = []Consumer{{Name: natstopology.ConsumerName(s.Name)}}
 		}
 		for _, c := range consumers {
@@ -87,17 +89,17 @@ func (a Account) Topics() []Topic {
 			} else if !t.OwnsStream() {
 				t.Name = c.Name
 			}
-			uses[t.Name]++
+			nameCounts[t.Name]++
 			topics = append(topics, t)
 		}
 	}
 	for i := range topics {
 		t := &topics[i]
-		if uses[t.Name] > 1 && !t.OwnsStream() {
-			for t.Name = t.Stream.Name + "-" + t.Consumer.Name; uses[t.Name] > 0; {
+		if nameCounts[t.Name] > 1 && !t.OwnsStream() {
+			for t.Name = t.Stream.Name + "-" + t.Consumer.Name; nameCounts[t.Name] > 0; {
 				t.Name += "_"
 			}
-			uses[t.Name]++
+			nameCounts[t.Name]++
 		}
 		names := topology.Names{Topic: t.Name}
 		if roles[names.DeadLetterQueue()] == topology.RoleDeadLetter {
@@ -110,9 +112,9 @@ func (a Account) Topics() []Topic {
 	return topics
 }
 
-// Manifests describes each topic, and each dead-letter or parked queue that has none.
+// Manifests describes each topic, and each dead-letter or parked queue that belongs to no topic.
 func (a Account) Manifests() []topology.Manifest {
-	blank := topology.Manifest{
+	template := topology.Manifest{
 		Version: topology.ManifestVersion, Broker: natstopology.Name, Convention: topology.Redeliver, Headers: natstopology.Headers(topology.Redeliver),
 		Retry: topology.ManifestRetry{Strategy: topology.InPlace}, Final: topology.FinalPublish, Park: topology.ParkPublish,
 	}
@@ -125,23 +127,24 @@ func (a Account) Manifests() []topology.Manifest {
 		if t.OwnsStream() {
 			q.Existing, q.StreamSettings, q.Subjects = false, t.Stream.Settings, natstopology.ListOf(t.Stream.Settings, natstopology.Subjects)
 		}
-		m := blank
+		m := template
 		m.Topic, m.WorkQueue = t.Name, topology.ManifestQueue{Name: t.Name, JetStream: q}
 		m.DeadLetter, m.Parked = natstopology.Target(t.DeadLetterQueue), natstopology.Target(t.ParkedQueue)
-		// A dead-letter queue with a name of its own looks like a topic whose subject is its name.
+		// A dead-letter queue with a custom name looks like a topic whose subject is its name.
 		mayHoldDeadLetters := t.OwnsStream() && slices.Equal(q.Subjects, []string{t.Name})
 		m.Discovery, m.Fingerprint = &topology.Discovery{ByName: []string{t.DeadLetterQueue, t.ParkedQueue}, InUse: !mayHoldDeadLetters}, m.Digest()
 		topics = append(topics, m)
 	}
-	var failure []string
+	var failureQueues []string
 	roles := map[string]topology.Role{}
 	for _, s := range a {
-		if roles[s.Name] = s.Role(); s.Role() != topology.RoleWork {
-			failure = append(failure, s.Name)
+		roles[s.Name] = s.Role()
+		if s.Role() != topology.RoleWork {
+			failureQueues = append(failureQueues, s.Name)
 		}
 	}
-	return topology.WithLoneQueues(topics, failure, func(name string) topology.Manifest {
-		return blank.Alone(roles[name], natstopology.Target(name).ManifestQueue)
+	return topology.WithLoneQueues(topics, failureQueues, func(name string) topology.Manifest {
+		return template.Alone(roles[name], natstopology.Target(name).ManifestQueue)
 	})
 }
 

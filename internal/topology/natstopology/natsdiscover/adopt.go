@@ -13,18 +13,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// ConsumerSpec has the attributes that compute a live consumer, apart from its name and filter.
+// ConsumerSpec returns the spec that reproduces a live consumer, apart from its name and filter.
 func ConsumerSpec(live, stream topology.JetStreamSettings) natstopology.Spec {
 	ackWait := natstopology.DurationOf(live, natstopology.AckWait)
 	s := natstopology.Spec{
-		MaxAckPending: unless(cmp.Or(natstopology.LimitOf(live, natstopology.MaxAckPending), -1), natstopology.DefaultMaxAckPending),
-		Extra:         topology.JetStreamSettings{},
+		MaxAckPending: omitDefault(cmp.Or(natstopology.LimitOf(live, natstopology.MaxAckPending), -1),
+			natstopology.DefaultMaxAckPending),
+		Extra: topology.JetStreamSettings{},
 	}
 	if live[natstopology.DeliverPolicy] == natstopology.DeliverNew {
 		s.DeliverPolicy = natstopology.DeliverNew
 	}
 	if ackWait >= natstopology.MinAckWait && live[natstopology.BackOff] == "" {
-		s.AckWait = unless(ackWait, natstopology.DefaultAckWait)
+		s.AckWait = omitDefault(ackWait, natstopology.DefaultAckWait)
 	}
 	s.Extra[natstopology.BackOff] = live[natstopology.BackOff] // it implies ack_wait
 	computed := s.Queue().ConsumerSettings
@@ -34,7 +35,8 @@ func ConsumerSpec(live, stream topology.JetStreamSettings) natstopology.Spec {
 		}
 	}
 	maps.DeleteFunc(s.Extra, func(_, value string) bool { return value == "" })
-	// The server does not know the retry policy. ack_wait stands in for its delay, as far as the stream keeps messages.
+	// The server does not know the retry policy. Use ack_wait as the delay, and halve it until all retries fit into
+	// the stream's max_age.
 	delay, maxAge := cmp.Or(ackWait, natstopology.DefaultAckWait), natstopology.DurationOf(stream, natstopology.MaxAge)
 	for {
 		s.Retry = topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Delays: []time.Duration{delay}}
@@ -46,8 +48,8 @@ func ConsumerSpec(live, stream topology.JetStreamSettings) natstopology.Spec {
 	}
 }
 
-// Spec is the configuration that computes the topic's live consumer, and its stream if the provider would leave that as
-// it is. The error says why there is none.
+// Spec returns the configuration that reproduces the topic's live consumer. It manages the stream too, if the
+// provider would leave the stream unchanged. Spec fails if no configuration matches.
 func (t Topic) Spec(convention topology.Convention) (natstopology.Spec, error) {
 	live := maps.Clone(t.Consumer.Settings)
 	s := ConsumerSpec(live, t.Stream.Settings)
@@ -58,26 +60,29 @@ func (t Topic) Spec(convention topology.Convention) (natstopology.Spec, error) {
 		return s, fmt.Errorf("its ack_policy is %q, and retries need explicit acks", live[natstopology.AckPolicy])
 	}
 	s.Names = topology.Names{Topic: t.Name, Convention: convention}
-	s.Consumer = unless(t.Consumer.Name, natstopology.ConsumerName(t.Name))
+	s.Consumer = omitDefault(t.Consumer.Name, natstopology.ConsumerName(t.Name))
 	s.DeadLetterQueue, s.AllowMessageLoss = t.DeadLetterQueue, t.DeadLetterQueue == ""
 	if convention.HasParkedQueue() {
 		s.ParkedQueue = t.ParkedQueue
 	}
-	own := s
-	if own.StreamOptions = t.Stream.options(); t.Stream.Settings[natstopology.Subjects] != t.Name {
-		own.Subjects = natstopology.ListOf(t.Stream.Settings, natstopology.Subjects)
+	managedSpec := s
+	managedSpec.StreamOptions = t.Stream.options()
+	if t.Stream.Settings[natstopology.Subjects] != t.Name {
+		managedSpec.Subjects = natstopology.ListOf(t.Stream.Settings, natstopology.Subjects)
 	}
-	if t.OwnsStream() && own.Validate() == nil && maps.Equal(own.Queue().StreamSettings, t.Stream.Settings) {
-		s = own
+	if t.OwnsStream() && managedSpec.Validate() == nil &&
+		maps.Equal(managedSpec.Queue().StreamSettings, t.Stream.Settings) {
+		s = managedSpec
 	} else {
 		s.ExistingStream, s.Subjects = t.Stream.Name, natstopology.ListOf(live, natstopology.FilterSubjects)
 	}
 	want := s.Queue().ConsumerSettings
 	live[natstopology.DeliverPolicy] = want[natstopology.DeliverPolicy] // it applies only to a new consumer
-	return s, cmp.Or(differences(natstopology.Consumer, want, live), s.Validate())
+	return s, cmp.Or(checkUnchanged(natstopology.Consumer, want, live), s.Validate())
 }
 
-// FailureQueue is the configuration that computes a live dead-letter or parked queue. The error says why there is none.
+// FailureQueue returns the configuration that reproduces a live dead-letter or parked queue. It fails if no
+// configuration matches.
 func (s Stream) FailureQueue(convention topology.Convention) (natstopology.FailureQueue, error) {
 	q := natstopology.FailureQueue{Names: topology.Names{Convention: convention}, Role: s.Role(), StreamOptions: s.options()}
 	q.Topic = strings.TrimSuffix(s.Name, q.QueueName())
@@ -89,33 +94,35 @@ func (s Stream) FailureQueue(convention topology.Convention) (natstopology.Failu
 	if at < 0 {
 		return q, fmt.Errorf("it has no consumer %q; import it by hand, and the plan adds that consumer", want.Consumer)
 	}
-	return q, cmp.Or(differences(natstopology.Stream, want.StreamSettings, s.Settings),
-		differences(natstopology.Consumer, want.ConsumerSettings, s.Consumers[at].Settings))
+	return q, cmp.Or(checkUnchanged(natstopology.Stream, want.StreamSettings, s.Settings),
+		checkUnchanged(natstopology.Consumer, want.ConsumerSettings, s.Consumers[at].Settings))
 }
 
 // options are the stream's settings that are not the defaults.
 func (s Stream) options() natstopology.StreamOptions {
 	limit := func(name string) int64 { return natstopology.LimitOf(s.Settings, name) }
 	o := natstopology.StreamOptions{
-		Replicas: unless(int(limit(natstopology.Replicas)), 1), Storage: unless(s.Settings[natstopology.Storage], natstopology.StorageFile),
-		MaxAge: natstopology.DurationOf(s.Settings, natstopology.MaxAge), MaxMessages: limit(natstopology.MaxMessages),
+		Replicas: omitDefault(int(limit(natstopology.Replicas)), 1),
+		Storage:  omitDefault(s.Settings[natstopology.Storage], natstopology.StorageFile),
+		MaxAge:   natstopology.DurationOf(s.Settings, natstopology.MaxAge), MaxMessages: limit(natstopology.MaxMessages),
 		MaxBytes: limit(natstopology.MaxBytes), MaxMessageSize: limit(natstopology.MaxMessageSize),
 	}
 	defaults := natstopology.FailureQueue{StreamOptions: o}.Queue().StreamSettings
-	o.DuplicateWindow = unless(natstopology.DurationOf(s.Settings, natstopology.DuplicateWindow), natstopology.DurationOf(defaults, natstopology.DuplicateWindow))
+	o.DuplicateWindow = omitDefault(natstopology.DurationOf(s.Settings, natstopology.DuplicateWindow),
+		natstopology.DurationOf(defaults, natstopology.DuplicateWindow))
 	return o
 }
 
-// unless returns the zero value for a default.
-func unless[T comparable](value, byDefault T) (zero T) {
-	if value == byDefault {
+// omitDefault returns value, or the zero value if value equals the default.
+func omitDefault[T comparable](value, defaultValue T) (zero T) {
+	if value == defaultValue {
 		return zero
 	}
 	return value
 }
 
-// differences is an error that lists what the provider would change, or nil.
-func differences(o natstopology.Object, want, live topology.JetStreamSettings) error {
+// checkUnchanged returns an error that lists the changes the provider would make, or nil if there are none.
+func checkUnchanged(o natstopology.Object, want, live topology.JetStreamSettings) error {
 	var changes []string
 	for _, d := range o.Diff(want, live) {
 		change := fmt.Sprintf("%s from %s to %s", d.Key, cmp.Or(d.Live, "unset"), cmp.Or(d.Want, "unset"))
