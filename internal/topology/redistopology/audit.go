@@ -29,8 +29,8 @@ func AuditRules() []topology.AuditRule {
 	}
 }
 
-// ServerSettings are a server's settings that decide whether streams survive, by their names in redis.conf. One that the
-// server does not show is absent.
+// ServerSettings are a server's settings that decide whether streams survive, by their names in redis.conf. A
+// setting that the server does not show is absent.
 type ServerSettings map[string]string
 
 // The settings in [ServerSettings].
@@ -72,9 +72,9 @@ func StaleCountersNote(s Stream, g Group) string {
 // GroupObject is a group's name in findings and reports.
 func GroupObject(stream, group string) string { return stream + "/" + group }
 
-// AuditStream reports how a stream and its groups lose entries or leave them stuck. trimming is the group whose
-// consumers trim the stream, or "".
-func AuditStream(s Stream, trimming string) (out []topology.Finding) {
+// AuditStream reports how a stream and its groups lose entries or leave them stuck. trimmingGroup is the group
+// whose consumers trim the stream, or "".
+func AuditStream(s Stream, trimmingGroup string) (out []topology.Finding) {
 	if s.Expiry > 0 {
 		out = append(out, topology.Finding{
 			Rule: RuleExpires, Severity: topology.SeverityError, Object: s.Name,
@@ -83,11 +83,11 @@ func AuditStream(s Stream, trimming string) (out []topology.Finding) {
 		})
 	}
 	for _, g := range s.Groups {
-		add := func(found bool, rule topology.AuditRule, severity topology.Severity, what, fix string) {
-			if found {
+		add := func(applies bool, rule topology.AuditRule, severity topology.Severity, problem, fix string) {
+			if applies {
 				out = append(out, topology.Finding{
 					Rule: rule, Severity: severity, Object: GroupObject(s.Name, g.Name),
-					Consequence: fmt.Sprintf("Group %q of stream %q %s.", g.Name, s.Name, what), Fix: fix,
+					Consequence: fmt.Sprintf("Group %q of stream %q %s.", g.Name, s.Name, problem), Fix: fix,
 				})
 			}
 		}
@@ -101,7 +101,7 @@ func AuditStream(s Stream, trimming string) (out []topology.Finding) {
 		add(g.Missed > 0, RuleUnreadTrimmed, severity,
 			fmt.Sprintf("has missed messages (at least %d), because the stream was trimmed before it read them", g.Missed),
 			"Remove MAXLEN from XADD and XTRIM, and publish those messages again.")
-		add(s.StopsTrimming(g, trimming), RuleForgottenGroup, topology.SeverityWarning,
+		add(s.StopsTrimming(g, trimmingGroup), RuleForgottenGroup, topology.SeverityWarning,
 			fmt.Sprintf("has no consumers and stops all trimming, so the stream grows (%d entries)", s.Length),
 			"Start its consumers, or delete it with XGROUP DESTROY if it is no longer needed.")
 		add(g.Abandoned > 0, RulePendingAbandoned, topology.SeverityWarning,

@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// ownFields starts the names of the fields that only this library writes.
-const ownFields = "x-redeliver-"
+// ownFieldPrefix starts the names of the fields that only this library writes.
+const ownFieldPrefix = "x-redeliver-"
 
 // Headers returns the fields in which a convention keeps a message's history on Redis.
 func Headers(c topology.Convention) topology.Headers {
@@ -70,12 +70,12 @@ func (m Message) Encode(bodyField string) ([]string, error) {
 	if m.Body != nil {
 		fields = append(fields, bodyField, string(m.Body))
 	}
-	if _, has := m.Headers[topology.HeaderMessageID]; !has && m.ID != "" {
+	if _, hasID := m.Headers[topology.HeaderMessageID]; !hasID && m.ID != "" {
 		fields = append(fields, topology.HeaderMessageID, m.ID)
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
-		values, repeats := m.Headers[name].([]any)
-		if !repeats {
+		values, isList := m.Headers[name].([]any)
+		if !isList {
 			values = []any{m.Headers[name]}
 		}
 		for _, value := range values {
@@ -89,10 +89,11 @@ func (m Message) Encode(bodyField string) ([]string, error) {
 	return fields, nil
 }
 
-// CopyHeaders returns the headers of a dead letter: all of its own, those in set, and the queue in which it failed.
-func CopyHeaders(failedIn string, own, set map[string]any) map[string]any {
-	headers := make(map[string]any, len(own)+len(set)+1)
-	maps.Copy(headers, own)
+// CopyHeaders returns the headers of a dead letter: the original headers, the entries of set, and the queue in
+// which it failed.
+func CopyHeaders(failedIn string, original, set map[string]any) map[string]any {
+	headers := make(map[string]any, len(original)+len(set)+1)
+	maps.Copy(headers, original)
 	for name, value := range set {
 		if value != "" {
 			headers[name] = value

@@ -12,10 +12,10 @@ type Stream struct {
 	Name string
 	// Expiry is the time until Redis deletes the stream; 0 is never.
 	Expiry time.Duration
-	// Length includes acked entries. FirstID is that of the oldest entry, and "" if there is none.
+	// Length includes acked entries. FirstID is the id of the oldest entry, and "" if there is none.
 	Length  int64
 	FirstID string
-	// Gaps: XDEL has removed entries after the first one.
+	// Gaps is true if XDEL has removed entries after the first one.
 	Gaps bool
 	// BodyField is [GuessBodyField] of the newest entry.
 	BodyField string
@@ -25,15 +25,17 @@ type Stream struct {
 // Group is a live consumer group.
 type Group struct {
 	Name string
-	// Unread entries were never delivered; -1 is unknown. Waiting and InFlight are the pending ones.
+	// Unread counts the entries that were never delivered; -1 is unknown. Waiting counts the pending entries that
+	// wait for a retry, and InFlight counts the other pending entries.
 	Unread, Waiting, InFlight int64
-	// OldestID is that of the oldest entry that is not acked; "" if there is none, or if it is unknown.
+	// OldestID is the id of the oldest entry that is not acked; "" if there is none, or if it is unknown.
 	OldestID string
 	// LastDeliveredID is the group's position.
 	LastDeliveredID string
 	// Active counts the consumers that were seen within [ActiveWithin], or within their lease if they have entries.
 	Active int
-	// Overdue: no consumer has checked some waiting retries, although that was due [ActiveWithin] ago.
+	// Overdue: is true if some waiting retries should have been checked [ActiveWithin] ago, and no consumer has
+	// checked them.
 	Overdue bool
 	// Missed is a lower bound of the entries that were trimmed before the group read them. MaybeMissed takes its place
 	// if the server's counters can be stale.
@@ -41,9 +43,9 @@ type Group struct {
 	// Trimmed counts pending entries that the stream no longer has, and Abandoned those in flight that have been idle for
 	// [AbandonedAfter]. Both are lower bounds.
 	Trimmed, Abandoned int
-	// Skips: the group's position is beyond the ids that new entries get.
+	// Skips is true if the group's position is beyond the ids that new entries get.
 	Skips bool
-	// AckedFirst: the group has acked the stream's oldest entry.
+	// AckedFirst is true if the group has acked the stream's oldest entry.
 	AckedFirst bool
 }
 
@@ -64,17 +66,18 @@ func (s Stream) Group(name string) (group Group, found bool) {
 // NeverRead reports whether the group is still before the first entry that its stream ever had.
 func (g Group) NeverRead() bool { return g.LastDeliveredID == "0-0" }
 
-// StopsTrimming reports whether a group without consumers keeps many or old entries that the trimming group has acked.
-func (s Stream) StopsTrimming(g Group, trimming string) bool {
-	const many, old = 1000, 24 * time.Hour
-	trimmer, _ := s.Group(trimming)
-	added := AddedAt(s.FirstID)
+// StopsTrimming reports whether g has no consumers and prevents the trimming of many or old entries. trimmingGroup
+// is the group whose consumers trim the stream, and must have acked the oldest entry.
+func (s Stream) StopsTrimming(g Group, trimmingGroup string) bool {
+	const minLength, minAge = 1000, 24 * time.Hour
+	trimmer, _ := s.Group(trimmingGroup)
+	addedAt := AddedAt(s.FirstID)
 	return trimmer.AckedFirst && !g.AckedFirst && !g.Skips && g.Active == 0 &&
-		(s.Length >= many || !added.IsZero() && time.Since(added) > old)
+		(s.Length >= minLength || !addedAt.IsZero() && time.Since(addedAt) > minAge)
 }
 
-// GuessBodyField is the default field if an entry has it, or else "data" or "body", or else its largest field that does not
-// look like a header.
+// GuessBodyField guesses which field of an entry holds the body. It prefers [DefaultBodyField], then "data" or
+// "body", then the largest field that does not look like a header.
 func GuessBodyField(fields []string) string {
 	guess, largest := DefaultBodyField, -1
 	for i := 0; i+1 < len(fields); i += 2 {

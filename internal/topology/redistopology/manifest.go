@@ -6,7 +6,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Manifest computes the topic's manifest. It refuses what [Spec.Validate] refuses.
+// Manifest validates the spec and computes the topic's manifest.
 func (s Spec) Manifest() (topology.Manifest, error) {
 	if err := s.Validate(); err != nil {
 		return topology.Manifest{}, err

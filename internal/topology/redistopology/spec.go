@@ -20,7 +20,8 @@ const (
 	DefaultLease     = 30 * time.Second
 	MinLease         = time.Second
 	MaxLease         = time.Hour
-	// MaxDelay is the longest delay of a retry. A waiting entry is due when its idle time reaches it, so it can never change.
+	// MaxDelay is the longest delay of a retry. A waiting entry is due when its idle time reaches MaxDelay, so this
+	// constant must never change.
 	MaxDelay = 30 * topology.Day
 )
 
@@ -32,7 +33,7 @@ func Conventions() []topology.Convention {
 	return []topology.Convention{topology.Redeliver, topology.Shove}
 }
 
-// Identity is what a topic's keys are derived from.
+// Identity holds the inputs from which a topic's keys are derived.
 type Identity struct {
 	topology.Names
 	// ExistingStream binds the topic to a stream that is managed elsewhere.
@@ -47,7 +48,8 @@ func (id Identity) Key() string { return cmp.Or(id.ExistingStream, id.Topic) }
 func (id Identity) FailureKey(role topology.Role) string {
 	names := id.Names
 	if id.Convention.OrDefault() == topology.Redeliver {
-		if names.Topic = id.Key(); HashTag(id.Key()) == id.Key() {
+		names.Topic = id.Key()
+		if HashTag(id.Key()) == id.Key() {
 			names.Topic = "{" + id.Key() + "}"
 		}
 		if id.Key() != id.Topic {
@@ -101,8 +103,8 @@ func (s Spec) Queue() topology.RedisQueue {
 	}
 }
 
-// FailureQueue is the configuration of a dead-letter or parked queue. Its group serves handlers of dead letters, which
-// delete what they ack, so the stream's length is the queue's depth.
+// FailureQueue is the configuration of a dead-letter or parked queue. Its group serves handlers of dead letters,
+// which delete the entries that they ack, so the stream's length is the queue's depth.
 type FailureQueue struct {
 	Identity
 	// Role is [topology.RoleDeadLetter] or [topology.RoleParked].

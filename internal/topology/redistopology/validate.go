@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Validate refuses a topic that Redis cannot carry, or that would lose messages.
+// Validate refuses a topic that Redis cannot support, or that would lose messages.
 func (s Spec) Validate() error {
 	if err := s.validate(); err != nil {
 		return err
@@ -32,14 +32,14 @@ func (q FailureQueue) Validate() error {
 	return q.validateFailureKey(q.Role, q.QueueName())
 }
 
-// ValidateName refuses a key, group or field that an ACL rule cannot name. what is the attribute that holds it.
-func ValidateName(what, name string) error {
+// ValidateName refuses a key, group or field that an ACL rule cannot name. attribute labels the name in the error.
+func ValidateName(attribute, name string) error {
 	unprintable := func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == utf8.RuneError }
 	switch {
 	case name == "":
-		return fmt.Errorf("%s is empty: give it a name", what)
+		return fmt.Errorf("%s is empty: give it a name", attribute)
 	case strings.ContainsAny(name, `*?[]()\"'`) || strings.ContainsFunc(name, unprintable):
-		return fmt.Errorf(`%s %q: an ACL rule cannot name it; remove spaces and any of * ? [ ] ( ) \ " '`, what, name)
+		return fmt.Errorf(`%s %q: an ACL rule cannot name it; remove spaces and any of * ? [ ] ( ) \ " '`, attribute, name)
 	}
 	return nil
 }
@@ -83,7 +83,8 @@ func validateQueue(q topology.RedisQueue) error {
 		return fmt.Errorf("lease %s is out of range: use %s to %s", q.Lease, topology.FormatDuration(MinLease), topology.FormatDuration(MaxLease))
 	case q.KeepAcked < 0 || q.KeepAcked > 0 && q.Existing:
 		return fmt.Errorf("keep_acked %s needs a stream of the topic's own, because an existing stream is never trimmed; leave it out", q.KeepAcked)
-	case q.BodyField == topology.HeaderMessageID || strings.HasPrefix(q.BodyField, ownFields) || slices.Contains(shoveFields(), q.BodyField):
+	case q.BodyField == topology.HeaderMessageID || strings.HasPrefix(q.BodyField, ownFieldPrefix) ||
+		slices.Contains(shoveFields(), q.BodyField):
 		return fmt.Errorf("body_field %q is a field that consumers write: choose another", q.BodyField)
 	}
 	return cmp.Or(ValidateName("stream", q.Stream), ValidateName("group", q.Group), ValidateName("body_field", q.BodyField))

@@ -10,22 +10,24 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// history is the age of an acked entry which shows that no consumer trims its stream.
-const history = time.Hour
+// untrimmedAge is the age from which an acked entry shows that no consumer trims its stream.
+const untrimmedAge = time.Hour
 
-// ownsStream reports whether consumers evidently trim the stream already. Only then may a configuration tell them to.
+// ownsStream reports whether consumers evidently trim the stream already. Only then may a configuration enable
+// trimming.
 func (t Topic) ownsStream(now time.Time) bool {
 	s := t.Stream
 	return t.Topic == s.Name && t.Convention == topology.Redeliver && len(s.Groups) == 1 && t.Group == string(topology.Redeliver) &&
-		(!s.Groups[0].AckedFirst || now.Sub(redistopology.AddedAt(s.FirstID)) < history)
+		(!s.Groups[0].AckedFirst || now.Sub(redistopology.AddedAt(s.FirstID)) < untrimmedAge)
 }
 
-// Spec is the configuration that computes the topic's group. The error says why there is none. If the topic has no
-// dead-letter queue, it names a new one: a failed entry stayed pending before, so consumers must not discard it.
-func (t Topic) Spec(now time.Time, cluster bool) (redistopology.Spec, error) {
+// Spec returns the configuration that reproduces the topic's group, or fails if none matches. If the topic has no
+// dead-letter queue, the spec names a new queue: failed entries stayed pending before, so consumers must not
+// discard them.
+func (t Topic) Spec(now time.Time, isCluster bool) (redistopology.Spec, error) {
 	s := redistopology.Spec{
 		Identity: redistopology.Identity{Names: t.Names}, DeadLetterQueue: t.DeadLetterQueue,
-		// The server does not know the retry policy. The provider imports this one.
+		// The server does not know the retry policy. The provider assumes the same policy on import.
 		Retry: topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Delays: []time.Duration{redistopology.DefaultLease}},
 	}
 	if t.Convention.HasParkedQueue() {
@@ -36,7 +38,7 @@ func (t Topic) Spec(now time.Time, cluster bool) (redistopology.Spec, error) {
 	}
 	if s.DeadLetterQueue == "" {
 		id := s.Identity
-		if cluster {
+		if isCluster {
 			id.Convention = topology.Redeliver // its names have a hash tag
 		}
 		s.DeadLetterQueue = id.FailureKey(topology.RoleDeadLetter)
@@ -47,14 +49,14 @@ func (t Topic) Spec(now time.Time, cluster bool) (redistopology.Spec, error) {
 	if t.Stream.BodyField != redistopology.DefaultBodyField {
 		s.BodyField = t.Stream.BodyField
 	}
-	if err := unchanged(t.Stream, s.Queue()); err != nil {
+	if err := checkUnchanged(t.Stream, s.Queue()); err != nil {
 		return s, err
 	}
 	return s, s.Validate()
 }
 
-// FailureQueue is the configuration that computes a live dead-letter or parked queue. id is its topic's, or zero if it has
-// none. The error says why there is no configuration.
+// FailureQueue returns the configuration that reproduces a live dead-letter or parked queue, or fails if none
+// matches. id identifies the queue's topic, and is zero if the queue has no topic.
 func FailureQueue(s redistopology.Stream, id redistopology.Identity) (redistopology.FailureQueue, error) {
 	q := redistopology.FailureQueue{Identity: id, Role: RoleOf(s.Name)}
 	if q.Topic == "" {
@@ -69,11 +71,11 @@ func FailureQueue(s redistopology.Stream, id redistopology.Identity) (redistopol
 	if err := q.Validate(); err != nil {
 		return q, err
 	}
-	return q, unchanged(s, q.Queue())
+	return q, checkUnchanged(s, q.Queue())
 }
 
-// unchanged returns what the provider would change, or nil.
-func unchanged(s redistopology.Stream, want topology.RedisQueue) error {
+// checkUnchanged returns an error that describes a change the provider would make, or nil if there is none.
+func checkUnchanged(s redistopology.Stream, want topology.RedisQueue) error {
 	if _, found := s.Group(want.Group); !found {
 		return fmt.Errorf("it has no group %q; declare its resource by hand, and the apply adds that group", want.Group)
 	}

@@ -24,7 +24,7 @@ func (d Database) Stream(key string) (s redistopology.Stream, found bool) {
 	return s, found
 }
 
-// RoleOf is what a key says that its stream is for.
+// RoleOf infers a stream's role from its key.
 func RoleOf(key string) topology.Role {
 	switch suffixes := (topology.Names{}); {
 	case strings.HasSuffix(key, suffixes.DeadLetterQueue()):
@@ -35,7 +35,7 @@ func RoleOf(key string) topology.Role {
 	return topology.RoleWork
 }
 
-// Topic is a group of a stream that is no dead-letter or parked queue.
+// Topic is a group of a stream that is not a dead-letter or parked queue.
 type Topic struct {
 	topology.Names
 	Stream redistopology.Stream
@@ -45,8 +45,9 @@ type Topic struct {
 	DeadLetterQueue, ParkedQueue string
 }
 
-// topic links a topic of this name to its queues. The group's convention comes first.
-func (d Database) topic(name string, s redistopology.Stream, group string) Topic {
+// newTopic builds the named topic and finds its dead-letter and parked queues. It first tries the convention that the
+// group's name implies.
+func (d Database) newTopic(name string, s redistopology.Stream, group string) Topic {
 	t := Topic{Names: topology.Names{Topic: name, Convention: topology.Redeliver}, Stream: s, Group: group}
 	conventions := redistopology.Conventions()
 	if group == string(topology.Shove) {
@@ -60,7 +61,7 @@ func (d Database) topic(name string, s redistopology.Stream, group string) Topic
 				*key = live.Name
 			}
 		}
-		if t.linked() && !slices.Contains(conventions, topology.Convention(group)) {
+		if t.hasFailureQueue() && !slices.Contains(conventions, topology.Convention(group)) {
 			t.Convention = c
 			break
 		}
@@ -68,82 +69,91 @@ func (d Database) topic(name string, s redistopology.Stream, group string) Topic
 	return t
 }
 
-func (t Topic) linked() bool { return t.DeadLetterQueue+t.ParkedQueue != "" }
+func (t Topic) hasFailureQueue() bool { return t.DeadLetterQueue+t.ParkedQueue != "" }
 
-// Topics lists the topics. One group of a stream can take the stream's name. The others keep their own, if that is unique.
+// Topics lists the topics. At most one topic of a stream is named after the stream. The other topics are named
+// after their group, if that name is unique.
 func (d Database) Topics() []Topic {
 	var topics []Topic
-	uses := map[string]int{}
+	nameCounts := map[string]int{}
 	for _, s := range d {
-		if uses[s.Name]++; RoleOf(s.Name) != topology.RoleWork {
+		nameCounts[s.Name]++
+		if RoleOf(s.Name) != topology.RoleWork {
 			continue
 		}
 		main, found := d.mainGroup(s)
 		if found {
-			topics = append(topics, d.topic(s.Name, s, main))
+			topics = append(topics, d.newTopic(s.Name, s, main))
 		}
 		for _, g := range s.Groups {
 			if !found || g.Name != main {
-				topics = append(topics, d.topic(g.Name, s, g.Name))
-				uses[g.Name]++
+				topics = append(topics, d.newTopic(g.Name, s, g.Name))
+				nameCounts[g.Name]++
 			}
 		}
 	}
 	for i, t := range topics {
-		if name := t.Topic; uses[name] > 1 && name != t.Stream.Name || name == "" {
-			for name = t.Stream.Name + "-" + t.Group; uses[name] > 0; {
+		if name := t.Topic; nameCounts[name] > 1 && name != t.Stream.Name || name == "" {
+			for name = t.Stream.Name + "-" + t.Group; nameCounts[name] > 0; {
 				name += "_"
 			}
-			uses[name]++
-			topics[i] = d.topic(name, t.Stream, t.Group)
+			nameCounts[name]++
+			topics[i] = d.newTopic(name, t.Stream, t.Group)
 		}
 	}
 	return topics
 }
 
-// mainGroup is the group whose topic is named after the stream: a convention's group, or else the only one that can own the
-// queues which are named after the stream.
+// mainGroup is the group whose topic is named after the stream: a convention's group, or else the only group that
+// can own the queues which are named after the stream.
 func (d Database) mainGroup(s redistopology.Stream) (group string, found bool) {
 	for _, name := range []string{s.Name, string(topology.Redeliver), string(topology.Shove)} {
 		if _, found := s.Group(name); found {
 			return name, true
 		}
 	}
-	free := slices.DeleteFunc(slices.Clone(s.Groups), func(g redistopology.Group) bool { return d.topic(g.Name, s, g.Name).linked() })
+	unlinkedGroups := slices.DeleteFunc(slices.Clone(s.Groups), func(g redistopology.Group) bool {
+		return d.newTopic(g.Name, s, g.Name).hasFailureQueue()
+	})
 	switch {
-	case !d.topic(s.Name, s, "").linked():
+	case !d.newTopic(s.Name, s, "").hasFailureQueue():
 	case len(s.Groups) == 0:
 		return string(topology.Redeliver), true
-	case len(free) == 1:
-		return free[0].Name, true
+	case len(unlinkedGroups) == 1:
+		return unlinkedGroups[0].Name, true
 	}
 	return "", false
 }
 
-// Manifests describes each topic, and each dead-letter or parked queue that has none.
+// Manifests describes each topic, and each dead-letter or parked queue that belongs to no topic.
 func (d Database) Manifests() []topology.Manifest {
-	blank := topology.Manifest{
+	template := topology.Manifest{
 		Version: topology.ManifestVersion, Broker: redistopology.Name, Convention: topology.Redeliver, Headers: redistopology.Headers(topology.Redeliver),
 		Retry: topology.ManifestRetry{Strategy: topology.InPlace}, Final: topology.FinalPublish, Park: topology.ParkPublish,
 	}
 	var topics []topology.Manifest
 	for _, t := range d.Topics() {
-		m, body := blank, t.Stream.BodyField
-		m.Topic, m.WorkQueue = t.Topic, topology.ManifestQueue{Name: t.Topic, Redis: &topology.RedisQueue{Stream: t.Stream.Name, Existing: true, Group: t.Group, BodyField: body}}
-		m.DeadLetter, m.Parked = redistopology.Target(t.DeadLetterQueue, body), redistopology.Target(t.ParkedQueue, body)
-		// A dead-letter queue with a name of its own looks like a topic that has only the default group.
+		m, bodyField := template, t.Stream.BodyField
+		m.Topic, m.WorkQueue = t.Topic, topology.ManifestQueue{
+			Name: t.Topic, Redis: &topology.RedisQueue{
+				Stream: t.Stream.Name, Existing: true, Group: t.Group, BodyField: bodyField,
+			},
+		}
+		m.DeadLetter, m.Parked = redistopology.Target(t.DeadLetterQueue, bodyField),
+			redistopology.Target(t.ParkedQueue, bodyField)
+		// A dead-letter queue with a custom name looks like a topic that has only the default group.
 		mayHoldDeadLetters := t.Group == redistopology.FailureGroup && len(t.Stream.Groups) == 1
 		m.Discovery, m.Fingerprint = &topology.Discovery{ByName: []string{t.DeadLetterQueue, t.ParkedQueue}, InUse: !mayHoldDeadLetters}, m.Digest()
 		topics = append(topics, m)
 	}
-	var failure []string
+	var failureQueues []string
 	for _, s := range d {
 		if RoleOf(s.Name) != topology.RoleWork {
-			failure = append(failure, s.Name)
+			failureQueues = append(failureQueues, s.Name)
 		}
 	}
-	return topology.WithLoneQueues(topics, failure, func(key string) topology.Manifest {
-		return blank.Alone(RoleOf(key), redistopology.Target(key, redistopology.DefaultBodyField).ManifestQueue)
+	return topology.WithLoneQueues(topics, failureQueues, func(key string) topology.Manifest {
+		return template.Alone(RoleOf(key), redistopology.Target(key, redistopology.DefaultBodyField).ManifestQueue)
 	})
 }
 
