@@ -16,8 +16,8 @@ var Broker = topology.Broker{
 		limits := topology.Limits{Redeliveries: limit, Limited: limited}
 		limits.Bounds = topology.BoundsAmong(m.WorkQueue.Arguments.Canonical(),
 			ArgMessageTTL, ArgExpires, ArgMaxLength, ArgMaxLengthBytes)
-		if to := RejectTarget(m); to != nil {
-			limits.Other = strconv.Quote(to.Exchange) + to.RoutingKey
+		if target := RejectTarget(m); target != nil {
+			limits.Other = strconv.Quote(target.Exchange) + target.RoutingKey
 		}
 		return limits
 	},
@@ -47,12 +47,12 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 	if m.Convention == topology.Custom { // a policy may set the exchange, and the exchange may route elsewhere
 		c.NativeDeadLetter = m.DeadLetter != nil && m.Final == topology.FinalBroker
 	}
-	if m.Retry.Strategy == topology.DeadLetterLoop { // x-death counts, and a rejected message comes back
+	if m.Retry.Strategy == topology.DeadLetterLoop { // x-death has the retry count, and a rejected message comes back
 		c.Counts, c.DiscardByAck = topology.CountsNothing, true
 		c.DeliveryLimit = c.NativeLimit // at its limit, the broker would send a message into the loop
 	}
 	c.FixedWindow = m.WorkQueue.Arguments[ArgSingleActiveConsumer] == true
-	top, _ := m.WorkQueue.Arguments[ArgMaxPriority].(int64)
-	c.MaxPriority = uint8(max(0, min(top, math.MaxUint8)))
+	maxPriority, _ := m.WorkQueue.Arguments[ArgMaxPriority].(int64)
+	c.MaxPriority = uint8(max(0, min(maxPriority, math.MaxUint8)))
 	return c
 }

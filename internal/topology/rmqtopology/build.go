@@ -10,25 +10,26 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Queue is one queue of a topic. Every queue of the contract is durable.
+// Queue is one queue of a topic. Every queue that this package computes is durable.
 type Queue struct {
 	Role topology.Role
 	Name string
 	Type topology.QueueType
 	// Arguments are all declared arguments, including x-queue-type. They exclude the settings in Policy.
 	Arguments topology.Arguments
-	// Policy is the queue's own policy ([Queue.ViaPolicy]). It is nil if all settings are arguments.
+	// Policy is the policy that the provider writes for this queue alone ([Queue.ViaPolicy]). It is nil if all
+	// settings are arguments.
 	Policy *Policy
 	// Delay is how long a message waits in a hold queue. It is 0 for other roles.
 	Delay time.Duration
-	// Tier and Shard are a hold queue's position in its ladder, both from 0. Shard also numbers the work queues of a
-	// sequenced topic.
+	// Tier and Shard are a hold queue's position in its ladder (the topic's hold queues, with one tier for each
+	// delay), both from 0. Shard also numbers the work queues of a sequenced topic.
 	Tier, Shard int
 	// Custom is true if policies may decide any setting that the queue does not state.
 	Custom bool
 }
 
-// Exchange is one exchange. Every exchange of the contract is durable.
+// Exchange is one exchange. Every exchange that this package computes is durable.
 type Exchange struct {
 	Name string
 	// Type is direct, or [ExchangeConsistentHash] for the exchange that spreads a sequenced topic over its shards.
@@ -80,7 +81,7 @@ func (s Spec) Build() (Objects, error) {
 		all.add(s.failureQueue(topology.RoleParked, s.ParkedQueue))
 	}
 	all.add(s.ladder())
-	all.add(s.work())
+	all.add(s.workObjects())
 	return s.withExtra(all)
 }
 
@@ -90,7 +91,7 @@ func (s Spec) BuildWorkQueue() (Objects, error) {
 	if err := s.Validate(); err != nil {
 		return Objects{}, err
 	}
-	return s.withExtra(s.work())
+	return s.withExtra(s.workObjects())
 }
 
 // BuildLadder computes the hold queues of HoldDelays. Only the identity and the
@@ -145,16 +146,16 @@ func (s Spec) buildFailureQueue(role topology.Role, name string) (Objects, error
 	return s.withExtra(s.failureQueue(role, name))
 }
 
-// work returns the work queue with its dead-letter route and its bindings.
-func (s Spec) work() Objects {
+// workObjects returns the work queue with its dead-letter route and its bindings.
+func (s Spec) workObjects() Objects {
 	scheme := schemeOf(s.Convention)
 	args := topology.Arguments{ArgQueueType: string(s.queueType())}
 	var out Objects
-	if scheme.deadExchange != nil && s.DeadLetterQueue != "" {
-		exchange := scheme.deadExchange(s.base())
+	if scheme.deadLetterExchange != nil && s.DeadLetterQueue != "" {
+		exchange := scheme.deadLetterExchange(s.base())
 		args[ArgDeadLetterExchange] = exchange
 		args[ArgDeadLetterKey] = s.DeadLetterQueue
-		if scheme.strict {
+		if scheme.preventsLoss {
 			args[ArgDeadLetterStrategy] = "at-least-once"
 			args[ArgOverflow] = "reject-publish"
 		}
@@ -174,7 +175,9 @@ func (s Spec) work() Objects {
 	if s.Sequenced {
 		args[ArgSingleActiveConsumer] = true
 	}
-	work := Queue{Role: topology.RoleWork, Name: s.WorkQueueName(), Type: s.queueType(), Arguments: args, Custom: s.custom()}
+	work := Queue{
+		Role: topology.RoleWork, Name: s.WorkQueueName(), Type: s.queueType(), Arguments: args, Custom: s.isCustom(),
+	}
 	if s.SequenceShards > 0 {
 		out.add(s.shards(work))
 	} else {
@@ -186,7 +189,7 @@ func (s Spec) work() Objects {
 		out.Bindings = append(out.Bindings, bindQueue(scheme.returnExchange, s.WorkQueueName(), s.WorkQueueName()))
 	}
 	for _, b := range s.bindings() {
-		if !slices.ContainsFunc(out.Bindings, func(have Binding) bool { return have.Key() == b.Key() }) {
+		if !slices.ContainsFunc(out.Bindings, func(existing Binding) bool { return existing.Key() == b.Key() }) {
 			out.Bindings = append(out.Bindings, b)
 		}
 	}
@@ -201,8 +204,8 @@ func (s Spec) bindings() []Binding {
 		if s.SequenceShards > 0 {
 			b.Destination, b.DestinationType = s.SequenceExchangeName(), BindingToExchange
 		}
-		if normal, err := topology.NormaliseArguments(b.Arguments); err == nil && len(normal) > 0 {
-			b.Arguments = normal
+		if normalised, err := topology.NormaliseArguments(b.Arguments); err == nil && len(normalised) > 0 {
+			b.Arguments = normalised
 		} else {
 			b.Arguments = nil // refused by Validate, or empty
 		}
@@ -215,7 +218,7 @@ func (s Spec) bindings() []Binding {
 // deliveryLimit is the work queue's x-delivery-limit; 0 is none.
 func (s Spec) deliveryLimit() int {
 	switch {
-	case s.DeliveryLimit > 0 || s.queueType() != Quorum || !schemeOf(s.Convention).strict:
+	case s.DeliveryLimit > 0 || s.queueType() != Quorum || !schemeOf(s.Convention).preventsLoss:
 		return s.DeliveryLimit
 	default:
 		return topology.DefaultDeliveryLimit(s.Retry.MaxRetries)
@@ -223,7 +226,7 @@ func (s Spec) deliveryLimit() int {
 }
 
 func (s Spec) ladder() Objects {
-	if s.custom() {
+	if s.isCustom() {
 		return s.customLadder()
 	}
 	scheme := schemeOf(s.Convention)
@@ -241,7 +244,7 @@ func (s Spec) ladder() Objects {
 				ArgDeadLetterExchange: scheme.returnExchange,
 				ArgDeadLetterKey:      workQueue,
 			}
-			if scheme.strict {
+			if scheme.preventsLoss {
 				args[ArgDeadLetterStrategy] = "at-least-once"
 				args[ArgOverflow] = "reject-publish"
 			}
@@ -249,8 +252,8 @@ func (s Spec) ladder() Objects {
 				Role: topology.RoleHold, Name: name, Type: scheme.holdType, Arguments: args,
 				Delay: time.Duration(ttl) * time.Millisecond, Tier: tier, Shard: shard,
 			})
-			if scheme.holdRoutedBy != nil {
-				exchange := scheme.holdRoutedBy(s.base())
+			if scheme.holdExchange != nil {
+				exchange := scheme.holdExchange(s.base())
 				out.addExchange(scheme.exchange(exchange))
 				out.Bindings = append(out.Bindings, bindQueue(exchange, name, name))
 			}
@@ -263,21 +266,21 @@ func (s Spec) ladder() Objects {
 }
 
 func (s Spec) failureQueue(role topology.Role, name string) Objects {
-	if s.custom() { // only the queue's own resource knows its type and arguments
+	if s.isCustom() { // only the queue's own resource knows its type and arguments
 		return Objects{Queues: []Queue{{Role: role, Name: name, Arguments: topology.Arguments{}, Custom: true}}}
 	}
 	scheme := schemeOf(s.Convention)
-	kind := scheme.deadType
+	kind := scheme.failureQueueType
 	if kind == "" {
 		kind = s.queueType()
 	}
 	args := topology.Arguments{ArgQueueType: string(kind)}
-	if scheme.strict {
+	if scheme.preventsLoss {
 		args[ArgDeliveryLimit] = int64(failureQueueDeliveryLimit)
 	}
 	out := Objects{Queues: []Queue{{Role: role, Name: name, Type: kind, Arguments: args}}}
-	if scheme.deadRoutedBy != nil {
-		exchange := scheme.deadRoutedBy(s.base())
+	if scheme.failureExchange != nil {
+		exchange := scheme.failureExchange(s.base())
 		out.addExchange(scheme.exchange(exchange))
 		out.Bindings = append(out.Bindings, bindQueue(exchange, name, name))
 	}
@@ -292,7 +295,7 @@ func bindQueue(exchange, queue, key string) Binding {
 	return Binding{Source: exchange, Destination: queue, DestinationType: BindingToQueue, RoutingKey: key}
 }
 
-// add appends other's objects; an exchange that is there already is not repeated.
+// add appends other's objects, without duplicating exchanges.
 func (o *Objects) add(other Objects) {
 	for _, e := range other.Exchanges {
 		o.addExchange(e)
@@ -301,13 +304,13 @@ func (o *Objects) add(other Objects) {
 	o.Bindings = append(o.Bindings, other.Bindings...)
 }
 
-// addExchange leaves the default exchange out: it always exists.
+// addExchange adds an exchange unless it is a duplicate or the default exchange, which always exists.
 func (o *Objects) addExchange(e Exchange) {
 	if e.Name == "" {
 		return
 	}
-	for _, have := range o.Exchanges {
-		if have.Name == e.Name {
+	for _, existing := range o.Exchanges {
+		if existing.Name == e.Name {
 			return
 		}
 	}
@@ -317,14 +320,14 @@ func (o *Objects) addExchange(e Exchange) {
 // withExtra adds [Spec].Extra to the queues of each role.
 func (s Spec) withExtra(o Objects) (Objects, error) {
 	for i, q := range o.Queues {
-		extra, err := s.extra(q.Role)
+		extra, err := s.extraArguments(q.Role)
 		if err != nil {
 			return Objects{}, err
 		}
 		args := q.Arguments.Clone()
 		for _, key := range slices.Sorted(maps.Keys(extra)) {
-			computed, taken := args[key]
-			if taken && topology.CanonicalJSON(computed) != topology.CanonicalJSON(extra[key]) {
+			computed, isComputed := args[key]
+			if isComputed && topology.CanonicalJSON(computed) != topology.CanonicalJSON(extra[key]) {
 				return Objects{}, fmt.Errorf("extra_arguments %q: the provider computes this argument of queue %q as %s; remove it, "+
 					"and change the attribute that sets it%s",
 					key, q.Name, topology.CanonicalJSON(computed), map[string]string{ArgQueueType: " (queue_type)", ArgMessageTTL: " (delays)"}[key])

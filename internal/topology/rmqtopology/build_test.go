@@ -201,7 +201,9 @@ func TestBuildDoesNotDependOnForm(t *testing.T) {
 func TestLeadsHome(t *testing.T) {
 	t.Parallel()
 	own := Binding{Source: "shop", RoutingKey: "orders"}
-	bindings := Spec{Identity: Identity{Topic: "orders", Convention: topology.AceMQ}, Bindings: []Binding{own}}.work().Bindings
+	bindings := Spec{
+		Identity: Identity{Topic: "orders", Convention: topology.AceMQ}, Bindings: []Binding{own},
+	}.workObjects().Bindings
 	if len(bindings) != 2 || !bindings[0].LeadsHome() || bindings[1].LeadsHome() {
 		t.Errorf("of %v the first leads home, and no other", bindings)
 	}

@@ -12,7 +12,7 @@ import (
 // Unlimited is the value of a limit that is not set.
 const Unlimited = math.MaxInt64
 
-// Capacity is how much a queue holds.
+// Capacity is a queue's length limits and overflow behaviour.
 type Capacity struct {
 	// Messages and Bytes limit the ready messages.
 	Messages, Bytes int64
@@ -60,13 +60,13 @@ func (q Queue) withoutOwnPolicy(policies []Policy) []Policy {
 // Shortfall explains why a queue's messages no longer fit if its capacity changes from before to c. It returns "" if
 // they fit.
 func (c Capacity) Shortfall(before Capacity, messages int64) string {
-	dropsNow := before.Refuses && !c.Refuses // a queue that refuses may hold more than its limit
-	switch short := messages > c.Messages && (c.Messages < before.Messages || dropsNow); {
-	case short && c.Refuses:
+	startsDropping := before.Refuses && !c.Refuses // a queue that refuses may hold more than its limit
+	switch exceedsLimit := messages > c.Messages && (c.Messages < before.Messages || startsDropping); {
+	case exceedsLimit && c.Refuses:
 		return fmt.Sprintf("with %s = %d the queue would reject some of them", ArgMaxLength, c.Messages)
-	case short:
+	case exceedsLimit:
 		return fmt.Sprintf("with %s = %d the broker would drop the oldest of them", ArgMaxLength, c.Messages)
-	case messages > 0 && !c.Refuses && c.Bytes != Unlimited && (c.Bytes < before.Bytes || dropsNow):
+	case messages > 0 && !c.Refuses && c.Bytes != Unlimited && (c.Bytes < before.Bytes || startsDropping):
 		return fmt.Sprintf("with %s = %d the broker may drop the oldest of them, because their current size is unknown", ArgMaxLengthBytes, c.Bytes)
 	default:
 		return ""

@@ -43,7 +43,10 @@ func TestPlannedCapacity(t *testing.T) {
 	t.Parallel()
 	q := Queue{Name: "q", Type: Classic}
 	policies := []Policy{
-		{Name: OwnPolicyName("q"), Pattern: exactly([]string{"q"}), Priority: 1, Definition: topology.Arguments{"overflow": "reject-publish"}},
+		{
+			Name: OwnPolicyName("q"), Pattern: exactPattern([]string{"q"}), Priority: 1,
+			Definition: topology.Arguments{"overflow": "reject-publish"},
+		},
 		{Name: "five", Pattern: ".*", Definition: topology.Arguments{"max-length": int64(5)}},
 	}
 	if now, then := q.Capacity(policies), q.PlannedCapacity(policies); now != (Capacity{Unlimited, Unlimited, true}) || then != (Capacity{5, Unlimited, false}) {

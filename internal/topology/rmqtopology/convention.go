@@ -17,36 +17,39 @@ const (
 // the convention lacks that object.
 type scheme struct {
 	retryExchange func(base string) string
-	// onePerAttempt: hold queue n belongs to attempt n.
-	onePerAttempt bool
-	// noLadder says why a ladder is refused. It is empty if ladders are allowed.
-	noLadder string
-	// sharded: a tier may be split into sub-queues with staggered delays.
-	sharded bool
+	// hasHoldPerAttempt is true if hold queue n belongs to attempt n.
+	hasHoldPerAttempt bool
+	// noLadderReason says why a ladder (a set of hold queues, in which retries wait) is refused. It is empty if ladders
+	// are allowed.
+	noLadderReason string
+	// sharded: is true if the hold queue of a delay may be split into several queues with staggered delays.
+	allowsJitterShards bool
 	// shardExchange names the exchange that spreads a sequenced topic over its shards, and shard names each shard. Both
 	// are nil if a sequenced topic has one work queue.
 	shardExchange func(base string) string
 	shard         func(base string, i int) string
-	// noSequence says why a sequenced topic is refused. It is empty if sequenced topics are allowed.
-	noSequence string
+	// noSequenceReason says why a sequenced topic is refused. It is empty if sequenced topics are allowed.
+	noSequenceReason string
 
 	workTypes []topology.QueueType // allowed, the default first
-	// deadExchange names the work queue's dead-letter exchange. It is nil if there is none.
-	deadExchange func(base string) string
+	// deadLetterExchange names the work queue's dead-letter exchange. It is nil if there is none.
+	deadLetterExchange func(base string) string
 	// returnExchange routes expired messages from hold queues back to the work queue. "" is the default exchange.
 	returnExchange string
 	// sharedExchanges belong to every topic of the vhost and are never deleted.
 	sharedExchanges []string
-	// holdRoutedBy names the exchange that hold queues are bound to, with their names as keys. deadRoutedBy does the
+	// holdExchange names the exchange that hold queues are bound to, with their names as keys. failureExchange does the
 	// same for dead-letter and parked queues. Each is nil if only the default exchange routes to those queues.
-	holdRoutedBy, deadRoutedBy func(base string) string
-	// strict adds the arguments that prevent message loss, if the broker allows them: at-least-once, reject-publish and
-	// delivery limits.
-	strict bool
-	// holdType and deadType are the types of hold queues and of dead-letter and parked queues. An empty deadType follows the work queue.
-	holdType, deadType topology.QueueType
-	// unlimitedDead: on RabbitMQ 4, the library gives a new quorum dead-letter queue the delivery limit -1.
-	unlimitedDead bool
+	holdExchange, failureExchange func(base string) string
+	// preventsLoss adds the arguments that prevent message loss, if the broker allows them: at-least-once,
+	// reject-publish and delivery limits.
+	preventsLoss bool
+	// holdType and failureQueueType are the types of hold queues and of dead-letter and parked queues. An empty
+	// failureQueueType means the work queue's type.
+	holdType, failureQueueType topology.QueueType
+	// hasUnlimitedDLQ: is true if, on RabbitMQ 4, the convention's library gives a new quorum dead-letter queue the
+	// delivery limit -1.
+	hasUnlimitedDLQ bool
 	// maxPriority is the default of x-max-priority on the work queue.
 	maxPriority int
 }
@@ -61,50 +64,51 @@ const (
 
 var schemes = map[topology.Convention]scheme{
 	topology.Redeliver: {
-		retryExchange: topology.Suffix("-retry"),
-		sharded:       true,
-		workTypes:     []topology.QueueType{Quorum},
-		deadExchange:  topology.Suffix("-retry"),
-		holdRoutedBy:  topology.Suffix("-retry"),
-		deadRoutedBy:  topology.Suffix("-retry"),
-		strict:        true,
-		holdType:      Quorum,
-		deadType:      Quorum,
+		retryExchange:      topology.Suffix("-retry"),
+		allowsJitterShards: true,
+		workTypes:          []topology.QueueType{Quorum},
+		deadLetterExchange: topology.Suffix("-retry"),
+		holdExchange:       topology.Suffix("-retry"),
+		failureExchange:    topology.Suffix("-retry"),
+		preventsLoss:       true,
+		holdType:           Quorum,
+		failureQueueType:   Quorum,
 	},
 	topology.Custom: {workTypes: []topology.QueueType{Classic, Quorum}},
 	topology.Shove: {
-		shardExchange: topology.Suffix("-seq-hash"),
-		shard:         func(base string, i int) string { return fmt.Sprintf("%s-seq-%d", base, i) },
-		workTypes:     []topology.QueueType{Classic},
-		deadExchange:  constant(""),
-		holdType:      Classic,
-		deadType:      Classic,
+		shardExchange:      topology.Suffix("-seq-hash"),
+		shard:              func(base string, i int) string { return fmt.Sprintf("%s-seq-%d", base, i) },
+		workTypes:          []topology.QueueType{Classic},
+		deadLetterExchange: constant(""),
+		holdType:           Classic,
+		failureQueueType:   Classic,
 	},
 	topology.AceMQ: {
-		workTypes:       []topology.QueueType{Quorum, Classic},
-		deadExchange:    constant(acemqDeadLetterExchange),
-		returnExchange:  acemqRetryExchange,
-		sharedExchanges: []string{acemqRetryExchange, acemqDeadLetterExchange},
-		deadRoutedBy:    constant(acemqDeadLetterExchange),
-		holdType:        Classic,
-		deadType:        Classic,
+		workTypes:          []topology.QueueType{Quorum, Classic},
+		deadLetterExchange: constant(acemqDeadLetterExchange),
+		returnExchange:     acemqRetryExchange,
+		sharedExchanges:    []string{acemqRetryExchange, acemqDeadLetterExchange},
+		failureExchange:    constant(acemqDeadLetterExchange),
+		holdType:           Classic,
+		failureQueueType:   Classic,
 	},
 	topology.RabbitKit: {
-		onePerAttempt: true,
-		sharded:       true,
-		unlimitedDead: true,
-		workTypes:     []topology.QueueType{Quorum, Classic},
-		deadExchange:  constant(""),
-		holdType:      Classic,
+		hasHoldPerAttempt:  true,
+		allowsJitterShards: true,
+		hasUnlimitedDLQ:    true,
+		workTypes:          []topology.QueueType{Quorum, Classic},
+		deadLetterExchange: constant(""),
+		holdType:           Classic,
 	},
 	topology.Queuey: {
-		noLadder: "its applications declare self-expiring hold queues on demand, which Terraform cannot manage; " +
+		noLadderReason: "its applications declare self-expiring hold queues on demand, which Terraform cannot manage; " +
 			"remove the ladder and set the topic's retry.delays",
-		noSequence:  "its applications always declare work queues without " + ArgSingleActiveConsumer + ", so RabbitMQ would refuse their declaration (406)",
-		workTypes:   []topology.QueueType{Classic},
-		holdType:    Classic,
-		deadType:    Classic,
-		maxPriority: 10,
+		noSequenceReason: "its applications always declare work queues without " + ArgSingleActiveConsumer +
+			", so RabbitMQ would refuse their declaration (406)",
+		workTypes:        []topology.QueueType{Classic},
+		holdType:         Classic,
+		failureQueueType: Classic,
+		maxPriority:      10,
 	},
 }
 
@@ -114,8 +118,9 @@ func schemeOf(c topology.Convention) scheme { return schemes[c.OrDefault()] }
 // QueueTypes returns the work queue's possible types, the default first.
 func QueueTypes(c topology.Convention) []topology.QueueType { return schemeOf(c).workTypes }
 
-// NeedsWorkQueueType reports whether a dead-letter or parked queue has this type only if work_queue_type says so.
+// NeedsWorkQueueType reports whether the attribute work_queue_type must be set to give a dead-letter or parked
+// queue this type.
 func NeedsWorkQueueType(c topology.Convention, kind topology.QueueType) bool {
 	scheme := schemeOf(c)
-	return c != topology.Custom && scheme.deadType == "" && slices.Index(scheme.workTypes, kind) > 0
+	return c != topology.Custom && scheme.failureQueueType == "" && slices.Index(scheme.workTypes, kind) > 0
 }

@@ -33,18 +33,18 @@ func (c CustomQueue) Build() (Objects, error) {
 		QueueType: c.Type, Bindings: c.Bindings, Extra: map[topology.Role]topology.Arguments{c.Role: c.Arguments},
 	}
 	q := Queue{Role: c.Role, Name: c.Name, Type: s.queueType(), Arguments: topology.Arguments{ArgQueueType: string(s.queueType())}, Custom: true}
-	var invalidDelay error
+	var delayErr error
 	if c.Role == topology.RoleHold {
 		q.Delay, q.Arguments[ArgMessageTTL] = c.Delay, c.Delay.Milliseconds()
-		invalidDelay = topology.Custom.ValidateDelays([]time.Duration{c.Delay})
+		delayErr = topology.Custom.ValidateDelays([]time.Duration{c.Delay})
 	}
-	if err := errors.Join(s.Identity.Validate(), s.validateQueueType(), s.validateBindings(), invalidDelay); err != nil {
+	if err := errors.Join(s.Identity.Validate(), s.validateQueueType(), s.validateBindings(), delayErr); err != nil {
 		return Objects{}, err
 	}
 	return s.withExtra(Objects{Queues: []Queue{q}, Bindings: s.bindings()})
 }
 
-func (id Identity) custom() bool { return id.Convention == topology.Custom }
+func (id Identity) isCustom() bool { return id.Convention == topology.Custom }
 
 // withCustomHolds returns the spec with one tier for each hold queue, whatever their names are.
 func (s Spec) withCustomHolds(refs []HoldRef) (Spec, error) {
@@ -82,7 +82,7 @@ func (s Spec) customLadder() Objects {
 // validateLoop checks that the topic has the queues and the route that dead_letter_loop needs.
 func (s Spec) validateLoop() error {
 	switch {
-	case !s.custom():
+	case !s.isCustom():
 		return fmt.Errorf("retry strategy %q needs a work queue that dead-letters to a hold queue, and the %s convention has none; set convention = %q, or use %q",
 			topology.DeadLetterLoop, s.Convention.OrDefault(), topology.Custom, topology.Republish)
 	case len(s.HoldDelays) != 1:
@@ -108,27 +108,28 @@ func RejectsTo(m topology.Manifest) string {
 	}
 }
 
-// RejectTarget is the queue of [RejectsTo] with the work queue's dead-letter route, if consumers publish a confirmed copy
-// in place of a reject. They do so for the retries of a loop, and for dead letters that the broker would drop without a
-// route. If [RejectsByKey], each message's own routing key replaces the target's.
+// RejectTarget returns the queue of [RejectsTo] with the work queue's dead-letter route, if consumers publish a
+// confirmed copy instead of rejecting a message; otherwise nil. Consumers do so for retries under dead_letter_loop,
+// and for dead letters that the broker would drop if they were unroutable. If [RejectsByKey] is true, each
+// message's own routing key replaces the target's.
 //
-// If a policy sets the route, the manifest does not name it. A loop then takes the default exchange. A dead letter is
-// rejected, because a copy could miss other queues on that route.
+// If a policy sets the route, the manifest does not name it. Retries under dead_letter_loop then use the default
+// exchange. A dead letter is rejected, because a copy could miss other queues on that route.
 func RejectTarget(m topology.Manifest) *topology.ManifestTarget {
-	exchange, known := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
+	exchange, hasExchange := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
 	var target topology.ManifestTarget
 	switch {
 	case m.Retry.Strategy == topology.DeadLetterLoop:
 		target = *m.HoldTarget(m.HoldQueues[0])
-	case RejectsTo(m) != "" && known && m.WorkQueue.Arguments[ArgDeadLetterStrategy] != "at-least-once":
+	case RejectsTo(m) != "" && hasExchange && m.WorkQueue.Arguments[ArgDeadLetterStrategy] != "at-least-once":
 		target = *m.DeadLetter
 	default:
 		return nil
 	}
 	target.Exchange = exchange
-	if !known {
+	if !hasExchange {
 		target.RoutingKey = target.Name
-	} else if key, fixed := m.WorkQueue.Arguments[ArgDeadLetterKey].(string); fixed {
+	} else if key, hasKey := m.WorkQueue.Arguments[ArgDeadLetterKey].(string); hasKey {
 		target.RoutingKey = key
 	}
 	return &target
@@ -142,7 +143,7 @@ func RejectsByKey(m topology.Manifest) bool {
 // WithExampleHolds returns the spec with one hold queue for each delay. It makes up their names under [topology.Custom].
 func (s Spec) WithExampleHolds(delays []time.Duration) Spec {
 	s.HoldDelays, s.customHolds = delays, nil
-	if s.custom() {
+	if s.isCustom() {
 		for i, delay := range delays {
 			s.customHolds = append(s.customHolds, HoldRef{Name: fmt.Sprintf("%s.wait.%d", s.Topic, i+1), Delay: delay})
 		}

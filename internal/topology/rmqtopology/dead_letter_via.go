@@ -16,12 +16,13 @@ const (
 	ViaPublish DeadLetterVia = "publish"
 )
 
-// final returns the manifest's final mode. Consumers publish if they republish retries anyway, if a reject is a retry,
-// and if the convention has no dead-letter exchange. A custom topic can get its exchange from a policy.
-func (s Spec) final() topology.FinalMode {
-	must := schemeOf(s.Convention).deadExchange == nil && !s.custom() ||
+// finalMode returns how a permanently failed message leaves the work queue. Consumers must publish it if they republish
+// retries anyway, if a reject would retry it, or if the convention has no dead-letter exchange. The last case
+// excludes a custom topic, which can get its exchange from a policy.
+func (s Spec) finalMode() topology.FinalMode {
+	mustPublish := schemeOf(s.Convention).deadLetterExchange == nil && !s.isCustom() ||
 		s.Retry.Strategy == topology.Republish || s.Retry.Strategy == topology.DeadLetterLoop
-	if s.DeadLetterQueue != "" && (must || s.DeadLetterVia == ViaPublish) {
+	if s.DeadLetterQueue != "" && (mustPublish || s.DeadLetterVia == ViaPublish) {
 		return topology.FinalPublish
 	}
 	return topology.FinalBroker
@@ -34,7 +35,7 @@ func (s Spec) validateDeadLetterVia() error {
 		return fmt.Errorf("dead_letter_via %q: use %q or %q", via, ViaReject, ViaPublish)
 	case s.DeadLetterQueue == "":
 		return fmt.Errorf("dead_letter_via = %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", via, s.Topic)
-	case via == ViaReject && s.final() == topology.FinalPublish:
+	case via == ViaReject && s.finalMode() == topology.FinalPublish:
 		return fmt.Errorf("dead_letter_via = %q: with strategy %q and convention %q, consumers always publish dead letters; leave dead_letter_via out",
 			via, s.Retry.StrategyOrDefault(), s.Convention.OrDefault())
 	}

@@ -31,7 +31,8 @@ func History(headers map[string]any) []any {
 
 // Death is one entry of a message's dead-letter history.
 type Death struct {
-	// Queue is the queue it left, and Reason why: "rejected", "expired", "maxlen" or "delivery_limit".
+	// Queue is the queue that dead-lettered the message, and Reason is the cause: "rejected", "expired", "maxlen"
+	// or "delivery_limit".
 	Queue, Reason string
 	// Exchange and RoutingKeys are the route by which the message was published to that queue.
 	Exchange    string
@@ -48,7 +49,7 @@ func Deaths(headers map[string]any) []Death {
 	var list []Death
 	for _, entry := range History(headers) {
 		table, _ := entry.(map[string]any)
-		if d := death(table); d.Reason != "" { // every death that the broker wrote has one
+		if d := parseDeath(table); d.Reason != "" { // the broker always writes a reason
 			list = append(list, d)
 		}
 	}
@@ -65,8 +66,8 @@ func Deaths(headers map[string]any) []Death {
 	return nil
 }
 
-// death parses one entry of x-death. A missing or invalid count becomes 1.
-func death(table map[string]any) Death {
+// parseDeath parses one entry of x-death. A missing or invalid count becomes 1.
+func parseDeath(table map[string]any) Death {
 	d := Death{
 		Queue: topology.HeaderText(table[deathQueue]), Reason: topology.HeaderText(table[deathReason]), Exchange: topology.HeaderText(table[deathExchange]),
 	}
@@ -80,7 +81,8 @@ func death(table map[string]any) Death {
 	return d
 }
 
-// RecordReject sets the headers that the broker would give a message that is rejected from a queue.
+// RecordReject adds to set the headers that the broker would write if the message were rejected from queue. headers
+// are the message's current headers.
 func RecordReject(set, headers map[string]any, queue, expiration string, route topology.Route, now time.Time) {
 	const reason = "rejected"
 	entry := map[string]any{
@@ -90,24 +92,24 @@ func RecordReject(set, headers map[string]any, queue, expiration string, route t
 	if expiration != "" {
 		entry["original-expiration"] = expiration
 	}
-	earlier, _ := headers[topology.HeaderDeath].([]any)
-	set[topology.HeaderDeath] = append([]any{entry}, slices.DeleteFunc(slices.Clone(earlier), func(old any) bool {
+	history, _ := headers[topology.HeaderDeath].([]any)
+	set[topology.HeaderDeath] = append([]any{entry}, slices.DeleteFunc(slices.Clone(history), func(old any) bool {
 		table, _ := old.(map[string]any)
-		d := death(table)
+		d := parseDeath(table)
 		return d.Queue == queue && d.Reason == reason
 	})...)
 	for _, key := range []string{deathQueue, deathReason, deathExchange} {
-		first := topology.PrefixFirstDeath + key
-		set[topology.PrefixLastDeath+key], set[first] = entry[key], headers[first]
-		if set[first] == nil {
-			set[first] = entry[key]
+		firstKey := topology.PrefixFirstDeath + key
+		set[topology.PrefixLastDeath+key], set[firstKey] = entry[key], headers[firstKey]
+		if set[firstKey] == nil {
+			set[firstKey] = entry[key]
 		}
 	}
 }
 
 // Rejections is how often a message was rejected from a queue, according to its x-death.
 func Rejections(headers map[string]any, queue string) int64 {
-	if _, live := headers[topology.HeaderDeath]; !live {
+	if _, hasDeath := headers[topology.HeaderDeath]; !hasDeath {
 		return 0 // history that was saved by a move does not count
 	}
 	for _, d := range Deaths(headers) {

@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// enoughDeliveries is a delivery limit that peeks and replays do not exhaust.
-	enoughDeliveries = 100_000
-	// limitSince4 is the delivery limit of quorum queues that state none, since RabbitMQ 4.0.
-	limitSince4 = 20
+	// safeDeliveryLimit is a delivery limit that peeks and replays do not exhaust.
+	safeDeliveryLimit = 100_000
+	// defaultLimitSinceV4 is the delivery limit of quorum queues that state none, since RabbitMQ 4.0.
+	defaultLimitSinceV4 = 20
 )
 
 // ErrMayLose means that a queue may drop messages when they are requeued, or when it is full.
@@ -28,7 +28,8 @@ type Deliveries struct {
 	// Policies are the vhost's policies. Policy names the policy that the broker reports for the queue.
 	Policies []Policy
 	Policy   string
-	// Unstated: the manifest does not state the queue's type, so it counts as a quorum queue.
+	// Unstated: is true if the manifest does not state the queue's type. The queue is then treated as a quorum
+	// queue.
 	Unstated bool
 }
 
@@ -42,27 +43,27 @@ func (d Deliveries) Limit(version string) (limit int64, limited bool) {
 	if d.Queue.Type != Quorum && !d.Unstated {
 		return 0, false
 	}
-	limit, stated := d.Queue.Settings()[ArgDeliveryLimit].(int64)
+	limit, hasLimit := d.Queue.Settings()[ArgDeliveryLimit].(int64)
 	for _, e := range d.Queue.Effects(d.Policies, d.Policy) {
 		if n, err := strconv.ParseInt(e.Effective, 10, 64); e.Key == ArgDeliveryLimit && err == nil {
-			limit, stated = n, true
+			limit, hasLimit = n, true
 			break
 		}
 	}
 	switch {
 	case strings.HasPrefix(version, "3."):
-		return max(0, limit), stated
-	case stated:
+		return max(0, limit), hasLimit
+	case hasLimit:
 		return max(0, limit), limit >= 0
 	default:
-		return limitSince4, true
+		return defaultLimitSinceV4, true
 	}
 }
 
 // Check returns [ErrMayLose] if the limit is so low that a requeue may drop a message.
 func (d Deliveries) Check(version string) error {
 	limit, limited := d.Limit(version)
-	if !limited || limit >= enoughDeliveries {
+	if !limited || limit >= safeDeliveryLimit {
 		return nil
 	}
 	if d.Unstated {
@@ -102,13 +103,13 @@ func (d Deliveries) Warning(version string) string {
 		q.Role.Text(), q.Name, limit, version, d.advice(version))
 }
 
-// advice says how to raise a low limit. The lowest of the argument, the policy and the operator policy applies. Only one
-// policy applies to a queue, so a new one must outrank the present one and repeat its settings.
+// advice says how to raise a low limit. The lowest of the argument, the policy and the operator policy applies.
+// Only one policy applies to a queue, so a new policy must outrank the current policy and repeat its settings.
 func (d Deliveries) advice(version string) string {
 	const key = "delivery-limit"
 	isLow := func(value any) bool {
-		n, stated := value.(int64)
-		return stated && n < enoughDeliveries && (n >= 0 || strings.HasPrefix(version, "3."))
+		n, hasLimit := value.(int64)
+		return hasLimit && n < safeDeliveryLimit && (n >= 0 || strings.HasPrefix(version, "3."))
 	}
 	if isLow(d.Queue.Arguments[ArgDeliveryLimit]) {
 		return fmt.Sprintf("Recreate the queue with %s = %d, because a policy cannot raise that argument",
@@ -124,7 +125,7 @@ func (d Deliveries) advice(version string) string {
 		}
 	}
 	definition[key] = int64(failureQueueDeliveryLimit)
-	pattern, settings := shellQuote(exactly([]string{d.Queue.Name})), shellQuote(topology.CanonicalJSON(definition))
+	pattern, settings := shellQuote(exactPattern([]string{d.Queue.Name})), shellQuote(topology.CanonicalJSON(definition))
 	if d.VHost == "" {
 		return fmt.Sprintf("Raise the limit with a policy (pattern %s, definition %s)", pattern, settings)
 	}
@@ -142,5 +143,5 @@ func (q Queue) keepsFailures() bool {
 // isHighLimit reports whether a delivery limit, in canonical JSON, is too high to be reached.
 func isHighLimit(limit string) bool {
 	n, err := strconv.ParseInt(limit, 10, 64)
-	return err == nil && n >= enoughDeliveries
+	return err == nil && n >= safeDeliveryLimit
 }

@@ -24,30 +24,28 @@ type LiveQueue struct {
 	Arguments                      topology.Arguments
 }
 
-// DiffArguments compares arguments by AMQP value and returns what differs,
-// sorted by key. Integers are compared by value and not by width; the string
-// "5000" is not the number 5000; x-queue-type "classic" and its absence are
-// equal in effect. Arguments of a queue are better compared by [DiffQueue],
-// which knows its type.
+// DiffArguments compares arguments by AMQP value and returns the differences, sorted by key. Integers are compared
+// by value and not by width; the string "5000" is not the number 5000; x-queue-type "classic" and its absence are
+// equal in effect. For a queue, prefer [DiffQueue], which also considers the queue type.
 func DiffArguments(want, live topology.Arguments) []topology.Difference {
 	var out []topology.Difference
 	for _, key := range unionOfKeys(want, live) {
-		wantValue, wanted := want[key]
-		liveValue, present := live[key]
+		wantValue, inWant := want[key]
+		liveValue, inLive := live[key]
 		d := topology.Difference{Key: key, Meaning: topology.ChangesBehaviour}
-		if wanted {
+		if inWant {
 			d.Want = topology.CanonicalValue(wantValue)
 		}
-		if present {
+		if inLive {
 			d.Live = topology.CanonicalValue(liveValue)
 		}
 		if d.Want == d.Live {
 			continue
 		}
-		switch e, known := effects[key]; {
-		case key == ArgQueueType && typeOf(d.Want) == typeOf(d.Live), e.harmless && !wanted:
+		switch e, known := explanations[key]; {
+		case key == ArgQueueType && typeOf(d.Want) == typeOf(d.Live), e.isHarmless && !inWant:
 			d.Meaning = topology.EqualInEffect
-		case !known && !wanted:
+		case !known && !inWant:
 			d.Meaning = topology.UnknownArgument
 		}
 		d.Explanation = explain(d)
@@ -56,9 +54,8 @@ func DiffArguments(want, live topology.Arguments) []topology.Difference {
 	return out
 }
 
-// DiffQueue compares a live queue with what the contract computes for it, and
-// returns what differs, sorted by key. A difference in an argument that a queue
-// of this type ignores is equal in effect.
+// DiffQueue compares a live queue with the computed queue, and returns the differences, sorted by key. A difference
+// in an argument that a queue of this type ignores is equal in effect.
 func DiffQueue(want Queue, live LiveQueue) []topology.Difference {
 	diffs := DiffArguments(want.Arguments, live.Arguments)
 	diffs = diffType(diffs, want, live)
@@ -125,7 +122,7 @@ func unionOfKeys(a, b topology.Arguments) []string {
 		keys = append(keys, key)
 	}
 	for key := range b {
-		if _, both := a[key]; !both {
+		if _, inBoth := a[key]; !inBoth {
 			keys = append(keys, key)
 		}
 	}

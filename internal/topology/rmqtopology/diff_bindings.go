@@ -26,11 +26,11 @@ func (b Binding) Key() string {
 // DiffBindings compares bindings by value. missing are only in want, and unexpected are only in live. Both keep their
 // order and have no duplicates. Bindings to the default exchange are ignored, because they cannot be added or removed.
 func DiffBindings(want, live []Binding) (missing, unexpected []Binding) {
-	return without(want, live), without(live, want)
+	return subtractBindings(want, live), subtractBindings(live, want)
 }
 
-// without returns the bindings of a that are not in b.
-func without(a, b []Binding) []Binding {
+// subtractBindings returns the bindings of a that are not in b.
+func subtractBindings(a, b []Binding) []Binding {
 	seen := make(map[string]bool, len(b))
 	for _, binding := range b {
 		seen[binding.Key()] = true

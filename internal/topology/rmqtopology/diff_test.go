@@ -184,7 +184,7 @@ func TestBreaking(t *testing.T) {
 func TestEveryEffectExplains(t *testing.T) {
 	t.Parallel()
 	seen := map[string]string{}
-	for key := range effects {
+	for key := range explanations {
 		for _, d := range []topology.Difference{
 			{Key: key, Want: "1000", Live: "2000"}, {Key: key, Want: "1000"}, {Key: key, Live: "2000"},
 		} {
@@ -207,14 +207,14 @@ func TestEveryEffectExplains(t *testing.T) {
 		ArgQueueType, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey, ArgDeadLetterStrategy, ArgOverflow, ArgDeliveryLimit, ArgMaxPriority,
 		ArgConsumerTimeout, ArgMaxLength, ArgMaxLengthBytes, ArgExpires, ArgSingleActiveConsumer, ArgDelayedRetryType, ArgDelayedRetryMin, ArgDelayedRetryMax,
 	} {
-		if _, ok := effects[key]; !ok {
+		if _, ok := explanations[key]; !ok {
 			t.Errorf("%s explains nothing", key)
 		}
 	}
 }
 
 func show(key, value string) string {
-	if f := effects[key].show; f != nil {
+	if f := explanations[key].format; f != nil {
 		return f(value)
 	}
 	return value

@@ -7,47 +7,50 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Drift compares a manifest's queue with the live queue. Settings from the vhost's policies count as arguments. applies
-// names the policy that the broker reports for the queue, or is "".
+// Drift compares a manifest's queue with the live queue. Settings from the vhost's policies count as arguments.
+// livePolicy names the policy that the broker reports for the queue, or is "".
 //
 // A difference that a Terraform plan would leave alone needs no repair: see [Queue.isUnstated].
-func (q Queue) Drift(c topology.Convention, live LiveQueue, policies []Policy, applies string) (differences []topology.Difference, overriddenBy []Effect) {
+func (q Queue) Drift(
+	c topology.Convention, live LiveQueue, policies []Policy, livePolicy string,
+) (differences []topology.Difference, overriddenBy []Effect) {
 	if q.Type == "" {
 		q.Type = live.Type
 	}
-	set := map[string]string{}
-	for _, e := range (Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}).Effects(policies, applies) {
-		if _, wanted := q.Arguments[e.Key]; wanted && e.Argument == "" {
-			set[e.Key] = e.Effective
+	policyValues := map[string]string{}
+	for _, e := range (Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}).Effects(policies, livePolicy) {
+		if _, isWanted := q.Arguments[e.Key]; isWanted && e.Argument == "" {
+			policyValues[e.Key] = e.Effective
 		}
 	}
-	compared := live
-	if byPolicy, err := topology.ParseCanonical(set); err == nil && len(set) > 0 {
-		compared.Arguments = live.Arguments.Clone()
-		maps.Copy(compared.Arguments, byPolicy)
+	effectiveQueue := live
+	if policyArgs, err := topology.ParseCanonical(policyValues); err == nil && len(policyValues) > 0 {
+		effectiveQueue.Arguments = live.Arguments.Clone()
+		maps.Copy(effectiveQueue.Arguments, policyArgs)
 	}
-	differences = DiffQueue(q, compared)
-	asked := q
-	asked.Arguments = q.Arguments.Clone()
+	differences = DiffQueue(q, effectiveQueue)
+	expectedQueue := q
+	expectedQueue.Arguments = q.Arguments.Clone()
 	for i, d := range differences {
 		if topology.Breaking(differences[i:i+1]) && q.isUnstated(c, d, live) {
 			differences[i].Meaning = topology.NotStated
 			if value, ok := live.Arguments[d.Key]; ok {
-				asked.Arguments[d.Key] = value
+				expectedQueue.Arguments[d.Key] = value
 			}
 		}
 	}
 	// Extra limits in the queue's own policy are intended: they were configured, or merged from another policy.
-	if own := OwnPolicy(q.Name, policies); own != nil {
+	if ownPolicy := OwnPolicy(q.Name, policies); ownPolicy != nil {
 		for _, key := range []string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL} {
-			if limit, ok := own.Definition[PolicyKey(key)]; ok && asked.Arguments[key] == nil {
-				asked.Arguments[key] = limit
+			if limit, ok := ownPolicy.Definition[PolicyKey(key)]; ok && expectedQueue.Arguments[key] == nil {
+				expectedQueue.Arguments[key] = limit
 			}
 		}
 	}
-	overriddenBy = slices.DeleteFunc(asked.Contradictions(asked.Effects(policies, applies)), func(e Effect) bool {
-		return e.Policy.Name == OwnPolicyName(q.Name) && e.Argument == ""
-	})
+	overriddenBy = slices.DeleteFunc(expectedQueue.Contradictions(expectedQueue.Effects(policies, livePolicy)),
+		func(e Effect) bool {
+			return e.Policy.Name == OwnPolicyName(q.Name) && e.Argument == ""
+		})
 	return differences, overriddenBy
 }
 
@@ -59,14 +62,15 @@ func (q Queue) isUnstated(c topology.Convention, d topology.Difference, live Liv
 	case q.Role == topology.RoleWork:
 		return false
 	case q.Custom:
-		_, stated := q.Arguments[d.Key]
-		return !stated
+		_, isStated := q.Arguments[d.Key]
+		return !isStated
 	case d.Key == ArgQueueType:
-		return q.Role != topology.RoleHold && schemeOf(c).deadType == "" && slices.Contains(schemeOf(c).workTypes, live.Type)
+		return q.Role != topology.RoleHold && schemeOf(c).failureQueueType == "" &&
+			slices.Contains(schemeOf(c).workTypes, live.Type)
 	case d.Want != "":
 		return false
 	}
 	value, isArgument := live.Arguments[d.Key]
-	_, err := Spec{Extra: map[topology.Role]topology.Arguments{q.Role: {d.Key: value}}}.extra(q.Role)
+	_, err := Spec{Extra: map[topology.Role]topology.Arguments{q.Role: {d.Key: value}}}.extraArguments(q.Role)
 	return isArgument && err == nil
 }

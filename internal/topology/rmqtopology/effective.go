@@ -25,11 +25,11 @@ type Policy struct {
 	// Definition has the policy's settings. Its keys are argument names without "x-".
 	Definition topology.Arguments
 
-	compiled Matcher
-	// ownerQueue names the queue if this is a queue's own policy.
+	matcher Matcher
+	// ownerQueue names the queue if this is a queue's own policy, which the provider writes for that queue alone.
 	ownerQueue string
-	// assumed is true if a pattern that cannot be evaluated counts as a match.
-	assumed bool
+	// assumesMatch is true if a pattern that cannot be evaluated counts as a match.
+	assumesMatch bool
 }
 
 // Matcher finds a pattern in names.
@@ -45,39 +45,40 @@ type goPattern struct{ *regexp.Regexp }
 
 func (p goPattern) MatchString(name string) (bool, error) { return p.Regexp.MatchString(name), nil }
 
-// Compiled returns the policy with its pattern compiled, for matching many queues. Erlang accepts patterns that Go does
-// not, such as "^(?!amq\.)". read compiles those, unless it is nil. If that fails too, matches are unknown.
-func (p Policy) Compiled(read ReadPattern) Policy {
+// Compiled returns the policy with its pattern compiled, for matching many queues. Erlang accepts patterns that Go
+// does not, such as "^(?!amq\.)". fallback, if not nil, compiles such patterns. If that fails too, matches are
+// unknown.
+func (p Policy) Compiled(fallback ReadPattern) Policy {
 	// Every queue may have its own policy, so such policies are compared by name, without a regexp.
 	p.ownerQueue = p.owner()
 	if p.ownerQueue != "" {
 		return p
 	}
 	if pattern, err := regexp.Compile(p.Pattern); err == nil {
-		p.compiled = goPattern{pattern}
-	} else if read != nil {
-		if pattern, err := read(p.Pattern); err == nil {
-			p.compiled = pattern
+		p.matcher = goPattern{pattern}
+	} else if fallback != nil {
+		if pattern, err := fallback(p.Pattern); err == nil {
+			p.matcher = pattern
 		}
 	}
 	return p
 }
 
 func (p Policy) String() string {
-	kind, doubt := "policy", ""
+	kind, caveat := "policy", ""
 	if p.Operator {
 		kind = "operator policy"
 	}
-	if p.assumed {
-		doubt = fmt.Sprintf(" (if it applies: its pattern %q cannot be evaluated)", p.Pattern)
+	if p.assumesMatch {
+		caveat = fmt.Sprintf(" (if it applies: its pattern %q cannot be evaluated)", p.Pattern)
 	}
-	return fmt.Sprintf("%s %q%s", kind, p.Name, doubt)
+	return fmt.Sprintf("%s %q%s", kind, p.Name, caveat)
 }
 
-// notApplied lists the settings that each queue type does not support. If a policy has any of them, RabbitMQ ignores
-// the whole policy for queues of that type. Measured on 3.10, 4.0 and 4.3; some of these versions have more such
-// settings.
-var notApplied = map[topology.QueueType][]string{
+// unsupportedSettings lists the settings that each queue type does not support. If a policy has any of them,
+// RabbitMQ ignores the whole policy for queues of that type. Measured on 3.10, 4.0 and 4.3; some of these
+// versions have more such settings.
+var unsupportedSettings = map[topology.QueueType][]string{
 	Classic: {ArgDeliveryLimit, ArgDeadLetterStrategy, "x-max-age", "x-initial-cluster-size", "x-stream-max-segment-size-bytes", "x-target-group-size"},
 	Quorum:  {"x-queue-mode", "x-queue-master-locator", "x-ha-mode", "x-max-age", "x-initial-cluster-size", "x-stream-max-segment-size-bytes"},
 	"stream": {
@@ -96,7 +97,7 @@ func (p Policy) matches(q Queue) (matches, known bool) {
 		return false, true
 	}
 	for key := range p.Definition {
-		if slices.Contains(notApplied[q.Type], "x-"+key) {
+		if slices.Contains(unsupportedSettings[q.Type], "x-"+key) {
 			return false, true
 		}
 	}
@@ -105,17 +106,17 @@ func (p Policy) matches(q Queue) (matches, known bool) {
 
 // MatchesName reports whether the policy's pattern matches the name of a queue or an exchange, and whether that is known.
 func (p Policy) MatchesName(name string) (matches, known bool) {
-	if p.compiled == nil && p.ownerQueue == "" {
+	if p.matcher == nil && p.ownerQueue == "" {
 		p = p.Compiled(nil)
 	}
 	switch {
 	case p.ownerQueue != "":
 		return p.ownerQueue == name, true
-	case p.compiled == nil:
-		return p.assumed, false
+	case p.matcher == nil:
+		return p.assumesMatch, false
 	}
-	found, err := p.compiled.MatchString(name)
-	return found || err != nil && p.assumed, err == nil
+	found, err := p.matcher.MatchString(name)
+	return found || err != nil && p.assumesMatch, err == nil
 }
 
 // MayMatch reports whether the match is unknown, because only the broker can evaluate the policy's pattern.
@@ -124,17 +125,17 @@ func (p Policy) MayMatch(q Queue) bool {
 	return !known
 }
 
-// Policies returns the policy and the operator policy that apply to the queue. live names the policy that the broker
-// reports, or is "". Other policies whose match is unknown are left out: see [Queue.PossibleEffects].
-func (q Queue) Policies(policies []Policy, live string) []Policy {
+// Policies returns the policy and the operator policy that apply to the queue. livePolicy names the policy that the
+// broker reports, or is "". Other policies whose match is unknown are left out: see [Queue.PossibleEffects].
+func (q Queue) Policies(policies []Policy, livePolicy string) []Policy {
 	var out []Policy
 	for _, operator := range []bool{false, true} {
 		var best *Policy
 		for i := range policies {
 			p := &policies[i]
 			matches, _ := p.matches(q)
-			reported := live != "" && !operator && p.Name == live
-			if p.Operator == operator && (reported || matches) && (best == nil || p.Priority > best.Priority) {
+			isReported := livePolicy != "" && !operator && p.Name == livePolicy
+			if p.Operator == operator && (isReported || matches) && (best == nil || p.Priority > best.Priority) {
 				best = p
 			}
 		}
@@ -154,7 +155,7 @@ const (
 	policyApplies                     // the policy
 )
 
-// precedences has the policy settings that matter to the contract. Measured on 3.10, 4.0 and 4.3. [precedenceOf]
+// precedences has the policy settings that affect message handling. Measured on 3.10, 4.0 and 4.3. [precedenceOf]
 // handles the differences between queue types.
 var precedences = map[string]precedence{
 	ArgMessageTTL:         lowerApplies,
@@ -172,12 +173,12 @@ var precedences = map[string]precedence{
 	ArgDelayedRetryMax:    policyApplies,
 }
 
-func precedenceOf(key string, kind topology.QueueType) (how precedence, known bool) {
+func precedenceOf(key string, kind topology.QueueType) (rule precedence, known bool) {
 	if key == ArgOverflow && kind == Classic {
 		return argumentApplies, true
 	}
-	how, known = precedences[key]
-	return how, known
+	rule, known = precedences[key]
+	return rule, known
 }
 
 // Effect describes how policies change one argument of a queue.
@@ -191,40 +192,41 @@ type Effect struct {
 	Policy Policy
 }
 
-// Effects returns the settings of q that a vhost's policies change, sorted by key. live names the policy that the
-// broker reports for the queue, or is "".
-func (q Queue) Effects(policies []Policy, live string) []Effect {
+// Effects returns the settings of q that a vhost's policies change, sorted by key. livePolicy names the policy that
+// the broker reports for the queue, or is "".
+func (q Queue) Effects(policies []Policy, livePolicy string) []Effect {
 	type setting struct {
-		value any
-		by    Policy
+		value  any
+		policy Policy
 	}
-	set := map[string]setting{}
+	policySettings := map[string]setting{}
 	if q.Policy != nil { // once it is created, the queue's own policy replaces all but operator policies
 		policies = append(slices.DeleteFunc(slices.Clone(policies), func(p Policy) bool { return !p.Operator }), *q.Policy)
-		live = ""
+		livePolicy = ""
 	}
 	want := q.Settings()
-	for _, p := range q.Policies(policies, live) { // an operator policy comes last
+	for _, p := range q.Policies(policies, livePolicy) { // an operator policy comes last
 		for key, value := range p.Definition {
 			key = "x-" + key
-			if have, both := set[key]; both && precedences[key] == lowerApplies && !lower(value, have.value) {
+			if previous, isSet := policySettings[key]; isSet && precedences[key] == lowerApplies &&
+				!isLower(value, previous.value) {
 				continue
 			}
-			set[key] = setting{value, p}
+			policySettings[key] = setting{value, p}
 		}
 	}
 	var out []Effect
-	for _, key := range slices.Sorted(maps.Keys(set)) {
-		s := set[key]
-		how, known := precedenceOf(key, q.Type)
+	for _, key := range slices.Sorted(maps.Keys(policySettings)) {
+		s := policySettings[key]
+		rule, known := precedenceOf(key, q.Type)
 		argument, hasArgument := q.Arguments[key]
 		switch {
 		case !known, q.Type == Classic && ignoredByClassic[key] != "":
 			continue
-		case hasArgument && how == argumentApplies, hasArgument && how == lowerApplies && !lower(s.value, argument):
+		case hasArgument && rule == argumentApplies, hasArgument && rule == lowerApplies && !isLower(s.value, argument):
 			continue
 		}
-		e := Effect{Key: key, Effective: topology.CanonicalJSON(s.value), Policy: s.by}
+		e := Effect{Key: key, Effective: topology.CanonicalJSON(s.value), Policy: s.policy}
 		if value, wanted := want[key]; wanted {
 			e.Argument = topology.CanonicalJSON(value)
 		}
@@ -235,14 +237,14 @@ func (q Queue) Effects(policies []Policy, live string) []Effect {
 	return out
 }
 
-// lower reports whether a is a smaller number than b. Any number is lower than a value that is not a number.
-func lower(a, b any) bool {
+// isLower reports whether a is a smaller number than b. Any number is lower than a value that is not a number.
+func isLower(a, b any) bool {
 	x, isNumber := a.(int64)
 	y, isNumberToo := b.(int64)
 	return isNumber && (!isNumberToo || x < y)
 }
 
-// Contradictions returns the effects that break the contract: messages are not handled as the queue's arguments say. A
+// Contradictions returns the effects that make the queue handle messages differently than its arguments specify. A
 // consumer timeout is checked separately, by [Spec.CheckConsumerTimeout].
 func (q Queue) Contradictions(effects []Effect) []Effect {
 	var out []Effect
@@ -255,7 +257,8 @@ func (q Queue) Contradictions(effects []Effect) []Effect {
 		case e.Key == ArgDeadLetterStrategy && e.Argument == "":
 		case e.Key == ArgDeliveryLimit && e.Argument == "" && q.keepsFailures() && isHighLimit(e.Effective):
 			// This is the fix that [Deliveries.Warning] recommends.
-		case e.Key == ArgDeadLetterKey && q.Settings()[ArgDeadLetterExchange] == nil && !has(effects, ArgDeadLetterExchange):
+		case e.Key == ArgDeadLetterKey && q.Settings()[ArgDeadLetterExchange] == nil &&
+			!hasEffect(effects, ArgDeadLetterExchange):
 			// A key without an exchange routes nothing.
 		default:
 			out = append(out, e)
@@ -271,7 +274,7 @@ var generousLimits = map[string]int64{ArgMaxLength: 1000, ArgMaxLengthBytes: 1 <
 // Hosts and platform teams set such limits for all queues.
 func (q Queue) isSafetyLimit(e Effect, effects []Effect) bool {
 	limit, _ := strconv.ParseInt(e.Effective, 10, 64)
-	if least, isLimit := generousLimits[e.Key]; !isLimit || limit < least {
+	if threshold, isLimit := generousLimits[e.Key]; !isLimit || limit < threshold {
 		return false
 	}
 	settings := q.Settings().Canonical()
@@ -282,20 +285,20 @@ func (q Queue) isSafetyLimit(e Effect, effects []Effect) bool {
 		e.Key != ArgMessageTTL && strings.Contains(settings[ArgOverflow], "reject-publish")
 }
 
-// PossibleEffects are the effects on a queue that does not exist yet. They include those of every policy whose pattern
-// cannot be evaluated.
+// PossibleEffects returns the effects on a queue that does not exist yet. They include the effects of every policy
+// whose pattern cannot be evaluated.
 func (q Queue) PossibleEffects(policies []Policy) []Effect {
 	out := q.Effects(policies, "")
 	for _, p := range policies {
 		if p.MayMatch(q) {
-			p.assumed = true
+			p.assumesMatch = true
 			out = append(out, q.Effects([]Policy{p}, "")...)
 		}
 	}
 	return out
 }
 
-func has(effects []Effect, key string) bool {
+func hasEffect(effects []Effect, key string) bool {
 	return slices.ContainsFunc(effects, func(e Effect) bool { return e.Key == key })
 }
 
@@ -315,15 +318,15 @@ func (s Spec) CheckConsumerTimeout(effects []Effect) error {
 		if err != nil {
 			return err
 		}
-		limited := s
-		limited.Extra = maps.Clone(s.Extra)
-		if limited.Extra == nil {
-			limited.Extra = map[topology.Role]topology.Arguments{}
+		withTimeout := s
+		withTimeout.Extra = maps.Clone(s.Extra)
+		if withTimeout.Extra == nil {
+			withTimeout.Extra = map[topology.Role]topology.Arguments{}
 		}
-		work := s.Extra[topology.RoleWork].Clone()
-		work[ArgConsumerTimeout] = args[ArgConsumerTimeout]
-		limited.Extra[topology.RoleWork] = work
-		if err := limited.validateInPlaceWaits(); err != nil {
+		workArgs := s.Extra[topology.RoleWork].Clone()
+		workArgs[ArgConsumerTimeout] = args[ArgConsumerTimeout]
+		withTimeout.Extra[topology.RoleWork] = workArgs
+		if err := withTimeout.validateInPlaceWaits(); err != nil {
 			return fmt.Errorf("%s sets consumer-timeout to %s ms for queue %q: %w", e.Policy, e.Effective, s.WorkQueueName(), err)
 		}
 	}

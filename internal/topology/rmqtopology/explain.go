@@ -16,37 +16,38 @@ const (
 	ArgExpires        = "x-expires"
 )
 
-// effect explains how a difference in one argument affects messages. In its texts, {want} is the computed value and
-// {live} is the broker's value.
-type effect struct {
-	// changed: both have it with different values; missing: the broker lacks it; added: the contract lacks it.
+// explanation states how a difference in one argument affects messages. In its texts, {want} is the computed
+// value and {live} is the broker's value.
+type explanation struct {
+	// changed is the text if the two values differ, missing if the broker lacks the argument, and added if only the
+	// broker has it.
 	changed, missing, added string
-	// show writes a value for people; nil shows its JSON.
-	show func(canonical string) string
-	// harmless is true if adding the argument does not change message handling.
-	harmless bool
+	// format formats a value for display. If it is nil, the value's JSON is displayed.
+	format func(canonical string) string
+	// isHarmless is true if adding the argument does not change message handling.
+	isHarmless bool
 }
 
-// effects has every argument and property whose meaning is known. The facts were measured. If RabbitMQ versions differ,
-// the text names them.
-var effects = map[string]effect{
+// explanations has every argument and property whose meaning is known. The facts were measured. If RabbitMQ
+// versions differ, the text names them.
+var explanations = map[string]explanation{
 	ArgQueueType: {
 		changed: "this is a {live} queue instead of a {want} queue: it stores, counts and dead-letters messages differently",
 		missing: "this is a classic queue instead of a {want} queue: it stores, counts and dead-letters messages differently",
 		added:   "this is a {live} queue instead of a classic queue: it stores, counts and dead-letters messages differently",
-		show:    showText,
+		format:  showText,
 	},
 	ArgMessageTTL: {
 		changed: "messages leave this queue after {live} instead of {want}",
 		missing: "messages stay in the queue instead of expiring after {want}",
 		added:   "messages expire after {live}: they are dead-lettered, or dropped if the queue has no dead-letter exchange",
-		show:    showMilliseconds,
+		format:  showMilliseconds,
 	},
 	ArgDeadLetterExchange: {
 		changed: "rejected and expired messages go to {live} instead of {want}",
 		missing: "rejected and expired messages are discarded instead of going to {want}",
 		added:   "rejected and expired messages go to {live} instead of being discarded",
-		show:    showExchange,
+		format:  showExchange,
 	},
 	ArgDeadLetterKey: {
 		changed: "dead-lettered messages are routed by {live} instead of {want} and may reach another queue or none",
@@ -58,20 +59,20 @@ var effects = map[string]effect{
 		missing: "messages are dead-lettered at most once instead of {want}: a message is lost if it is unroutable, or in flight when a node fails",
 		added: "messages are dead-lettered {live}: with at-least-once, " +
 			"a message whose target is missing is kept and retried about every three minutes",
-		show: showText,
+		format: showText,
 	},
 	ArgOverflow: {
 		changed: "a full queue uses {live} instead of {want}, and at-least-once dead-lettering falls back to at-most-once without reject-publish",
 		missing: "a full queue drops its oldest messages instead of using {want}, " +
 			"and at-least-once dead-lettering falls back to at-most-once without reject-publish",
-		added: "a full queue uses {live} instead of the default, which drops the oldest messages",
-		show:  showText,
+		added:  "a full queue uses {live} instead of the default, which drops the oldest messages",
+		format: showText,
 	},
 	ArgDeliveryLimit: {
 		changed: "the broker dead-letters or drops a message after {live} redeliveries instead of {want}, regardless of the retry policy",
 		missing: "without the limit of {want}, RabbitMQ 4 dead-letters or drops a message after 20 redeliveries, and 3.10 redelivers it forever",
 		added:   "the broker dead-letters or drops a message after {live} redeliveries, regardless of the retry policy",
-		show:    showLimit,
+		format:  showLimit,
 	},
 	ArgMaxPriority: {
 		changed: "the maximum priority is {live} instead of {want}: higher priorities are treated as the maximum",
@@ -82,15 +83,15 @@ var effects = map[string]effect{
 		changed: "RabbitMQ requeues an unacknowledged message after {live} instead of {want}",
 		missing: "RabbitMQ requeues an unacknowledged message after the broker's consumer timeout (30m by default) instead of {want}",
 		added:   "RabbitMQ requeues an unacknowledged message after {live} instead of the broker's consumer timeout",
-		show:    showMilliseconds,
+		format:  showMilliseconds,
 	},
-	ArgMaxLength:      maxLength("messages"),
-	ArgMaxLengthBytes: maxLength("bytes of messages"),
+	ArgMaxLength:      maxLengthExplanation("messages"),
+	ArgMaxLengthBytes: maxLengthExplanation("bytes of messages"),
 	ArgExpires: {
 		changed: "RabbitMQ deletes this queue with its messages after it is unused for {live} instead of {want}",
 		missing: "this queue is kept instead of being deleted after it is unused for {want}",
 		added:   "RabbitMQ deletes this queue with its messages after it is unused for {live}; a queue without consumers counts as unused",
-		show:    showMilliseconds,
+		format:  showMilliseconds,
 	},
 	ArgSingleActiveConsumer: {
 		changed: "single active consumer is {live} instead of {want}: message order across consumers depends on it",
@@ -101,26 +102,26 @@ var effects = map[string]effect{
 		changed: "RabbitMQ 4.3 delays {live} returned messages instead of {want}; older brokers ignore it",
 		missing: "returned messages are redelivered immediately instead of being delayed ({want})",
 		added:   "RabbitMQ 4.3 delays returned messages ({live}) in addition to the retry policy's delay; older brokers ignore it",
-		show:    showText,
+		format:  showText,
 	},
 	ArgDelayedRetryMin: {
 		changed: "a returned message waits {live} per retry instead of {want}",
 		missing: "a returned message does not wait {want} per retry",
 		added:   "a returned message waits {live} per retry on RabbitMQ 4.3 if delayed retry is enabled",
-		show:    showMilliseconds,
+		format:  showMilliseconds,
 	},
 	ArgDelayedRetryMax: {
 		changed: "a returned message waits at most {live} instead of {want}",
 		missing: "the delay of a returned message stays at the minimum instead of growing to {want}",
 		added:   "the delay of a returned message grows up to {live} on RabbitMQ 4.3 if delayed retry is enabled",
-		show:    showMilliseconds,
+		format:  showMilliseconds,
 	},
-	ArgQuorumGroupSize:       replicas,
-	ArgQuorumTargetSize:      replicas,
-	ArgLeaderLocator:         placement,
-	"x-queue-master-locator": placement,
-	"x-queue-mode":           storage,
-	"x-queue-version":        storage,
+	ArgQuorumGroupSize:       replicasExplanation,
+	ArgQuorumTargetSize:      replicasExplanation,
+	ArgLeaderLocator:         placementExplanation,
+	"x-queue-master-locator": placementExplanation,
+	"x-queue-mode":           storageExplanation,
+	"x-queue-version":        storageExplanation,
 	KeyDurable: {
 		changed: "the queue and its messages do not survive a restart of the broker",
 	},
@@ -133,32 +134,34 @@ var effects = map[string]effect{
 }
 
 var (
-	replicas = effect{
+	replicasExplanation = explanation{
 		changed: "the queue starts with {live} replicas instead of {want}, which determines how many node failures it tolerates",
 		missing: "the queue starts with the default number of replicas instead of {want}, which determines how many node failures it tolerates",
 		added:   "the queue starts with {live} replicas, which determines how many node failures it tolerates",
 	}
-	placement = effect{
+	placementExplanation = explanation{
 		changed: "the queue's leader was placed by {live} instead of {want}; messages are not affected",
 		missing: "the queue's leader was placed by the broker's default instead of {want}; messages are not affected",
 		added:   "the queue's leader was placed by {live}; messages are not affected",
 
-		harmless: true,
+		isHarmless: true,
 	}
-	storage = effect{
+	storageExplanation = explanation{
 		changed: "the classic queue's storage setting is {live} instead of {want}: this affects memory and speed, not routing",
 		missing: "the classic queue's storage setting is the default instead of {want}: this affects memory and speed, not routing",
 		added:   "the classic queue's storage setting is {live}: this affects memory and speed, not routing",
 
-		harmless: true,
+		isHarmless: true,
 	}
 )
 
-func maxLength(of string) effect {
-	return effect{
-		changed: "the queue holds at most {live} " + of + " instead of {want}; beyond that it drops the oldest or rejects new ones, depending on x-overflow",
-		missing: "the queue grows without bound instead of holding at most {want} " + of,
-		added:   "the queue holds at most {live} " + of + "; beyond that it drops the oldest or rejects new ones, depending on x-overflow",
+func maxLengthExplanation(unit string) explanation {
+	return explanation{
+		changed: "the queue holds at most {live} " + unit +
+			" instead of {want}; beyond that it drops the oldest or rejects new ones, depending on x-overflow",
+		missing: "the queue grows without bound instead of holding at most {want} " + unit,
+		added: "the queue holds at most {live} " + unit +
+			"; beyond that it drops the oldest or rejects new ones, depending on x-overflow",
 	}
 }
 
@@ -174,7 +177,7 @@ func explain(d topology.Difference) string {
 	if d.Meaning == topology.EqualInEffect && d.Key == ArgQueueType {
 		return "the queue has the right type with or without the argument, so messages are not affected"
 	}
-	e, known := effects[d.Key]
+	e, known := explanations[d.Key]
 	if !known {
 		switch {
 		case d.Want == "":
@@ -185,9 +188,9 @@ func explain(d topology.Difference) string {
 			return "the configuration has another value; the effect on messages is unknown"
 		}
 	}
-	show := e.show
-	if show == nil {
-		show = func(canonical string) string { return canonical }
+	format := e.format
+	if format == nil {
+		format = func(canonical string) string { return canonical }
 	}
 	text := e.changed
 	switch {
@@ -196,7 +199,7 @@ func explain(d topology.Difference) string {
 	case d.Want == "":
 		text = e.added
 	}
-	return strings.NewReplacer("{want}", show(d.Want), "{live}", show(d.Live)).Replace(text)
+	return strings.NewReplacer("{want}", format(d.Want), "{live}", format(d.Live)).Replace(text)
 }
 
 // showText shows a string without its quotes.

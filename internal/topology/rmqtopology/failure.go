@@ -21,24 +21,27 @@ func OriginOf(headers map[string]any, body []byte, h topology.Headers) topology.
 }
 
 // LatestFailure chooses among the failures that the broker, the convention and other frameworks recorded. A message
-// keeps the headers of earlier failures when it is republished. The route is the first one, if a copy recorded it.
+// keeps the headers of earlier failures when it is republished. The result has the route of the first publish, if a
+// republished copy recorded it.
 func LatestFailure(headers map[string]any, body []byte, h topology.Headers) Failure {
 	headers, h = topology.WithBodyStamps(headers, body), h.OfDeadLetter()
-	deaths, own := Deaths(headers), conventionFailure(headers, h)
-	foreign, hasForeign := topology.FrameworkFailure(headers)
-	if _, moved := headers[topology.HeaderFailedIn]; moved && own.Error == "" && own.At.IsZero() {
-		foreign.Queue = own.Queue // a move on Amazon SQS records the origin alone
+	deaths, byConvention := Deaths(headers), conventionFailure(headers, h)
+	byFramework, hasFrameworkFailure := topology.FrameworkFailure(headers)
+	if _, hasFailedIn := headers[topology.HeaderFailedIn]; hasFailedIn &&
+		byConvention.Error == "" && byConvention.At.IsZero() {
+		byFramework.Queue = byConvention.Queue // a move on Amazon SQS records the origin alone
 	}
 	var f Failure
 	switch {
-	case hasForeign && !conventionIsLater(own, foreign) && !brokerIsLater(deaths, foreign):
-		f.Failure = foreign
-	case len(deaths) == 0, own.Error != "" && (deaths[0].Reason == DeathExpired || own.At.After(deaths[0].Time)):
-		f.Failure = own
+	case hasFrameworkFailure && !conventionIsLater(byConvention, byFramework) && !brokerIsLater(deaths, byFramework):
+		f.Failure = byFramework
+	case len(deaths) == 0,
+		byConvention.Error != "" && (deaths[0].Reason == DeathExpired || byConvention.At.After(deaths[0].Time)):
+		f.Failure = byConvention
 		f.Error = cmp.Or(f.Error, topology.RetryError(headers))
 	default:
-		f.Origin, f.Reason, f.At = brokerOrigin(deaths, own.Queue), deaths[0].Reason, deaths[0].Time
-		f.Error = cmp.Or(own.Error, topology.RetryError(headers))
+		f.Origin, f.Reason, f.At = brokerOrigin(deaths, byConvention.Queue), deaths[0].Reason, deaths[0].Time
+		f.Error = cmp.Or(byConvention.Error, topology.RetryError(headers))
 	}
 	if f.Reason == "" {
 		f.Reason = cmp.Or(f.Error, f.Cause)
@@ -46,8 +49,8 @@ func LatestFailure(headers map[string]any, body []byte, h topology.Headers) Fail
 	}
 	if route, ok := h.RecordedRoute(headers); ok {
 		f.Route, f.KeyKnown = route, true
-	} else if !f.KeyKnown && foreign.KeyKnown {
-		f.Route, f.KeyKnown = foreign.Route, foreign.KeyKnown
+	} else if !f.KeyKnown && byFramework.KeyKnown {
+		f.Route, f.KeyKnown = byFramework.Route, byFramework.KeyKnown
 	}
 	return f
 }
@@ -56,7 +59,7 @@ func conventionFailure(headers map[string]any, h topology.Headers) topology.Fail
 	text := func(name string) string { return topology.LastHeaderText(headers[name]) }
 	f := topology.Failure{Cause: text(topology.HeaderCause), Error: text(h.Error)}
 	f.Queue = text(topology.HeaderFailedIn)
-	if fresh := f.Queue != "" && f.Cause != ""; !fresh && h.OriginalQueue != "" { // a replay removes the cause
+	if isCurrent := f.Queue != "" && f.Cause != ""; !isCurrent && h.OriginalQueue != "" { // a replay removes the cause
 		f.Queue = cmp.Or(text(h.OriginalQueue), f.Queue)
 	}
 	if at := text(h.LastFailedAt); at != "" {
@@ -67,12 +70,12 @@ func conventionFailure(headers map[string]any, h topology.Headers) topology.Fail
 
 // conventionIsLater reports whether the convention's failure is at least as recent as the framework's, in whole
 // seconds. A replay removes the convention's time, so a failure without a time is old.
-func conventionIsLater(own, foreign topology.Failure) bool {
-	return !own.At.IsZero() && own.At.Unix() >= foreign.At.Unix()
+func conventionIsLater(byConvention, byFramework topology.Failure) bool {
+	return !byConvention.At.IsZero() && byConvention.At.Unix() >= byFramework.At.Unix()
 }
 
-// brokerIsLater reports whether the broker dead-lettered a message after a framework's failure. An expiry in another
-// queue is a delay, and no failure.
+// brokerIsLater reports whether the broker dead-lettered a message after a framework's failure. An expiry in
+// another queue is a delay, not a failure.
 func brokerIsLater(deaths []Death, f topology.Failure) bool {
 	at := slices.IndexFunc(deaths, func(d Death) bool { return d.Reason != DeathExpired || d.Queue == f.Queue })
 	if at < 0 {
@@ -83,18 +86,19 @@ func brokerIsLater(deaths []Death, f topology.Failure) bool {
 		// A dead letter can fail again within a second, but a message rarely leaves an error queue that fast.
 		return d.Time.Unix() > f.At.Unix()
 	}
-	// A message returns from an error queue by a queue's name or by its original route.
+	// Without timestamps, assume that the newest x-death entry is later if its route fits a replay from an error
+	// queue. A replay uses the default exchange or the message's original route.
 	return at == 0 && (!f.KeyKnown || d.Exchange == "" || d.Exchange == f.Exchange)
 }
 
 // brokerOrigin returns the origin of the newest x-death entry that is not an expiry. If all entries are expiries, it
 // prefers the queue that the convention recorded.
-func brokerOrigin(deaths []Death, recorded string) topology.Origin {
-	if at := slices.IndexFunc(deaths, Death.failed); at >= 0 {
+func brokerOrigin(deaths []Death, recordedQueue string) topology.Origin {
+	if at := slices.IndexFunc(deaths, Death.isFailure); at >= 0 {
 		return deaths[at].origin()
 	}
-	if recorded != "" && recorded != deaths[0].Queue || topology.IsFrameworkDelayQueue(deaths[0].Queue) {
-		return topology.Origin{Queue: recorded}
+	if recordedQueue != "" && recordedQueue != deaths[0].Queue || topology.IsFrameworkDelayQueue(deaths[0].Queue) {
+		return topology.Origin{Queue: recordedQueue}
 	}
 	return deaths[0].origin()
 }
@@ -102,7 +106,7 @@ func brokerOrigin(deaths []Death, recorded string) topology.Origin {
 // completeFrom fills in the origin of a consumer's failure from an x-death entry of the same queue. If the consumer
 // named no queue and an expiry followed that entry, it assumes a dead-letter loop.
 func (f *Failure) completeFrom(deaths []Death) {
-	at := slices.IndexFunc(deaths, Death.failed)
+	at := slices.IndexFunc(deaths, Death.isFailure)
 	if at < 0 {
 		return
 	}
@@ -114,7 +118,7 @@ func (f *Failure) completeFrom(deaths []Death) {
 	}
 }
 
-func (d Death) failed() bool { return d.Reason != DeathExpired }
+func (d Death) isFailure() bool { return d.Reason != DeathExpired }
 
 func (d Death) origin() topology.Origin {
 	o := topology.Origin{Queue: d.Queue, Route: topology.Route{Exchange: d.Exchange}}

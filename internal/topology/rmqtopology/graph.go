@@ -10,14 +10,15 @@ import (
 )
 
 // draw draws a topic on RabbitMQ.
-func draw(g *topology.Graph, m topology.Manifest, of []string) {
+func draw(g *topology.Graph, m topology.Manifest, details []string) {
 	g.VHost = m.VHost
 	var work []string
 	for _, q := range m.WorkQueues() {
 		work = append(work, g.Node(q.Name, "work queue", topology.ShapeQueue, "work", argumentDetails(q, ArgDeadLetterExchange, ArgDeadLetterKey)...))
 	}
-	drawPublishers(g, m, work, of)
-	consumer := g.Node("consumer", "", topology.ShapeRound, "client", append(of, permissionDetails(m, topology.AccessConsumer)...)...)
+	drawPublishers(g, m, work, details)
+	consumer := g.Node("consumer", "", topology.ShapeRound, "client",
+		append(details, permissionDetails(m, topology.AccessConsumer)...)...)
 	for _, queue := range work {
 		g.Edge(queue, consumer, "")
 	}
@@ -25,18 +26,19 @@ func draw(g *topology.Graph, m topology.Manifest, of []string) {
 	drawFailureQueues(g, m, work, consumer)
 }
 
-func drawPublishers(g *topology.Graph, m topology.Manifest, work, of []string) {
-	publishers := g.Node("publishers", "", topology.ShapeRound, "client", append(of, permissionDetails(m, topology.AccessPublisher)...)...)
-	entry, direct := work[0], "default exchange"
+func drawPublishers(g *topology.Graph, m topology.Manifest, work, details []string) {
+	publishers := g.Node("publishers", "", topology.ShapeRound, "client",
+		append(details, permissionDetails(m, topology.AccessPublisher)...)...)
+	entry, directLabel := work[0], "default exchange"
 	if entryExchange(m) != "" {
 		entry = g.Exchange(entryExchange(m))
-		direct = "routing key = the message's key"
+		directLabel = "routing key = the message's key"
 		for _, queue := range work {
 			g.Edge(entry, queue, "by the hash of the routing key")
 		}
 	}
 	if len(m.Bindings) == 0 {
-		g.Edge(publishers, entry, direct)
+		g.Edge(publishers, entry, directLabel)
 		return
 	}
 	for _, b := range m.Bindings {
@@ -52,27 +54,28 @@ func drawPublishers(g *topology.Graph, m topology.Manifest, work, of []string) {
 
 // drawRetries draws where a retried message waits.
 func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer string) {
-	waits, again := "waits here "+topology.JoinDurations(m.Retry.Delays), "then back to the queue"
+	waitLabel, resumeLabel := "waits here "+topology.JoinDurations(m.Retry.Delays), "then back to the queue"
 	if m.WorkQueue.Type == Classic || m.Sequence != nil { // no broker count, or ordered: retries stay in the consumer
-		again = "then handled again"
+		resumeLabel = "then handled again"
 	}
-	back := func(label string) {
+	drawReturn := func(label string) {
 		for _, queue := range work {
 			g.Edge(consumer, queue, label)
 		}
 	}
-	budget := fmt.Sprintf("at most %d retries", m.Retry.MaxRetries)
+	limitLabel := fmt.Sprintf("at most %d retries", m.Retry.MaxRetries)
 	if m.Discovery != nil {
-		budget = "limit unknown"
+		limitLabel = "limit unknown"
 	}
 	switch {
 	case m.Retry.MaxRetries == 0, m.Discovery != nil && m.Retry.Strategy != topology.BrokerDelayed:
 	case m.Retry.Strategy == topology.InPlace:
-		back("retry, " + waits + ", " + again + ", " + budget)
+		drawReturn("retry, " + waitLabel + ", " + resumeLabel + ", " + limitLabel)
 	case m.Retry.Strategy == topology.BrokerDelayed:
-		back(fmt.Sprintf("retry, back to the queue at once, which delays it %s per retry up to %s, %s", m.Retry.DelayMin, m.Retry.DelayMax, budget))
+		drawReturn(fmt.Sprintf("retry, back to the queue at once, which delays it %s per retry up to %s, %s",
+			m.Retry.DelayMin, m.Retry.DelayMax, limitLabel))
 	case m.Retry.Strategy == topology.Hybrid:
-		back(fmt.Sprintf("retry below %s, waits here, %s, %s", m.Retry.HoldFrom, again, budget))
+		drawReturn(fmt.Sprintf("retry below %s, waits here, %s, %s", m.Retry.HoldFrom, resumeLabel, limitLabel))
 	}
 	publishes := m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid ||
 		m.Discovery != nil && m.Retry.Strategy != topology.DeadLetterLoop
@@ -80,7 +83,7 @@ func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer
 	if m.RetryExchange != "" && len(m.HoldQueues) > 0 {
 		exchange := g.Exchange(m.RetryExchange)
 		if publishes {
-			g.Edge(consumer, exchange, "retry, a copy, "+budget)
+			g.Edge(consumer, exchange, "retry, a copy, "+limitLabel)
 		}
 		source = exchange
 	}
@@ -96,15 +99,15 @@ func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer
 		case publishes:
 			drawRoute(g, source, hold, m.HoldTarget(q), "retry, a copy")
 		case m.Retry.Strategy == topology.DeadLetterLoop:
-			drawRoute(g, workQueue, hold, rejectRoute(m), "retry, rejected, "+budget)
+			drawRoute(g, workQueue, hold, rejectRoute(m), "retry, rejected, "+limitLabel)
 		}
-		after := "after " + q.Delay.String()
-		if through, _ := q.Arguments[ArgDeadLetterExchange].(string); through != "" {
-			exchange := g.Exchange(through)
-			g.Edge(hold, exchange, after)
+		delayLabel := "after " + q.Delay.String()
+		if returnExchange, _ := q.Arguments[ArgDeadLetterExchange].(string); returnExchange != "" {
+			exchange := g.Exchange(returnExchange)
+			g.Edge(hold, exchange, delayLabel)
 			g.Edge(exchange, workQueue, m.WorkQueue.Name)
 		} else {
-			g.Edge(hold, workQueue, after)
+			g.Edge(hold, workQueue, delayLabel)
 		}
 	}
 }
@@ -114,12 +117,12 @@ func drawFailureQueues(g *topology.Graph, m topology.Manifest, work []string, co
 	switch {
 	case m.DeadLetter == nil && m.Discovery != nil: // its dead letters may go to another work queue
 	case m.DeadLetter == nil:
-		gone := g.Node("discarded", "", topology.ShapeRound, "gone")
+		discardNode := g.Node("discarded", "", topology.ShapeRound, "gone")
 		if m.Retry.Strategy == topology.DeadLetterLoop {
 			work = []string{consumer}
 		}
 		for _, from := range work {
-			g.Edge(from, gone, "rejected or retries spent")
+			g.Edge(from, discardNode, "rejected or retries spent")
 		}
 	default:
 		dlq := g.Node(m.DeadLetter.Name, "dead-letter queue", topology.ShapeQueue, "dead", argumentDetails(m.DeadLetter.ManifestQueue)...)
@@ -153,25 +156,25 @@ func rejectRoute(m topology.Manifest) *topology.ManifestTarget {
 }
 
 // drawRoute draws the route to a target through its exchange. The default exchange is drawn as a direct edge.
-func drawRoute(g *topology.Graph, from, to string, target *topology.ManifestTarget, why string) {
+func drawRoute(g *topology.Graph, from, to string, target *topology.ManifestTarget, label string) {
 	if target.Exchange == "" {
-		g.Edge(from, to, why)
+		g.Edge(from, to, label)
 		return
 	}
 	exchange := g.Exchange(target.Exchange)
-	g.Edge(from, exchange, why)
+	g.Edge(from, exchange, label)
 	g.Edge(exchange, to, target.RoutingKey)
 }
 
-// argumentDetails returns one line each for a queue's type and arguments. It omits the arguments in drawn, which the
-// diagram already shows.
-func argumentDetails(q topology.ManifestQueue, drawn ...string) []string {
+// argumentDetails returns one line each for a queue's type and arguments. It omits the arguments in omitKeys, which
+// the diagram already shows.
+func argumentDetails(q topology.ManifestQueue, omitKeys ...string) []string {
 	var details []string
 	if q.Type != "" {
 		details = append(details, string(q.Type))
 	}
 	for _, key := range slices.Sorted(maps.Keys(q.Arguments)) {
-		if key != ArgQueueType && !slices.Contains(drawn, key) {
+		if key != ArgQueueType && !slices.Contains(omitKeys, key) {
 			details = append(details, key+" = "+showText(topology.CanonicalJSON(q.Arguments[key])))
 		}
 	}
@@ -185,9 +188,9 @@ func permissionDetails(m topology.Manifest, role topology.AccessRole) []string {
 		return nil
 	}
 	var details []string
-	for _, may := range [][2]string{{"configure", set.Configure}, {"write", set.Write}, {"read", set.Read}} {
-		if may[1] != exactly(nil) {
-			details = append(details, "may "+may[0]+" "+may[1])
+	for _, permission := range [][2]string{{"configure", set.Configure}, {"write", set.Write}, {"read", set.Read}} {
+		if permission[1] != exactPattern(nil) {
+			details = append(details, "may "+permission[0]+" "+permission[1])
 		}
 	}
 	return details

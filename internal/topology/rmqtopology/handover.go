@@ -10,7 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// HoldRef describes a hold queue, as the ladder resource passes it to the topic resource.
+// HoldRef describes a hold queue, as the ladder resource passes it to the topic resource. A ladder is a topic's set
+// of hold queues, with one tier for each retry delay.
 type HoldRef struct {
 	// Name is the queue's name.
 	Name string
@@ -38,7 +39,7 @@ func (o Objects) HoldRefs() []HoldRef {
 // messages to another topic. A sequenced topic's ladder must have the same shards as the topic.
 func (s Spec) WithHoldQueues(refs []HoldRef) (Spec, error) {
 	s.HoldDelays, s.shardDelays, s.JitterShards, s.JitterFactor = nil, nil, 0, 0
-	if s.custom() {
+	if s.isCustom() {
 		return s.withCustomHolds(refs)
 	}
 	var tiers [][]time.Duration
@@ -96,19 +97,20 @@ func (id Identity) RecogniseLadder(queues []Queue) (refs []HoldRef, sequenceShar
 		return refs, 0
 	}
 	for shard := range MaxSequenceShards {
-		own := recogniseHolds(queues, id.ShardQueueName(shard), func(tier int, delay time.Duration, split int) string {
-			if split > 0 {
-				return "" // a shard's tiers are not split
-			}
-			return id.shardHoldQueueName(tier, delay, shard)
-		})
-		if len(own) == 0 {
+		shardRefs := recogniseHolds(queues, id.ShardQueueName(shard),
+			func(tier int, delay time.Duration, jitterShard int) string {
+				if jitterShard > 0 {
+					return "" // a shard's tiers are not split
+				}
+				return id.shardHoldQueueName(tier, delay, shard)
+			})
+		if len(shardRefs) == 0 {
 			break
 		}
-		for i := range own {
-			own[i].Shard = shard
+		for i := range shardRefs {
+			shardRefs[i].Shard = shard
 		}
-		refs, sequenceShards = append(refs, own...), shard+1
+		refs, sequenceShards = append(refs, shardRefs...), shard+1
 	}
 	slices.SortStableFunc(refs, func(a, b HoldRef) int { return cmp.Compare(a.Delay, b.Delay) })
 	return refs, sequenceShards
@@ -116,34 +118,34 @@ func (id Identity) RecogniseLadder(queues []Queue) (refs []HoldRef, sequenceShar
 
 // recogniseHolds finds the hold queues that return their messages to workQueue.
 func recogniseHolds(
-	queues []Queue, workQueue string, name func(tier int, delay time.Duration, shard int) string,
+	queues []Queue, workQueue string, holdName func(tier int, delay time.Duration, shard int) string,
 ) []HoldRef {
-	byName := map[string]time.Duration{}
+	ttlByName := map[string]time.Duration{}
 	for _, q := range queues {
 		ttl, ok := q.Arguments[ArgMessageTTL].(int64)
 		if ok && q.Arguments[ArgDeadLetterKey] == workQueue {
-			byName[q.Name] = time.Duration(ttl) * time.Millisecond
+			ttlByName[q.Name] = time.Duration(ttl) * time.Millisecond
 		}
 	}
-	candidates := slices.SortedFunc(maps.Keys(byName), func(a, b string) int {
-		return cmp.Or(cmp.Compare(byName[a], byName[b]), cmp.Compare(a, b))
+	candidates := slices.SortedFunc(maps.Keys(ttlByName), func(a, b string) int {
+		return cmp.Or(cmp.Compare(ttlByName[a], ttlByName[b]), cmp.Compare(a, b))
 	})
 	var refs []HoldRef
 	for tier := 0; ; tier++ {
-		at := slices.IndexFunc(candidates, func(c string) bool { return name(tier, byName[c], 0) == c })
+		at := slices.IndexFunc(candidates, func(c string) bool { return holdName(tier, ttlByName[c], 0) == c })
 		if at < 0 {
 			return refs
 		}
 		first := candidates[at]
 		candidates = slices.Delete(candidates, at, at+1)
-		refs = append(refs, HoldRef{Name: first, Delay: byName[first]})
+		refs = append(refs, HoldRef{Name: first, Delay: ttlByName[first]})
 		for shard := 1; ; shard++ {
-			split := name(tier, byName[first], shard)
-			delay, found := byName[split]
+			shardName := holdName(tier, ttlByName[first], shard)
+			delay, found := ttlByName[shardName]
 			if !found {
 				break
 			}
-			refs = append(refs, HoldRef{Name: split, Delay: delay, Shard: shard})
+			refs = append(refs, HoldRef{Name: shardName, Delay: delay, Shard: shard})
 		}
 	}
 }

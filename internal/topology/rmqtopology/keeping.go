@@ -5,42 +5,46 @@ import (
 	"slices"
 )
 
-// Keeping returns q with the named arguments taken from was, the queue that it replaces. A named argument that was
-// lacks is removed. If this broker version would refuse an old value, the computed value stays, because the old queue
-// is already deleted when q is declared. The computed dead-letter exchange also stays if a routing key needs it.
-func (q Queue) Keeping(names []string, was LiveQueue, version string) Queue {
-	kept := q
-	kept.Arguments = maps.Clone(q.Arguments)
-	if slices.Contains(names, ArgQueueType) && was.Type != "" {
-		kept.Type, kept.Arguments[ArgQueueType] = was.Type, string(was.Type)
-		if slices.ContainsFunc(slices.Collect(maps.Keys(kept.Arguments)), func(key string) bool { return kept.refused(key, kept.Arguments[key], version) }) {
-			kept.Type, kept.Arguments[ArgQueueType] = q.Type, q.Arguments[ArgQueueType]
+// Keeping returns q with the named arguments taken from old, the queue that it replaces. A named argument that old
+// lacks is removed. If this broker version would refuse an old value, the computed value stays, because the old
+// queue is already deleted when q is declared. The computed dead-letter exchange also stays if a routing key needs
+// it.
+func (q Queue) Keeping(names []string, old LiveQueue, version string) Queue {
+	result := q
+	result.Arguments = maps.Clone(q.Arguments)
+	if slices.Contains(names, ArgQueueType) && old.Type != "" {
+		result.Type, result.Arguments[ArgQueueType] = old.Type, string(old.Type)
+		if slices.ContainsFunc(slices.Collect(maps.Keys(result.Arguments)), func(key string) bool {
+			return result.isRefused(key, result.Arguments[key], version)
+		}) {
+			result.Type, result.Arguments[ArgQueueType] = q.Type, q.Arguments[ArgQueueType]
 		}
 	}
 	for _, name := range names {
-		value, had := was.Arguments[name]
+		value, ok := old.Arguments[name]
 		switch {
 		case name == ArgQueueType:
-		case !had:
-			delete(kept.Arguments, name)
-		case !kept.refused(name, value, version):
-			kept.Arguments[name] = value
+		case !ok:
+			delete(result.Arguments, name)
+		case !result.isRefused(name, value, version):
+			result.Arguments[name] = value
 		}
 	}
-	_, hasKey := kept.Arguments[ArgDeadLetterKey]
-	if _, routed := kept.Arguments[ArgDeadLetterExchange]; hasKey && !routed {
+	_, hasKey := result.Arguments[ArgDeadLetterKey]
+	if _, hasExchange := result.Arguments[ArgDeadLetterExchange]; hasKey && !hasExchange {
 		if computed, ok := q.Arguments[ArgDeadLetterExchange]; ok {
-			kept.Arguments[ArgDeadLetterExchange] = computed
+			result.Arguments[ArgDeadLetterExchange] = computed
 		} else {
-			delete(kept.Arguments, ArgDeadLetterKey)
+			delete(result.Arguments, ArgDeadLetterKey)
 		}
 	}
-	return kept
+	return result
 }
 
-// refused reports whether a broker of this version is known to refuse the queue for an argument.
-func (q Queue) refused(key string, value any, version string) bool {
-	return slices.ContainsFunc(supported[key], func(rule support) bool {
-		return rule.otherwise == brokerRefuses && (rule.fits == nil || rule.fits(value)) && rule.needs(q.Type, version) != ""
+// isRefused reports whether a broker of this version is known to refuse the queue for an argument.
+func (q Queue) isRefused(key string, value any, version string) bool {
+	return slices.ContainsFunc(supportRules[key], func(rule supportRule) bool {
+		return rule.consequence == brokerRefuses && (rule.appliesTo == nil || rule.appliesTo(value)) &&
+			rule.unmetRequirement(q.Type, version) != ""
 	})
 }

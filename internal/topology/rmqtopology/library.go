@@ -14,30 +14,30 @@ func (q Queue) LibraryMismatch(c topology.Convention) (extra, missing []string) 
 		return nil, nil // no library declares its queues
 	}
 	scheme := schemeOf(c)
-	declared := []string{ArgQueueType}
+	libraryKeys := []string{ArgQueueType}
 	switch q.Role {
 	case topology.RoleHold:
-		declared = append(declared, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey)
+		libraryKeys = append(libraryKeys, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey)
 	case topology.RoleDeadLetter:
-		if scheme.unlimitedDead && q.Type == Quorum && q.Arguments[ArgDeliveryLimit] == int64(-1) {
-			declared = append(declared, ArgDeliveryLimit)
+		if scheme.hasUnlimitedDLQ && q.Type == Quorum && q.Arguments[ArgDeliveryLimit] == int64(-1) {
+			libraryKeys = append(libraryKeys, ArgDeliveryLimit)
 		}
 	case topology.RoleWork:
-		if scheme.deadExchange != nil {
-			declared = append(declared, ArgDeadLetterExchange, ArgDeadLetterKey)
+		if scheme.deadLetterExchange != nil {
+			libraryKeys = append(libraryKeys, ArgDeadLetterExchange, ArgDeadLetterKey)
 		}
 		if scheme.maxPriority > 0 {
-			declared = append(declared, ArgMaxPriority)
+			libraryKeys = append(libraryKeys, ArgMaxPriority)
 		}
 		if topic, _ := c.Reserved(q.Name); topic != "" { // a shard of a sequenced topic
-			declared = append(declared, ArgSingleActiveConsumer)
+			libraryKeys = append(libraryKeys, ArgSingleActiveConsumer)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(q.Settings())) {
 		switch _, isArgument := q.Arguments[key]; {
-		case isArgument && !slices.Contains(declared, key):
+		case isArgument && !slices.Contains(libraryKeys, key):
 			extra = append(extra, key)
-		case !isArgument && slices.Contains(declared, key):
+		case !isArgument && slices.Contains(libraryKeys, key):
 			missing = append(missing, key)
 		}
 	}
@@ -47,16 +47,16 @@ func (q Queue) LibraryMismatch(c topology.Convention) (extra, missing []string) 
 // LibraryDeadLetterType is the type that the convention's library gives the dead-letter queue if that follows the work
 // queue's type. It is "" under other conventions, and for a queue with a custom name, which no library declares.
 func (s Spec) LibraryDeadLetterType() topology.QueueType {
-	if s.custom() || schemeOf(s.Convention).deadType != "" || s.DeadLetterQueue != s.DeadLetterQueueName() {
+	if s.isCustom() || schemeOf(s.Convention).failureQueueType != "" || s.DeadLetterQueue != s.DeadLetterQueueName() {
 		return ""
 	}
 	return s.queueType()
 }
 
-// MissingTiers is the number of tiers that the convention's library uses beyond the ladder. The last delay repeats in
-// them.
+// MissingTiers returns how many more hold queues the convention's library uses than the topic has. The last delay
+// repeats in those queues.
 func (s Spec) MissingTiers() int {
-	if !schemeOf(s.Convention).onePerAttempt || len(s.HoldDelays) == 0 {
+	if !schemeOf(s.Convention).hasHoldPerAttempt || len(s.HoldDelays) == 0 {
 		return 0
 	}
 	return max(0, s.Retry.MaxRetries-len(s.HoldDelays))

@@ -21,7 +21,7 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 			DelayMin: topology.Duration(s.Retry.DelayMin), DelayMax: topology.Duration(s.Retry.DelayMax),
 			GiveUpAfter: topology.Duration(s.Retry.GiveUpAfter), Jitter: s.Retry.Jitter, ConsumerTimeout: topology.Duration(s.ConsumerTimeout()),
 		},
-		Final: s.final(), Park: s.parkMode(), Headers: s.Convention.Headers(),
+		Final: s.finalMode(), Park: s.parkMode(), Headers: s.Convention.Headers(),
 	}
 	if m.Retry.Strategy == topology.Hybrid {
 		m.Retry.HoldFrom = topology.Duration(s.Retry.HoldFromOrDefault())
@@ -29,8 +29,8 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 	for _, delay := range s.delays() {
 		m.Retry.Delays = append(m.Retry.Delays, topology.Duration(delay))
 	}
-	if scheme.holdRoutedBy != nil && len(s.HoldDelays) > 0 {
-		m.RetryExchange = scheme.holdRoutedBy(s.base())
+	if scheme.holdExchange != nil && len(s.HoldDelays) > 0 {
+		m.RetryExchange = scheme.holdExchange(s.base())
 	}
 	if s.Sequenced {
 		m.Sequence = &topology.ManifestSequence{Shards: []topology.ManifestQueue{}}
@@ -39,8 +39,8 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 		}
 	}
 	deadExchange := ""
-	if scheme.deadRoutedBy != nil {
-		deadExchange = scheme.deadRoutedBy(s.base())
+	if scheme.failureExchange != nil {
+		deadExchange = scheme.failureExchange(s.base())
 	}
 	for _, q := range objects.Queues {
 		queue := topology.ManifestQueue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}
@@ -55,7 +55,7 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 			}
 		case topology.RoleHold:
 			hold := topology.ManifestHoldQueue{ManifestQueue: queue, Delay: topology.Duration(q.Delay), Tier: q.Tier, Shard: q.Shard}
-			if s.custom() {
+			if s.isCustom() {
 				hold.Route = s.customHolds[q.Tier].Route
 			}
 			m.HoldQueues = append(m.HoldQueues, hold)

@@ -15,37 +15,38 @@ func ObjectsOf(m topology.Manifest) Objects {
 	s := specOf(m)
 	scheme := schemeOf(s.Convention)
 	var out Objects
-	for _, end := range []struct {
+	for _, failure := range []struct {
 		role   topology.Role
 		target *topology.ManifestTarget
 	}{{topology.RoleDeadLetter, m.DeadLetter}, {topology.RoleParked, m.Parked}} {
-		if end.target != nil {
-			out.add(s.failureQueue(end.role, end.target.Name))
-			out.applyStated(end.target.ManifestQueue)
+		if failure.target != nil {
+			out.add(s.failureQueue(failure.role, failure.target.Name))
+			out.applyManifestQueue(failure.target.ManifestQueue)
 		}
 	}
 	for _, hold := range m.HoldQueues {
 		out.Queues = append(out.Queues, Queue{
-			Role: topology.RoleHold, Name: hold.Name, Delay: time.Duration(hold.Delay), Tier: hold.Tier, Shard: hold.Shard, Custom: s.custom(),
+			Role: topology.RoleHold, Name: hold.Name, Delay: time.Duration(hold.Delay),
+			Tier: hold.Tier, Shard: hold.Shard, Custom: s.isCustom(),
 		})
-		out.applyStated(hold.ManifestQueue)
+		out.applyManifestQueue(hold.ManifestQueue)
 		if m.RetryExchange != "" {
 			out.addExchange(scheme.exchange(m.RetryExchange))
 			out.Bindings = append(out.Bindings, bindQueue(m.RetryExchange, hold.Name, hold.Name))
 		}
 	}
-	out.add(s.work())
+	out.add(s.workObjects())
 	for _, queue := range m.WorkQueues() {
-		out.applyStated(queue)
+		out.applyManifestQueue(queue)
 	}
 	return out
 }
 
-// applyStated copies the type and arguments of a manifest's queue to the queue with the same name.
-func (o *Objects) applyStated(stated topology.ManifestQueue) {
+// applyManifestQueue copies the type and arguments of a manifest's queue to the queue with the same name.
+func (o *Objects) applyManifestQueue(source topology.ManifestQueue) {
 	for i := range o.Queues {
-		if o.Queues[i].Name == stated.Name {
-			o.Queues[i].Type, o.Queues[i].Arguments = stated.Type, stated.Arguments
+		if o.Queues[i].Name == source.Name {
+			o.Queues[i].Type, o.Queues[i].Arguments = source.Type, source.Arguments
 		}
 	}
 }

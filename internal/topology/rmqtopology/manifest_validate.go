@@ -32,8 +32,8 @@ func validateQueues(m topology.Manifest) error {
 		if q.Name == "" {
 			return errors.New("one of its queues has no name")
 		}
-		unstated := q.Type == "" && m.Convention == topology.Custom && q.Name != m.WorkQueue.Name
-		if q.Type != Classic && q.Type != Quorum && !unstated {
+		mayOmitType := q.Type == "" && m.Convention == topology.Custom && q.Name != m.WorkQueue.Name
+		if q.Type != Classic && q.Type != Quorum && !mayOmitType {
 			return fmt.Errorf("queue %q: type %q is not known: use %q or %q", q.Name, q.Type, Classic, Quorum)
 		}
 		if q.Arguments == nil {

@@ -9,21 +9,23 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// ArgAlternateExchange names the exchange that receives what an exchange cannot route.
+// ArgAlternateExchange names the exchange that receives the messages that an exchange cannot route.
 const ArgAlternateExchange = "alternate-exchange"
 
 // ArgConsumerPriority is the consumer argument that decides which of a queue's consumers is served first.
 const ArgConsumerPriority = "x-priority"
 
-// RabbitMQ stores unknown arguments and ignores them. These keep the progress of a change on the broker.
+// RabbitMQ stores unknown arguments and ignores them. These arguments record the progress of a change on the
+// broker.
 const (
-	argReplacing = "x-redeliver-replacing" // on a switch: the queue's old arguments
-	argSuccessor = "x-redeliver-successor" // on a switch: the queue that takes over
-	argHolder    = "x-redeliver-holder"    // on a lock: its owner
-	argStep      = "x-redeliver-step"      // on a record: the step that is pending
+	argReplacing = "x-redeliver-replacing" // on a switch exchange: the queue's old arguments
+	argSuccessor = "x-redeliver-successor" // on a switch exchange: the queue that takes over
+	argHolder    = "x-redeliver-holder"    // on a lock queue: its owner
+	argStep      = "x-redeliver-step"      // on a StepRecord exchange: the step that is pending
 )
 
-// Migrating are the objects that exist while a queue is migrated. Their names are reserved under every convention.
+// Migrating holds the temporary objects that exist while a queue is migrated, that is, recreated without losing its
+// messages. Their names are reserved under every convention.
 type Migrating struct {
 	// Queue stores the messages while the real queue is recreated.
 	Queue Queue
@@ -59,7 +61,8 @@ func (q Queue) Migrating() Migrating {
 	return Migrating{Queue: Queue{Name: name, Type: q.Type, Arguments: args}, Switch: name, Branch: branch, Lock: branch}
 }
 
-// hashedName returns a reserved name that starts like prefix and is unique to content. A second suffix still fits.
+// hashedName returns a reserved name that starts like prefix and is unique to content. It is short enough for a
+// second [topology.MigratingSuffix].
 func hashedName(prefix, content string) string {
 	sum := sha256.Sum256([]byte(content))
 	suffix := "-" + hex.EncodeToString(sum[:5]) + topology.MigratingSuffix
@@ -69,8 +72,8 @@ func hashedName(prefix, content string) string {
 
 // SwitchArguments returns the switch's arguments. They record the queue's old arguments and its successor, which is ""
 // if the queue keeps its name.
-func (m Migrating) SwitchArguments(replacing topology.Arguments, successor string) topology.Arguments {
-	args := topology.Arguments{ArgAlternateExchange: m.Branch, argReplacing: topology.CanonicalJSON(replacing)}
+func (m Migrating) SwitchArguments(oldArguments topology.Arguments, successor string) topology.Arguments {
+	args := topology.Arguments{ArgAlternateExchange: m.Branch, argReplacing: topology.CanonicalJSON(oldArguments)}
 	if successor != "" {
 		args[argSuccessor] = successor
 	}

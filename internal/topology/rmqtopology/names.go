@@ -83,8 +83,9 @@ func (id Identity) Validate() error {
 	if err := ValidateName("topic", id.Topic); err != nil {
 		return err
 	}
-	if base, ending := convention.Reserved(id.Topic); base != "" {
-		return fmt.Errorf("topic %q: under the %s convention a name that ends in %q is reserved for topic %q; rename the topic", id.Topic, convention, ending, base)
+	if base, suffix := convention.Reserved(id.Topic); base != "" {
+		return fmt.Errorf("topic %q: under the %s convention a name that ends in %q is reserved for topic %q; "+
+			"rename the topic", id.Topic, convention, suffix, base)
 	}
 	if id.ConsumerGroup != "" {
 		if err := id.validateGroup(); err != nil {

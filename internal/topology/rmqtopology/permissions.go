@@ -22,7 +22,7 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 	var notes []string
 	switch role {
 	case topology.AccessConsumer, topology.AccessConfirmingConsumer:
-		read, write = workQueueNames(m), consumerWrites(m)
+		read, write = workQueueNames(m), consumerExchanges(m)
 		if to := RejectTarget(m); to != nil && role == topology.AccessConfirmingConsumer {
 			write = append(write, to.Exchange)
 		}
@@ -57,7 +57,9 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 		notes = append(notes, fmt.Sprintf("Write on %s, the default exchange, reaches every queue of vhost %q, not only this topic's: "+
 			"RabbitMQ checks the exchange and not the routing key.", defaultExchange, m.VHost))
 	}
-	return topology.PermissionSet{Configure: exactly(nil), Write: exactly(exchangeNames(write)), Read: exactly(read), Notes: notes}, nil
+	return topology.PermissionSet{
+		Configure: exactPattern(nil), Write: exactPattern(exchangeNames(write)), Read: exactPattern(read), Notes: notes,
+	}, nil
 }
 
 // entryExchange returns the exchange that routes to the work queues without any configured binding.
@@ -84,9 +86,9 @@ func workQueueNames(m topology.Manifest) []string {
 	return names
 }
 
-// consumerWrites returns the exchanges that a consumer publishes to, with "" for the default exchange. It is empty
+// consumerExchanges returns the exchanges that a consumer publishes to, with "" for the default exchange. It is empty
 // unless the consumer publishes retries, dead letters or parked messages.
-func consumerWrites(m topology.Manifest) []string {
+func consumerExchanges(m topology.Manifest) []string {
 	var exchanges []string
 	if m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid {
 		exchanges = holdExchanges(m)
@@ -134,9 +136,9 @@ func exchangeNames(exchanges []string) []string {
 	return names
 }
 
-// exactly is a regular expression that matches the names and nothing else:
+// exactPattern is a regular expression that matches the names and nothing else:
 // "^$" for none, "^a$" for one, "^(a|b)$" for several, sorted.
-func exactly(names []string) string {
+func exactPattern(names []string) string {
 	sorted := slices.Compact(slices.Sorted(slices.Values(names)))
 	for i, name := range sorted {
 		sorted[i] = escapePattern(name)

@@ -104,13 +104,13 @@ func TestPermissions(t *testing.T) {
 func TestPermissionPatternsAreExact(t *testing.T) {
 	t.Parallel()
 	for _, pattern := range []string{"", "a"} {
-		if regexp.MustCompile(exactly(nil)).MatchString(pattern) != (pattern == "") {
+		if regexp.MustCompile(exactPattern(nil)).MatchString(pattern) != (pattern == "") {
 			t.Errorf("the pattern for nothing matches %q", pattern)
 		}
 	}
-	all := regexp.MustCompile(exactly(topologytest.OddNames))
+	all := regexp.MustCompile(exactPattern(topologytest.OddNames))
 	for i, name := range topologytest.OddNames {
-		one := exactly([]string{name})
+		one := exactPattern([]string{name})
 		if strings.ContainsAny(one, "\n\t\x7f") {
 			t.Errorf("pattern %q is not on one line", one)
 		}

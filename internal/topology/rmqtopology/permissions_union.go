@@ -18,10 +18,10 @@ func UnitePermissions(sets []topology.PermissionSet) topology.PermissionSet {
 
 // anyOf joins anchored patterns as alternatives.
 func anyOf(patterns []string) string {
-	nothing := exactly(nil)
-	patterns = slices.DeleteFunc(patterns, func(pattern string) bool { return pattern == nothing })
+	denyAll := exactPattern(nil)
+	patterns = slices.DeleteFunc(patterns, func(pattern string) bool { return pattern == denyAll })
 	if len(patterns) == 0 {
-		return nothing
+		return denyAll
 	}
 	slices.Sort(patterns)
 	return strings.Join(slices.Compact(patterns), "|")

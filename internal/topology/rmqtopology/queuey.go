@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// HeaderQueueyAttempt marks a job of queuey. It repeats the attempt, which queuey reads only from the body.
+// HeaderQueueyAttempt marks a job of the queuey library. It repeats the attempt number, which queuey reads only
+// from the body.
 const HeaderQueueyAttempt = "x-attempt"
 
 // RestartQueueyJob returns a copy of a job's envelope at its first attempt. All other bytes stay the same. It reports

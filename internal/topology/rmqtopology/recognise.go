@@ -22,38 +22,38 @@ type Recognised struct {
 	Ladder bool
 }
 
-// RecogniseTopics finds the topics of a convention among a vhost's queues, sorted by name. like gives the vhost, the
-// convention and the consumer group; its topic is ignored.
+// RecogniseTopics finds the topics of a convention among a vhost's queues, sorted by name. template gives the
+// vhost, the convention and the consumer group; its topic is ignored.
 //
 // A queue belongs to a topic if it has the name that the convention derives. A work queue is recognised only if another
 // queue of its topic exists, or if it dead-letters to a queue by the convention's route. A queue on its own gives no
 // evidence. If conventions share names, the work queue's dead-letter route tells them apart.
-func RecogniseTopics(like Identity, queues []Queue) []Recognised {
-	named := make(map[string]Queue, len(queues))
+func RecogniseTopics(template Identity, queues []Queue) []Recognised {
+	queuesByName := make(map[string]Queue, len(queues))
 	holdsByTarget := map[string][]Queue{} // hold queues, by the queue that they return messages to
 	topics := map[string]bool{}
 	for _, q := range queues {
-		named[q.Name] = q
+		queuesByName[q.Name] = q
 		if workQueue, ok := q.Arguments[ArgDeadLetterKey].(string); ok && q.Arguments[ArgMessageTTL] != nil {
 			holdsByTarget[workQueue] = append(holdsByTarget[workQueue], q)
 		}
-		base, _ := like.Convention.DerivedFrom(q.Name)
+		base, _ := template.Convention.DerivedFrom(q.Name)
 		if base == "" {
 			base = q.Name
 		}
 		topics[base] = true
-		if topic, ok := strings.CutSuffix(base, "-"+like.ConsumerGroup); ok && like.ConsumerGroup != "" {
+		if topic, ok := strings.CutSuffix(base, "-"+template.ConsumerGroup); ok && template.ConsumerGroup != "" {
 			topics[topic] = true
 		}
 	}
 	var out []Recognised
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
-		id := like
+		id := template
 		id.Topic = topic
 		if id.Validate() != nil {
 			continue
 		}
-		if found := id.recognise(named, holdsByTarget); found.isTopic() {
+		if found := id.recognise(queuesByName, holdsByTarget); found.isTopic() {
 			out = append(out, found)
 		}
 	}
@@ -63,9 +63,9 @@ func RecogniseTopics(like Identity, queues []Queue) []Recognised {
 func (r Recognised) isTopic() bool { return r.DeadLetterQueue != "" || r.ParkedQueue != "" || r.Ladder }
 
 // recognise finds the queues of one topic.
-func (id Identity) recognise(named map[string]Queue, holdsByTarget map[string][]Queue) Recognised {
+func (id Identity) recognise(queuesByName map[string]Queue, holdsByTarget map[string][]Queue) Recognised {
 	r := Recognised{Identity: id}
-	exists := func(name string) bool { _, ok := named[name]; return ok && name != "" }
+	exists := func(name string) bool { _, ok := queuesByName[name]; return ok && name != "" }
 	work := id.WorkQueueName()
 	for r.Shards < MaxSequenceShards && !exists(work) && exists(id.ShardQueueName(r.Shards)) {
 		r.Shards++
@@ -83,10 +83,10 @@ func (id Identity) recognise(named map[string]Queue, holdsByTarget map[string][]
 	if r.Shards > 0 {
 		work = id.ShardQueueName(0)
 	}
-	if !id.fitsWorkQueue(named[work]) {
+	if !id.fitsWorkQueue(queuesByName[work]) {
 		return Recognised{Identity: id} // it belongs to another convention with the same names
 	}
-	if name, _ := named[work].Arguments[ArgDeadLetterKey].(string); r.WorkQueue && exists(name) {
+	if name, _ := queuesByName[work].Arguments[ArgDeadLetterKey].(string); r.WorkQueue && exists(name) {
 		r.DeadLetterQueue = name
 	} else if name := id.DeadLetterQueueName(); exists(name) {
 		r.DeadLetterQueue = name
@@ -97,15 +97,16 @@ func (id Identity) recognise(named map[string]Queue, holdsByTarget map[string][]
 // fitsWorkQueue reports whether a queue can be the convention's work queue. It must have an allowed type, and either
 // the convention's dead-letter exchange or none. A queue that dead-letters and has a TTL is a hold queue instead.
 func (id Identity) fitsWorkQueue(work Queue) bool {
-	if kind, typed := work.Arguments[ArgQueueType].(string); typed && !slices.Contains(QueueTypes(id.Convention), topology.QueueType(kind)) {
+	if kind, hasType := work.Arguments[ArgQueueType].(string); hasType &&
+		!slices.Contains(QueueTypes(id.Convention), topology.QueueType(kind)) {
 		return false
 	}
-	exchange, routed := work.Arguments[ArgDeadLetterExchange]
-	if !routed {
+	exchange, hasRoute := work.Arguments[ArgDeadLetterExchange]
+	if !hasRoute {
 		return true
 	}
-	route := schemeOf(id.Convention).deadExchange
-	return route != nil && exchange == route(id.base()) && work.Arguments[ArgMessageTTL] == nil
+	exchangeName := schemeOf(id.Convention).deadLetterExchange
+	return exchangeName != nil && exchange == exchangeName(id.base()) && work.Arguments[ArgMessageTTL] == nil
 }
 
 // Unrecognised returns the topic's hold queues that are missing from refs, the result of [Identity.RecogniseLadder].
@@ -127,7 +128,7 @@ func (id Identity) Unrecognised(queues []Queue, refs []HoldRef) []string {
 // give this name to a queue of this role, it chooses the one with the closest arguments. ok is false if no convention
 // matches the queue's type and dead-letter exchange.
 func GuessIdentity(role topology.Role, vhost, name string, arguments topology.Arguments) (id Identity, ok bool) {
-	least := 0
+	minDistance := 0
 	for _, convention := range topology.Conventions() {
 		candidate := Identity{Topic: name, VHost: vhost, Convention: convention}
 		if role != topology.RoleWork {
@@ -147,14 +148,15 @@ func GuessIdentity(role topology.Role, vhost, name string, arguments topology.Ar
 				distance++
 			}
 		}
-		if key, routed := arguments[ArgDeadLetterKey]; routed && role == topology.RoleWork && key != candidate.DeadLetterQueueName() {
+		if key, hasRoute := arguments[ArgDeadLetterKey]; hasRoute && role == topology.RoleWork &&
+			key != candidate.DeadLetterQueueName() {
 			distance += 10 // a custom dead-letter queue name is possible, but less likely
 		}
-		if !ok || distance < least {
-			id, least, ok = candidate, distance, true
+		if !ok || distance < minDistance {
+			id, minDistance, ok = candidate, distance, true
 		}
 	}
-	return id, ok && least < 100
+	return id, ok && minDistance < 100
 }
 
 // expectedQueue computes the topic's queue for a role. It takes the settings that the convention leaves open from

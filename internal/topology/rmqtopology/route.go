@@ -57,43 +57,45 @@ func selectBinding(all []topology.ManifestBinding, exchange, key string) (string
 	if key == "" && len(bindings) == 1 && !strings.ContainsAny(bindings[0].RoutingKey, "*#") {
 		key = bindings[0].RoutingKey
 	}
-	i := slices.IndexFunc(bindings, func(b topology.ManifestBinding) bool { return matches(words(b.RoutingKey), words(key)) })
+	i := slices.IndexFunc(bindings, func(b topology.ManifestBinding) bool {
+		return matchesTopicPattern(splitWords(b.RoutingKey), splitWords(key))
+	})
 	if i < 0 {
 		i = slices.IndexFunc(bindings, func(b topology.ManifestBinding) bool { return b.RoutingKey == "" })
 	}
 	if i >= 0 {
 		return bindings[i].Exchange, key, nil
 	}
-	known := make([]string, len(all))
+	descriptions := make([]string, len(all))
 	for i, b := range all {
-		known[i] = fmt.Sprintf("%q on %s", b.RoutingKey, b.Exchange)
+		descriptions[i] = fmt.Sprintf("%q on %s", b.RoutingKey, b.Exchange)
 	}
 	return "", "", fmt.Errorf("%w: no binding matches routing key %q on %s; use a key that matches %s",
-		topology.ErrUnroutable, key, cmp.Or(exchange, "any exchange"), strings.Join(known, " or "))
+		topology.ErrUnroutable, key, cmp.Or(exchange, "any exchange"), strings.Join(descriptions, " or "))
 }
 
-func words(key string) []string {
+func splitWords(key string) []string {
 	if key == "" {
 		return nil
 	}
 	return strings.Split(key, ".")
 }
 
-// matches reports whether a topic exchange's pattern matches a routing key.
-func matches(pattern, key []string) bool {
+// matchesTopicPattern reports whether a topic exchange's pattern matches a routing key.
+func matchesTopicPattern(pattern, key []string) bool {
 	switch {
 	case len(pattern) == 0:
 		return len(key) == 0
 	case pattern[0] == "#":
-		return matches(pattern[1:], key) || len(key) > 0 && matches(pattern, key[1:])
+		return matchesTopicPattern(pattern[1:], key) || len(key) > 0 && matchesTopicPattern(pattern, key[1:])
 	default:
-		return len(key) > 0 && (pattern[0] == "*" || pattern[0] == key[0]) && matches(pattern[1:], key[1:])
+		return len(key) > 0 && (pattern[0] == "*" || pattern[0] == key[0]) && matchesTopicPattern(pattern[1:], key[1:])
 	}
 }
 
-// holdRoute selects the shortest hold queue that covers the delay. A longer delay takes several hops, which the consumer
-// makes. That needs a consumer that republishes and reads the not-before header. Other conventions' libraries do not read
-// it, and would handle the message early.
+// holdRoute selects the shortest hold queue that covers the delay. If no hold queue does, the consumer sends the
+// message through hold queues again until it is due. That needs a consumer that republishes and reads the
+// not-before header. Other conventions' libraries do not read it, and would handle the message early.
 func holdRoute(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
 	if m.Retry.Strategy == topology.DeadLetterLoop {
 		return topology.Destination{}, fmt.Errorf("%w of %s: under retry strategy %q only rejected messages reach its hold queue; use %q",
@@ -110,10 +112,11 @@ func holdRoute(m *topology.Manifest, p topology.Publishing) (topology.Destinatio
 		return topology.Destination{}, fmt.Errorf("%w of %s: it has no hold queues; add a hold ladder and set the topic's hold_queues", topology.ErrUnsupportedDelay, p.Delay)
 	}
 	hold := tiers[topology.NextHop(delays, p.Delay)]
-	hops := m.Convention == topology.Redeliver && (m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid)
+	allowsHops := m.Convention == topology.Redeliver &&
+		(m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.Hybrid)
 	switch {
 	case time.Duration(hold.Delay) >= p.Delay:
-	case !hops:
+	case !allowsHops:
 		return topology.Destination{}, fmt.Errorf("%w of %s: its longest hold queue, %q, delays by %s; add a longer delay to the ladder",
 			topology.ErrUnsupportedDelay, p.Delay, hold.Name, time.Duration(hold.Delay))
 	case p.Delay > maxDelay:

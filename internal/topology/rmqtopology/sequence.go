@@ -10,9 +10,8 @@ import (
 // MaxSequenceShards bounds the queues that one sequenced topic is spread over.
 const MaxSequenceShards = 1000
 
-// An exchange of type ExchangeConsistentHash spreads messages over the queues
-// that are bound to it, by a hash of their routing key: messages of one key go
-// to one queue. The type is not RabbitMQ's own: [ConsistentHashPlugin], which
+// An exchange of type ExchangeConsistentHash spreads messages over the queues that are bound to it, by a hash of
+// their routing key: messages of one key go to one queue. The type is not built in: [ConsistentHashPlugin], which
 // comes with RabbitMQ, has to be enabled.
 const (
 	ExchangeConsistentHash = "x-consistent-hash"
@@ -54,22 +53,23 @@ func (s Spec) validateSequence() error {
 		return fmt.Errorf("sequence_shards %d has no effect: topic %q is not sequenced; set sequenced = true, or leave it out", s.SequenceShards, s.Topic)
 	case !s.Sequenced:
 		return nil
-	case scheme.noSequence != "":
-		return fmt.Errorf("the %s convention does not support sequenced topics: %s", s.Convention.OrDefault(), scheme.noSequence)
+	case scheme.noSequenceReason != "":
+		return fmt.Errorf("the %s convention does not support sequenced topics: %s",
+			s.Convention.OrDefault(), scheme.noSequenceReason)
 	case scheme.shard != nil && s.SequenceShards == 0:
 		return fmt.Errorf("topic %q is sequenced and has no sequence_shards, which the %s convention requires; "+
 			"set it to the applications' routing_shards (8 by default)", s.Topic, s.Convention.OrDefault())
-	case outOfSequence[strategy] != "":
+	case reorderReasons[strategy] != "":
 		return fmt.Errorf("retry strategy %q: topic %q is sequenced, and %s; use %q, or leave sequenced out",
-			strategy, s.Topic, outOfSequence[strategy], topology.InPlace)
+			strategy, s.Topic, reorderReasons[strategy], topology.InPlace)
 	case s.maxPriority() > 0:
 		return fmt.Errorf("max_priority %d: topic %q is sequenced, and a higher-priority message would overtake others with the same key; leave it out", s.maxPriority(), s.Topic)
 	}
 	return nil
 }
 
-// outOfSequence says how a strategy breaks the order of a key's messages.
-var outOfSequence = map[topology.Strategy]string{
+// reorderReasons says how a strategy breaks the order of a key's messages.
+var reorderReasons = map[topology.Strategy]string{
 	topology.BrokerDelayed: "a delayed message would return behind later messages with the same key",
 	topology.Republish:     "a republished message would return behind later messages with the same key",
 	topology.Hybrid:        "a republished message would return behind later messages with the same key",

@@ -32,8 +32,8 @@ func DefaultSettingsVia(strategy topology.Strategy) SettingsVia {
 	return ViaArguments
 }
 
-// The prefix shows operators who manages a queue's own policy. The priority outranks policies for many queues, whose
-// priorities are usually small.
+// A queue's own policy is a policy that the provider writes for that queue alone. Its name prefix shows operators
+// that redeliver manages it. Its priority outranks policies for many queues, whose priorities are usually small.
 const (
 	ownPolicyPrefix   = "redeliver:"
 	ownPolicyPriority = 1000
@@ -56,7 +56,7 @@ func OwnPolicyName(queue string) string { return ownPolicyPrefix + queue }
 // setting.
 func policyCanSet(key string, kind topology.QueueType) bool {
 	_, known := precedences[key]
-	return known && !slices.Contains(notApplied[kind], key)
+	return known && !slices.Contains(unsupportedSettings[kind], key)
 }
 
 // ViaPolicy returns the objects with [Queue.ViaPolicy] applied to every queue.
@@ -83,7 +83,10 @@ func (q Queue) ViaPolicy() Queue {
 		}
 	}
 	if len(definition) > 0 {
-		q.Policy = &Policy{Name: OwnPolicyName(q.Name), Pattern: exactly([]string{q.Name}), ApplyTo: "queues", Priority: ownPolicyPriority, Definition: definition}
+		q.Policy = &Policy{
+			Name: OwnPolicyName(q.Name), Pattern: exactPattern([]string{q.Name}), ApplyTo: "queues",
+			Priority: ownPolicyPriority, Definition: definition,
+		}
 	}
 	return q
 }
@@ -108,8 +111,8 @@ func (p Policy) Over(arguments topology.Arguments) topology.Arguments {
 
 // owner returns the queue's name if p is a queue's own policy, and otherwise "".
 func (p Policy) owner() string {
-	queue, own := strings.CutPrefix(p.Name, ownPolicyPrefix)
-	if !own || p.Operator || p.Pattern != exactly([]string{queue}) {
+	queue, hasPrefix := strings.CutPrefix(p.Name, ownPolicyPrefix)
+	if !hasPrefix || p.Operator || p.Pattern != exactPattern([]string{queue}) {
 		return ""
 	}
 	return queue
@@ -137,15 +140,15 @@ func OwnPolicies(policies []Policy) map[string]Policy {
 	return out
 }
 
-// Others returns the policies that match the queue or may match it, highest priority first. It omits operator policies
-// and the queue's own policy. live names the policy that the broker reports, or is "".
-func (q Queue) Others(policies []Policy, live string) []Policy {
+// Others returns the policies that match the queue or may match it, highest priority first. It omits operator
+// policies and the queue's own policy. livePolicy names the policy that the broker reports, or is "".
+func (q Queue) Others(policies []Policy, livePolicy string) []Policy {
 	var out []Policy
 	for _, p := range policies {
 		if p.Operator || p.Name == OwnPolicyName(q.Name) {
 			continue
 		}
-		if matches, known := p.matches(q); matches || !known || live != "" && p.Name == live {
+		if matches, known := p.matches(q); matches || !known || livePolicy != "" && p.Name == livePolicy {
 			out = append(out, p)
 		}
 	}
@@ -153,10 +156,10 @@ func (q Queue) Others(policies []Policy, live string) []Policy {
 	return out
 }
 
-// Merge copies the settings of others[0] into the queue's own policy, because only one policy applies to a queue. It
-// also raises the priority above all others. The computed settings win, and kept lists those that conflict with
-// others[0].
-func (q Queue) Merge(others []Policy) (merged Queue, kept []topology.Difference, err error) {
+// Merge copies the settings of others[0] into the queue's own policy, because only one policy applies to a queue.
+// It also raises the priority above all others. The computed settings win, and conflicts lists the settings that
+// contradict others[0].
+func (q Queue) Merge(others []Policy) (merged Queue, conflicts []topology.Difference, err error) {
 	if q.Policy == nil || len(others) == 0 {
 		return q, nil, nil
 	}
@@ -170,19 +173,20 @@ func (q Queue) Merge(others []Policy) (merged Queue, kept []topology.Difference,
 			"give them different priorities",
 			other, others[1], q.Name, other.Priority)
 	}
-	own := *q.Policy
-	own.Definition = other.Definition.Clone()
-	maps.Copy(own.Definition, q.Policy.Definition)
-	own.Priority = max(own.Priority, other.Priority+1)
+	ownPolicy := *q.Policy
+	ownPolicy.Definition = other.Definition.Clone()
+	maps.Copy(ownPolicy.Definition, q.Policy.Definition)
+	ownPolicy.Priority = max(ownPolicy.Priority, other.Priority+1)
 	for _, d := range DiffArguments(q.Policy.Over(nil), other.Over(nil)) {
-		stricter := generousLimits[d.Key] > 0 && lower(own.Definition[PolicyKey(d.Key)], other.Definition[PolicyKey(d.Key)])
-		if d.Want != "" && d.Live != "" && !stricter {
+		isStricter := generousLimits[d.Key] > 0 &&
+			isLower(ownPolicy.Definition[PolicyKey(d.Key)], other.Definition[PolicyKey(d.Key)])
+		if d.Want != "" && d.Live != "" && !isStricter {
 			d.Key = strings.TrimPrefix(d.Key, "x-")
-			kept = append(kept, d)
+			conflicts = append(conflicts, d)
 		}
 	}
-	q.Policy = &own
-	return q, kept, nil
+	q.Policy = &ownPolicy
+	return q, conflicts, nil
 }
 
 // Canonical returns the policy as a map of [topology.CanonicalJSON] values. The keys are name, pattern, apply-to,
@@ -195,8 +199,8 @@ func (p Policy) Canonical() map[string]string {
 }
 
 // ParsePolicy is the inverse of [Policy.Canonical]. An empty map gives the zero policy.
-func ParsePolicy(shown map[string]string) (Policy, error) {
-	all, err := topology.ParseCanonical(shown)
+func ParsePolicy(canonical map[string]string) (Policy, error) {
+	all, err := topology.ParseCanonical(canonical)
 	if err != nil || len(all) == 0 {
 		return Policy{}, err
 	}
@@ -260,13 +264,16 @@ func union(a, b map[string]string) map[string]string {
 // PolicyKey is the name that a queue argument has in a policy.
 func PolicyKey(argument string) string { return strings.TrimPrefix(argument, "x-") }
 
-// PolicyInstead returns a policy that gives live queues q's limits without recreating them, or nil if no policy can.
-// live has their arguments. The policy copies the one that applies now, because only one applies to a queue.
+// PolicyInstead returns a policy that gives live queues q's limits without recreating them, or nil if no policy
+// can. live has their arguments. The policy copies the policy that applies now, because only one policy applies to
+// a queue.
 func (q Queue) PolicyInstead(live topology.Arguments, names []string, policies []Policy) *Policy {
 	if q.Policy != nil || OwnPolicy(q.Name, policies) != nil {
 		return nil
 	}
-	p := Policy{Name: q.Name + "-limits", Pattern: exactly(names), ApplyTo: "queues", Definition: topology.Arguments{}}
+	p := Policy{
+		Name: q.Name + "-limits", Pattern: exactPattern(names), ApplyTo: "queues", Definition: topology.Arguments{},
+	}
 	if others := q.Others(policies, ""); len(others) > 0 {
 		p.Definition, p.Priority = others[0].Definition.Clone(), others[0].Priority+1
 	}
@@ -275,7 +282,7 @@ func (q Queue) PolicyInstead(live topology.Arguments, names []string, policies [
 		isLimit := slices.Contains([]string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL}, d.Key)
 		switch {
 		case d.Meaning == topology.EqualInEffect:
-		case isLimit && lower(want, live[d.Key]), d.Key == ArgOverflow && d.Live == "":
+		case isLimit && isLower(want, live[d.Key]), d.Key == ArgOverflow && d.Live == "":
 			p.Definition[PolicyKey(d.Key)] = want
 		default:
 			return nil

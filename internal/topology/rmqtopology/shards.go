@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// shardTTL is the delay of a tier's shard in milliseconds. It is computed, unless the ladder has supplied it.
+// shardTTL returns the TTL in milliseconds of one shard of a tier. A tier is one retry delay, and its shards are
+// the hold queues that it is split into. The TTL is computed, unless the ladder resource has supplied it.
 func (s Spec) shardTTL(tier, shard int) int64 {
 	if s.SequenceShards > 0 {
 		return s.HoldDelays[tier].Milliseconds()
@@ -36,16 +37,16 @@ func shardTTL(delay time.Duration, shard, shards int, factor float64) int64 {
 // JitterFactorOf infers the jitter factor from the delays of a ladder's shards, to four decimals. It is 0 if no tier is
 // split. Otherwise it is a valid factor, above 0 and below 1, even if no valid factor produces these delays.
 func JitterFactorOf(refs []HoldRef) float64 {
-	var tier time.Duration
+	var tierDelay time.Duration
 	spread, longest := 0.0, time.Duration(0)
 	shards := 0
 	for _, ref := range refs {
 		shards = max(shards, ref.Shard+1)
 		switch {
 		case ref.Shard == 0:
-			tier = ref.Delay
-		case ref.Shard == 1 && tier > longest: // the longest tier shows it best: delays are whole milliseconds
-			longest, spread = tier, math.Abs(float64(ref.Delay)/float64(tier)-1)
+			tierDelay = ref.Delay
+		case ref.Shard == 1 && tierDelay > longest: // the longest tier is most precise: delays are whole milliseconds
+			longest, spread = tierDelay, math.Abs(float64(ref.Delay)/float64(tierDelay)-1)
 		}
 	}
 	if shards < 2 {

@@ -22,9 +22,10 @@ type Spec struct {
 	ParkedQueue string
 	// AllowMessageLoss accepts a topic without a dead-letter queue, whose rejected messages are discarded.
 	AllowMessageLoss bool
-	// HoldDelays are the delays of the ladder's hold queues, shortest first; empty is no ladder.
+	// HoldDelays are the delays of the ladder, which is the topic's set of hold queues, shortest first. Each delay
+	// is a tier. Empty means no ladder.
 	HoldDelays []time.Duration
-	// JitterShards splits every tier into so many hold queues with staggered delays; 0 and 1 do not split.
+	// JitterShards splits every tier into this many hold queues with staggered delays; 0 and 1 do not split.
 	JitterShards int
 	// JitterFactor is how far the delays of shards spread, from 0 to below 1.
 	JitterFactor float64
@@ -86,7 +87,7 @@ func (s Spec) queueType() topology.QueueType {
 // ConsumerTimeout is how long the broker lets a consumer hold one of the
 // topic's messages.
 func (s Spec) ConsumerTimeout() time.Duration {
-	if extra, err := s.extra(topology.RoleWork); err == nil {
+	if extra, err := s.extraArguments(topology.RoleWork); err == nil {
 		if ms, ok := extra[ArgConsumerTimeout].(int64); ok {
 			return time.Duration(ms) * time.Millisecond
 		}

@@ -9,18 +9,18 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// support says which queue types and RabbitMQ versions support an argument.
-type support struct {
+// supportRule says which queue types and RabbitMQ versions support an argument.
+type supportRule struct {
 	// types are the queue types that support it. Empty means classic and quorum.
 	types []topology.QueueType
 	// since is the first release series that supports it. "" means every supported version.
 	since string
 	// typesSince replaces types from the given release series on.
 	typesSince map[string][]topology.QueueType
-	// fits selects the values that the rule applies to. Nil selects all.
-	fits func(value any) bool
-	// otherwise describes what happens without support.
-	otherwise string
+	// appliesTo selects the values that the rule applies to. Nil selects all.
+	appliesTo func(value any) bool
+	// consequence describes what happens without support.
+	consequence string
 }
 
 const (
@@ -28,77 +28,81 @@ const (
 	brokerIgnores = "the broker ignores it"
 )
 
-// supported has the rules for arguments that only some versions or queue types support. They were measured on 3.10.8,
-// 4.0.5 and 4.3.6, from management API responses and message behaviour.
-var supported = map[string][]support{
+// supportRules has the rules for arguments that only some versions or queue types support. They were measured on
+// 3.10.8, 4.0.5 and 4.3.6, from management API responses and message behaviour.
+var supportRules = map[string][]supportRule{
 	ArgDelayedRetryType: delayedRetry,
 	ArgDelayedRetryMin:  delayedRetry,
 	ArgDelayedRetryMax:  delayedRetry,
 	ArgDeliveryLimit: {
-		{types: []topology.QueueType{Quorum}, otherwise: brokerRefuses},
-		{since: "4.0", fits: negative, otherwise: "the broker dead-letters or drops a message after a single delivery"},
+		{types: []topology.QueueType{Quorum}, consequence: brokerRefuses},
+		{
+			since: "4.0", appliesTo: isNegative,
+			consequence: "the broker dead-letters or drops a message after a single delivery",
+		},
 	},
 	ArgConsumerTimeout: {
-		{since: "3.12", otherwise: brokerIgnores},
-		{typesSince: map[string][]topology.QueueType{"4.3": {Quorum}}, otherwise: brokerRefuses},
+		{since: "3.12", consequence: brokerIgnores},
+		{typesSince: map[string][]topology.QueueType{"4.3": {Quorum}}, consequence: brokerRefuses},
 	},
-	// Quorum queues, which have priorities without it from 4.0 on, refuse it on every version, 4.3.6 included.
-	ArgMaxPriority:           {{types: []topology.QueueType{Classic}, otherwise: brokerRefuses}},
-	ArgDeadLetterStrategy:    {{types: []topology.QueueType{Quorum}, otherwise: brokerRefuses}},
-	"x-queue-mode":           {{types: []topology.QueueType{Classic}, otherwise: brokerRefuses}},
-	"x-queue-version":        {{types: []topology.QueueType{Classic}, otherwise: brokerRefuses}},
-	"x-queue-master-locator": {{types: []topology.QueueType{Classic}, otherwise: brokerRefuses}},
-	"x-max-in-memory-length": {{types: []topology.QueueType{Quorum}, otherwise: brokerRefuses}},
-	"x-max-in-memory-bytes":  {{types: []topology.QueueType{Quorum}, otherwise: brokerRefuses}},
-	ArgQuorumGroupSize:       {{types: []topology.QueueType{Quorum}, otherwise: brokerRefuses}},
-	ArgQuorumTargetSize:      {{types: []topology.QueueType{Quorum}, since: "3.13", otherwise: brokerIgnores}},
-	"x-max-age":              {{types: []topology.QueueType{"stream"}, otherwise: brokerRefuses}},
+	// Quorum queues refuse x-max-priority on every version, 4.3.6 included. From 4.0 on, they have priorities
+	// without it.
+	ArgMaxPriority:           {{types: []topology.QueueType{Classic}, consequence: brokerRefuses}},
+	ArgDeadLetterStrategy:    {{types: []topology.QueueType{Quorum}, consequence: brokerRefuses}},
+	"x-queue-mode":           {{types: []topology.QueueType{Classic}, consequence: brokerRefuses}},
+	"x-queue-version":        {{types: []topology.QueueType{Classic}, consequence: brokerRefuses}},
+	"x-queue-master-locator": {{types: []topology.QueueType{Classic}, consequence: brokerRefuses}},
+	"x-max-in-memory-length": {{types: []topology.QueueType{Quorum}, consequence: brokerRefuses}},
+	"x-max-in-memory-bytes":  {{types: []topology.QueueType{Quorum}, consequence: brokerRefuses}},
+	ArgQuorumGroupSize:       {{types: []topology.QueueType{Quorum}, consequence: brokerRefuses}},
+	ArgQuorumTargetSize:      {{types: []topology.QueueType{Quorum}, since: "3.13", consequence: brokerIgnores}},
+	"x-max-age":              {{types: []topology.QueueType{"stream"}, consequence: brokerRefuses}},
 	ArgOverflow: {{
-		types: []topology.QueueType{Classic}, otherwise: "the broker ignores it and drops the oldest messages",
-		fits: func(value any) bool { return value == "reject-publish-dlx" },
+		types: []topology.QueueType{Classic}, consequence: "the broker ignores it and drops the oldest messages",
+		appliesTo: func(value any) bool { return value == "reject-publish-dlx" },
 	}},
 }
 
-var delayedRetry = []support{
-	{since: BrokerDelayedSince, otherwise: brokerIgnores},
-	{types: []topology.QueueType{Quorum}, otherwise: brokerRefuses},
+var delayedRetry = []supportRule{
+	{since: BrokerDelayedSince, consequence: brokerIgnores},
+	{types: []topology.QueueType{Quorum}, consequence: brokerRefuses},
 }
 
-func negative(value any) bool {
+func isNegative(value any) bool {
 	n, ok := value.(int64)
 	return ok && n < 0
 }
 
 // CheckArguments refuses arguments that this RabbitMQ version would refuse or ignore on a queue of this type.
 func (q Queue) CheckArguments(version string) error {
-	var failed error
+	var errs error
 	settings := q.Settings()
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
-		for _, rule := range supported[key] {
-			if rule.fits != nil && !rule.fits(settings[key]) {
+		for _, rule := range supportRules[key] {
+			if rule.appliesTo != nil && !rule.appliesTo(settings[key]) {
 				continue
 			}
-			if needs := rule.needs(q.Type, version); needs != "" {
-				failed = errors.Join(failed, fmt.Errorf("%s = %s of queue %q needs %s. This is a %s queue on RabbitMQ %s, where %s. "+
+			if requirement := rule.unmetRequirement(q.Type, version); requirement != "" {
+				errs = errors.Join(errs, fmt.Errorf("%s = %s of queue %q needs %s. This is a %s queue on RabbitMQ %s, where %s. "+
 					"Remove the argument (and add it to ignore_arguments if the queue already has it), or change the queue type or broker version",
-					key, topology.CanonicalJSON(settings[key]), q.Name, needs, q.Type, version, rule.otherwise))
+					key, topology.CanonicalJSON(settings[key]), q.Name, requirement, q.Type, version, rule.consequence))
 				break
 			}
 		}
 	}
-	return failed
+	return errs
 }
 
-// needs returns the queue type or version that the rule requires, or "" if it is met. A version that cannot be parsed
-// meets every rule.
-func (r support) needs(kind topology.QueueType, version string) string {
+// unmetRequirement returns the queue type or version that the rule requires, or "" if it is met. A version that
+// cannot be parsed meets every rule.
+func (r supportRule) unmetRequirement(kind topology.QueueType, version string) string {
 	if !AtLeast(version, "0") {
 		return ""
 	}
 	types := r.types
-	for since, narrowed := range r.typesSince {
+	for since, laterTypes := range r.typesSince {
 		if AtLeast(version, since) {
-			types = narrowed
+			types = laterTypes
 		}
 	}
 	switch {
@@ -118,7 +122,7 @@ const ArgLeaderLocator = "x-queue-leader-locator"
 const (
 	ArgQuorumGroupSize  = "x-quorum-initial-group-size"
 	ArgQuorumTargetSize = "x-quorum-target-group-size"
-	// policyTargetSize is what policies call ArgQuorumTargetSize.
+	// policyTargetSize is the policy key for ArgQuorumTargetSize.
 	policyTargetSize = "target-group-size"
 )
 
@@ -126,27 +130,28 @@ const (
 // create fewer. nodes is 0 if it is unknown.
 func (q Queue) CheckReplicas(nodes int) error {
 	for _, key := range []string{ArgQuorumGroupSize, ArgQuorumTargetSize} {
-		if replicas, stated := q.Arguments[key].(int64); stated && q.Type == Quorum && tooMany(replicas, nodes) {
-			return fmt.Errorf("%s = %d of queue %q: %s; lower it, or add nodes first", key, replicas, q.Name, hasNodes(nodes))
+		if replicas, ok := q.Arguments[key].(int64); ok && q.Type == Quorum && exceedsNodes(replicas, nodes) {
+			return fmt.Errorf("%s = %d of queue %q: %s; lower it, or add nodes first",
+				key, replicas, q.Name, describeNodeShortage(nodes))
 		}
 	}
 	return nil
 }
 
-// CheckReplicasOf is [Queue.CheckReplicas] for the replicas that policies request. live names the policy that the
-// broker reports, or is "".
-func (q Queue) CheckReplicasOf(policies []Policy, live string, nodes int) error {
-	for _, p := range q.Policies(policies, live) {
-		if replicas, stated := p.Definition[policyTargetSize].(int64); stated && q.Type == Quorum && tooMany(replicas, nodes) {
-			return fmt.Errorf("%s sets %s to %d: %s", p, policyTargetSize, replicas, hasNodes(nodes))
+// CheckReplicasOf is [Queue.CheckReplicas] for the replicas that policies request. livePolicy names the policy that
+// the broker reports, or is "".
+func (q Queue) CheckReplicasOf(policies []Policy, livePolicy string, nodes int) error {
+	for _, p := range q.Policies(policies, livePolicy) {
+		if replicas, ok := p.Definition[policyTargetSize].(int64); ok && q.Type == Quorum && exceedsNodes(replicas, nodes) {
+			return fmt.Errorf("%s sets %s to %d: %s", p, policyTargetSize, replicas, describeNodeShortage(nodes))
 		}
 	}
 	return nil
 }
 
-func tooMany(replicas int64, nodes int) bool { return nodes > 0 && replicas > int64(nodes) }
+func exceedsNodes(replicas int64, nodes int) bool { return nodes > 0 && replicas > int64(nodes) }
 
-func hasNodes(nodes int) string {
+func describeNodeShortage(nodes int) string {
 	return fmt.Sprintf("the cluster has %d %s, so RabbitMQ would silently create fewer replicas", nodes, map[bool]string{true: "node", false: "nodes"}[nodes == 1])
 }
 

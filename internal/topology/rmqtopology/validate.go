@@ -32,12 +32,12 @@ func (s Spec) validateQueueType() error {
 
 func (s Spec) validateFailureQueues() error {
 	if s.DeadLetterQueue == "" && !s.AllowMessageLoss {
-		derived := ""
+		nameHint := ""
 		if name := s.DeadLetterQueueName(); name != "" {
-			derived = fmt.Sprintf(" (%q is its name under this convention)", name)
+			nameHint = fmt.Sprintf(" (%q is its name under this convention)", name)
 		}
 		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue%s, "+
-			"or accept the loss with allow_message_loss = true", s.Topic, derived)
+			"or accept the loss with allow_message_loss = true", s.Topic, nameHint)
 	}
 	if err := s.ValidateFailureQueue(topology.RoleDeadLetter, s.DeadLetterQueue); err != nil {
 		return err
@@ -87,20 +87,21 @@ func (s Spec) ValidateFailureQueue(role topology.Role, name string) error {
 // convention does not support.
 func (s Spec) ValidateLadder() error {
 	scheme := schemeOf(s.Convention)
-	if len(s.HoldDelays) > 0 && scheme.noLadder != "" {
-		return fmt.Errorf("the %s convention does not support a hold ladder: %s", s.Convention.OrDefault(), scheme.noLadder)
+	if len(s.HoldDelays) > 0 && scheme.noLadderReason != "" {
+		return fmt.Errorf("the %s convention does not support a hold ladder: %s",
+			s.Convention.OrDefault(), scheme.noLadderReason)
 	}
 	if err := s.Convention.ValidateTiers(s.HoldDelays); err != nil {
 		return err
 	}
-	if s.custom() && len(s.HoldDelays) != len(s.customHolds) {
+	if s.isCustom() && len(s.HoldDelays) != len(s.customHolds) {
 		return fmt.Errorf("the %s convention derives no names for hold queues; name them in hold_queues", topology.Custom)
 	}
 	if s.JitterShards < 0 || s.JitterShards > 100 {
 		return fmt.Errorf("jitter_shards %d: use 1 (not split) to 100", s.JitterShards)
 	}
 	if s.JitterShards > 1 {
-		if !scheme.sharded {
+		if !scheme.allowsJitterShards {
 			return fmt.Errorf("jitter_shards %d: the %s convention has one hold queue per tier; leave it out", s.JitterShards, s.Convention.OrDefault())
 		}
 		if s.shardDelays == nil && !(s.JitterFactor > 0 && s.JitterFactor < 1) {
@@ -140,7 +141,7 @@ func (s Spec) validateBindings() error {
 		case !utf8.ValidString(b.RoutingKey):
 			return fmt.Errorf("binding to exchange %q: its routing key %q is not valid UTF-8, and RabbitMQ's management API cannot carry it; use UTF-8", b.Source, b.RoutingKey)
 		}
-		if _, err := settable(b.Arguments); err != nil {
+		if _, err := normaliseForDeclare(b.Arguments); err != nil {
 			return fmt.Errorf("binding to exchange %q: %w", b.Source, err)
 		}
 	}
@@ -149,16 +150,16 @@ func (s Spec) validateBindings() error {
 
 func (s Spec) validateExtra() error {
 	for _, role := range []topology.Role{topology.RoleWork, topology.RoleHold, topology.RoleDeadLetter, topology.RoleParked} {
-		if _, err := s.extra(role); err != nil {
+		if _, err := s.extraArguments(role); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// extra validates a role's extra arguments, and converts them to the types of [topology.Arguments].
-func (s Spec) extra(role topology.Role) (topology.Arguments, error) {
-	args, err := settable(s.Extra[role])
+// extraArguments validates a role's extra arguments, and converts them to the types of [topology.Arguments].
+func (s Spec) extraArguments(role topology.Role) (topology.Arguments, error) {
+	args, err := normaliseForDeclare(s.Extra[role])
 	if err != nil {
 		return nil, fmt.Errorf("extra_arguments: %w", err)
 	}
@@ -167,27 +168,28 @@ func (s Spec) extra(role topology.Role) (topology.Arguments, error) {
 			ArgExpires, topology.CanonicalJSON(value))
 	}
 	if value, ok := args[ArgConsumerTimeout]; ok {
-		if ms, isInt := value.(int64); !isInt || ms < 1 || ms > longestTimeout {
+		if ms, isInt := value.(int64); !isInt || ms < 1 || ms > maxTimeoutMillis {
 			return nil, fmt.Errorf("extra_arguments %q = %s: a consumer timeout must be a whole number of milliseconds from 1 to %d",
-				ArgConsumerTimeout, topology.CanonicalJSON(value), longestTimeout)
+				ArgConsumerTimeout, topology.CanonicalJSON(value), maxTimeoutMillis)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(args)) {
-		if allowed, ok := extraValues[key]; ok && !allowed.fits(args[key]) {
+		if rule, ok := extraValues[key]; ok && !rule.isValid(args[key]) {
 			return nil, fmt.Errorf("extra_arguments %q = %s: it must be %s, or the broker would refuse the queue",
-				key, topology.CanonicalJSON(args[key]), allowed.text)
+				key, topology.CanonicalJSON(args[key]), rule.text)
 		}
 	}
 	return args, nil
 }
 
-// longestTimeout is the longest consumer timeout in milliseconds that a [time.Duration] holds. RabbitMQ takes any.
-const longestTimeout = math.MaxInt64 / int64(time.Millisecond)
+// maxTimeoutMillis is the longest consumer timeout in milliseconds that a [time.Duration] holds. RabbitMQ itself has
+// no limit.
+const maxTimeoutMillis = math.MaxInt64 / int64(time.Millisecond)
 
 // extraValue describes the valid values of an extra argument.
 type extraValue struct {
-	text string
-	fits func(value any) bool
+	text    string
+	isValid func(value any) bool
 }
 
 // extraValues has the extra arguments whose values RabbitMQ checks, in every version from 3.10 on.
@@ -206,14 +208,14 @@ var extraValues = map[string]extraValue{
 	"x-queue-leader-locator": oneOfTexts("client-local", "balanced", "random", "least-leaders"),
 }
 
-func wholeNumber(least, most int64) extraValue {
-	text := fmt.Sprintf("a whole number from %d", least)
-	if most < math.MaxInt64 {
-		text += fmt.Sprintf(" to %d", most)
+func wholeNumber(minValue, maxValue int64) extraValue {
+	text := fmt.Sprintf("a whole number from %d", minValue)
+	if maxValue < math.MaxInt64 {
+		text += fmt.Sprintf(" to %d", maxValue)
 	}
 	return extraValue{text, func(value any) bool {
 		n, ok := value.(int64)
-		return ok && n >= least && n <= most
+		return ok && n >= minValue && n <= maxValue
 	}}
 }
 
@@ -224,18 +226,19 @@ func oneOfTexts(texts ...string) extraValue {
 	}}
 }
 
-// settable normalises arguments for a declaration. It refuses nulls, as the management API does (null_not_allowed).
-func settable(args topology.Arguments) (topology.Arguments, error) {
-	normal, err := topology.NormaliseArguments(args)
+// normaliseForDeclare normalises arguments for a declaration. It refuses nulls, as the management API does
+// (null_not_allowed).
+func normaliseForDeclare(args topology.Arguments) (topology.Arguments, error) {
+	normalised, err := topology.NormaliseArguments(args)
 	if err != nil {
 		return nil, err
 	}
-	for _, key := range slices.Sorted(maps.Keys(normal)) {
-		if holdsNull(normal[key]) {
+	for _, key := range slices.Sorted(maps.Keys(normalised)) {
+		if holdsNull(normalised[key]) {
 			return nil, fmt.Errorf("argument %q is or contains null, which RabbitMQ refuses; leave it out", key)
 		}
 	}
-	return normal, nil
+	return normalised, nil
 }
 
 func holdsNull(value any) bool {
@@ -258,11 +261,11 @@ func holdsNull(value any) bool {
 // the queue has its own dead-letter exchange. A length limit is also safe if the full queue rejects new messages, and
 // the source queue keeps the rejected dead letters.
 func Dropping(c topology.Convention, extra topology.Arguments) []string {
-	if _, onwards := extra[ArgDeadLetterExchange]; onwards {
+	if _, hasDLX := extra[ArgDeadLetterExchange]; hasDLX {
 		return nil
 	}
 	keys := []string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL}
-	if schemeOf(c).strict && extra[ArgOverflow] == "reject-publish" {
+	if schemeOf(c).preventsLoss && extra[ArgOverflow] == "reject-publish" {
 		keys = []string{ArgMessageTTL}
 	}
 	return slices.DeleteFunc(keys, func(key string) bool { _, set := extra[key]; return !set })

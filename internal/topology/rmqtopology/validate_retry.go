@@ -70,7 +70,8 @@ func (s Spec) validateRetryDelays() error {
 	case r.MaxRetries > 0 && len(delays) == 0:
 		return fmt.Errorf("topic %q retries %d times but has no delays; set hold_queues, retry.delays, or retry.max_retries = 0",
 			s.Topic, r.MaxRetries)
-	case schemeOf(s.Convention).onePerAttempt && len(s.HoldDelays) > 0 && len(delays) < r.MaxRetries && !r.LastDelayRepeats:
+	case schemeOf(s.Convention).hasHoldPerAttempt && len(s.HoldDelays) > 0 &&
+		len(delays) < r.MaxRetries && !r.LastDelayRepeats:
 		return fmt.Errorf("the %s convention has one hold queue per attempt: %d retries need %d delays and there are %d; "+
 			"add delays, lower retry.max_retries, or set retry.last_delay_repeats = true",
 			s.Convention.OrDefault(), r.MaxRetries, r.MaxRetries, len(delays))
@@ -106,21 +107,22 @@ func (s Spec) validateBrokerDelayed() error {
 func (s Spec) validateInPlaceWaits() error {
 	timeout := s.ConsumerTimeout()
 	bound := topology.InPlaceBound(timeout)
-	way := fmt.Sprintf("use the strategy %q or %q with hold queues, ", topology.Republish, topology.Hybrid)
+	strategyHint := fmt.Sprintf("use the strategy %q or %q with hold queues, ", topology.Republish, topology.Hybrid)
 	if s.Sequenced {
-		way = ""
+		strategyHint = ""
 	}
 	for _, delay := range s.delays() {
 		if longest := float64(delay) * (1 + s.Retry.Jitter); s.waitsInPlace(delay) && longest > float64(bound) {
 			return fmt.Errorf("delay %s is too long for an in-place retry. With jitter it is up to %s, "+
 				"but RabbitMQ's consumer timeout of %s allows only %s. Shorten it, %sor raise %s in extra_arguments (RabbitMQ 3.12 and later)",
-				topology.FormatDuration(delay), topology.FormatWait(longest), topology.FormatDuration(timeout), topology.FormatDuration(bound), way, ArgConsumerTimeout)
+				topology.FormatDuration(delay), topology.FormatWait(longest), topology.FormatDuration(timeout),
+				topology.FormatDuration(bound), strategyHint, ArgConsumerTimeout)
 		}
 	}
-	kind := "On a classic queue, which does not count deliveries,"
+	reason := "On a classic queue, which does not count deliveries,"
 	switch {
 	case s.Sequenced:
-		kind = "In a sequenced topic, where a requeue would change the order,"
+		reason = "In a sequenced topic, where a requeue would change the order,"
 	case s.queueType() != Classic:
 		return nil // each retry is a delivery of its own
 	}
@@ -128,7 +130,8 @@ func (s Spec) validateInPlaceWaits() error {
 		return fmt.Errorf("retry.max_retries %d is too high for in-place retries. %s all retries share one delivery. With jitter they take up to %s, "+
 			"but RabbitMQ's consumer timeout of %s allows only %s. Lower retry.max_retries or the delays, "+
 			"%sor raise %s in extra_arguments (RabbitMQ 3.12 and later)",
-			s.Retry.MaxRetries, kind, topology.FormatWait(total), topology.FormatDuration(timeout), topology.FormatDuration(bound), way, ArgConsumerTimeout)
+			s.Retry.MaxRetries, reason, topology.FormatWait(total), topology.FormatDuration(timeout),
+			topology.FormatDuration(bound), strategyHint, ArgConsumerTimeout)
 	}
 	return nil
 }
@@ -145,15 +148,15 @@ func (s Spec) inPlaceTotal() float64 {
 	total := 0.0
 	delays := s.delays()
 	for tier, delay := range delays {
-		times := 0
+		repetitions := 0
 		switch {
 		case tier >= s.Retry.MaxRetries || !s.waitsInPlace(delay):
 		case tier == len(delays)-1:
-			times = s.Retry.MaxRetries - tier
+			repetitions = s.Retry.MaxRetries - tier
 		default:
-			times = 1
+			repetitions = 1
 		}
-		total += float64(times) * float64(delay)
+		total += float64(repetitions) * float64(delay)
 	}
 	return total * (1 + s.Retry.Jitter)
 }
@@ -175,35 +178,38 @@ func joinDelays(delays []time.Duration) string {
 }
 
 func (s Spec) validateLimits() error {
-	quorum := s.queueType() == Quorum
+	isQuorum := s.queueType() == Quorum
 	// The broker counts a retry only if it is a requeue. A republished copy restarts at zero, and a sequenced topic's
 	// retry stays in the consumer.
-	counts := s.Retry.Strategy != topology.Republish && s.Retry.Strategy != topology.DeadLetterLoop && !s.Sequenced
-	if extra, _ := s.extra(topology.RoleWork); s.custom() && quorum && s.DeliveryLimit == 0 {
-		switch limit, stated := extra[ArgDeliveryLimit].(int64); {
+	brokerCountsRetries := s.Retry.Strategy != topology.Republish &&
+		s.Retry.Strategy != topology.DeadLetterLoop && !s.Sequenced
+	if extra, _ := s.extraArguments(topology.RoleWork); s.isCustom() && isQuorum && s.DeliveryLimit == 0 {
+		switch limit, hasLimit := extra[ArgDeliveryLimit].(int64); {
 		case limit > 0:
 			s.DeliveryLimit = int(limit)
-		case stated: // the broker's version decides what it means
-			counts = false
+		case hasLimit: // the broker's version decides what it means
+			brokerCountsRetries = false
 		}
 	}
 	switch {
 	case s.DeliveryLimit < 0:
 		return fmt.Errorf("delivery_limit %d: a negative limit drops a message after one delivery on RabbitMQ 3.10; use a large one, such as 1000000", s.DeliveryLimit)
-	case s.DeliveryLimit > 0 && !quorum:
+	case s.DeliveryLimit > 0 && !isQuorum:
 		return fmt.Errorf("delivery_limit %d: classic queues do not count deliveries; leave it out", s.DeliveryLimit)
-	case s.DeliveryLimit > 0 && counts && s.DeliveryLimit < s.Retry.MaxRetries:
+	case s.DeliveryLimit > 0 && brokerCountsRetries && s.DeliveryLimit < s.Retry.MaxRetries:
 		return fmt.Errorf("delivery_limit %d is below retry.max_retries %d: the broker would dead-letter messages that still have retries; set it to %d or more",
 			s.DeliveryLimit, s.Retry.MaxRetries, s.Retry.MaxRetries+topology.DeliveryHeadroom)
-	case quorum && s.DeliveryLimit == 0 && schemeOf(s.Convention).strict && topology.DefaultDeliveryLimit(s.Retry.MaxRetries) == 0:
+	case isQuorum && s.DeliveryLimit == 0 && schemeOf(s.Convention).preventsLoss &&
+		topology.DefaultDeliveryLimit(s.Retry.MaxRetries) == 0:
 		return fmt.Errorf("retry.max_retries %d is beyond the default delivery limits; set delivery_limit to at least %d",
 			s.Retry.MaxRetries, s.Retry.MaxRetries+topology.DeliveryHeadroom)
-	case quorum && s.DeliveryLimit == 0 && !schemeOf(s.Convention).strict && counts && s.Retry.MaxRetries > implicitDeliveryLimit:
+	case isQuorum && s.DeliveryLimit == 0 && !schemeOf(s.Convention).preventsLoss &&
+		brokerCountsRetries && s.Retry.MaxRetries > implicitDeliveryLimit:
 		return fmt.Errorf("retry.max_retries %d: the %s convention states no delivery limit and RabbitMQ 4 then dead-letters after %d redeliveries; "+
 			"set delivery_limit to %d or more, or lower retry.max_retries", s.Retry.MaxRetries, s.Convention.OrDefault(), implicitDeliveryLimit, s.Retry.MaxRetries+topology.DeliveryHeadroom)
 	case s.MaxPriority != nil && (*s.MaxPriority < 0 || *s.MaxPriority > 255):
 		return fmt.Errorf("max_priority %d: use 1 to 255, or 0 for none", *s.MaxPriority)
-	case s.MaxPriority != nil && *s.MaxPriority > 0 && quorum:
+	case s.MaxPriority != nil && *s.MaxPriority > 0 && isQuorum:
 		return fmt.Errorf("max_priority %d: quorum queues do not accept it, and have built-in priorities from RabbitMQ 4.0; leave it out", *s.MaxPriority)
 	}
 	return nil

@@ -33,7 +33,8 @@ func TestLiveValuesOfExtraArguments(t *testing.T) {
 	for key, values := range tried {
 		for _, value := range values {
 			args := topology.Arguments{key: value}
-			_, refused := Spec{Extra: map[topology.Role]topology.Arguments{topology.RoleDeadLetter: args}}.extra(topology.RoleDeadLetter)
+			spec := Spec{Extra: map[topology.Role]topology.Arguments{topology.RoleDeadLetter: args}}
+			_, refused := spec.extraArguments(topology.RoleDeadLetter)
 			name := fmt.Sprintf("%s %v", key, value)
 			status, answer := rmqtest.Request(t, b, http.MethodPut, "/api/queues/"+url.PathEscape(vhost)+"/"+url.PathEscape(name),
 				map[string]any{"durable": true, "arguments": topology.Arguments{ArgQueueType: string(Quorum), key: value}})

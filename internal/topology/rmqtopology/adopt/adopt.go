@@ -19,17 +19,17 @@ type VHost struct {
 	// Names lists the queues that Terraform can own, sorted.
 	Names []string
 
-	all      bool
-	name     string
-	routes   *routes.Map
-	queues   map[string]definitions.Queue
-	settings map[string]topology.Arguments
-	hints    map[string]definitions.Hints
-	bindings map[string][]rmqtopology.Binding // by queue
-	own      map[string]rmqtopology.Policy    // by queue
+	includesUnmanageable bool
+	name                 string
+	routes               *routes.Map
+	queues               map[string]definitions.Queue
+	settings             map[string]topology.Arguments
+	hints                map[string]definitions.Hints
+	bindings             map[string][]rmqtopology.Binding // by queue
+	ownPolicies          map[string]rmqtopology.Policy    // by queue
 
-	// loops has the hold queue of each work queue that is in a dead-letter loop.
-	loops map[string]string
+	// loopHolds has the hold queue of each work queue that is in a dead-letter loop.
+	loopHolds map[string]string
 	// holds has the hold queues that route back to each work queue.
 	holds map[string][]rmqtopology.HoldRef
 	// failures has the dead-letter and parked queues of each work queue.
@@ -38,17 +38,25 @@ type VHost struct {
 }
 
 // New follows the routes of a vhost.
-func New(s definitions.Snapshot) *VHost { return follow(s, false) }
+func New(s definitions.Snapshot) *VHost { return newVHost(s, false) }
 
-// All is [New] for reading a broker: it also gives roles to the queues that Terraform cannot own.
-func All(s definitions.Snapshot) *VHost { return follow(s, true) }
+// All is like [New], but also gives roles to the queues that Terraform cannot own. Use it to inspect a broker.
+func All(s definitions.Snapshot) *VHost { return newVHost(s, true) }
 
-func follow(s definitions.Snapshot, all bool) *VHost {
+func newVHost(s definitions.Snapshot, includesUnmanageable bool) *VHost {
 	v := &VHost{
-		all:  all,
-		name: s.VHost, routes: s.Routes(), own: rmqtopology.OwnPolicies(s.Policies), hints: map[string]definitions.Hints{},
-		queues: map[string]definitions.Queue{}, settings: map[string]topology.Arguments{}, bindings: map[string][]rmqtopology.Binding{},
-		loops: map[string]string{}, holds: map[string][]rmqtopology.HoldRef{}, failures: map[string]failureQueues{}, roles: map[string]topology.Role{},
+		includesUnmanageable: includesUnmanageable,
+		name:                 s.VHost,
+		routes:               s.Routes(),
+		ownPolicies:          rmqtopology.OwnPolicies(s.Policies),
+		hints:                map[string]definitions.Hints{},
+		queues:               map[string]definitions.Queue{},
+		settings:             map[string]topology.Arguments{},
+		bindings:             map[string][]rmqtopology.Binding{},
+		loopHolds:            map[string]string{},
+		holds:                map[string][]rmqtopology.HoldRef{},
+		failures:             map[string]failureQueues{},
+		roles:                map[string]topology.Role{},
 	}
 	for _, q := range s.Queues {
 		v.queues[q.Name], v.settings[q.Name] = q, v.routes.Settings(q.Topology(), q.Policy)
@@ -68,7 +76,7 @@ func follow(s definitions.Snapshot, all bool) *VHost {
 // Unmanageable says why Terraform should not own a queue; "" if it can.
 func (v *VHost) Unmanageable(name string) string {
 	switch q := v.queues[name]; {
-	case v.all:
+	case v.includesUnmanageable:
 	case q.Exclusive:
 		return "it is exclusive: the broker deletes it when its connection closes"
 	case q.AutoDelete:
@@ -91,7 +99,7 @@ func (v *VHost) Role(name string) topology.Role {
 	return topology.RoleWork
 }
 
-// Queue is a queue as its resource states it.
+// Queue is the Terraform configuration of an existing queue.
 type Queue struct {
 	rmqtopology.CustomQueue
 	// Ignore names arguments that the resource computes and a policy supplies.
@@ -104,14 +112,14 @@ type Queue struct {
 func (v *VHost) Queue(role topology.Role, name string) Queue {
 	live := v.queues[name]
 	q := Queue{CustomQueue: rmqtopology.CustomQueue{Role: role, VHost: v.name, Name: name, Type: live.Type, Arguments: live.Arguments.Clone()}}
-	if own, ok := v.own[name]; ok {
+	if own, ok := v.ownPolicies[name]; ok {
 		q.Arguments, q.ViaPolicy = own.Over(live.Arguments), true
 	}
 	delete(q.Arguments, rmqtopology.ArgQueueType)
 	if role == topology.RoleHold {
 		q.Delay = v.ttl(name)
-		if stated, ok := q.Arguments[rmqtopology.ArgMessageTTL].(int64); ok {
-			q.Delay = time.Duration(stated) * time.Millisecond
+		if ttl, ok := q.Arguments[rmqtopology.ArgMessageTTL].(int64); ok {
+			q.Delay = time.Duration(ttl) * time.Millisecond
 		} else {
 			q.Ignore = []string{rmqtopology.ArgMessageTTL}
 		}
@@ -126,7 +134,7 @@ func (v *VHost) Queue(role topology.Role, name string) Queue {
 	return q
 }
 
-// Topic is a work queue as a topic resource states it.
+// Topic is the Terraform configuration of an existing work queue.
 type Topic struct {
 	rmqtopology.Spec
 	Holds []rmqtopology.HoldRef
@@ -142,24 +150,25 @@ func (v *VHost) Topic(name string) Topic {
 		Extra: map[topology.Role]topology.Arguments{topology.RoleWork: q.Arguments},
 		Retry: topology.RetryPolicy{Jitter: topology.DefaultJitter},
 	}}
-	if failures.published {
+	if failures.isPublishedTo {
 		t.DeadLetterVia = rmqtopology.ViaPublish
 	}
 	if failures.parked != "" {
 		t.Park = topology.ParkPublish
 	}
 	holds, strategy := v.holds[name], topology.Republish
-	if wait, ok := v.loops[name]; ok {
-		holds, strategy = []rmqtopology.HoldRef{{Name: wait, Delay: v.Queue(topology.RoleHold, wait).Delay}}, topology.DeadLetterLoop
+	if holdQueue, ok := v.loopHolds[name]; ok {
+		holds, strategy = []rmqtopology.HoldRef{{Name: holdQueue, Delay: v.Queue(topology.RoleHold, holdQueue).Delay}},
+			topology.DeadLetterLoop
 	}
-	if retrying, err := t.WithHoldQueues(holds); err == nil && len(holds) > 0 {
-		t.Spec, t.Holds = retrying, holds
+	if withHolds, err := t.WithHoldQueues(holds); err == nil && len(holds) > 0 {
+		t.Spec, t.Holds = withHolds, holds
 		t.Retry.Strategy, t.Retry.MaxRetries = strategy, topology.DefaultMaxRetries
 	} else if t.AllowMessageLoss && v.settings[name][rmqtopology.ArgConsumerTimeout] == nil {
-		patient := t // otherwise the first failure would discard a message
-		patient.Retry.MaxRetries, patient.Retry.Delays = topology.DefaultMaxRetries, delaysWithoutDeadLetters
-		if patient.Validate() == nil {
-			return patient
+		withRetries := t // otherwise the first failure would discard a message
+		withRetries.Retry.MaxRetries, withRetries.Retry.Delays = topology.DefaultMaxRetries, delaysWithoutDeadLetters
+		if withRetries.Validate() == nil {
+			return withRetries
 		}
 	}
 	return t
@@ -178,17 +187,19 @@ func (v *VHost) settingsOf(name string) topology.Arguments { return v.settings[n
 // Route is how a queue dead-letters, by argument or by policy.
 func (v *VHost) Route(name string) (routes.Route, bool) { return routes.RouteOf(v.settings[name]) }
 
-// targets are the other queues that a queue's dead letters can reach. Queues that receive every dead letter come first.
-func (v *VHost) targets(name string) []string {
-	route, routed := v.Route(name)
-	if !routed {
+// deadLetterTargets are the other queues that a queue's dead letters can reach. Queues that receive every dead
+// letter come first.
+func (v *VHost) deadLetterTargets(name string) []string {
+	route, hasRoute := v.Route(name)
+	if !hasRoute {
 		return nil
 	}
 	reached := v.routes.DeadLetters(name, route)
 	targets := slices.Clone(reached.Certain)
 	if route.KeepsKey && len(reached.Possible) > 0 {
 		for _, key := range append(v.routes.Keys(name), routes.Key{Text: name}) {
-			targets = append(targets, v.routes.Publish(route.Exchange, routes.Message{Key: key.Text, AnyHeaders: true}).Certain...)
+			targets = append(targets,
+				v.routes.Publish(route.Exchange, routes.Message{Key: key.Text, AnyHeaders: true}).Certain...)
 		}
 	}
 	if len(targets) == 0 && len(reached.Possible) == 1 {

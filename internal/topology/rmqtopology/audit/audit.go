@@ -42,33 +42,33 @@ type vhost struct {
 	// queues has the snapshot's order.
 	queues []*queue
 	byName map[string]*queue
-	// sources counts the queues that dead-letter to each exchange.
-	sources  map[string]int
-	findings []topology.Finding
+	// sourceCounts counts the queues that dead-letter to each exchange.
+	sourceCounts map[string]int
+	findings     []topology.Finding
 }
 
 // Run audits a vhost. If the broker's version is unknown, it assumes RabbitMQ 4.0 or later.
 func Run(s definitions.Snapshot) []topology.Finding {
 	v := &vhost{Snapshot: s, routes: s.Routes(), byName: make(map[string]*queue, len(s.Queues))}
-	v.sources = map[string]int{}
-	for _, defined := range s.Queues {
-		q := v.newQueue(defined)
+	v.sourceCounts = map[string]int{}
+	for _, definition := range s.Queues {
+		q := v.newQueue(definition)
 		v.queues, v.byName[q.Name] = append(v.queues, q), q
-		if q.routed {
-			v.sources[q.route.Exchange]++
+		if q.hasRoute {
+			v.sourceCounts[q.route.Exchange]++
 		}
 	}
 	v.traceAll()
 	v.findHoldQueues()
 	v.findDeadLetterQueues()
 	for _, q := range v.queues {
-		if q.hold {
+		if q.isHold {
 			v.checkHoldConsumers(q)
 			v.checkHoldReturn(q)
 		} else {
 			v.checkRoute(q)
 		}
-		if q.dlq {
+		if q.isDLQ {
 			v.checkExpiry(q)
 			v.checkOverflow(q)
 			v.checkTemporary(q)
@@ -90,13 +90,13 @@ func (v *vhost) report(rule topology.AuditRule, severity topology.Severity, obje
 	v.findings = append(v.findings, topology.Finding{Rule: rule, Severity: severity, Scope: v.VHost, Object: object, Consequence: consequence, Fix: fix})
 }
 
-// group is the objects that one finding covers.
-type group struct {
+// objectGroup summarises the objects that one finding covers, by the first object and their number.
+type objectGroup struct {
 	first string
 	size  int
 }
 
-func (g group) with(object string) group {
+func (g objectGroup) with(object string) objectGroup {
 	if g.size == 0 {
 		g.first = object
 	}
@@ -104,7 +104,7 @@ func (g group) with(object string) group {
 	return g
 }
 
-func (g group) String() string {
+func (g objectGroup) String() string {
 	if g.size == 1 {
 		return g.first
 	}

@@ -14,22 +14,23 @@ import (
 // checkUnusedQueues finds work queues without a dead-letter route, although a queue with a matching name is bound to a
 // dead-letter exchange. A queue without such a binding is not evidence: consumers publish their failures to it.
 func (v *vhost) checkUnusedQueues() {
-	unused, routed := map[string]rmqtopology.Binding{}, map[string]bool{}
+	unusedByStem, stemHasRoute := map[string]rmqtopology.Binding{}, map[string]bool{}
 	for _, q := range v.queues {
-		routed[q.name.Stem] = routed[q.name.Stem] || q.routed && !q.hold && !q.name.Hold && !q.dlq
+		stemHasRoute[q.hints.Stem] = stemHasRoute[q.hints.Stem] || q.hasRoute && !q.isHold && !q.hints.Hold && !q.isDLQ
 	}
 	for _, b := range v.Bindings {
 		q := v.byName[b.Destination]
-		if b.DestinationType == rmqtopology.BindingToExchange || q == nil || !q.dlq || q.fed || routed[q.name.Stem] {
+		if b.DestinationType == rmqtopology.BindingToExchange || q == nil || !q.isDLQ ||
+			q.receivesDeadLetters || stemHasRoute[q.hints.Stem] {
 			continue
 		}
-		if _, found := unused[q.name.Stem]; !found && v.isForFailures(b.Source) {
-			unused[q.name.Stem] = b
+		if _, found := unusedByStem[q.hints.Stem]; !found && v.isForFailures(b.Source) {
+			unusedByStem[q.hints.Stem] = b
 		}
 	}
 	for _, q := range v.queues {
-		b, found := unused[q.name.Stem]
-		if !found || q.hold || q.name.Hold || q.dlq || q.isStream() || q.isTemporary() {
+		b, found := unusedByStem[q.hints.Stem]
+		if !found || q.isHold || q.hints.Hold || q.isDLQ || q.isStream() || q.isTemporary() {
 			continue
 		}
 		v.report(RuleRouteMissing, topology.SeverityWarning, q.Name,
@@ -42,19 +43,19 @@ func (v *vhost) checkUnusedQueues() {
 
 // isForFailures reports whether an exchange receives dead letters, or is named as if it did.
 func (v *vhost) isForFailures(exchange string) bool {
-	return v.sources[exchange] > 0 || definitions.HintsOf(exchange).Failure
+	return v.sourceCounts[exchange] > 0 || definitions.HintsOf(exchange).Failure
 }
 
 // checkFanouts finds shared dead-letter exchanges whose bindings have different keys, which a fanout exchange ignores.
 func (v *vhost) checkFanouts() {
-	keyed := map[string][]rmqtopology.Binding{}
+	keyedBindings := map[string][]rmqtopology.Binding{}
 	for _, b := range v.Bindings {
-		if v.sources[b.Source] > 1 && b.RoutingKey != "" && b.RoutingKey != "#" {
-			keyed[b.Source] = append(keyed[b.Source], b)
+		if v.sourceCounts[b.Source] > 1 && b.RoutingKey != "" && b.RoutingKey != "#" {
+			keyedBindings[b.Source] = append(keyedBindings[b.Source], b)
 		}
 	}
 	for _, e := range v.Exchanges {
-		bindings := keyed[e.Name]
+		bindings := keyedBindings[e.Name]
 		other := slices.IndexFunc(bindings, func(b rmqtopology.Binding) bool {
 			return b.RoutingKey != bindings[0].RoutingKey && b.Destination != bindings[0].Destination
 		})
@@ -64,7 +65,7 @@ func (v *vhost) checkFanouts() {
 		v.report(RuleFanout, topology.SeverityWarning, e.Name,
 			fmt.Sprintf("Fanout exchange %q ignores its binding keys, so it copies each dead letter of %d queues "+
 				"to every bound queue, such as %q and %q.",
-				e.Name, v.sources[e.Name], bindings[0].Destination, bindings[other].Destination),
+				e.Name, v.sourceCounts[e.Name], bindings[0].Destination, bindings[other].Destination),
 			"Dead-letter to a direct exchange with the same bindings.")
 	}
 }
@@ -72,13 +73,13 @@ func (v *vhost) checkFanouts() {
 // checkAlternates finds alternate exchanges that route to no queue. Exchanges that share an alternate exchange get one
 // finding.
 func (v *vhost) checkAlternates() {
-	users := map[string]group{}
+	exchangesByAlternate := map[string]objectGroup{}
 	for _, e := range v.Exchanges {
 		if alternate := v.routes.Alternate(e.Name); alternate != "" && alternate != e.Name {
-			users[alternate] = users[alternate].with(fmt.Sprintf("exchange %q", e.Name))
+			exchangesByAlternate[alternate] = exchangesByAlternate[alternate].with(fmt.Sprintf("exchange %q", e.Name))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(users)) {
+	for _, name := range slices.Sorted(maps.Keys(exchangesByAlternate)) {
 		cause, fix := "routes to no queue", fmt.Sprintf("Bind a queue to exchange %q.", name)
 		if !v.routes.Exists(name) {
 			cause, fix = "does not exist", fmt.Sprintf("Declare exchange %q and bind a queue to it.", name)
@@ -86,7 +87,7 @@ func (v *vhost) checkAlternates() {
 		if v.routes.Publish(name, routes.Message{AnyKey: true, AnyHeaders: true}).Nowhere() {
 			v.report(RuleAlternate, topology.SeverityError, name,
 				fmt.Sprintf("Unroutable messages of %s are discarded, because the alternate exchange %q %s.",
-					users[name], name, cause), fix)
+					exchangesByAlternate[name], name, cause), fix)
 		}
 	}
 }

@@ -10,48 +10,50 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// deliveries describes the queue to the delivery limit checks that plans use. They warn only about failure queues.
+// deliveries converts the queue for the delivery limit checks that plans use. It sets the dead-letter role, because
+// those checks warn only about dead-letter and parked queues.
 func (q *queue) deliveries() rmqtopology.Deliveries {
 	return rmqtopology.Deliveries{Queue: rmqtopology.Queue{Role: topology.RoleDeadLetter, Name: q.Name, Type: q.Type, Arguments: q.settings}}
 }
 
 // deliveryLimit returns the queue's delivery limit, and whether a message can reach it.
-func (v *vhost) deliveryLimit(q *queue) (limit int64, low bool) {
+func (v *vhost) deliveryLimit(q *queue) (limit int64, isReachable bool) {
 	limit, _ = q.deliveries().Limit(v.Version)
 	return limit, q.deliveries().Check(v.Version) != nil
 }
 
 func (v *vhost) checkDeliveryLimit(q *queue) {
-	if q.hold || q.deliveries().Warning(v.Version) == "" {
+	if q.isHold || q.deliveries().Warning(v.Version) == "" {
 		return
 	}
 	limit, _ := v.deliveryLimit(q)
-	_, stated := q.settings[rmqtopology.ArgDeliveryLimit]
-	severity, which := topology.SeverityError, "its delivery limit"
+	_, hasLimit := q.settings[rmqtopology.ArgDeliveryLimit]
+	severity, limitName := topology.SeverityError, "its delivery limit"
 	fix := "Set a dead-letter exchange by policy (redeliver_rabbitmq_policy), and bind a dead-letter queue to it."
-	if q.dlq {
+	if q.isDLQ {
 		fix = "Set delivery-limit to 1000000 by policy (redeliver_rabbitmq_policy), and remove any lower limit."
 	}
 	switch {
-	case !stated && v.Version == "":
-		severity, which = topology.SeverityWarning, "RabbitMQ 4's default delivery limit"
-	case !stated:
-		which = "the default delivery limit"
-	case !q.dlq:
+	case !hasLimit && v.Version == "":
+		severity, limitName = topology.SeverityWarning, "RabbitMQ 4's default delivery limit"
+	case !hasLimit:
+		limitName = "the default delivery limit"
+	case !q.isDLQ:
 		severity = topology.SeverityWarning
 	}
 	v.report(RuleDeliveryLimit, severity, q.Name,
-		fmt.Sprintf("Quorum %s discards a message that exceeds %s of %d, because it has no dead-letter exchange.", q, which, limit), fix)
+		fmt.Sprintf("Quorum %s discards a message that exceeds %s of %d, because it has no dead-letter exchange.",
+			q, limitName, limit), fix)
 }
 
 // checkDrops finds work queues that discard messages by age or length. A temporary queue is meant to lose messages.
 func (v *vhost) checkDrops(q *queue) {
-	if q.routed || q.hold || q.dlq || q.isTemporary() {
+	if q.hasRoute || q.isHold || q.isDLQ || q.isTemporary() {
 		return
 	}
 	var losses []string
 	if q.hasTTL {
-		losses = append(losses, "messages after "+duration(q.ttl))
+		losses = append(losses, "messages after "+formatMillis(q.ttl))
 	}
 	if capacity := q.capacity(); lengthLimit(capacity) != "" && !capacity.Refuses {
 		losses = append(losses, "its oldest messages at its length limit of "+lengthLimit(capacity))
@@ -75,9 +77,9 @@ func lengthLimit(c rmqtopology.Capacity) string {
 }
 
 func (v *vhost) checkExpiry(q *queue) {
-	if q.hasTTL && !q.routed {
+	if q.hasTTL && !q.hasRoute {
 		v.report(RuleExpires, topology.SeverityWarning, q.Name,
-			fmt.Sprintf("Dead-letter %s discards its messages after %s.", q, duration(q.ttl)),
+			fmt.Sprintf("Dead-letter %s discards its messages after %s.", q, formatMillis(q.ttl)),
 			"Remove the message TTL from its arguments or policy, or alert on its depth well within that time.")
 	}
 }
@@ -89,9 +91,10 @@ func (v *vhost) checkOverflow(q *queue) {
 	switch {
 	case limit == "":
 		return
-	case !capacity.Refuses && !q.routed:
+	case !capacity.Refuses && !q.hasRoute:
 		loss = "discards its oldest messages"
-	case capacity.Refuses && q.lossySource != nil && (!q.routed || q.settings[rmqtopology.ArgOverflow] != "reject-publish-dlx"):
+	case capacity.Refuses && q.lossySource != nil &&
+		(!q.hasRoute || q.settings[rmqtopology.ArgOverflow] != "reject-publish-dlx"):
 		loss = fmt.Sprintf("discards new dead letters of %s", q.lossySource)
 	default:
 		return
@@ -105,7 +108,7 @@ func (v *vhost) checkTemporary(q *queue) {
 	var when string
 	switch expires, ok := q.settings[rmqtopology.ArgExpires].(int64); {
 	case ok:
-		when = fmt.Sprintf("after %s without use, and new dead letters do not count as use", duration(expires))
+		when = fmt.Sprintf("after %s without use, and new dead letters do not count as use", formatMillis(expires))
 	case q.Exclusive:
 		when = "when its connection closes"
 	case q.AutoDelete:
@@ -120,7 +123,7 @@ func (v *vhost) checkTemporary(q *queue) {
 		"Use a durable queue that is not exclusive or auto-delete, and has no expiry by argument or policy.")
 }
 
-// duration formats milliseconds.
-func duration(ms int64) string {
+// formatMillis formats milliseconds.
+func formatMillis(ms int64) string {
 	return topology.FormatDuration(time.Duration(min(max(ms, 0), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond)
 }

@@ -15,28 +15,28 @@ type queue struct {
 	definitions.Queue
 	// settings are its arguments under the vhost's policies.
 	settings topology.Arguments
-	// route is valid if routed is true.
-	route  routes.Route
-	routed bool
+	// route is the dead-letter route. It is valid if hasRoute is true.
+	route    routes.Route
+	hasRoute bool
 	// ttl is in milliseconds, and valid if hasTTL is true.
 	ttl    int64
 	hasTTL bool
-	name   definitions.Hints
+	hints  definitions.Hints
 
-	traced
+	traceResult
 
-	hold, dlq bool
-	// lossySource is a queue that dead-letters to this one at most once. It is nil if there is none.
+	isHold, isDLQ bool
+	// lossySource is a queue that dead-letters to this queue with the at-most-once strategy, or nil.
 	lossySource *queue
 }
 
-func (v *vhost) newQueue(defined definitions.Queue) *queue {
-	q := &queue{Queue: defined, name: definitions.HintsOf(defined.Name)}
+func (v *vhost) newQueue(definition definitions.Queue) *queue {
+	q := &queue{Queue: definition, hints: definitions.HintsOf(definition.Name)}
 	if q.isStream() {
 		return q // a stream does not dead-letter, and its consumers remove nothing
 	}
 	q.settings = v.routes.Settings(q.Topology(), q.Policy)
-	q.route, q.routed = routes.RouteOf(q.settings)
+	q.route, q.hasRoute = routes.RouteOf(q.settings)
 	q.ttl, q.hasTTL = q.settings[rmqtopology.ArgMessageTTL].(int64)
 	return q
 }
@@ -47,16 +47,17 @@ func (q *queue) isStream() bool { return q.Type == "stream" }
 
 func (q *queue) isConsumed() bool { return q.Consumers != nil && *q.Consumers > 0 }
 
-// forwards reports whether the queue passes messages on after a delay. Publishers can set the delay on each message.
-func (q *queue) forwards() bool { return q.routed && (q.hasTTL || q.name.Hold) }
+// forwardsAfterDelay reports whether the queue passes messages on after a delay. Publishers can set the delay on
+// each message.
+func (q *queue) forwardsAfterDelay() bool { return q.hasRoute && (q.hasTTL || q.hints.Hold) }
 
 // atLeastOnce reports whether the queue keeps a dead letter until a target accepts it.
 func (q *queue) atLeastOnce() bool {
 	return q.Type == rmqtopology.Quorum && q.settings[rmqtopology.ArgDeadLetterStrategy] == "at-least-once" && q.settings[rmqtopology.ArgOverflow] == "reject-publish"
 }
 
-// fate says what happens to dead letters that no queue accepts.
-func (q *queue) fate() string {
+// unroutableOutcome says what happens to dead letters that no queue accepts.
+func (q *queue) unroutableOutcome() string {
 	if q.atLeastOnce() {
 		return "stuck"
 	}
@@ -71,45 +72,49 @@ func (q *queue) capacity() rmqtopology.Capacity {
 // isTemporary reports whether the queue lives only as long as a client uses it.
 func (q *queue) isTemporary() bool { return q.Exclusive || q.AutoDelete }
 
-// findHoldQueues sets hold. A TTL and a dead-letter exchange do not make a hold queue, because work queues have them
-// too. The queue also needs a typical hold queue name, or a loop that returns dead letters to their source.
+// findHoldQueues sets isHold on the queues in which retries wait. A TTL and a dead-letter exchange do not make a
+// hold queue, because work queues have them too. The queue also needs a typical hold queue name, or a loop that
+// returns dead letters to their source.
 func (v *vhost) findHoldQueues() {
 	for _, q := range v.queues {
 		// A consumed queue that does not pass its messages on for another attempt is a work queue, whatever its name.
-		works := q.isConsumed() && (!q.routed || slices.ContainsFunc(q.targets, func(t *queue) bool { return t.name.Failure }))
-		q.hold = q.hold || q.name.Hold && q.hasTTL && !works
-		if q.name.Hold || q.name.Failure {
+		isWorkQueue := q.isConsumed() && (!q.hasRoute || slices.ContainsFunc(q.targets, func(t *queue) bool {
+			return t.hints.Failure
+		}))
+		q.isHold = q.isHold || q.hints.Hold && q.hasTTL && !isWorkQueue
+		if q.hints.Hold || q.hints.Failure {
 			continue
 		}
 		for _, step := range q.loop {
 			switch {
 			case step == q:
 			case step.hasTTL:
-				step.hold = step.hold || !q.hasTTL || step.ttl < q.ttl
+				step.isHold = step.isHold || !q.hasTTL || step.ttl < q.ttl
 			default:
-				step.hold = step.hold || !step.isConsumed()
+				step.isHold = step.isHold || !step.isConsumed()
 			}
 		}
 	}
 }
 
-// findDeadLetterQueues sets dlq for the targets of work queues, and for queues with a typical dead-letter queue name.
+// findDeadLetterQueues sets isDLQ for the targets of work queues, and for queues with a typical dead-letter queue
+// name.
 func (v *vhost) findDeadLetterQueues() {
 	stems := map[string]bool{}
 	for _, q := range v.queues {
-		stems[q.name.Stem] = stems[q.name.Stem] || !q.name.Exit
+		stems[q.hints.Stem] = stems[q.hints.Stem] || !q.hints.Exit
 	}
 	for _, q := range v.queues {
-		q.dlq = q.dlq || !q.hold && (q.name.Failure || q.name.Exit && stems[q.name.Stem] && !q.isTemporary())
-		if q.hold || q.name.Hold && !q.isConsumed() || q.name.Failure {
+		q.isDLQ = q.isDLQ || !q.isHold && (q.hints.Failure || q.hints.Exit && stems[q.hints.Stem] && !q.isTemporary())
+		if q.isHold || q.hints.Hold && !q.isConsumed() || q.hints.Failure {
 			continue // its dead letters return to a work queue
 		}
 		for _, target := range q.targets {
 			// A temporary queue beside another target only monitors dead letters.
-			if target.hold || slices.Contains(q.loop, target) || target.isTemporary() && len(q.targets) > 1 {
+			if target.isHold || slices.Contains(q.loop, target) || target.isTemporary() && len(q.targets) > 1 {
 				continue
 			}
-			target.dlq = true
+			target.isDLQ = true
 			if target.lossySource == nil && !q.atLeastOnce() {
 				target.lossySource = q
 			}

@@ -11,25 +11,29 @@ import (
 )
 
 func (v *vhost) checkRoute(q *queue) {
-	if key := v.lostKey(q); key != nil {
-		severity, cause, fix := v.explainLost(q, *key)
-		v.report(RuleUnroutable, severity, q.Name, fmt.Sprintf("Dead letters of %s are %s, because %s.", q, q.fate(), cause), fix)
+	if key := v.findUnroutableKey(q); key != nil {
+		severity, cause, fix := v.explainUnroutable(q, *key)
+		v.report(RuleUnroutable, severity, q.Name,
+			fmt.Sprintf("Dead letters of %s are %s, because %s.", q, q.unroutableOutcome(), cause), fix)
 	}
 }
 
-// lostKey returns a key with which the queue's dead letters reach no queue, or nil.
-func (v *vhost) lostKey(q *queue) *routes.Key {
+// findUnroutableKey returns a key with which the queue's dead letters reach no queue, or nil.
+func (v *vhost) findUnroutableKey(q *queue) *routes.Key {
 	switch {
-	case q.lost == nil, q.fed && (q.hold || q.dlq): // these get their keys from other queues, not from publishers
-		return q.lostFed
-	case q.name.Hold && q.lost.Open && !v.routes.DeadLetters(q.Name, q.route).Nowhere():
-		return q.lostFed // consumers publish to a hold queue with the original key, which routes to the work queue
+	case q.unroutableKey == nil, q.receivesDeadLetters && (q.isHold || q.isDLQ):
+		// Hold and dead-letter queues get their keys from other queues, not from publishers.
+		return q.unroutableForwardedKey
+	case q.hints.Hold && q.unroutableKey.Open && !v.routes.DeadLetters(q.Name, q.route).Nowhere():
+		// consumers publish to a hold queue with the original key, which routes to the work queue
+		return q.unroutableForwardedKey
 	}
-	return q.lost
+	return q.unroutableKey
 }
 
-// explainLost says why dead letters with a key reach no queue. It is a warning if publishers may never use the key.
-func (v *vhost) explainLost(q *queue, key routes.Key) (severity topology.Severity, cause, fix string) {
+// explainUnroutable says why dead letters with a key reach no queue. It is a warning if publishers may never use
+// the key.
+func (v *vhost) explainUnroutable(q *queue, key routes.Key) (severity topology.Severity, cause, fix string) {
 	exchange := q.route.Exchange
 	switch {
 	case !v.routes.Exists(exchange):
@@ -58,45 +62,50 @@ func (v *vhost) checkHoldConsumers(q *queue) {
 }
 
 func (v *vhost) checkHoldReturn(q *queue) {
-	severity, fate := topology.SeverityError, q.fate()
+	severity, outcome := topology.SeverityError, q.unroutableOutcome()
 	var cause, fix string
-	expires, temporary := q.settings[rmqtopology.ArgExpires].(int64)
-	switch key := v.lostKey(q); {
-	case !q.routed:
+	expires, hasExpiry := q.settings[rmqtopology.ArgExpires].(int64)
+	switch key := v.findUnroutableKey(q); {
+	case !q.hasRoute:
 		// Only the name suggests a hold queue.
-		severity, fate, cause = topology.SeverityWarning, "discarded when they expire", "it has no dead-letter exchange"
+		severity, outcome, cause = topology.SeverityWarning, "discarded when they expire", "it has no dead-letter exchange"
 		fix = "Set a dead-letter exchange and routing key that reach the work queue."
 	case !q.hasTTL:
 		// Publishers may set an expiration on their messages, but RabbitMQ removes it from dead letters.
-		severity, fate, cause, fix = topology.SeverityWarning, "stuck", "it has no message TTL", "Set a message TTL, which is the retry delay."
-	case temporary && expires <= q.ttl:
-		fate, cause = "discarded", fmt.Sprintf("the queue itself expires after %s, before their TTL of %s", duration(expires), duration(q.ttl))
+		severity, outcome, cause, fix = topology.SeverityWarning, "stuck", "it has no message TTL",
+			"Set a message TTL, which is the retry delay."
+	case hasExpiry && expires <= q.ttl:
+		outcome, cause = "discarded", fmt.Sprintf("the queue itself expires after %s, before their TTL of %s",
+			formatMillis(expires), formatMillis(q.ttl))
 		fix = "Remove the queue's expiry, or set it well above the message TTL."
 	case key != nil:
-		severity, cause, fix = v.explainLost(q, *key)
-	case len(q.loop) == 1 && !q.copied:
+		severity, cause, fix = v.explainUnroutable(q, *key)
+	case len(q.loop) == 1 && !q.hasOutsideCopy:
 		cause, fix = "they are dead-lettered to the hold queue itself", "Set a dead-letter routing key that reaches the work queue."
 	default:
 		return
 	}
-	v.report(RuleHoldNoReturn, severity, q.Name, fmt.Sprintf("Messages in hold %s are %s, because %s.", q, fate, cause), fix)
+	v.report(RuleHoldNoReturn, severity, q.Name,
+		fmt.Sprintf("Messages in hold %s are %s, because %s.", q, outcome, cause), fix)
 }
 
 // checkCycle finds dead letters that return without a rejection on their way. RabbitMQ does not deliver those.
 func (v *vhost) checkCycle(q *queue) {
-	if q.loop == nil || q.copied {
+	if q.loop == nil || q.hasOutsideCopy {
 		return
 	}
-	between := q.loop[:len(q.loop)-1]
-	if slices.ContainsFunc(between, func(step *queue) bool { return !step.hasTTL || q.hold && !step.hold }) || q.hold && len(between) == 0 {
+	intermediates := q.loop[:len(q.loop)-1]
+	if slices.ContainsFunc(intermediates, func(step *queue) bool {
+		return !step.hasTTL || q.isHold && !step.isHold
+	}) || q.isHold && len(intermediates) == 0 {
 		return // reported by another rule, or by this rule on the work queue
 	}
 	var cause string
 	capacity := q.capacity()
-	switch limit, low := v.deliveryLimit(q); {
+	switch limit, isReachable := v.deliveryLimit(q); {
 	case q.hasTTL:
 		cause = "expire in"
-	case low:
+	case isReachable:
 		cause = fmt.Sprintf("exceed the delivery limit of %d in", limit)
 	case capacity != rmqtopology.Boundless() && !capacity.Refuses:
 		cause = "overflow from"
@@ -104,11 +113,12 @@ func (v *vhost) checkCycle(q *queue) {
 		return
 	}
 	last := q
-	if len(between) > 0 {
-		last = between[len(between)-1]
+	if len(intermediates) > 0 {
+		last = intermediates[len(intermediates)-1]
 	}
 	v.report(RuleCycle, topology.SeverityError, q.Name,
-		fmt.Sprintf("Messages that %s %s are %s, because RabbitMQ stops a dead-letter cycle with no rejection in it (%s).", cause, q, last.fate(), describeLoop(q)),
+		fmt.Sprintf("Messages that %s %s are %s, because RabbitMQ stops a dead-letter cycle with no rejection in it (%s).",
+			cause, q, last.unroutableOutcome(), describeLoop(q)),
 		"Dead-letter to a queue outside the cycle, or lift that limit.")
 }
 
@@ -123,23 +133,23 @@ func describeLoop(q *queue) string {
 // checkExits finds retry loops without a queue for final failures. Only the consumer can end a loop, so a queue whose
 // name suggests failures counts as its exit. Work queues that share a hold queue get one finding.
 func (v *vhost) checkExits() {
-	exits := map[string]bool{}
+	stemHasExit := map[string]bool{}
 	for _, q := range v.queues {
-		if (q.name.Failure || q.name.Exit) && !q.hold && q.loop == nil {
-			exits[q.name.Stem] = true
+		if (q.hints.Failure || q.hints.Exit) && !q.isHold && q.loop == nil {
+			stemHasExit[q.hints.Stem] = true
 		}
 	}
-	looping := map[*queue]group{}
+	workQueuesByHold := map[*queue]objectGroup{}
 	for _, q := range v.queues {
-		if q.loop == nil || q.hold || q.dlq || exits[q.name.Stem] || exits[""] {
+		if q.loop == nil || q.isHold || q.isDLQ || stemHasExit[q.hints.Stem] || stemHasExit[""] {
 			continue
 		}
-		if first := q.loop[0]; first == q || first.hold && first.hasTTL {
-			looping[first] = looping[first].with(q.String())
+		if first := q.loop[0]; first == q || first.isHold && first.hasTTL {
+			workQueuesByHold[first] = workQueuesByHold[first].with(q.String())
 		}
 	}
 	for _, q := range v.queues {
-		if work, found := looping[q]; found {
+		if work, found := workQueuesByHold[q]; found {
 			v.report(RuleNoExit, topology.SeverityWarning, q.Name,
 				fmt.Sprintf("A message that always fails in %s is retried through %s forever, unless the consumer limits the attempts.", work, q),
 				"Have the consumer count attempts in the x-death header, and publish final failures to an error queue.")

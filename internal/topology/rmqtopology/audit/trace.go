@@ -10,25 +10,25 @@ import (
 // maxSteps bounds the hold queues that one dead letter is followed through, so that an audit takes linear time.
 const maxSteps = 32
 
-// traced is where the dead letters of a queue go.
-type traced struct {
+// traceResult records where the dead letters of a queue go.
+type traceResult struct {
 	// targets are the queues that certainly receive some of the dead letters.
 	targets []*queue
-	// lost is a routing key, taken from the queue's bindings, with which its dead letters reach no queue. lostFed is
-	// the same for messages that arrive as another queue's dead letters.
-	lost, lostFed *routes.Key
-	// fed is true if the queue receives dead letters of another queue.
-	fed bool
+	// unroutableKey is a routing key, taken from the queue's bindings, with which its dead letters reach no queue.
+	// unroutableForwardedKey is the same for messages that arrive as another queue's dead letters.
+	unroutableKey, unroutableForwardedKey *routes.Key
+	// receivesDeadLetters is true if the queue receives dead letters of another queue.
+	receivesDeadLetters bool
 	// loop is the queues through which the dead letters return, and ends with the queue itself. It is nil if they do
 	// not return.
 	loop []*queue
-	// copied is true if a queue outside the loop receives a copy.
-	copied bool
+	// hasOutsideCopy is true if a queue outside the loop receives a copy.
+	hasOutsideCopy bool
 }
 
 func (v *vhost) traceAll() {
 	for _, q := range v.queues {
-		if !q.routed {
+		if !q.hasRoute {
 			continue
 		}
 		for _, key := range v.publishedKeys(q) {
@@ -46,10 +46,10 @@ func (v *vhost) publishedKeys(q *queue) []routes.Key {
 	if len(keys) == 0 || !q.route.KeepsKey {
 		return []routes.Key{{Text: q.Name}}
 	}
-	// A wildcard binding on a dead-letter exchange brings messages back. It does not add keys.
-	returns := func(k routes.Key) bool { return k.Open && v.sources[k.Exchange] > 0 }
-	if own := slices.DeleteFunc(slices.Clone(keys), returns); len(own) > 0 {
-		return own
+	// A wildcard binding on a dead-letter exchange only returns retries to the queue, so it adds no new keys.
+	isReturnBinding := func(k routes.Key) bool { return k.Open && v.sourceCounts[k.Exchange] > 0 }
+	if publisherKeys := slices.DeleteFunc(slices.Clone(keys), isReturnBinding); len(publisherKeys) > 0 {
+		return publisherKeys
 	}
 	return keys
 }
@@ -64,38 +64,38 @@ type trace struct {
 }
 
 // follow dead-letters the message from q. path is the queues that it has entered since it left the origin.
-func (t *trace) follow(q *queue, key routes.Key, path []*queue, copied bool) {
+func (t *trace) follow(q *queue, key routes.Key, path []*queue, hasOutsideCopy bool) {
 	if !q.route.KeepsKey {
 		key = routes.Key{Text: q.route.Key}
 	}
 	reached := t.routes.Publish(q.route.Exchange, routes.Message{Key: key.Text, AnyHeaders: true})
 	if reached.Nowhere() {
-		lost := &q.lostFed
+		unroutableKey := &q.unroutableForwardedKey
 		if q == t.origin {
-			lost = &q.lost
+			unroutableKey = &q.unroutableKey
 		}
-		if *lost == nil || (*lost).Open && !key.Open {
-			*lost = &key
+		if *unroutableKey == nil || (*unroutableKey).Open && !key.Open {
+			*unroutableKey = &key
 		}
 	}
-	copied = copied || len(reached.Certain)+len(reached.Possible) > 1
+	hasOutsideCopy = hasOutsideCopy || len(reached.Certain)+len(reached.Possible) > 1
 	for _, name := range reached.Certain {
 		next := t.byName[name]
 		if q == t.origin {
 			q.targets = append(q.targets, next)
 		}
-		next.fed = next.fed || next != q
+		next.receivesDeadLetters = next.receivesDeadLetters || next != q
 		if next == t.origin && next.loop == nil {
-			next.loop, next.copied = append(slices.Clone(path), next), copied
+			next.loop, next.hasOutsideCopy = append(slices.Clone(path), next), hasOutsideCopy
 		}
 		switch {
 		case t.steps == maxSteps:
 		case next == t.origin && next.route.KeepsKey && key != t.key: // its next failure takes another route
 			t.steps, t.key = t.steps+1, key
-			t.follow(next, key, nil, copied)
-		case next != t.origin && next.forwards() && !slices.Contains(path, next):
+			t.follow(next, key, nil, hasOutsideCopy)
+		case next != t.origin && next.forwardsAfterDelay() && !slices.Contains(path, next):
 			t.steps++
-			t.follow(next, key, append(slices.Clone(path), next), copied)
+			t.follow(next, key, append(slices.Clone(path), next), hasOutsideCopy)
 		}
 	}
 }

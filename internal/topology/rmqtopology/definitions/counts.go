@@ -12,23 +12,23 @@ const (
 
 // checkCounts refuses JSON with too many values, without decoding it. It leaves syntax errors to the decoder.
 func checkCounts(text []byte) error {
-	var open []byte
-	items, keys, quoted := 0, 0, false
+	var openBrackets []byte
+	items, keys, inString := 0, 0, false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '"':
-			quoted = !quoted
-		case quoted && c == '\\':
+			inString = !inString
+		case inString && c == '\\':
 			i++
-		case quoted:
+		case inString:
 		case c == '[', c == '{':
-			open = append(open, c)
-		case len(open) == 0:
+			openBrackets = append(openBrackets, c)
+		case len(openBrackets) == 0:
 		case c == ']', c == '}':
-			open = open[:len(open)-1]
+			openBrackets = openBrackets[:len(openBrackets)-1]
 		case c == ':':
 			keys++
-		case c == ',' && open[len(open)-1] == '[':
+		case c == ',' && openBrackets[len(openBrackets)-1] == '[':
 			items++
 		}
 		if items >= maxItems {

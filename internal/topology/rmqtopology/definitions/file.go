@@ -14,8 +14,8 @@ import (
 
 // file is the JSON of a definitions file, without users and permissions.
 type file struct {
-	RabbitMQVersion text `json:"rabbitmq_version"`
-	RabbitVersion   text `json:"rabbit_version"`
+	RabbitMQVersion scalar `json:"rabbitmq_version"`
+	RabbitVersion   scalar `json:"rabbit_version"`
 	// OriginalVHost and Metadata are present if a recent RabbitMQ version exported a single vhost.
 	OriginalVHost string   `json:"original_vhost_name"`
 	Metadata      metadata `json:"metadata"`
@@ -43,18 +43,18 @@ type object struct {
 	Name       string          `json:"name"`
 	VHost      string          `json:"vhost"`
 	Type       string          `json:"type"`
-	Durable    text            `json:"durable"`
-	AutoDelete text            `json:"auto_delete"`
+	Durable    scalar          `json:"durable"`
+	AutoDelete scalar          `json:"auto_delete"`
 	Arguments  json.RawMessage `json:"arguments"`
 }
 
 type fileQueue struct {
 	object
-	Exclusive text `json:"exclusive"`
+	Exclusive scalar `json:"exclusive"`
 }
 
 func (f fileQueue) parse(defaultType topology.QueueType) (Queue, error) {
-	var v values
+	var v valueParser
 	q := Queue{
 		Name: f.Name, Arguments: v.table("arguments", f.Arguments), Durable: v.boolean("durable", f.Durable, true),
 		AutoDelete: v.boolean("auto_delete", f.AutoDelete, false), Exclusive: v.boolean("exclusive", f.Exclusive, false),
@@ -62,9 +62,9 @@ func (f fileQueue) parse(defaultType topology.QueueType) (Queue, error) {
 	if !q.Durable || q.AutoDelete || q.Exclusive {
 		defaultType = "" // RabbitMQ applies the vhost's default only to queues that can have any type
 	}
-	declared, _ := q.Arguments[rmqtopology.ArgQueueType].(string)
-	q.Type = cmp.Or(queueType(declared), queueType(f.Type), defaultType, rmqtopology.Classic)
-	v.numbers(q.Arguments, "x-")
+	declaredType, _ := q.Arguments[rmqtopology.ArgQueueType].(string)
+	q.Type = cmp.Or(queueType(declaredType), queueType(f.Type), defaultType, rmqtopology.Classic)
+	v.convertNumbers(q.Arguments, "x-")
 	return q, v.err
 }
 
@@ -78,11 +78,11 @@ func queueType(name string) topology.QueueType {
 
 type fileExchange struct {
 	object
-	Internal text `json:"internal"`
+	Internal scalar `json:"internal"`
 }
 
 func (f fileExchange) parse() (Exchange, error) {
-	var v values
+	var v valueParser
 	e := Exchange{
 		Name: f.Name, Type: cmp.Or(f.Type, "direct"), Arguments: v.table("arguments", f.Arguments), Durable: v.boolean("durable", f.Durable, true),
 		AutoDelete: v.boolean("auto_delete", f.AutoDelete, false), Internal: v.boolean("internal", f.Internal, false),
@@ -95,13 +95,13 @@ type fileBinding struct {
 	Source          string          `json:"source"`
 	Destination     string          `json:"destination"`
 	DestinationType string          `json:"destination_type"`
-	RoutingKey      text            `json:"routing_key"`
+	RoutingKey      scalar          `json:"routing_key"`
 	Arguments       json.RawMessage `json:"arguments"`
 }
 
 // parse leaves the destination type empty if the file has none.
 func (f fileBinding) parse() (rmqtopology.Binding, error) {
-	var v values
+	var v valueParser
 	b := rmqtopology.Binding{
 		Source: f.Source, Destination: f.Destination, DestinationType: f.DestinationType, RoutingKey: string(f.RoutingKey),
 		Arguments: v.table("arguments", f.Arguments),
@@ -117,7 +117,7 @@ type filePolicy struct {
 	VHost      string          `json:"vhost"`
 	Pattern    *string         `json:"pattern"`
 	ApplyTo    string          `json:"apply-to"`
-	Priority   text            `json:"priority"`
+	Priority   scalar          `json:"priority"`
 	Definition json.RawMessage `json:"definition"`
 }
 
@@ -125,12 +125,12 @@ func (f filePolicy) parse(operator bool) (rmqtopology.Policy, error) {
 	if f.Pattern == nil {
 		return rmqtopology.Policy{}, errors.New(`"pattern" is missing: add one, such as ".*"`)
 	}
-	var v values
+	var v valueParser
 	p := rmqtopology.Policy{
 		Name: f.Name, Pattern: *f.Pattern, ApplyTo: cmp.Or(f.ApplyTo, "all"), Operator: operator,
 		Priority: int(v.integer("priority", cmp.Or(f.Priority, "0"))), Definition: v.table("definition", f.Definition),
 	}
-	v.numbers(p.Definition, "")
+	v.convertNumbers(p.Definition, "")
 	return p.Compiled(ReadPattern), v.err
 }
 

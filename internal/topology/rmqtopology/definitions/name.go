@@ -6,18 +6,19 @@ import (
 	"strings"
 )
 
-// Hints are what the words of a queue's name suggest.
+// Hints describes the role that the words in a queue's name suggest.
 type Hints struct {
 	// Hold and Failure report whether the name is typical of a hold queue, or of a queue for failed messages.
 	Hold, Failure bool
-	// Exit is true if the name has a word such as "error", which also occurs in the names of ordinary events.
+	// Exit is true if the name has a word such as "error", which may mark a queue for final failures (the exit of a
+	// retry loop) but also occurs in the names of ordinary events.
 	Exit bool
 	// Stem is the name without the words that state a role. "mail" and "mail-error" have the same stem.
 	Stem string
 }
 
-// word finds words between separators and in camel case.
-var word = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+|[0-9]+|[^\x00-\x7f]+`)
+// wordPattern finds words between separators and in camel case.
+var wordPattern = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+|[0-9]+|[^\x00-\x7f]+`)
 
 var (
 	holdWords    = []string{"retry", "retries", "wait", "delay", "delayed", "deferred", "hold", "backoff"}
@@ -28,21 +29,22 @@ var (
 )
 
 // HintsOf reads a queue's name.
-func HintsOf(text string) Hints {
-	var n Hints
+func HintsOf(name string) Hints {
+	var hints Hints
 	var stem []string
-	for _, w := range word.FindAllString(text, -1) {
-		switch w = strings.ToLower(w); {
+	for _, w := range wordPattern.FindAllString(name, -1) {
+		w = strings.ToLower(w)
+		switch {
 		case slices.Contains(holdWords, w):
-			n.Hold = true
+			hints.Hold = true
 		case slices.Contains(failureWords, w):
-			n.Failure = true
+			hints.Failure = true
 		case slices.Contains(exitWords, w):
-			n.Exit = true
+			hints.Exit = true
 		case !slices.Contains(fillerWords, w):
 			stem = append(stem, w)
 		}
 	}
-	n.Stem = strings.Join(stem, " ")
-	return n
+	hints.Stem = strings.Join(stem, " ")
+	return hints
 }

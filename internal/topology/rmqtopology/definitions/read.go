@@ -56,19 +56,22 @@ func readText(r io.Reader, limit int) ([]byte, error) {
 
 // explain rewords a decoding error. It gives a position and no excerpt, because the text there can be a secret.
 func explain(text []byte, err error) error {
-	var syntax *json.SyntaxError
-	var mismatch *json.UnmarshalTypeError
+	var syntaxErr *json.SyntaxError
+	var typeErr *json.UnmarshalTypeError
 	switch {
-	case errors.As(err, &syntax) && syntax.Offset >= int64(len(text)) && syntax.Error() == "unexpected end of JSON input":
+	case errors.As(err, &syntaxErr) && syntaxErr.Offset >= int64(len(text)) &&
+		syntaxErr.Error() == "unexpected end of JSON input":
 		return errors.New("the JSON ends too early: add the missing bracket or quote, or export the file again")
-	case errors.As(err, &syntax) && strings.HasSuffix(syntax.Error(), "exceeded max depth"):
+	case errors.As(err, &syntaxErr) && strings.HasSuffix(syntaxErr.Error(), "exceeded max depth"):
 		return fmt.Errorf("%w: %s", topology.CheckSyntax(text), howToExport)
-	case errors.As(err, &syntax):
-		return fmt.Errorf("%s: invalid JSON: check quotes and commas, and remove comments", topology.Position(text, syntax.Offset))
-	case errors.As(err, &mismatch) && mismatch.Field == "":
+	case errors.As(err, &syntaxErr):
+		return fmt.Errorf("%s: invalid JSON: check quotes and commas, and remove comments",
+			topology.Position(text, syntaxErr.Offset))
+	case errors.As(err, &typeErr) && typeErr.Field == "":
 		return errors.New("the file is not a JSON object: " + howToExport)
-	case errors.As(err, &mismatch):
-		return fmt.Errorf("%s: %q cannot be a JSON %s: compare it with an exported file", topology.Position(text, mismatch.Offset), mismatch.Field, mismatch.Value)
+	case errors.As(err, &typeErr):
+		return fmt.Errorf("%s: %q cannot be a JSON %s: compare it with an exported file",
+			topology.Position(text, typeErr.Offset), typeErr.Field, typeErr.Value)
 	}
 	return err
 }

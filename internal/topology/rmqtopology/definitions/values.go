@@ -9,29 +9,29 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// text is a JSON string, number or boolean, with or without quotes. It is "" for null and for a missing key.
-type text string
+// scalar is a JSON string, number or boolean, with or without quotes. It is "" for null and for a missing key.
+type scalar string
 
-func (t *text) UnmarshalJSON(raw []byte) error {
+func (t *scalar) UnmarshalJSON(raw []byte) error {
 	switch raw[0] {
 	case '"', 'n':
 		return json.Unmarshal(raw, (*string)(t))
 	case '{', '[':
 		*t = "(not a single value)"
 	default:
-		*t = text(raw)
+		*t = scalar(raw)
 	}
 	return nil
 }
 
-// values converts the values of one object, and keeps the first error.
-type values struct{ err error }
+// valueParser converts the values of one object, and keeps the first error.
+type valueParser struct{ err error }
 
-func (v *values) fail(format string, key string, value text) {
+func (v *valueParser) fail(format string, key string, value scalar) {
 	v.err = cmp.Or(v.err, fmt.Errorf(format, key, value))
 }
 
-func (v *values) boolean(key string, t text, fallback bool) bool {
+func (v *valueParser) boolean(key string, t scalar, fallback bool) bool {
 	switch strings.ToLower(string(t)) {
 	case "":
 		return fallback
@@ -44,7 +44,7 @@ func (v *values) boolean(key string, t text, fallback bool) bool {
 	return false
 }
 
-func (v *values) integer(key string, t text) int64 {
+func (v *valueParser) integer(key string, t scalar) int64 {
 	parsed, _ := topology.ParseCanonical(map[string]string{key: strings.TrimSpace(string(t))})
 	n, ok := parsed[key].(int64)
 	// "60.000" is 60 in some countries and 60,000 in others.
@@ -54,26 +54,27 @@ func (v *values) integer(key string, t text) int64 {
 	return n
 }
 
-// numbers converts quoted numbers in the settings that RabbitMQ accepts only as integers. Arguments have the prefix
-// "x-", and policy keys have none.
-func (v *values) numbers(table topology.Arguments, prefix string) {
+// convertNumbers converts quoted numbers in the settings that RabbitMQ accepts only as integers. Arguments have
+// the prefix "x-", and policy keys have none.
+func (v *valueParser) convertNumbers(table topology.Arguments, prefix string) {
 	for _, key := range []string{"message-ttl", "expires", "max-length", "max-length-bytes", "max-priority", "delivery-limit"} {
 		key = prefix + key
 		switch value := table[key].(type) {
 		case string:
-			table[key] = v.integer(key, text(value))
+			table[key] = v.integer(key, scalar(value))
 		case float64:
-			v.integer(key, text(topology.CanonicalJSON(value)))
+			v.integer(key, scalar(topology.CanonicalJSON(value)))
 		}
 	}
 }
 
-func (v *values) table(key string, raw json.RawMessage) topology.Arguments {
+func (v *valueParser) table(key string, raw json.RawMessage) topology.Arguments {
 	table := topology.Arguments{}
 	if len(raw) == 0 || string(raw) == "{}" {
 		return table
 	}
-	if raw = asObject(raw); raw[0] != '{' && raw[0] != 'n' {
+	raw = asObject(raw)
+	if raw[0] != '{' && raw[0] != 'n' {
 		v.fail("%q is not an object: write it like %s", key, `{"key": "value"}`)
 	} else if err := table.UnmarshalJSON(raw); err != nil {
 		v.err = cmp.Or(v.err, err)

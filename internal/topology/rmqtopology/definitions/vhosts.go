@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// builtIn are the types of the exchanges that every vhost has. Exports leave them out.
-var builtIn = map[string]string{
+// builtInExchanges are the types of the exchanges that every vhost has. Exports leave them out.
+var builtInExchanges = map[string]string{
 	"amq.direct": "direct", "amq.fanout": "fanout", "amq.headers": "headers", "amq.match": "headers", "amq.topic": "topic",
 	"amq.rabbitmq.trace": "topic",
 }
@@ -51,7 +51,7 @@ func (f file) byVHost() map[string]*file {
 
 func (f file) split(fallback string) map[string]*file {
 	parts := map[string]*file{}
-	in := func(vhost string) *file {
+	fileOf := func(vhost string) *file {
 		vhost = cmp.Or(vhost, fallback)
 		if parts[vhost] == nil {
 			parts[vhost] = &file{Metadata: f.Metadata}
@@ -59,23 +59,23 @@ func (f file) split(fallback string) map[string]*file {
 		return parts[vhost]
 	}
 	for _, v := range f.VHosts {
-		in(v.Name).Metadata.DefaultQueueType = cmp.Or(v.Metadata.DefaultQueueType, v.DefaultQueueType)
+		fileOf(v.Name).Metadata.DefaultQueueType = cmp.Or(v.Metadata.DefaultQueueType, v.DefaultQueueType)
 	}
 	for _, q := range f.Queues {
-		in(q.VHost).Queues = append(in(q.VHost).Queues, q)
+		fileOf(q.VHost).Queues = append(fileOf(q.VHost).Queues, q)
 	}
 	for _, e := range f.Exchanges {
-		in(e.VHost).Exchanges = append(in(e.VHost).Exchanges, e)
+		fileOf(e.VHost).Exchanges = append(fileOf(e.VHost).Exchanges, e)
 	}
 	for _, b := range f.Bindings {
-		in(b.VHost).Bindings = append(in(b.VHost).Bindings, b)
+		fileOf(b.VHost).Bindings = append(fileOf(b.VHost).Bindings, b)
 	}
 	for _, p := range f.Policies {
-		in(p.VHost).Policies = append(in(p.VHost).Policies, p)
+		fileOf(p.VHost).Policies = append(fileOf(p.VHost).Policies, p)
 	}
 	for _, p := range f.Parameters {
 		if p.isOperatorPolicy() {
-			in(p.VHost).Parameters = append(in(p.VHost).Parameters, p)
+			fileOf(p.VHost).Parameters = append(fileOf(p.VHost).Parameters, p)
 		}
 	}
 	return parts
@@ -99,10 +99,10 @@ func (f file) snapshot() (s Snapshot, err error) {
 		}
 	}
 	delete(exchanges, "")
-	for name, kind := range builtIn {
+	for name, kind := range builtInExchanges {
 		exchanges[name] = Exchange{Name: name, Type: kind, Durable: true, Internal: name == "amq.rabbitmq.trace", Arguments: topology.Arguments{}}
 	}
-	s.Queues, s.Exchanges = byName(queues), byName(exchanges)
+	s.Queues, s.Exchanges = sortedByName(queues), sortedByName(exchanges)
 	if s.Bindings, s.Dangling, err = f.bindings(queues, exchanges); err != nil {
 		return s, err
 	}
@@ -110,7 +110,7 @@ func (f file) snapshot() (s Snapshot, err error) {
 	return s, err
 }
 
-func byName[T Queue | Exchange | rmqtopology.Policy](objects map[string]T) []T {
+func sortedByName[T Queue | Exchange | rmqtopology.Policy](objects map[string]T) []T {
 	var out []T
 	for _, name := range slices.Sorted(maps.Keys(objects)) {
 		out = append(out, objects[name])
@@ -118,7 +118,9 @@ func byName[T Queue | Exchange | rmqtopology.Policy](objects map[string]T) []T {
 	return out
 }
 
-func (f file) bindings(queues map[string]Queue, exchanges map[string]Exchange) (bound, dangling []rmqtopology.Binding, err error) {
+func (f file) bindings(
+	queues map[string]Queue, exchanges map[string]Exchange,
+) (valid, dangling []rmqtopology.Binding, err error) {
 	seen := map[[5]string]bool{}
 	for _, raw := range f.Bindings {
 		b, err := raw.parse()
@@ -136,27 +138,27 @@ func (f file) bindings(queues map[string]Queue, exchanges map[string]Exchange) (
 		switch {
 		case b.Source == "" || seen[id]:
 		case hasSource && exists:
-			bound = append(bound, b)
+			valid = append(valid, b)
 		default:
 			dangling = append(dangling, b)
 		}
 		seen[id] = true
 	}
-	return bound, dangling, nil
+	return valid, dangling, nil
 }
 
 // policies returns the policies, then the operator policies. As in RabbitMQ, the last definition of a name counts.
 func (f file) policies() (_ []rmqtopology.Policy, err error) {
-	policies, operator := map[string]rmqtopology.Policy{}, map[string]rmqtopology.Policy{}
+	policies, operatorPolicies := map[string]rmqtopology.Policy{}, map[string]rmqtopology.Policy{}
 	for _, raw := range f.Policies {
 		if policies[raw.Name], err = raw.parse(false); err != nil {
 			return nil, fmt.Errorf("policy %q: %w", raw.Name, err)
 		}
 	}
 	for _, raw := range f.Parameters {
-		if operator[raw.Name], err = raw.parse(); err != nil {
+		if operatorPolicies[raw.Name], err = raw.parse(); err != nil {
 			return nil, fmt.Errorf("operator policy %q: %w", raw.Name, err)
 		}
 	}
-	return append(byName(policies), byName(operator)...), nil
+	return append(sortedByName(policies), sortedByName(operatorPolicies)...), nil
 }

@@ -1,8 +1,8 @@
 // Package impact finds what a change of a policy does to the messages of a vhost. It does no I/O.
 //
 // RabbitMQ applies one policy to a queue or exchange: the matching one with the highest priority. A change can
-// therefore displace another policy, or uncover one. [VHost.Risks] finds the policies that apply before and after, and
-// settings.go compares the settings that result.
+// therefore displace another policy, or let a lower-priority policy take effect. [VHost.Risks] finds the policies
+// that apply before and after, and settings.go compares the settings that result.
 package impact
 
 import (
@@ -49,7 +49,8 @@ type Kind int
 
 // The kinds of risks.
 const (
-	// Conflict: the policy competes with a queue's own policy. There is no opt-out.
+	// Conflict: the policy competes with a queue's own policy, which the provider writes for that queue alone.
+	// There is no opt-out.
 	Conflict Kind = iota
 	// Tie: it is undefined which of two policies applies. There is no opt-out.
 	Tie
@@ -68,7 +69,8 @@ type Risk struct {
 	Queue, Exchange string
 	// Problem names the object, and Fix says how to avoid it. Neither ends with a period.
 	Problem, Fix string
-	Keeps        int64
+	// Keeps is the number of messages that the queue can hold without a loss, if Kind is Deletes.
+	Keeps int64
 	// Accepted is true if the change opts out of this kind of risk.
 	Accepted bool
 }
@@ -78,7 +80,7 @@ type VHost struct {
 	Version string
 	// Routes resolves exchanges and bindings.
 	Routes *routes.Map
-	// Queues have a Policy only if they are about to be created with their own.
+	// Queues have a Policy only if they are about to be created with their own policy.
 	Queues    []rmqtopology.Queue
 	Exchanges []routes.Exchange
 	Policies  []rmqtopology.Policy
@@ -93,31 +95,31 @@ func (v VHost) Risks(change Change, concurrent []Change) []Risk {
 	var risks []Risk
 	for _, q := range v.Queues {
 		match := func(p rmqtopology.Policy) (matches, known bool) {
-			return len(withoutOwn(q).Policies([]rmqtopology.Policy{p}, "")) > 0, !p.MayMatch(q)
+			return len(withoutOwnPolicy(q).Policies([]rmqtopology.Policy{p}, "")) > 0, !p.MayMatch(q)
 		}
-		o := object{a.index.Policies(q.Name), match}
-		if !o.concerns(change) {
+		o := object{a.indexBefore.Policies(q.Name), match}
+		if !o.isAffectedBy(change) {
 			continue
 		}
-		found := o.competition(q, change, concurrent)
-		if q.Policy == nil && !slices.ContainsFunc(found, func(r Risk) bool { return r.Kind == Conflict }) {
-			found = append(found, o.risks(change, concurrent, func(before, after rmqtopology.Policy) []Risk {
+		queueRisks := o.conflictRisks(q, change, concurrent)
+		if q.Policy == nil && !slices.ContainsFunc(queueRisks, func(r Risk) bool { return r.Kind == Conflict }) {
+			queueRisks = append(queueRisks, o.risks(change, concurrent, func(before, after rmqtopology.Policy) []Risk {
 				return a.compareQueue(q, before, after)
 			})...)
 		}
-		for _, r := range found {
+		for _, r := range queueRisks {
 			r.Queue = q.Name
 			risks = append(risks, r)
 		}
 	}
 	for _, e := range v.Exchanges {
-		o := object{a.index.Policies(e.Name), func(p rmqtopology.Policy) (matches, known bool) {
+		o := object{a.indexBefore.Policies(e.Name), func(p rmqtopology.Policy) (matches, known bool) {
 			if e.Name == "" || p.ApplyTo != "all" && p.ApplyTo != "exchanges" {
 				return false, true
 			}
 			return p.MatchesName(e.Name)
 		}}
-		if o.concerns(change) {
+		if o.isAffectedBy(change) {
 			risks = append(risks, o.risks(change, concurrent, func(before, after rmqtopology.Policy) []Risk {
 				return a.compareExchange(e, before, after)
 			})...)
@@ -126,14 +128,14 @@ func (v VHost) Risks(change Change, concurrent []Change) []Risk {
 	return risks
 }
 
-func withoutOwn(q rmqtopology.Queue) rmqtopology.Queue {
+func withoutOwnPolicy(q rmqtopology.Queue) rmqtopology.Queue {
 	q.Policy = nil
 	return q
 }
 
 // object is a queue or an exchange.
 type object struct {
-	// policies include all that match it before the change.
+	// policies includes every policy that matches the object before the change.
 	policies []rmqtopology.Policy
 	// match reports whether a policy matches. known is false if only the broker can evaluate the pattern.
 	match func(rmqtopology.Policy) (matches, known bool)
@@ -144,8 +146,8 @@ func (o object) mayMatch(p rmqtopology.Policy) bool {
 	return !p.Operator && (matches || !known)
 }
 
-// concerns reports whether the old or the new policy may match the object.
-func (o object) concerns(c Change) bool {
+// isAffectedBy reports whether the old or the new policy may match the object.
+func (o object) isAffectedBy(c Change) bool {
 	return c.New != nil && o.mayMatch(*c.New) ||
 		slices.ContainsFunc(o.policies, func(p rmqtopology.Policy) bool { return c.replaces(p) && o.mayMatch(p) })
 }
@@ -168,32 +170,32 @@ func (o object) candidates(policies []rmqtopology.Policy) []rmqtopology.Policy {
 func (o object) risks(change Change, concurrent []Change, compare func(before, after rmqtopology.Policy) []Risk) []Risk {
 	changes := []Change{change}
 	for _, c := range concurrent {
-		if len(changes) <= maxConcurrent && o.concerns(c) {
+		if len(changes) <= maxConcurrent && o.isAffectedBy(c) {
 			changes = append(changes, c)
 		}
 	}
 	var risks []Risk
-	for done := range 1 << len(changes) { // a bit for each change that is already made
-		policies, made := o.policies, ""
+	for appliedMask := range 1 << len(changes) { // a bit for each change that is already made
+		policies, lastApplied := o.policies, ""
 		for i, c := range changes {
-			if done&(1<<i) != 0 {
-				policies, made = c.Apply(policies), c.String()
+			if appliedMask&(1<<i) != 0 {
+				policies, lastApplied = c.Apply(policies), c.String()
 			}
 		}
 		for i, next := range changes {
-			if done&(1<<i) != 0 || i > 0 && done&1 == 0 { // steps before this change are checked separately
+			if appliedMask&(1<<i) != 0 || i > 0 && appliedMask&1 == 0 { // steps before this change are checked separately
 				continue
 			}
-			for _, r := range o.step(policies, next, compare) {
+			for _, r := range o.stepRisks(policies, next, compare) {
 				r.Accepted = r.Kind == Discards && next.AcceptsDiscards || r.Kind == Deletes && next.AcceptsDeletes
-				if done != 0 {
-					r.Problem += fmt.Sprintf(", if %s follows %s", next, made)
+				if appliedMask != 0 {
+					r.Problem += fmt.Sprintf(", if %s follows %s", next, lastApplied)
 					r.Fix += ", or make the two changes in separate applies"
 				}
-				repeated := slices.ContainsFunc(risks, func(have Risk) bool {
-					return have.Kind == r.Kind && have.Accepted == r.Accepted && have.Keeps <= r.Keeps
+				isDuplicate := slices.ContainsFunc(risks, func(existing Risk) bool {
+					return existing.Kind == r.Kind && existing.Accepted == r.Accepted && existing.Keeps <= r.Keeps
 				})
-				if !repeated && (i == 0 || !r.Accepted) {
+				if !isDuplicate && (i == 0 || !r.Accepted) {
 					risks = append(risks, r)
 				}
 			}
@@ -202,7 +204,9 @@ func (o object) risks(change Change, concurrent []Change, compare func(before, a
 	return risks
 }
 
-func (o object) step(policies []rmqtopology.Policy, c Change, compare func(before, after rmqtopology.Policy) []Risk) []Risk {
+func (o object) stepRisks(
+	policies []rmqtopology.Policy, c Change, compare func(before, after rmqtopology.Policy) []Risk,
+) []Risk {
 	before, after := o.candidates(policies), o.candidates(c.Apply(policies))
 	if slices.EqualFunc(before, after, sameDefinition) {
 		return nil
@@ -229,18 +233,18 @@ func sameDefinition(a, b rmqtopology.Policy) bool {
 	return topology.CanonicalJSON(a.Definition) == topology.CanonicalJSON(b.Definition)
 }
 
-// competition compares the new policy with the queue's own policy, and with others of the same priority.
-func (o object) competition(q rmqtopology.Queue, change Change, concurrent []Change) []Risk {
+// conflictRisks compares the new policy with the queue's own policy, and with others of the same priority.
+func (o object) conflictRisks(q rmqtopology.Queue, change Change, concurrent []Change) []Risk {
 	p := change.New
 	if p == nil || !o.mayMatch(*p) {
 		return nil
 	}
-	const merge = "or set merge_policy = true on the queue's resource and list this policy in its depends_on"
+	const mergeHint = "or set merge_policy = true on the queue's resource and list this policy in its depends_on"
 	switch own := rmqtopology.OwnPolicy(q.Name, o.policies); {
 	case q.Policy != nil:
 		return []Risk{{
 			Kind: Conflict, Problem: fmt.Sprintf("queue %q gets its own policy, and only one policy applies", q.Name),
-			Fix: "Exclude the queue from pattern, " + merge,
+			Fix: "Exclude the queue from pattern, " + mergeHint,
 		}}
 	case own != nil && own.Priority <= p.Priority:
 		return []Risk{{
@@ -252,19 +256,19 @@ func (o object) competition(q rmqtopology.Queue, change Change, concurrent []Cha
 			{
 				Kind:    Surprise,
 				Problem: fmt.Sprintf("queue %q ignores this policy, because its own %s applies", q.Name, own),
-				Fix:     "Exclude the queue from pattern, " + merge,
+				Fix:     "Exclude the queue from pattern, " + mergeHint,
 			},
 		}
 	}
-	final := change.Apply(o.policies)
+	finalPolicies := change.Apply(o.policies)
 	for _, c := range concurrent {
-		final = c.Apply(final)
+		finalPolicies = c.Apply(finalPolicies)
 	}
-	candidates := o.candidates(final)
+	candidates := o.candidates(finalPolicies)
 	for _, other := range candidates {
 		matches, _ := o.match(other)
-		tied := matches && other.Name != "" && other.Priority == p.Priority && !sameDefinition(other, *p)
-		if tied && slices.ContainsFunc(candidates, change.replaces) {
+		isTied := matches && other.Name != "" && other.Priority == p.Priority && !sameDefinition(other, *p)
+		if isTied && slices.ContainsFunc(candidates, change.replaces) {
 			return []Risk{{
 				Kind: Tie, Fix: "Give the policies different priorities, or narrow a pattern",
 				Problem: fmt.Sprintf("queue %q also matches %s at priority %d, so it is undefined which one applies",

@@ -17,33 +17,33 @@ import (
 // analysis is the state of one call of [VHost.Risks].
 type analysis struct {
 	VHost
-	// index has the policies before the change, and changed those after it.
-	index, changed *routes.Map
-	// others returns the settings of every queue after the change.
-	others func() map[string]settings
+	// indexBefore has the policies before the change, and indexAfter has the policies after it.
+	indexBefore, indexAfter *routes.Map
+	// settingsAfter returns the settings of every queue after the change.
+	settingsAfter func() map[string]settings
 }
 
 func newAnalysis(v VHost, c Change) *analysis {
 	a := &analysis{
-		VHost: v, index: routes.New(routes.VHost{Policies: v.Policies}),
-		changed: routes.New(routes.VHost{Policies: c.Apply(v.Policies)}),
+		VHost: v, indexBefore: routes.New(routes.VHost{Policies: v.Policies}),
+		indexAfter: routes.New(routes.VHost{Policies: c.Apply(v.Policies)}),
 	}
-	a.others = sync.OnceValue(func() map[string]settings {
+	a.settingsAfter = sync.OnceValue(func() map[string]settings {
 		all := make(map[string]settings, len(v.Queues))
 		for _, q := range v.Queues {
-			all[q.Name] = settings{Name: q.Name, Type: q.Type, Arguments: a.changed.Settings(q, "")}
+			all[q.Name] = settings{Name: q.Name, Type: q.Type, Arguments: a.indexAfter.Settings(q, "")}
 		}
 		return all
 	})
 	return a
 }
 
-// settings is a queue whose arguments include what policies set.
+// settings is a queue whose arguments include the values that policies set.
 type settings rmqtopology.Queue
 
-// under returns the settings of a queue to which this policy and the operator policies apply.
-func (a *analysis) under(q rmqtopology.Queue, p rmqtopology.Policy) settings {
-	policies := slices.DeleteFunc(a.index.Policies(q.Name), func(p rmqtopology.Policy) bool { return !p.Operator })
+// settingsUnder returns the settings of a queue to which this policy and the operator policies apply.
+func (a *analysis) settingsUnder(q rmqtopology.Queue, p rmqtopology.Policy) settings {
+	policies := slices.DeleteFunc(a.indexBefore.Policies(q.Name), func(p rmqtopology.Policy) bool { return !p.Operator })
 	if p.Name != "" {
 		policies = append(policies, p)
 	}
@@ -64,15 +64,16 @@ func (s settings) limit(key string) int64 {
 
 func (s settings) hasTTL() bool { return s.limit(rmqtopology.ArgMessageTTL) != rmqtopology.Unlimited }
 
-// rejects reports whether the queue rejects new messages if it is full. Quorum queues ignore reject-publish-dlx.
-func (s settings) rejects() bool {
+// rejectsWhenFull reports whether the queue rejects new messages if it is full. Quorum queues ignore
+// reject-publish-dlx.
+func (s settings) rejectsWhenFull() bool {
 	overflow := s.Arguments[rmqtopology.ArgOverflow]
 	return overflow == "reject-publish" || overflow == "reject-publish-dlx" && s.Type == rmqtopology.Classic
 }
 
 func (s settings) atLeastOnce() bool {
-	_, routed := routes.RouteOf(s.Arguments)
-	return routed && s.Type == rmqtopology.Quorum && s.rejects() &&
+	_, hasRoute := routes.RouteOf(s.Arguments)
+	return hasRoute && s.Type == rmqtopology.Quorum && s.rejectsWhenFull() &&
 		s.Arguments[rmqtopology.ArgDeadLetterStrategy] == "at-least-once"
 }
 
@@ -83,44 +84,44 @@ func (a *analysis) compareQueue(q rmqtopology.Queue, from, to rmqtopology.Policy
 	if q.Type == stream {
 		return compareStream(q, from, to)
 	}
-	before, after := a.under(q, from), a.under(q, to)
-	risks := storedRisks(before, after)
-	if problem, fix := a.discards(before, after); problem != "" {
+	before, after := a.settingsUnder(q, from), a.settingsUnder(q, to)
+	risks := storedMessageRisks(before, after)
+	if problem, fix := a.findNewLoss(before, after); problem != "" {
 		risks = append(risks, Risk{Kind: Discards, Problem: fmt.Sprintf("queue %q %s", q.Name, problem), Fix: fix})
 	}
 	for _, key := range a.keys(q.Name) {
-		was, now := a.deadLetters(before, key).Certain, a.deadLetters(after, key).Certain
-		if len(now) > max(1, len(was)) {
+		oldTargets, newTargets := a.deadLetters(before, key).Certain, a.deadLetters(after, key).Certain
+		if len(newTargets) > max(1, len(oldTargets)) {
 			return append(risks, Risk{
 				Kind: Surprise, Fix: "If that is not intended, use a dead-letter routing key that reaches one queue",
-				Problem: fmt.Sprintf("each dead letter of queue %q is copied to %s", q.Name, topology.QuotedList(now)),
+				Problem: fmt.Sprintf("each dead letter of queue %q is copied to %s", q.Name, topology.QuotedList(newTargets)),
 			})
 		}
 	}
 	return risks
 }
 
-// storedRisks finds the settings that remove messages which the queue already has. A new message TTL is not one: it
-// applies only to later messages (measured on 3.10 and 4.3).
-func storedRisks(before, after settings) []Risk {
+// storedMessageRisks finds the settings that remove messages which the queue already has. A new message TTL is
+// not such a setting: it applies only to later messages (measured on 3.10 and 4.3).
+func storedMessageRisks(before, after settings) []Risk {
 	var risks []Risk
-	add := func(key string, keeps int64, does string) {
+	add := func(key string, maxMessages int64, effect string) {
 		risks = append(risks, Risk{
-			Kind: Deletes, Keeps: keeps, Fix: "Drain the queue first, or raise " + rmqtopology.PolicyKey(key),
-			Problem: fmt.Sprintf("%s = %d %s queue %q", rmqtopology.PolicyKey(key), after.limit(key), does, after.Name),
+			Kind: Deletes, Keeps: maxMessages, Fix: "Drain the queue first, or raise " + rmqtopology.PolicyKey(key),
+			Problem: fmt.Sprintf("%s = %d %s queue %q", rmqtopology.PolicyKey(key), after.limit(key), effect, after.Name),
 		})
 	}
 	if after.limit(rmqtopology.ArgExpires) < before.limit(rmqtopology.ArgExpires) {
 		add(rmqtopology.ArgExpires, 0, "can delete")
 	}
 	// A classic queue applies a new limit before a new overflow (measured on 3.10 and 4.3).
-	if after.rejects() && (before.rejects() || after.Type == rmqtopology.Quorum) {
+	if after.rejectsWhenFull() && (before.rejectsWhenFull() || after.Type == rmqtopology.Quorum) {
 		return risks
 	}
 	for _, key := range lengthLimits {
 		limit := after.limit(key)
 		switch {
-		case limit == rmqtopology.Unlimited, limit >= before.limit(key) && !before.rejects():
+		case limit == rmqtopology.Unlimited, limit >= before.limit(key) && !before.rejectsWhenFull():
 		case key == rmqtopology.ArgMaxLength:
 			add(key, limit, "drops the oldest messages of")
 		default: // the size of the messages is unknown
@@ -135,22 +136,22 @@ const (
 	bindFix  = "Bind a queue first. If this configuration does that, list the queue or binding in depends_on"
 )
 
-// discards describes the first way in which the queue starts to lose messages. problem is "" if there is none.
-func (a *analysis) discards(before, after settings) (problem, fix string) {
-	route, routed := routes.RouteOf(after.Arguments)
-	oldRoute, wasRouted := routes.RouteOf(before.Arguments)
-	rerouted := routed != wasRouted || route != oldRoute
-	nowhere := func(r routes.Route) (string, string) {
+// findNewLoss describes the first way in which the queue starts to lose messages. problem is "" if there is none.
+func (a *analysis) findNewLoss(before, after settings) (problem, fix string) {
+	route, hasRoute := routes.RouteOf(after.Arguments)
+	oldRoute, hadRoute := routes.RouteOf(before.Arguments)
+	routeChanged := hasRoute != hadRoute || route != oldRoute
+	describeUnroutable := func(r routes.Route) (string, string) {
 		return fmt.Sprintf("dead-letters to %s, which reaches no queue", r), bindFix
 	}
-	if rerouted && routed && a.Routes.DeadLetters(after.Name, route).Nowhere() {
-		return nowhere(route)
+	if routeChanged && hasRoute && a.Routes.DeadLetters(after.Name, route).Nowhere() {
+		return describeUnroutable(route)
 	}
 	for _, key := range append(a.keys(after.Name), after.Name) { // a replay publishes by name
 		switch {
-		case !rerouted || !a.keeps(before, key) || a.keeps(after, key):
-		case routed && route.KeepsKey:
-			return nowhere(routes.Route{Exchange: route.Exchange, Key: key})
+		case !routeChanged || !a.reachesOtherQueue(before, key) || a.reachesOtherQueue(after, key):
+		case hasRoute && route.KeepsKey:
+			return describeUnroutable(routes.Route{Exchange: route.Exchange, Key: key})
 		default:
 			return "loses its dead-letter route, and discards rejected and expired messages", routeFix
 		}
@@ -159,20 +160,20 @@ func (a *analysis) discards(before, after settings) (problem, fix string) {
 		return "stops dead-lettering at least once, and discards dead letters that no queue has confirmed",
 			`Keep dead-letter-strategy = "at-least-once" and overflow = "reject-publish"`
 	}
-	if before.hasTTL() && !after.hasTTL() && wasRouted &&
+	if before.hasTTL() && !after.hasTTL() && hadRoute &&
 		(definitions.HintsOf(after.Name).Hold || a.cycle(before, func(settings) bool { return true }) != nil) {
 		return "loses its message TTL, so retries wait in it forever", "Keep message-ttl"
 	}
-	was, now := a.lossyLimits(before), a.lossyLimits(after)
-	for _, key := range slices.Sorted(maps.Keys(now)) {
-		if limit, had := was[key]; !had || now[key].value < limit.value {
+	oldLimits, newLimits := a.lossyLimits(before), a.lossyLimits(after)
+	for _, key := range slices.Sorted(maps.Keys(newLimits)) {
+		if limit, hadLimit := oldLimits[key]; !hadLimit || newLimits[key].value < limit.value {
 			return fmt.Sprintf(
 					"discards messages at %s = %d, because %s",
 					rmqtopology.PolicyKey(key),
-					now[key].value,
-					now[key].why,
+					newLimits[key].value,
+					newLimits[key].reason,
 				),
-				now[key].fix
+				newLimits[key].fix
 		}
 	}
 	return "", ""
@@ -180,36 +181,36 @@ func (a *analysis) discards(before, after settings) (problem, fix string) {
 
 // lossyLimit is a limit at which a queue discards messages.
 type lossyLimit struct {
-	value    int64
-	why, fix string
+	value       int64
+	reason, fix string
 }
 
 // lossyLimits returns the limits at which the queue discards messages, by argument.
 func (a *analysis) lossyLimits(s settings) map[string]lossyLimit {
 	limits := map[string]lossyLimit{}
-	add := func(key string, value int64, why, fix string) {
-		if value != rmqtopology.Unlimited && why != "" {
-			limits[key] = lossyLimit{value, why, fix}
+	add := func(key string, value int64, reason, fix string) {
+		if value != rmqtopology.Unlimited && reason != "" {
+			limits[key] = lossyLimit{value, reason, fix}
 		}
 	}
 	add(rmqtopology.ArgExpires, s.limit(rmqtopology.ArgExpires), "the broker deletes it when it is unused", "Remove expires")
-	why := ""
-	if slices.ContainsFunc(a.keys(s.Name), func(key string) bool { return !a.keeps(s, key) }) {
-		why = "its dead letters reach no other queue"
+	reason := ""
+	if slices.ContainsFunc(a.keys(s.Name), func(key string) bool { return !a.reachesOtherQueue(s, key) }) {
+		reason = "its dead letters reach no other queue"
 	} else if cycle := a.cycle(s, settings.hasTTL); cycle != nil && !definitions.HintsOf(s.Name).Hold {
-		why = "RabbitMQ drops them in the dead-letter cycle " + topology.QuotedList(cycle)
+		reason = "RabbitMQ drops them in the dead-letter cycle " + topology.QuotedList(cycle)
 	}
-	add(rmqtopology.ArgMessageTTL, s.limit(rmqtopology.ArgMessageTTL), why, routeFix)
+	add(rmqtopology.ArgMessageTTL, s.limit(rmqtopology.ArgMessageTTL), reason, routeFix)
 	deliveries := rmqtopology.Deliveries{Queue: rmqtopology.Queue(s)}
 	if limit, _ := deliveries.Limit(a.Version); deliveries.Check(a.Version) != nil {
-		add(rmqtopology.ArgDeliveryLimit, limit, why, routeFix+", or set delivery-limit = 1000000")
+		add(rmqtopology.ArgDeliveryLimit, limit, reason, routeFix+", or set delivery-limit = 1000000")
 	}
 	for _, key := range lengthLimits {
 		switch {
 		case s.limit(key) == rmqtopology.Unlimited:
-		case !s.rejects():
-			add(key, s.limit(key), why, routeFix+`, or set overflow = "reject-publish"`)
-		case s.Arguments[rmqtopology.ArgOverflow] == "reject-publish" || why != "":
+		case !s.rejectsWhenFull():
+			add(key, s.limit(key), reason, routeFix+`, or set overflow = "reject-publish"`)
+		case s.Arguments[rmqtopology.ArgOverflow] == "reject-publish" || reason != "":
 			if source := a.lossySource(s.Name); source != "" {
 				add(key, s.limit(key), fmt.Sprintf("queue %q does not resend rejected dead letters", source),
 					"Remove the limit, or dead-letter at least once from quorum queues")
@@ -233,8 +234,8 @@ func (a *analysis) keys(queue string) []string {
 
 // deadLetters returns the queues that receive a dead letter which had this routing key.
 func (a *analysis) deadLetters(s settings, key string) routes.Reached {
-	route, routed := routes.RouteOf(s.Arguments)
-	if !routed {
+	route, hasRoute := routes.RouteOf(s.Arguments)
+	if !hasRoute {
 		return routes.Reached{}
 	}
 	if !route.KeepsKey {
@@ -243,8 +244,8 @@ func (a *analysis) deadLetters(s settings, key string) routes.Reached {
 	return a.Routes.Publish(route.Exchange, routes.Message{Key: key, AnyHeaders: true})
 }
 
-// keeps reports whether a dead letter with this routing key can reach another queue.
-func (a *analysis) keeps(s settings, key string) bool {
+// maxMessages reports whether a dead letter with this routing key can reach another queue.
+func (a *analysis) reachesOtherQueue(s settings, key string) bool {
 	reached := a.deadLetters(s, key)
 	return slices.ContainsFunc(
 		slices.Concat(reached.Certain, reached.Possible),
@@ -252,13 +253,13 @@ func (a *analysis) keeps(s settings, key string) bool {
 	)
 }
 
-// cycle returns the queues through which dead letters return to a queue, if forwards is true of all the others.
+// cycle returns the queues through which dead letters return to a queue, if forwards accepts all the other queues.
 func (a *analysis) cycle(s settings, forwards func(settings) bool) []string {
 	cycle := a.Routes.Cycle(func(name string) topology.Arguments {
 		if name == s.Name {
 			return s.Arguments
 		}
-		if other := a.others()[name]; forwards(other) {
+		if other := a.settingsAfter()[name]; forwards(other) {
 			return other.Arguments
 		}
 		return nil
@@ -269,10 +270,10 @@ func (a *analysis) cycle(s settings, forwards func(settings) bool) []string {
 	return cycle
 }
 
-// lossySource returns a queue that dead-letters to this one at most once, or "".
+// lossySource returns a queue that dead-letters to target with the at-most-once strategy, or "".
 func (a *analysis) lossySource(target string) string {
 	for _, q := range a.Queues {
-		s := a.others()[q.Name]
+		s := a.settingsAfter()[q.Name]
 		reaches := func(key string) bool { return slices.Contains(a.deadLetters(s, key).Certain, target) }
 		if q.Name != target && !s.atLeastOnce() && slices.ContainsFunc(a.keys(q.Name), reaches) {
 			return q.Name
@@ -284,23 +285,23 @@ func (a *analysis) lossySource(target string) string {
 // compareExchange finds an alternate exchange that stops working. An argument overrides every policy.
 func (a *analysis) compareExchange(e routes.Exchange, from, to rmqtopology.Policy) []Risk {
 	const key = rmqtopology.ArgAlternateExchange
-	before, had := from.Definition[key].(string)
-	after, has := to.Definition[key].(string)
+	before, hadAlternate := from.Definition[key].(string)
+	after, hasAlternate := to.Definition[key].(string)
 	reaches := func(exchange string) bool {
 		return exchange != "" && !a.Routes.Publish(exchange, routes.Message{AnyKey: true, AnyHeaders: true}).Nowhere()
 	}
 	risk := Risk{Kind: Discards, Exchange: e.Name}
 	switch {
-	case e.Arguments[key] != nil, had == has && before == after:
+	case e.Arguments[key] != nil, hadAlternate == hasAlternate && before == after:
 		return nil
-	case has && !reaches(after):
+	case hasAlternate && !reaches(after):
 		risk.Problem = fmt.Sprintf("exchange %q sends unroutable messages to exchange %q, which reaches no queue",
 			e.Name, after)
 		risk.Fix = bindFix
 		if !reaches(before) { // it has always discarded them
 			risk.Kind = Surprise
 		}
-	case !has && reaches(before):
+	case !hasAlternate && reaches(before):
 		risk.Problem = fmt.Sprintf("exchange %q loses its alternate exchange, and discards unroutable messages", e.Name)
 		risk.Fix = "Keep " + key
 	default:

@@ -18,8 +18,9 @@ type Index struct {
 	exchanges map[string]definitions.Exchange
 	// inbound has the bindings by their destination.
 	inbound map[destination][]rmqtopology.Binding
-	// shown has the queues, sorted by name. Each queue's arguments include the settings of its own policy.
-	shown []rmqtopology.Queue
+	// sortedQueues has the queues, sorted by name. Each queue's arguments include the settings of its own policy, which
+	// the provider writes for that queue alone.
+	sortedQueues []rmqtopology.Queue
 	// byDeadLetterKey has the queues with a message TTL, by dead-letter routing key.
 	byDeadLetterKey map[string][]rmqtopology.Queue
 }
@@ -38,19 +39,20 @@ func destinationOf(b rmqtopology.Binding) destination {
 func NewIndex(s definitions.Snapshot) *Index {
 	v := &Index{Snapshot: s, queues: map[string]definitions.Queue{}, exchanges: map[string]definitions.Exchange{}, inbound: map[destination][]rmqtopology.Binding{}}
 	v.byDeadLetterKey = map[string][]rmqtopology.Queue{}
-	own := rmqtopology.OwnPolicies(s.Policies)
+	ownPolicies := rmqtopology.OwnPolicies(s.Policies)
 	for _, q := range s.Queues {
 		v.queues[q.Name] = q
-		shown := rmqtopology.Queue{Name: q.Name, Arguments: q.Arguments}
-		if p, ok := own[q.Name]; ok {
-			shown.Arguments = p.Over(q.Arguments)
+		queue := rmqtopology.Queue{Name: q.Name, Arguments: q.Arguments}
+		if p, ok := ownPolicies[q.Name]; ok {
+			queue.Arguments = p.Over(q.Arguments)
 		}
-		v.shown = append(v.shown, shown)
-		if key, ok := shown.Arguments[rmqtopology.ArgDeadLetterKey].(string); ok && shown.Arguments[rmqtopology.ArgMessageTTL] != nil {
-			v.byDeadLetterKey[key] = append(v.byDeadLetterKey[key], shown)
+		v.sortedQueues = append(v.sortedQueues, queue)
+		if key, ok := queue.Arguments[rmqtopology.ArgDeadLetterKey].(string); ok &&
+			queue.Arguments[rmqtopology.ArgMessageTTL] != nil {
+			v.byDeadLetterKey[key] = append(v.byDeadLetterKey[key], queue)
 		}
 	}
-	slices.SortFunc(v.shown, func(a, b rmqtopology.Queue) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(v.sortedQueues, func(a, b rmqtopology.Queue) int { return strings.Compare(a.Name, b.Name) })
 	for _, e := range s.Exchanges {
 		v.exchanges[e.Name] = e
 	}
@@ -67,12 +69,14 @@ func (v *Index) Inbound(queue string) []rmqtopology.Binding {
 
 // withPrefix returns the queues whose names start with a prefix.
 func (v *Index) withPrefix(prefix string) []rmqtopology.Queue {
-	from, _ := slices.BinarySearchFunc(v.shown, prefix, func(q rmqtopology.Queue, name string) int { return strings.Compare(q.Name, name) })
+	from, _ := slices.BinarySearchFunc(v.sortedQueues, prefix, func(q rmqtopology.Queue, name string) int {
+		return strings.Compare(q.Name, name)
+	})
 	to := from
-	for to < len(v.shown) && strings.HasPrefix(v.shown[to].Name, prefix) {
+	for to < len(v.sortedQueues) && strings.HasPrefix(v.sortedQueues[to].Name, prefix) {
 		to++
 	}
-	return v.shown[from:to]
+	return v.sortedQueues[from:to]
 }
 
 // holdsOf returns the queues whose messages expire to a topic's work queue or shards.
@@ -84,12 +88,16 @@ func (v *Index) holdsOf(r rmqtopology.Recognised) []rmqtopology.Queue {
 	return holds
 }
 
-// live returns a queue for comparison with the computed queue. Its arguments include the settings of its own policy.
-func (v *Index) live(name string) (q rmqtopology.LiveQueue, viaPolicy bool) {
-	have := v.queues[name]
-	q = rmqtopology.LiveQueue{Name: name, Type: have.Type, Durable: have.Durable, AutoDelete: have.AutoDelete, Exclusive: have.Exclusive, Arguments: have.Arguments}
+// liveQueue returns a queue for comparison with the computed queue. Its arguments include the settings of its
+// own policy.
+func (v *Index) liveQueue(name string) (q rmqtopology.LiveQueue, viaPolicy bool) {
+	definition := v.queues[name]
+	q = rmqtopology.LiveQueue{
+		Name: name, Type: definition.Type, Durable: definition.Durable, AutoDelete: definition.AutoDelete,
+		Exclusive: definition.Exclusive, Arguments: definition.Arguments,
+	}
 	if own := v.ownPolicy(name); own != nil {
-		q.Arguments, viaPolicy = own.Over(have.Arguments), true
+		q.Arguments, viaPolicy = own.Over(definition.Arguments), true
 	}
 	return q, viaPolicy
 }
@@ -103,8 +111,8 @@ func (v *Index) ownPolicy(name string) *rmqtopology.Policy {
 	return own
 }
 
-// copied returns the settings that were merged into a queue's own policy from another policy, or nil.
-func (v *Index) copied(name string) topology.Arguments {
+// mergedSettings returns the settings that were merged into a queue's own policy from another policy, or nil.
+func (v *Index) mergedSettings(name string) topology.Arguments {
 	q := rmqtopology.Queue{Name: name, Type: v.queues[name].Type}
 	if v.ownPolicy(name) == nil {
 		return nil
@@ -118,23 +126,23 @@ func (v *Index) copied(name string) topology.Arguments {
 // Topics returns the topics of these conventions that keep accepts. If several conventions match a topic, the closest
 // match wins. A queue belongs to one topic.
 func (v *Index) Topics(conventions []topology.Convention, group string, keep func(Topic) bool) []Topic {
-	found := map[string][]rmqtopology.Recognised{}
+	candidatesByName := map[string][]rmqtopology.Recognised{}
 	var names []string
 	for _, c := range conventions {
-		like := rmqtopology.Identity{VHost: v.VHost, Convention: c}
+		template := rmqtopology.Identity{VHost: v.VHost, Convention: c}
 		if c.HasConsumerGroups() {
-			like.ConsumerGroup = group
+			template.ConsumerGroup = group
 		}
-		for _, r := range rmqtopology.RecogniseTopics(like, v.shown) {
-			if found[r.Topic] == nil {
+		for _, r := range rmqtopology.RecogniseTopics(template, v.sortedQueues) {
+			if candidatesByName[r.Topic] == nil {
 				names = append(names, r.Topic)
 			}
-			found[r.Topic] = append(found[r.Topic], v.grouped(r))
+			candidatesByName[r.Topic] = append(candidatesByName[r.Topic], v.withInferredGroup(r))
 		}
 	}
 	var all []rmqtopology.Recognised
 	for _, name := range names {
-		all = append(all, v.closest(found[name]))
+		all = append(all, v.closestCandidate(candidatesByName[name]))
 	}
 	slices.SortFunc(all, func(a, b rmqtopology.Recognised) int {
 		if a.WorkQueue != b.WorkQueue { // a topic with a work queue claims its queues first
@@ -148,32 +156,34 @@ func (v *Index) Topics(conventions []topology.Convention, group string, keep fun
 	holds := map[string]bool{} // a drifted hold queue may look like another convention's work queue
 	for _, r := range all {
 		for _, q := range v.withPrefix(r.Topic) {
-			if _, _, ok := holdQueue(r, q.Name, time.Second); ok {
+			if _, _, ok := expectedHoldQueue(r, q.Name, time.Second); ok {
 				holds[q.Name] = true
 			}
 		}
 	}
 	var out []Topic
-	for _, r := range v.apart(slices.DeleteFunc(all, func(r rmqtopology.Recognised) bool { return holds[r.Topic] || !keep(v.imported(r)) })) {
-		out = append(out, v.imported(r))
+	for _, r := range v.deduplicateQueues(slices.DeleteFunc(all, func(r rmqtopology.Recognised) bool {
+		return holds[r.Topic] || !keep(v.deriveTopic(r))
+	})) {
+		out = append(out, v.deriveTopic(r))
 	}
 	return out
 }
 
-// grouped infers a topic's consumer group from its dead-letter queue's name, if the convention has groups and the
-// caller gave none.
-func (v *Index) grouped(r rmqtopology.Recognised) rmqtopology.Recognised {
+// withInferredGroup infers a topic's consumer group from its dead-letter queue's name, if the convention has
+// groups and the caller gave none.
+func (v *Index) withInferredGroup(r rmqtopology.Recognised) rmqtopology.Recognised {
 	if r.ConsumerGroup != "" || !r.Convention.HasConsumerGroups() || r.DeadLetterQueue == "" || r.DeadLetterQueue == r.DeadLetterQueueName() {
 		return r
 	}
-	ending := strings.TrimPrefix(r.DeadLetterQueueName(), r.Topic)
-	group, ok := strings.CutSuffix(strings.TrimPrefix(r.DeadLetterQueue, r.Topic+"-"), ending)
+	suffix := strings.TrimPrefix(r.DeadLetterQueueName(), r.Topic)
+	group, ok := strings.CutSuffix(strings.TrimPrefix(r.DeadLetterQueue, r.Topic+"-"), suffix)
 	if !ok || group == "" {
 		return r
 	}
-	like := r.Identity
-	like.ConsumerGroup = group
-	for _, other := range rmqtopology.RecogniseTopics(like, slices.Concat(v.withPrefix(r.Topic), v.holdsOf(r))) {
+	template := r.Identity
+	template.ConsumerGroup = group
+	for _, other := range rmqtopology.RecogniseTopics(template, slices.Concat(v.withPrefix(r.Topic), v.holdsOf(r))) {
 		if other.Topic == r.Topic && other.DeadLetterQueue == other.DeadLetterQueueName() {
 			return other
 		}
@@ -181,14 +191,16 @@ func (v *Index) grouped(r rmqtopology.Recognised) rmqtopology.Recognised {
 	return r
 }
 
-// closest picks the candidate with the most parts that exist under its convention's names. A tie goes to the candidate
-// whose computed queues are closest to the live queues.
-func (v *Index) closest(candidates []rmqtopology.Recognised) rmqtopology.Recognised {
-	most := 0
+// closestCandidate picks the candidate with the most parts that exist under its convention's names. A tie goes
+// to the candidate whose computed queues are closest to the live queues.
+func (v *Index) closestCandidate(candidates []rmqtopology.Recognised) rmqtopology.Recognised {
+	maxParts := 0
 	for _, c := range candidates {
-		most = max(most, parts(c))
+		maxParts = max(maxParts, countParts(c))
 	}
-	candidates = slices.DeleteFunc(slices.Clone(candidates), func(c rmqtopology.Recognised) bool { return parts(c) < most })
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(c rmqtopology.Recognised) bool {
+		return countParts(c) < maxParts
+	})
 	first := candidates[0]
 	role, name := topology.RoleWork, first.WorkQueueName()
 	switch {
@@ -198,7 +210,7 @@ func (v *Index) closest(candidates []rmqtopology.Recognised) rmqtopology.Recogni
 	case first.ParkedQueue != "":
 		role, name = topology.RoleParked, first.ParkedQueue
 	}
-	live, _ := v.live(name)
+	live, _ := v.liveQueue(name)
 	if id, ok := rmqtopology.GuessIdentity(role, v.VHost, name, live.Arguments); ok {
 		for _, c := range candidates {
 			if c.Convention == id.Convention {
@@ -209,35 +221,37 @@ func (v *Index) closest(candidates []rmqtopology.Recognised) rmqtopology.Recogni
 	return first
 }
 
-// parts counts the topic's parts that exist under the convention's names.
-func parts(r rmqtopology.Recognised) int {
+// countParts counts the topic's parts that exist under the convention's names.
+func countParts(r rmqtopology.Recognised) int {
 	n := 0
-	for _, there := range []bool{r.WorkQueue, r.DeadLetterQueue != "" && r.DeadLetterQueue == r.DeadLetterQueueName(), r.ParkedQueue != "", r.Ladder} {
-		if there {
+	for _, exists := range []bool{
+		r.WorkQueue, r.DeadLetterQueue != "" && r.DeadLetterQueue == r.DeadLetterQueueName(), r.ParkedQueue != "", r.Ladder,
+	} {
+		if exists {
 			n++
 		}
 	}
 	return n
 }
 
-// apart removes from each topic the queues that an earlier topic already has.
-func (v *Index) apart(all []rmqtopology.Recognised) []rmqtopology.Recognised {
-	taken := map[string]bool{}
-	take := func(name *string) {
-		if taken[*name] {
+// deduplicateQueues removes from each topic the queues that an earlier topic already has.
+func (v *Index) deduplicateQueues(all []rmqtopology.Recognised) []rmqtopology.Recognised {
+	isClaimed := map[string]bool{}
+	claim := func(name *string) {
+		if isClaimed[*name] {
 			*name = ""
 		}
-		taken[*name] = true
+		isClaimed[*name] = true
 	}
 	var out []rmqtopology.Recognised
 	for _, r := range all {
-		take(&r.DeadLetterQueue)
-		take(&r.ParkedQueue)
+		claim(&r.DeadLetterQueue)
+		claim(&r.ParkedQueue)
 		if r.Ladder {
 			refs, _ := r.RecogniseLadder(v.holdsOf(r))
 			for _, ref := range refs {
-				r.Ladder = r.Ladder && !taken[ref.Name]
-				taken[ref.Name] = true
+				r.Ladder = r.Ladder && !isClaimed[ref.Name]
+				isClaimed[ref.Name] = true
 			}
 		}
 		if r.WorkQueue || r.Ladder || r.DeadLetterQueue != "" || r.ParkedQueue != "" {
@@ -247,40 +261,40 @@ func (v *Index) apart(all []rmqtopology.Recognised) []rmqtopology.Recognised {
 	return out
 }
 
-// Extra returns the live arguments that the convention does not compute, if they are the same on all queues. left
-// describes the other differences.
-func (v *Index) Extra(queues []rmqtopology.Queue) (extra topology.Arguments, left []string) {
-	same := true
+// Extra returns the live arguments that the convention does not compute, if they are the same on all queues.
+// otherDiffs describes the other differences.
+func (v *Index) Extra(queues []rmqtopology.Queue) (extra topology.Arguments, otherDiffs []string) {
+	allEqual := true
 	for i, q := range queues {
-		live, _ := v.live(q.Name)
-		own, copied := topology.Arguments{}, v.copied(q.Name)
+		live, _ := v.liveQueue(q.Name)
+		queueExtra, mergedSettings := topology.Arguments{}, v.mergedSettings(q.Name)
 		for _, d := range rmqtopology.DiffQueue(q, live) {
 			if d.Meaning == topology.EqualInEffect {
 				continue
 			}
-			value, there := live.Arguments[d.Key]
+			value, exists := live.Arguments[d.Key]
 			switch {
-			case !there || d.Want != "":
-				left = append(left, fmt.Sprintf("queue %q: %s", q.Name, d))
-			case copied[d.Key] != nil && topology.CanonicalJSON(copied[d.Key]) == d.Live:
+			case !exists || d.Want != "":
+				otherDiffs = append(otherDiffs, fmt.Sprintf("queue %q: %s", q.Name, d))
+			case mergedSettings[d.Key] != nil && topology.CanonicalJSON(mergedSettings[d.Key]) == d.Live:
 			default:
-				own[d.Key] = value
+				queueExtra[d.Key] = value
 			}
 		}
-		if i > 0 && topology.CanonicalJSON(own) != topology.CanonicalJSON(extra) {
-			same = false
+		if i > 0 && topology.CanonicalJSON(queueExtra) != topology.CanonicalJSON(extra) {
+			allEqual = false
 		}
-		extra = own
+		extra = queueExtra
 	}
-	if !same {
-		return nil, append(left, "its queues differ in arguments that the convention does not set")
+	if !allEqual {
+		return nil, append(otherDiffs, "its queues differ in arguments that the convention does not set")
 	}
-	return extra, left
+	return extra, otherDiffs
 }
 
 // Merged reports whether any of the queues' own policies was merged with another one.
 func (v *Index) Merged(queues []rmqtopology.Queue) bool {
-	return slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return v.copied(q.Name) != nil })
+	return slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return v.mergedSettings(q.Name) != nil })
 }
 
 // Topic is a recognised topic, with the configuration that describes its live objects.
@@ -291,17 +305,17 @@ type Topic struct {
 	Spec           rmqtopology.Spec
 	// DefaultRetry is true if the default retry policy is valid for the topic.
 	DefaultRetry bool
-	lossy        bool
+	allowsLoss   bool
 	// Notes has one sentence for each live object or setting that the configuration leaves out.
 	Notes []string
 }
 
-// imported derives a topic's configuration, as an import would.
-func (v *Index) imported(r rmqtopology.Recognised) Topic {
+// deriveTopic derives a topic's configuration, as an import would.
+func (v *Index) deriveTopic(r rmqtopology.Recognised) Topic {
 	t := Topic{Recognised: r}
 	refs, shards := r.RecogniseLadder(v.holdsOf(r))
-	drifted, missed := v.leftOfLadder(r, refs)
-	t.Notes = drifted
+	driftNotes, afterGap := v.omittedHoldQueues(r, refs)
+	t.Notes = driftNotes
 	if r.Ladder {
 		t.refs, t.sequenceShards = refs, shards
 		if _, err := t.LadderSpec().BuildLadder(); err != nil {
@@ -309,8 +323,9 @@ func (v *Index) imported(r rmqtopology.Recognised) Topic {
 			t.Ladder, t.refs, t.sequenceShards = false, nil, 0
 		}
 	}
-	if len(missed) > 0 {
-		t.Notes = append(t.Notes, fmt.Sprintf("these hold queues are skipped because the ladder has a gap: %s; list all delays in the ladder's import ID (&delays=5s,30s)", strings.Join(missed, ", ")))
+	if len(afterGap) > 0 {
+		t.Notes = append(t.Notes, fmt.Sprintf("these hold queues are skipped because the ladder has a gap: %s; "+
+			"list all delays in the ladder's import ID (&delays=5s,30s)", strings.Join(afterGap, ", ")))
 	}
 	if r.WorkQueue {
 		v.recogniseWork(&t)
@@ -342,7 +357,7 @@ func (v *Index) recogniseWork(t *Topic) {
 		name = t.ShardQueueName(0)
 		s.Sequenced, s.SequenceShards = true, t.Shards
 	}
-	live, _ := v.live(name)
+	live, _ := v.liveQueue(name)
 	if slices.Contains(rmqtopology.QueueTypes(t.Convention), live.Type) {
 		s.QueueType = live.Type
 	}
@@ -350,21 +365,21 @@ func (v *Index) recogniseWork(t *Topic) {
 	if s.DeadLetterQueue == "" {
 		s.DeadLetterQueue = t.DeadLetterQueue
 	}
-	t.lossy = s.DeadLetterQueue == ""
-	try := func(change func(*rmqtopology.Spec)) {
-		tried := s
-		change(&tried)
-		if _, err := tried.BuildWorkQueue(); err == nil {
-			s = tried
+	t.allowsLoss = s.DeadLetterQueue == ""
+	applyIfValid := func(change func(*rmqtopology.Spec)) {
+		candidate := s
+		change(&candidate)
+		if _, err := candidate.BuildWorkQueue(); err == nil {
+			s = candidate
 		}
 	}
 	if live.Arguments[rmqtopology.ArgSingleActiveConsumer] == true {
-		try(func(s *rmqtopology.Spec) { s.Sequenced = true })
+		applyIfValid(func(s *rmqtopology.Spec) { s.Sequenced = true })
 	}
 	shortest, hasMin := live.Arguments[rmqtopology.ArgDelayedRetryMin].(int64)
 	longest, hasMax := live.Arguments[rmqtopology.ArgDelayedRetryMax].(int64)
 	if live.Arguments[rmqtopology.ArgDelayedRetryType] == "all" && hasMin && hasMax && shortest > 0 {
-		try(func(s *rmqtopology.Spec) {
+		applyIfValid(func(s *rmqtopology.Spec) {
 			s.Retry = topology.RetryPolicy{Strategy: topology.BrokerDelayed, DelayMin: time.Duration(shortest) * time.Millisecond, DelayMax: time.Duration(longest) * time.Millisecond}
 		})
 	}
@@ -376,18 +391,19 @@ func (v *Index) recogniseWork(t *Topic) {
 	}
 	computed := objects.Queues[0].Arguments
 	if limit, ok := live.Arguments[rmqtopology.ArgDeliveryLimit].(int64); ok && live.Type == rmqtopology.Quorum && limit > 0 && computed[rmqtopology.ArgDeliveryLimit] != limit {
-		try(func(s *rmqtopology.Spec) { s.DeliveryLimit = int(limit) })
+		applyIfValid(func(s *rmqtopology.Spec) { s.DeliveryLimit = int(limit) })
 	}
 	if priority, ok := live.Arguments[rmqtopology.ArgMaxPriority].(int64); ok && computed[rmqtopology.ArgMaxPriority] != priority {
 		n := int(priority)
-		try(func(s *rmqtopology.Spec) { s.MaxPriority = &n })
+		applyIfValid(func(s *rmqtopology.Spec) { s.MaxPriority = &n })
 	}
 	entry := destination{name: name}
 	if t.Shards > 0 {
 		entry = destination{t.SequenceExchangeName(), true}
 	}
-	_, own := rmqtopology.DiffBindings(objects.Bindings, v.inbound[entry])
-	s.Bindings = slices.DeleteFunc(own, func(b rmqtopology.Binding) bool { return len(b.Arguments) > 0 }) // those are resources of their own
+	_, userBindings := rmqtopology.DiffBindings(objects.Bindings, v.inbound[entry])
+	// Bindings with arguments are separate Terraform resources.
+	s.Bindings = slices.DeleteFunc(userBindings, func(b rmqtopology.Binding) bool { return len(b.Arguments) > 0 })
 	s.ParkedQueue = t.ParkedQueue
 	t.Spec = s
 	t.recogniseRetry()
@@ -402,7 +418,7 @@ func (t *Topic) recogniseRetry() {
 		withHolds = t.Spec
 	}
 	t.Spec = withHolds
-	t.Spec.AllowMessageLoss = t.lossy
+	t.Spec.AllowMessageLoss = t.allowsLoss
 	if t.Spec.Retry.Strategy == topology.BrokerDelayed {
 		t.Spec.Retry.MaxRetries = topology.DefaultMaxRetries
 		return
@@ -415,10 +431,10 @@ func (t *Topic) recogniseRetry() {
 		{Strategy: topology.Republish, MaxRetries: tiers},
 		{},
 	} {
-		tried := t.Spec
+		candidate := t.Spec
 		policy.Jitter = topology.DefaultJitter
-		tried.Retry = policy
-		if tried.Validate() == nil {
+		candidate.Retry = policy
+		if candidate.Validate() == nil {
 			t.Spec.Retry, t.DefaultRetry = policy, i == 0
 			return
 		}

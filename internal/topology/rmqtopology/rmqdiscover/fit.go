@@ -12,19 +12,19 @@ import (
 // Fit reports whether a topic evidently follows its convention, so that its plan changes nothing and its manifest
 // verifies. drift names the first difference of a topic that the convention created and that has changed since.
 func (v *Index) Fit(t Topic, custom *adopt.VHost) (fits bool, drift string) {
-	_, ours := v.exchanges[t.RetryExchangeName()]
-	named := t.DeadLetterQueue == t.DeadLetterQueueName() || t.Ladder || t.Convention == topology.AceMQ
-	if !ours && (!t.WorkQueue || !named) || custom.Cycles(t.Topic) {
+	_, hasRetryExchange := v.exchanges[t.RetryExchangeName()]
+	hasConventionNames := t.DeadLetterQueue == t.DeadLetterQueueName() || t.Ladder || t.Convention == topology.AceMQ
+	if !hasRetryExchange && (!t.WorkQueue || !hasConventionNames) || custom.Cycles(t.Topic) {
 		return false, ""
 	}
-	why := v.misfit(t)
-	if ours && t.WorkQueue && v.queues[t.Topic].Arguments[rmqtopology.ArgDeadLetterStrategy] != nil {
-		drift = why
+	mismatch := v.firstMismatch(t)
+	if hasRetryExchange && t.WorkQueue && v.queues[t.Topic].Arguments[rmqtopology.ArgDeadLetterStrategy] != nil {
+		drift = mismatch
 	}
-	return why == "", drift
+	return mismatch == "", drift
 }
 
-// Objects are what the convention computes for each resource of a topic.
+// Objects returns the objects that the convention computes for each resource of a topic.
 func (v *Index) Objects(t Topic) ([]rmqtopology.Objects, error) {
 	var builds []func() (rmqtopology.Objects, error)
 	if t.DeadLetterQueue != "" {
@@ -60,8 +60,8 @@ func (v *Index) FailureSpec(t Topic, name string) rmqtopology.Spec {
 	return s
 }
 
-// misfit names the first difference between a topic and its convention; "" if there is none.
-func (v *Index) misfit(t Topic) string {
+// firstMismatch names the first difference between a topic and its convention; "" if there is none.
+func (v *Index) firstMismatch(t Topic) string {
 	all, err := v.Objects(t)
 	if err != nil {
 		return err.Error()
@@ -70,21 +70,21 @@ func (v *Index) misfit(t Topic) string {
 		return fmt.Sprintf("queue %q is missing", t.Spec.DeadLetterQueue)
 	}
 	for _, objects := range all {
-		extra, left := v.Extra(objects.Queues)
-		if len(left) > 0 {
-			return left[0]
+		extra, otherDiffs := v.Extra(objects.Queues)
+		if len(otherDiffs) > 0 {
+			return otherDiffs[0]
 		}
 		if extra[rmqtopology.ArgExpires] != nil {
 			return "a queue has " + rmqtopology.ArgExpires
 		}
 		for _, q := range objects.Queues {
-			live, _ := v.live(q.Name)
+			live, _ := v.liveQueue(q.Name)
 			q.Arguments = live.Arguments
-			if beyond, _ := q.LibraryMismatch(t.Convention); len(beyond) > 0 && len(extra) > 0 {
+			if undeclaredArgs, _ := q.LibraryMismatch(t.Convention); len(undeclaredArgs) > 0 && len(extra) > 0 {
 				return fmt.Sprintf("queue %q has arguments that its library does not declare", q.Name)
 			}
-			if _, overridden := q.Drift(t.Convention, live, v.Policies, v.queues[q.Name].Policy); len(overridden) > 0 {
-				return fmt.Sprintf("queue %q: %s", q.Name, overridden[0])
+			if _, overrides := q.Drift(t.Convention, live, v.Policies, v.queues[q.Name].Policy); len(overrides) > 0 {
+				return fmt.Sprintf("queue %q: %s", q.Name, overrides[0])
 			}
 		}
 		if at := slices.IndexFunc(objects.Exchanges, func(e rmqtopology.Exchange) bool {

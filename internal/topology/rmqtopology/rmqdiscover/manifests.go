@@ -15,21 +15,21 @@ import (
 // or parked queue.
 func Manifests(s definitions.Snapshot) []topology.Manifest {
 	f := &finder{Index: NewIndex(s), custom: adopt.All(s), roles: map[string]topology.Role{}, deadExchanges: map[string]bool{}}
-	topics := f.conventional()
+	topics := f.conventionTopics()
 	for _, q := range s.Queues {
-		if route, routed := f.custom.Route(q.Name); routed {
+		if route, hasRoute := f.custom.Route(q.Name); hasRoute {
 			f.deadExchanges[route.Exchange] = true
 		}
 	}
 	for _, q := range s.Queues {
-		if _, taken := f.roles[q.Name]; !taken && f.role(q.Name) == topology.RoleWork {
+		if _, hasRole := f.roles[q.Name]; !hasRole && f.role(q.Name) == topology.RoleWork {
 			topics = append(topics, f.customTopic(q.Name))
 		}
 	}
 	for i := range topics {
 		f.finish(&topics[i])
 	}
-	all, r := topology.WithLoneQueues(topics, f.custom.Names, f.alone), newRouter(f.custom, topics)
+	all, r := topology.WithLoneQueues(topics, f.custom.Names, f.standaloneManifest), newRouter(f.custom, topics)
 	for _, m := range all {
 		m.Discovery.Router = r
 	}
@@ -45,8 +45,8 @@ type finder struct {
 	deadExchanges map[string]bool
 }
 
-// conventional returns the topics that follow a convention, or have drifted from it.
-func (f *finder) conventional() []topology.Manifest {
+// conventionTopics returns the topics that follow a convention, or have drifted from it.
+func (f *finder) conventionTopics() []topology.Manifest {
 	var topics []topology.Manifest
 	for _, t := range f.Topics(topology.Conventions(), "", func(t Topic) bool {
 		fits, drift := f.Fit(t, f.custom)
@@ -71,21 +71,21 @@ func (f *finder) conventional() []topology.Manifest {
 // role returns a queue's role. It is stricter than an import: a queue that shows signs of live work is a work queue,
 // unless its name says otherwise.
 func (f *finder) role(name string) topology.Role {
-	if role, stated := f.roles[name]; stated {
+	if role, ok := f.roles[name]; ok {
 		return role
 	}
 	role, hints := f.custom.Role(name), definitions.HintsOf(name)
 	if role != topology.RoleDeadLetter || hints.Failure {
 		return role
 	}
-	if f.inUse(name) || f.published(name) && !hints.Exit {
+	if f.inUse(name) || f.hasPublisherBinding(name) && !hints.Exit {
 		return topology.RoleWork
 	}
 	return role
 }
 
-// published reports whether a queue is bound to an exchange that is not a dead-letter exchange.
-func (f *finder) published(name string) bool {
+// hasPublisherBinding reports whether a queue is bound to an exchange that is not a dead-letter exchange.
+func (f *finder) hasPublisherBinding(name string) bool {
 	return slices.ContainsFunc(f.Inbound(name), func(b rmqtopology.Binding) bool { return !f.deadExchanges[b.Source] })
 }
 
@@ -99,7 +99,7 @@ func (f *finder) customTopic(name string) topology.Manifest {
 	t := f.custom.Topic(name)
 	m, err := t.Manifest()
 	if err != nil { // the broker accepts queues that the provider would refuse to create
-		m = f.blank()
+		m = f.emptyManifest()
 		m.Topic, m.WorkQueue, m.DeadLetter, m.Parked = name, f.queue(name), f.target(t.DeadLetterQueue), f.target(t.ParkedQueue)
 		m.Retry.Strategy = t.Retry.StrategyOrDefault()
 		if t.DeadLetterVia != "" {
@@ -113,17 +113,18 @@ func (f *finder) customTopic(name string) topology.Manifest {
 	if t.DeadLetterVia != "" || f.custom.Ambiguous(name) {
 		m.Discovery.ByName = append(m.Discovery.ByName, t.DeadLetterQueue)
 	}
-	route, routed := f.custom.Route(name)
-	if _, exists := f.queues[route.Key]; routed && route.Exchange == "" && !exists && m.DeadLetter == nil && !definitions.HintsOf(name).Hold {
+	route, hasRoute := f.custom.Route(name)
+	if _, exists := f.queues[route.Key]; hasRoute && route.Exchange == "" && !exists &&
+		m.DeadLetter == nil && !definitions.HintsOf(name).Hold {
 		m.DeadLetter = f.target(route.Key) // so that status reports it as missing
 	}
 	return m
 }
 
-// finish removes dead-letter and parked queues that have another role.
+// finish sets InUse and the fingerprint, and removes dead-letter and parked queues that have another role.
 func (f *finder) finish(m *topology.Manifest) {
-	_, routed := f.custom.Route(m.WorkQueue.Name)
-	m.Discovery.InUse = routed || f.inUse(m.WorkQueue.Name)
+	_, hasRoute := f.custom.Route(m.WorkQueue.Name)
+	m.Discovery.InUse = hasRoute || f.inUse(m.WorkQueue.Name)
 	for _, target := range []**topology.ManifestTarget{&m.DeadLetter, &m.Parked} {
 		if *target == nil {
 			continue
@@ -136,9 +137,9 @@ func (f *finder) finish(m *topology.Manifest) {
 	m.Fingerprint = m.Digest()
 }
 
-func (f *finder) alone(name string) topology.Manifest {
-	m := f.blank().Alone(f.role(name), f.queue(name))
-	if f.inUse(name) && f.published(name) { // such as "video-dl"
+func (f *finder) standaloneManifest(name string) topology.Manifest {
+	m := f.emptyManifest().Alone(f.role(name), f.queue(name))
+	if f.inUse(name) && f.hasPublisherBinding(name) { // such as "video-dl"
 		m.Discovery.ByName, m.Discovery.InUse = []string{name}, true
 	}
 	if len(m.HoldQueues) > 0 {
@@ -147,7 +148,7 @@ func (f *finder) alone(name string) topology.Manifest {
 	return m
 }
 
-func (f *finder) blank() topology.Manifest {
+func (f *finder) emptyManifest() topology.Manifest {
 	return topology.Manifest{
 		Version: topology.ManifestVersion, Broker: rmqtopology.Name, VHost: f.VHost, Convention: topology.Custom,
 		Headers: topology.Custom.Headers(), Final: topology.FinalBroker, Park: topology.ParkReject,

@@ -11,24 +11,24 @@ import (
 // router implements [topology.Router].
 type router struct {
 	vhost *adopt.VHost
-	// dedicated has each dead-letter and parked queue of a topic.
-	dedicated map[string]bool
+	// isDedicated maps each dead-letter and parked queue to whether it belongs to a single topic.
+	isDedicated map[string]bool
 }
 
 func newRouter(vhost *adopt.VHost, topics []topology.Manifest) *router {
-	r := &router{vhost: vhost, dedicated: map[string]bool{}}
+	r := &router{vhost: vhost, isDedicated: map[string]bool{}}
 	for _, m := range topics {
 		for _, q := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 			if q != nil {
-				_, shared := r.dedicated[q.Name]
-				r.dedicated[q.Name] = !shared && m.Owns("")
+				_, isShared := r.isDedicated[q.Name]
+				r.isDedicated[q.Name] = !isShared && m.Owns("")
 			}
 		}
 	}
 	return r
 }
 
-func (r *router) Dedicated(queue string) bool { return r.dedicated[queue] }
+func (r *router) Dedicated(queue string) bool { return r.isDedicated[queue] }
 
 func (r *router) Receivers(route topology.Route) []string {
 	reached := r.vhost.Routes().Publish(route.Exchange, routes.Message{Key: route.RoutingKey, AnyHeaders: true})
@@ -39,8 +39,8 @@ func (r *router) MayDeadLetter(queue, target string) bool {
 	if _, exists := slices.BinarySearch(r.vhost.Names, queue); !exists {
 		return true
 	}
-	route, routed := r.vhost.Route(queue)
-	if !routed {
+	route, hasRoute := r.vhost.Route(queue)
+	if !hasRoute {
 		return false
 	}
 	reached := r.vhost.Routes().DeadLetters(queue, route)

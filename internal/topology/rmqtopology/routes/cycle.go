@@ -6,11 +6,11 @@ import "slices"
 // returns nil if there is no cycle.
 func (m *Map) Cycle(settings SettingsOf, queue string) []string {
 	seen := map[string]bool{}
-	var from func(path []string) []string
-	from = func(path []string) []string {
+	var search func(path []string) []string
+	search = func(path []string) []string {
 		last := path[len(path)-1]
-		route, routed := RouteOf(settings(last))
-		if !routed || route.Exchange == "" && route.KeepsKey { // then each message names its own queue
+		route, hasRoute := RouteOf(settings(last))
+		if !hasRoute || route.Exchange == "" && route.KeepsKey { // then each message names its own queue
 			return nil
 		}
 		reached := m.DeadLetters(last, route)
@@ -20,12 +20,12 @@ func (m *Map) Cycle(settings SettingsOf, queue string) []string {
 			}
 			if !seen[next] {
 				seen[next] = true
-				if cycle := from(append(slices.Clone(path), next)); cycle != nil {
+				if cycle := search(append(slices.Clone(path), next)); cycle != nil {
 					return cycle
 				}
 			}
 		}
 		return nil
 	}
-	return from([]string{queue})
+	return search([]string{queue})
 }

@@ -37,9 +37,9 @@ func (m *Map) DeadLetterRoute(q rmqtopology.Queue, live string) (route Route, ok
 }
 
 // RouteOf is the dead-letter route in the result of [Map.Settings].
-func RouteOf(applies topology.Arguments) (route Route, ok bool) {
-	exchange, ok := applies[rmqtopology.ArgDeadLetterExchange].(string)
-	key, hasKey := applies[rmqtopology.ArgDeadLetterKey].(string)
+func RouteOf(settings topology.Arguments) (route Route, ok bool) {
+	exchange, ok := settings[rmqtopology.ArgDeadLetterExchange].(string)
+	key, hasKey := settings[rmqtopology.ArgDeadLetterKey].(string)
 	return Route{Exchange: exchange, Key: key, KeepsKey: !hasKey}, ok
 }
 
@@ -50,30 +50,34 @@ func (m *Map) DeadLetters(queue string, route Route) Reached {
 		return m.Publish(route.Exchange, Message{Key: route.Key, AnyHeaders: true})
 	}
 	var out Reached
-	for i, message := range m.keysOf(queue) {
+	for i, message := range m.possibleMessages(queue) {
 		next := m.Publish(route.Exchange, message)
 		if i == 0 {
 			out = next
 			continue
 		}
-		out = out.or(next)
+		out = out.mergeAlternative(next)
 	}
 	return out
 }
 
-// or merges the results of two alternative messages. A queue stays certain only if it is certain in both.
-func (r Reached) or(other Reached) Reached {
-	both := slices.DeleteFunc(slices.Clone(r.Certain), func(queue string) bool { return !has(other.Certain, queue) })
+// mergeAlternative merges the results of two alternative messages. A queue stays certain only if it is certain in both.
+func (r Reached) mergeAlternative(other Reached) Reached {
+	certainInBoth := slices.DeleteFunc(slices.Clone(r.Certain), func(queue string) bool {
+		return !containsSorted(other.Certain, queue)
+	})
 	all := slices.Concat(r.Certain, r.Possible, other.Certain, other.Possible)
 	slices.Sort(all)
-	out := Reached{Certain: both, Possible: slices.DeleteFunc(slices.Compact(all), func(queue string) bool { return has(both, queue) })}
+	out := Reached{Certain: certainInBoth, Possible: slices.DeleteFunc(slices.Compact(all), func(queue string) bool {
+		return containsSorted(certainInBoth, queue)
+	})}
 	if len(out.Possible) > 0 {
 		out.Unknown = "the route depends on the messages' original routing keys"
 	}
 	return out
 }
 
-func has(sorted []string, name string) bool {
+func containsSorted(sorted []string, name string) bool {
 	_, found := slices.BinarySearch(sorted, name)
 	return found
 }
@@ -95,18 +99,18 @@ func (m *Map) Keys(queue string) []Key {
 		switch m.exchanges[b.Source].Type {
 		case "direct":
 		case "topic":
-			text = example(text)
+			text = exampleKey(text)
 		default:
-			text = example(anyWords)
+			text = exampleKey(anyWords)
 		}
 		out = append(out, Key{Text: text, Open: text != b.RoutingKey, Exchange: b.Source})
 	}
 	return out
 }
 
-// keysOf returns a message for each routing key that can reach a queue: the keys of its bindings, and its own name
-// through the default exchange.
-func (m *Map) keysOf(queue string) []Message {
+// possibleMessages returns a message for each routing key that can reach a queue: the keys of its bindings, and
+// its own name through the default exchange.
+func (m *Map) possibleMessages(queue string) []Message {
 	keys := map[string]bool{queue: true}
 	for _, key := range m.Keys(queue) {
 		if key.Open {

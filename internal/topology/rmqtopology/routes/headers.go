@@ -12,9 +12,9 @@ const argMatch = "x-match"
 
 // headersMatch reports whether a binding matches a message with these headers.
 func headersMatch(arguments, headers topology.Arguments) bool {
-	how, _ := arguments[argMatch].(string)
-	how, withX := strings.CutSuffix(how, "-with-x")
-	matchAny := how == "any"
+	mode, _ := arguments[argMatch].(string)
+	mode, withX := strings.CutSuffix(mode, "-with-x")
+	matchAny := mode == "any"
 	for key, want := range arguments {
 		if key == argMatch || !withX && strings.HasPrefix(key, "x-") {
 			continue

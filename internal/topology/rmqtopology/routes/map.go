@@ -39,19 +39,19 @@ type Map struct {
 	policies policyIndex
 
 	mu sync.Mutex
-	// anything caches, by exchange, the result for a message with an unknown key and unknown headers.
-	anything map[string]Reached
+	// anyMessageCache caches, by exchange, the result for a message with an unknown key and unknown headers.
+	anyMessageCache map[string]Reached
 }
 
 // exchange is an exchange with the bindings that start there.
 type exchange struct {
 	Exchange
 	bindings []rmqtopology.Binding
-	// byKey has the bindings of a direct exchange, and words those of a topic exchange.
+	// byKey has the bindings of a direct exchange, and trie has the bindings of a topic exchange.
 	byKey map[string][]rmqtopology.Binding
-	words *words
-	// forwards is true if a binding routes to another exchange.
-	forwards bool
+	trie  *trieNode
+	// bindsExchange is true if a binding routes to another exchange.
+	bindsExchange bool
 }
 
 // New returns the map of a vhost.
@@ -67,15 +67,15 @@ func New(v VHost) *Map {
 // Add adds objects to the map. An existing exchange is replaced and keeps its bindings. A binding of a missing exchange
 // routes nothing until that exchange is added.
 func (m *Map) Add(v VHost) {
-	m.anything = map[string]Reached{}
+	m.anyMessageCache = map[string]Reached{}
 	for _, e := range v.Exchanges {
-		added := &exchange{Exchange: e, byKey: map[string][]rmqtopology.Binding{}, words: &words{}}
-		if before := m.exchanges[e.Name]; before != nil {
-			for _, b := range before.bindings {
-				added.bind(b)
+		entry := &exchange{Exchange: e, byKey: map[string][]rmqtopology.Binding{}, trie: &trieNode{}}
+		if previous := m.exchanges[e.Name]; previous != nil {
+			for _, b := range previous.bindings {
+				entry.bind(b)
 			}
 		}
-		m.exchanges[e.Name] = added
+		m.exchanges[e.Name] = entry
 	}
 	for _, q := range v.Queues {
 		m.queues[q.Name] = true
@@ -85,7 +85,7 @@ func (m *Map) Add(v VHost) {
 			continue // the default exchange's bindings are implicit
 		}
 		if m.exchanges[b.Source] == nil {
-			m.exchanges[b.Source] = &exchange{byKey: map[string][]rmqtopology.Binding{}, words: &words{}}
+			m.exchanges[b.Source] = &exchange{byKey: map[string][]rmqtopology.Binding{}, trie: &trieNode{}}
 		}
 		m.exchanges[b.Source].bind(b)
 		if b.DestinationType != rmqtopology.BindingToExchange {
@@ -100,10 +100,10 @@ func (m *Map) Add(v VHost) {
 
 func (e *exchange) bind(b rmqtopology.Binding) {
 	e.bindings = append(e.bindings, b)
-	e.forwards = e.forwards || b.DestinationType == rmqtopology.BindingToExchange
+	e.bindsExchange = e.bindsExchange || b.DestinationType == rmqtopology.BindingToExchange
 	e.byKey[b.RoutingKey] = append(e.byKey[b.RoutingKey], b)
 	if e.Type == "topic" {
-		e.words.add(b)
+		e.trie.add(b)
 	}
 }
 

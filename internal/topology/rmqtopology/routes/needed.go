@@ -6,45 +6,46 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Needing returns the queues whose dead letters need a binding. Without it they would reach no queue, or a retry would
-// miss its hold queue or its way back.
+// Needing returns the queues whose dead letters need a binding. Without it they would reach no queue, or a retry
+// would miss its hold queue or the route back to its work queue.
 func (v VHost) Needing(b rmqtopology.Binding, settings SettingsOf) []string {
 	before := New(v)
 	v.Bindings, _ = rmqtopology.DiffBindings(v.Bindings, []rmqtopology.Binding{b})
 	after := New(v)
-	holds := func(queue string) bool { return isHold(settings, queue) }
-	var needing []string
+	isHoldQueue := func(queue string) bool { return isHold(settings, queue) }
+	var dependents []string
 	for _, q := range v.Queues {
-		route, routed := RouteOf(settings(q.Name))
-		if !routed || route.Exchange == "" || q.Name == b.Destination {
+		route, hasRoute := RouteOf(settings(q.Name))
+		if !hasRoute || route.Exchange == "" || q.Name == b.Destination {
 			continue
 		}
 		if slices.ContainsFunc(before.deadLetterKeys(q.Name, route, b), func(key string) bool {
 			message := Message{Key: key, AnyHeaders: true}
-			left := after.Publish(route.Exchange, message).all()
-			lost := slices.DeleteFunc(before.Publish(route.Exchange, message).all(), func(queue string) bool {
-				return slices.Contains(left, queue)
+			remaining := after.Publish(route.Exchange, message).all()
+			lostQueues := slices.DeleteFunc(before.Publish(route.Exchange, message).all(), func(queue string) bool {
+				return slices.Contains(remaining, queue)
 			})
-			skipsHold := slices.ContainsFunc(lost, holds) && !slices.ContainsFunc(left, holds)
-			return len(lost) > 0 && (len(left) == 0 || holds(q.Name) || skipsHold)
+			skipsHold := slices.ContainsFunc(lostQueues, isHoldQueue) && !slices.ContainsFunc(remaining, isHoldQueue)
+			return len(lostQueues) > 0 && (len(remaining) == 0 || isHoldQueue(q.Name) || skipsHold)
 		}) {
-			needing = append(needing, q.Name)
+			dependents = append(dependents, q.Name)
 		}
 	}
-	slices.Sort(needing)
-	return needing
+	slices.Sort(dependents)
+	return dependents
 }
 
-// deadLetterKeys returns routing keys that a queue's dead letters can have, including one that b accepts if they can
-// have any.
+// deadLetterKeys returns routing keys that a queue's dead letters can have. If a binding of the queue accepts many
+// keys, the result includes keys that b accepts.
 func (m *Map) deadLetterKeys(queue string, route Route, b rmqtopology.Binding) []string {
 	if !route.KeepsKey {
 		return []string{route.Key}
 	}
 	keys := []string{queue}
 	for _, key := range m.Keys(queue) {
-		if keys = append(keys, key.Text); key.Open {
-			keys = append(keys, b.RoutingKey, example(b.RoutingKey))
+		keys = append(keys, key.Text)
+		if key.Open {
+			keys = append(keys, b.RoutingKey, exampleKey(b.RoutingKey))
 		}
 	}
 	return keys
@@ -52,56 +53,56 @@ func (m *Map) deadLetterKeys(queue string, route Route, b rmqtopology.Binding) [
 
 // DeadLetterExchanges returns the exchanges that dead letters can pass.
 func (v VHost) DeadLetterExchanges(settings SettingsOf) map[string]bool {
-	m, passed := New(v), map[string]bool{}
-	var next []string
+	m, visited := New(v), map[string]bool{}
+	var pending []string
 	for _, q := range v.Queues {
-		if route, routed := RouteOf(settings(q.Name)); routed {
-			next = append(next, route.Exchange)
+		if route, hasRoute := RouteOf(settings(q.Name)); hasRoute {
+			pending = append(pending, route.Exchange)
 		}
 	}
-	for i := 0; i < len(next); i++ {
-		e := m.exchanges[next[i]]
-		if !e.exists() || passed[e.Name] {
+	for i := 0; i < len(pending); i++ {
+		e := m.exchanges[pending[i]]
+		if !e.exists() || visited[e.Name] {
 			continue
 		}
-		passed[e.Name] = true
+		visited[e.Name] = true
 		for _, b := range e.bindings {
 			if b.DestinationType == rmqtopology.BindingToExchange {
-				next = append(next, b.Destination)
+				pending = append(pending, b.Destination)
 			}
 		}
 		for _, alternate := range m.alternates(e) {
-			next = append(next, alternate.to)
+			pending = append(pending, alternate.to)
 		}
 	}
-	return passed
+	return visited
 }
 
 // Twins returns the other queues that get a copy of the retries or dead letters that a binding routes to its queue.
-// Work queues that share a key are not twins: that is publish and subscribe.
-func (m *Map) Twins(b rmqtopology.Binding, settings SettingsOf, failures bool) []string {
-	hold := isHold(settings, b.Destination)
-	if !hold && !failures {
+// Work queues that share a key do not count, because that is ordinary publish/subscribe.
+func (m *Map) Twins(b rmqtopology.Binding, settings SettingsOf, carriesFailures bool) []string {
+	targetsHold := isHold(settings, b.Destination)
+	if !targetsHold && !carriesFailures {
 		return nil
 	}
 	key := b.RoutingKey
 	if e := m.exchanges[b.Source]; e.exists() && e.Type == "topic" {
-		key = example(key)
+		key = exampleKey(key)
 	}
 	reached := m.Publish(b.Source, Message{Key: key, Headers: b.Arguments}).all()
 	return slices.DeleteFunc(reached, func(queue string) bool {
-		return queue == b.Destination || hold && !m.returnTogether(settings, queue, b.Destination)
+		return queue == b.Destination || targetsHold && !m.shareReturnQueue(settings, queue, b.Destination)
 	})
 }
 
-// returnTogether reports whether two hold queues can return messages to the same queue.
-func (m *Map) returnTogether(settings SettingsOf, one, other string) bool {
-	if !isHold(settings, one) {
+// shareReturnQueue reports whether two hold queues can return messages to the same queue.
+func (m *Map) shareReturnQueue(settings SettingsOf, queue, other string) bool {
+	if !isHold(settings, queue) {
 		return false
 	}
-	route, _ := RouteOf(settings(one))
+	route, _ := RouteOf(settings(queue))
 	otherRoute, _ := RouteOf(settings(other))
-	targets := m.DeadLetters(one, route).all()
+	targets := m.DeadLetters(queue, route).all()
 	return route == otherRoute || slices.ContainsFunc(m.DeadLetters(other, otherRoute).all(), func(queue string) bool {
 		return slices.Contains(targets, queue)
 	})
@@ -109,9 +110,9 @@ func (m *Map) returnTogether(settings SettingsOf, one, other string) bool {
 
 // isHold reports whether a queue dead-letters its messages after a delay.
 func isHold(settings SettingsOf, queue string) bool {
-	applies := settings(queue)
-	_, routed := RouteOf(applies)
-	return routed && applies[rmqtopology.ArgMessageTTL] != nil
+	args := settings(queue)
+	_, hasRoute := RouteOf(args)
+	return hasRoute && args[rmqtopology.ArgMessageTTL] != nil
 }
 
 func (r Reached) all() []string { return slices.Concat(r.Certain, r.Possible) }

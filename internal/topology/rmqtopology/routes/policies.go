@@ -34,13 +34,13 @@ func literalPrefix(pattern string) string {
 
 // Policies returns the policies that may match a name, in the vhost's order. It leaves out only policies that cannot.
 func (m *Map) Policies(name string) []rmqtopology.Policy {
-	var found []int
+	var positions []int
 	for end := range len(name) + 1 {
-		found = append(found, m.policies.byPrefix[name[:end]]...)
+		positions = append(positions, m.policies.byPrefix[name[:end]]...)
 	}
-	slices.Sort(found)
-	out := make([]rmqtopology.Policy, len(found))
-	for i, at := range found {
+	slices.Sort(positions)
+	out := make([]rmqtopology.Policy, len(positions))
+	for i, at := range positions {
 		out[i] = m.policies.all[at]
 	}
 	return out

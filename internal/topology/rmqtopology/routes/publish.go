@@ -17,7 +17,7 @@ type Message struct {
 	AnyKey, AnyHeaders bool
 }
 
-// Reached says which queues a message gets to.
+// Reached lists the queues that a message is routed to.
 type Reached struct {
 	// Certain lists the queues that receive the message, and Possible the queues that may. The lists are sorted and
 	// disjoint.
@@ -40,11 +40,11 @@ const (
 
 // step is one hop from an exchange to a queue or another exchange.
 type step struct {
-	to    string
-	queue bool
-	match match
-	// unknown explains the uncertainty if match is maybe.
-	unknown string
+	to      string
+	isQueue bool
+	match   match
+	// unknownReason explains the uncertainty if match is maybe.
+	unknownReason string
 }
 
 // Publish returns the queues that a message published to an exchange reaches. "" is the default exchange, and a missing
@@ -59,10 +59,10 @@ func (m *Map) Publish(exchange string, message Message) Reached {
 	// Cache the result for an unknown key and unknown headers: it is large, and the same for every source queue.
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	reached, asked := m.anything[exchange]
-	if !asked {
+	reached, isCached := m.anyMessageCache[exchange]
+	if !isCached {
 		reached = m.follow(exchange, message)
-		m.anything[exchange] = reached
+		m.anyMessageCache[exchange] = reached
 	}
 	return reached
 }
@@ -70,25 +70,25 @@ func (m *Map) Publish(exchange string, message Message) Reached {
 // ignoresKey reports whether the answer for an exchange is the same for all routing keys.
 func (m *Map) ignoresKey(name string) bool {
 	e := m.exchanges[name]
-	return e.exists() && e.Type != "direct" && e.Type != "topic" && !e.forwards && len(m.alternates(e)) == 0
+	return e.exists() && e.Type != "direct" && e.Type != "topic" && !e.bindsExchange && len(m.alternates(e)) == 0
 }
 
 func (m *Map) follow(exchange string, message Message) Reached {
 	certain, possible := map[string]bool{}, map[string]bool{}
 	// Exchanges that the message certainly passes take precedence, so an uncertain path adds only queues that are not
 	// certain.
-	w := walk{m: m, message: message, seen: map[string]match{exchange: always}, next: []string{exchange}}
-	for len(w.next) > 0 {
-		at := w.next[0]
-		w.next = w.next[1:]
-		w.from(at, certain, possible)
+	w := walk{m: m, message: message, seen: map[string]match{exchange: always}, pending: []string{exchange}}
+	for len(w.pending) > 0 {
+		current := w.pending[0]
+		w.pending = w.pending[1:]
+		w.visit(current, certain, possible)
 	}
 	for queue := range certain {
 		delete(possible, queue)
 	}
 	out := Reached{Certain: slices.Sorted(maps.Keys(certain)), Possible: slices.Sorted(maps.Keys(possible))}
 	if len(out.Possible) > 0 {
-		out.Unknown = w.unknown
+		out.Unknown = w.unknownReason
 	}
 	return out
 }
@@ -98,27 +98,27 @@ type walk struct {
 	m       *Map
 	message Message
 	// seen has the visited exchanges, and how certain the message is to pass each.
-	seen    map[string]match
-	next    []string
-	unknown string
+	seen          map[string]match
+	pending       []string
+	unknownReason string
 }
 
-func (w *walk) from(exchange string, certain, possible map[string]bool) {
-	here := w.seen[exchange]
+func (w *walk) visit(exchange string, certain, possible map[string]bool) {
+	exchangeMatch := w.seen[exchange]
 	for _, s := range w.m.steps(exchange, w.message) {
-		through := min(here, s.match)
-		if w.unknown == "" {
-			w.unknown = s.unknown
+		pathMatch := min(exchangeMatch, s.match)
+		if w.unknownReason == "" {
+			w.unknownReason = s.unknownReason
 		}
 		switch {
-		case s.queue && through == always:
+		case s.isQueue && pathMatch == always:
 			certain[s.to] = true
-		case s.queue:
+		case s.isQueue:
 			possible[s.to] = true
 		case s.to == "": // the default exchange routes nothing as an alternate exchange
-		case w.seen[s.to] < through:
-			w.seen[s.to] = through
-			w.next = append(w.next, s.to)
+		case w.seen[s.to] < pathMatch:
+			w.seen[s.to] = pathMatch
+			w.pending = append(w.pending, s.to)
 		}
 	}
 }
@@ -126,7 +126,7 @@ func (w *walk) from(exchange string, certain, possible map[string]bool) {
 // steps returns the hops that a message takes, or may take, from an exchange.
 func (m *Map) steps(name string, message Message) []step {
 	if name == "" {
-		return m.byName(message)
+		return m.defaultExchangeSteps(message)
 	}
 	e := m.exchanges[name]
 	if !e.exists() {
@@ -146,17 +146,18 @@ func (m *Map) steps(name string, message Message) []step {
 	return append(steps, alternates...)
 }
 
-// byName are the steps from the default exchange: to the queue that the routing key names.
-func (m *Map) byName(message Message) []step {
+// defaultExchangeSteps returns the hops from the default exchange, which routes to the queue that the routing
+// key names.
+func (m *Map) defaultExchangeSteps(message Message) []step {
 	if !message.AnyKey {
 		if !m.queues[message.Key] {
 			return nil
 		}
-		return []step{{to: message.Key, queue: true, match: always}}
+		return []step{{to: message.Key, isQueue: true, match: always}}
 	}
 	steps := make([]step, 0, len(m.queues))
 	for queue := range m.queues {
-		steps = append(steps, step{to: queue, queue: true, match: maybe, unknown: keyUnknown})
+		steps = append(steps, step{to: queue, isQueue: true, match: maybe, unknownReason: keyUnknown})
 	}
 	return steps
 }
@@ -166,9 +167,12 @@ const keyUnknown = "the routing key of the message is not known"
 // steps returns the hops through the exchange's own bindings.
 func (e *exchange) steps(message Message) []step {
 	var out []step
-	add := func(how match, unknown string, bindings ...rmqtopology.Binding) {
+	add := func(certainty match, unknownReason string, bindings ...rmqtopology.Binding) {
 		for _, b := range bindings {
-			out = append(out, step{to: b.Destination, queue: b.DestinationType != rmqtopology.BindingToExchange, match: how, unknown: unknown})
+			out = append(out, step{
+				to: b.Destination, isQueue: b.DestinationType != rmqtopology.BindingToExchange,
+				match: certainty, unknownReason: unknownReason,
+			})
 		}
 	}
 	switch e.Type {
@@ -182,11 +186,11 @@ func (e *exchange) steps(message Message) []step {
 		}
 	case "topic":
 		if !message.AnyKey {
-			add(always, "", e.words.match(message.Key)...)
+			add(always, "", e.trie.match(message.Key)...)
 			break
 		}
 		for _, b := range e.bindings {
-			if takesAll(b.RoutingKey) {
+			if matchesAllKeys(b.RoutingKey) {
 				add(always, "", b)
 			} else {
 				add(maybe, keyUnknown, b)
@@ -214,14 +218,16 @@ func (m *Map) alternates(e *exchange) []step {
 		return []step{{to: to, match: always}} // an argument overrides a policy
 	}
 	var out []step
-	how, unknown := always, ""
+	certainty, unknownReason := always, ""
 	for _, p := range m.ExchangePolicies(e.Name) { // only the first matching policy applies
 		_, known := p.MatchesName(e.Name)
 		if !known {
-			how, unknown = maybe, fmt.Sprintf("the pattern of policy %q cannot be evaluated, and the policy may give exchange %q an alternate exchange", p.Name, e.Name)
+			certainty, unknownReason = maybe,
+				fmt.Sprintf("the pattern of policy %q cannot be evaluated, "+
+					"and the policy may give exchange %q an alternate exchange", p.Name, e.Name)
 		}
 		if to, ok := p.Definition[argAlternateExchange].(string); ok {
-			out = append(out, step{to: to, match: how, unknown: unknown})
+			out = append(out, step{to: to, match: certainty, unknownReason: unknownReason})
 		}
 		if known {
 			break

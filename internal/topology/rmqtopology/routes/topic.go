@@ -20,7 +20,7 @@ type Break struct {
 	// Unpublishable is true if the route by which consumers publish to To does not reach it. Consumers then keep the
 	// message.
 	Unpublishable bool
-	// Why describes the route as it is.
+	// Why describes the actual route.
 	Why string
 }
 
@@ -28,14 +28,14 @@ type Break struct {
 // go, and through each hold queue back to the work queue.
 func (m *Map) Breaks(topic topology.Manifest, settings SettingsOf) []Break {
 	work := topic.WorkQueue.Name
-	breaks := m.rejected(topic, settings, m.keysOf(work))
+	breaks := m.rejectBreaks(topic, settings, m.possibleMessages(work))
 	if topic.Retry.Strategy == topology.DeadLetterLoop {
 		return breaks
 	}
 	for _, hold := range topic.HoldQueues {
 		to := topic.HoldTarget(hold)
 		message := Message{Key: to.RoutingKey, AnyHeaders: true}
-		if reached := m.Publish(to.Exchange, message); !has(reached.Certain, hold.Name) {
+		if reached := m.Publish(to.Exchange, message); !containsSorted(reached.Certain, hold.Name) {
 			breaks = append(breaks, Break{
 				From: work, To: hold.Name, Unpublishable: true,
 				Why: fmt.Sprintf("retries are published to %s, which routes to %s", Route{Exchange: to.Exchange, Key: to.RoutingKey}, reached),
@@ -49,10 +49,10 @@ func (m *Map) Breaks(topic topology.Manifest, settings SettingsOf) []Break {
 
 // ReplayBreaks is [Map.Breaks] for a rejected message that was published by the work queue's name, as a replay does.
 func (m *Map) ReplayBreaks(topic topology.Manifest, settings SettingsOf) []Break {
-	return m.rejected(topic, settings, []Message{{Key: topic.WorkQueue.Name, AnyHeaders: true}})
+	return m.rejectBreaks(topic, settings, []Message{{Key: topic.WorkQueue.Name, AnyHeaders: true}})
 }
 
-func (m *Map) rejected(topic topology.Manifest, settings SettingsOf, messages []Message) []Break {
+func (m *Map) rejectBreaks(topic topology.Manifest, settings SettingsOf, messages []Message) []Break {
 	work, to := topic.WorkQueue.Name, rmqtopology.RejectsTo(topic)
 	switch {
 	case to == "":
@@ -68,37 +68,39 @@ func (m *Map) rejected(topic topology.Manifest, settings SettingsOf, messages []
 // it follows every message that can be in the first queue.
 func (m *Map) Follow(settings SettingsOf, messages []Message, path ...string) []Break {
 	if messages == nil {
-		messages = m.keysOf(path[0])
+		messages = m.possibleMessages(path[0])
 	}
-	var doubts []Break
+	var possibleBreaks []Break
 	for i, from := range path[:len(path)-1] {
 		b := Break{From: from, To: path[i+1]}
-		route, routed := RouteOf(settings(from))
-		if !routed {
+		route, hasRoute := RouteOf(settings(from))
+		if !hasRoute {
 			b.Certain, b.Why = true, fmt.Sprintf("queue %q has no dead-letter exchange, by argument or by policy", from)
 			return []Break{b}
 		}
 		if !route.KeepsKey {
 			messages = []Message{{Key: route.Key, AnyHeaders: true}}
 		}
-		var arrived []Message
+		var delivered []Message
 		for _, message := range ownNameLast(messages, path[0]) {
 			reached := m.Publish(route.Exchange, message)
-			if has(reached.Certain, b.To) || has(reached.Possible, b.To) {
-				arrived = append(arrived, message)
+			if containsSorted(reached.Certain, b.To) || containsSorted(reached.Possible, b.To) {
+				delivered = append(delivered, message)
 			}
-			if !has(reached.Certain, b.To) && b.Why == "" {
-				b.Why = fmt.Sprintf("queue %q dead-letters to %s, %s", from, route, outcome(route, message, reached, b.To))
+			if !containsSorted(reached.Certain, b.To) && b.Why == "" {
+				b.Why = fmt.Sprintf("queue %q dead-letters to %s, %s", from, route, describeOutcome(route, message, reached, b.To))
 			}
 		}
-		if b.Certain = len(arrived) == 0; b.Certain {
+		b.Certain = len(delivered) == 0
+		if b.Certain {
 			return []Break{b}
 		}
-		if messages = arrived; b.Why != "" {
-			doubts = append(doubts, b)
+		messages = delivered
+		if b.Why != "" {
+			possibleBreaks = append(possibleBreaks, b)
 		}
 	}
-	return doubts[:min(1, len(doubts))]
+	return possibleBreaks[:min(1, len(possibleBreaks))]
 }
 
 // ownNameLast puts the keys that publishers use before the queue's name, which only replays use.
@@ -109,10 +111,10 @@ func ownNameLast(messages []Message, queue string) []Message {
 	return messages
 }
 
-// outcome says why a message is not certain to reach a queue.
-func outcome(route Route, message Message, reached Reached, to string) string {
+// describeOutcome says why a message is not certain to reach a queue.
+func describeOutcome(route Route, message Message, reached Reached, to string) string {
 	switch {
-	case has(reached.Possible, to):
+	case containsSorted(reached.Possible, to):
 		return "and " + reached.Unknown
 	case route.KeepsKey && !message.AnyKey:
 		return fmt.Sprintf("and the key %q routes to %s", message.Key, reached)

@@ -12,70 +12,70 @@ const (
 	anyWords = "#"
 )
 
-// words is a trie of a topic exchange's bindings, with one level per word of their routing keys.
-type words struct {
-	next map[string]*words
-	// repeats is true for the node of a "#", which matches any number of words.
-	repeats bool
+// trieNode is a trie of a topic exchange's bindings, with one level per word of their routing keys.
+type trieNode struct {
+	children map[string]*trieNode
+	// isMultiWord is true for the node of a "#", which matches any number of words.
+	isMultiWord bool
 	// bindings are those whose keys end here.
 	bindings []rmqtopology.Binding
 }
 
-func (w *words) add(b rmqtopology.Binding) {
-	at := w
-	for _, word := range split(b.RoutingKey) {
-		if at.next == nil {
-			at.next = map[string]*words{}
+func (w *trieNode) add(b rmqtopology.Binding) {
+	node := w
+	for _, word := range splitWords(b.RoutingKey) {
+		if node.children == nil {
+			node.children = map[string]*trieNode{}
 		}
-		if at.next[word] == nil {
-			at.next[word] = &words{repeats: word == anyWords}
+		if node.children[word] == nil {
+			node.children[word] = &trieNode{isMultiWord: word == anyWords}
 		}
-		at = at.next[word]
+		node = node.children[word]
 	}
-	at.bindings = append(at.bindings, b)
+	node.bindings = append(node.bindings, b)
 }
 
 // match returns the bindings that match a routing key. It advances all matching branches together, so its cost is at
 // most the number of words times the number of nodes, however many wildcards the patterns have.
-func (w *words) match(key string) []rmqtopology.Binding {
-	at := map[*words]bool{}
-	reach(at, w)
-	for _, word := range split(key) {
-		next := map[*words]bool{}
-		for node := range at {
-			if node.repeats {
-				reach(next, node)
+func (w *trieNode) match(key string) []rmqtopology.Binding {
+	nodes := map[*trieNode]bool{}
+	addReachable(nodes, w)
+	for _, word := range splitWords(key) {
+		next := map[*trieNode]bool{}
+		for node := range nodes {
+			if node.isMultiWord {
+				addReachable(next, node)
 			}
-			reach(next, node.next[oneWord])
-			reach(next, node.next[word])
+			addReachable(next, node.children[oneWord])
+			addReachable(next, node.children[word])
 		}
-		at = next
+		nodes = next
 	}
 	var out []rmqtopology.Binding
-	for node := range at {
+	for node := range nodes {
 		out = append(out, node.bindings...)
 	}
 	return out
 }
 
-// reach adds a node to at, with the "#" nodes that directly follow it, because "#" can match zero words.
-func reach(at map[*words]bool, node *words) {
-	for ; node != nil && !at[node]; node = node.next[anyWords] {
-		at[node] = true
+// addReachable adds a node to nodes, with the "#" nodes that directly follow it, because "#" can match zero words.
+func addReachable(nodes map[*trieNode]bool, node *trieNode) {
+	for ; node != nil && !nodes[node]; node = node.children[anyWords] {
+		nodes[node] = true
 	}
 }
 
-// split splits a routing key into words as RabbitMQ does: an empty key has none.
-func split(key string) []string {
+// splitWords splits a routing key into words as RabbitMQ does: an empty key has none.
+func splitWords(key string) []string {
 	if key == "" {
 		return nil
 	}
 	return strings.Split(key, ".")
 }
 
-// example returns a routing key that matches a topic pattern, with placeholders for its wildcards.
-func example(pattern string) string {
-	words := split(pattern)
+// exampleKey returns a routing key that matches a topic pattern, with placeholders for its wildcards.
+func exampleKey(pattern string) string {
+	words := splitWords(pattern)
 	for i, word := range words {
 		switch word {
 		case oneWord:
@@ -87,9 +87,9 @@ func example(pattern string) string {
 	return strings.Join(words, ".")
 }
 
-// takesAll reports whether a topic exchange's binding matches every routing key.
-func takesAll(key string) bool {
-	for _, word := range split(key) {
+// matchesAllKeys reports whether a topic exchange's binding matches every routing key.
+func matchesAllKeys(key string) bool {
+	for _, word := range splitWords(key) {
 		if word != anyWords {
 			return false
 		}

@@ -39,11 +39,11 @@ func Objects(m topology.Manifest) rmqtopology.Objects {
 			o.bind(to.Exchange, hold.Name, keys)
 		}
 		// Messages return by the key that they came with, so topics can share the hold queue.
-		q, back := o.queue(hold.Name), hold.Name+".dev-return"
+		q, returnExchange := o.queue(hold.Name), hold.Name+".dev-return"
 		q.Arguments = q.Arguments.Clone()
-		q.Arguments[rmqtopology.ArgDeadLetterExchange] = back
-		o.Exchanges = append(o.Exchanges, rmqtopology.Exchange{Name: back, Type: "topic"})
-		o.bind(back, m.WorkQueue.Name, keys)
+		q.Arguments[rmqtopology.ArgDeadLetterExchange] = returnExchange
+		o.Exchanges = append(o.Exchanges, rmqtopology.Exchange{Name: returnExchange, Type: "topic"})
+		o.bind(returnExchange, m.WorkQueue.Name, keys)
 	}
 	return o.Objects
 }
@@ -53,23 +53,23 @@ type objects struct{ rmqtopology.Objects }
 // routeRejects completes the work queue's dead-letter route, and returns the keys of the messages that take it.
 func (o *objects) routeRejects(m topology.Manifest) (keys []string) {
 	work, to := o.queue(m.WorkQueue.Name), rmqtopology.RejectsTo(m)
-	exchange, stated := work.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
-	if to == "" && stated && m.DeadLetter != nil {
+	exchange, hasExchange := work.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
+	if to == "" && hasExchange && m.DeadLetter != nil {
 		to = m.DeadLetter.Name
 	}
-	key, fixed := work.Arguments[rmqtopology.ArgDeadLetterKey].(string)
-	if fixed {
+	key, hasKey := work.Arguments[rmqtopology.ArgDeadLetterKey].(string)
+	if hasKey {
 		keys = []string{key}
 	}
 	switch {
 	case to == "":
 		return nil
-	case !stated: // production has a policy, and an argument would be drift
+	case !hasExchange: // production has a policy, and an argument would be drift
 		exchange, keys = work.Name+".dev-rejected", append(keys, to)
 		route := topology.Arguments{rmqtopology.ArgDeadLetterExchange: exchange, rmqtopology.ArgDeadLetterKey: keys[0]}
 		work.Policy = rmqtopology.Queue{Name: work.Name, Type: work.Type, Arguments: route}.ViaPolicy().Policy
 		o.Exchanges = append(o.Exchanges, rmqtopology.Exchange{Name: exchange, Type: "direct"})
-	case !fixed:
+	case !hasKey:
 		keys = []string{work.Name}
 		for _, b := range m.Bindings {
 			keys = append(keys, cmp.Or(b.RoutingKey, "#"))
