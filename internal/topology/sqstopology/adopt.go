@@ -6,16 +6,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// SpecOf describes a live work queue as a topic. The provider's import and import-config both use it, so the written
-// configuration equals the imported state. No queue stores retry delays: the delay is the one that SQS applies to a
-// message that is not deleted, shortened to fit the retention.
+// SpecOf describes a live work queue as a topic. The provider's import and import-config both use it, so the
+// written configuration equals the imported state. SQS stores no retry delays, so the delay is derived from the
+// visibility timeout, and shortened to fit the retention.
 func SpecOf(id Identity, live Attributes) Spec {
 	s := Spec{Identity: id, QueueSettings: id.settingsOf(live, topology.RoleWork)}
 	s.Retry.Jitter = topology.DefaultJitter
-	arn, count, redrives := live.RedriveTarget()
-	s.AllowMessageLoss = !redrives
+	arn, count, hasRedrive := live.RedriveTarget()
+	s.AllowMessageLoss = !hasRedrive
 	switch {
-	case redrives:
+	case hasRedrive:
 		_, s.DeadLetterQueue, _ = ParseARN(arn)
 		s.Retry.MaxRetries = count - 1
 	default: // SQS redelivers until the retention ends, so a consumer must not discard sooner
@@ -29,11 +29,11 @@ func SpecOf(id Identity, live Attributes) Spec {
 
 // retriesInRetention is how many visibility timeouts fit into the retention, or on a FIFO queue into one receive.
 func (a Attributes) retriesInRetention(jitter float64) int {
-	life := topology.WaitsUntil(a.Retention()) - a.Delay() - time.Second
+	maxWait := topology.WaitsUntil(a.Retention()) - a.Delay() - time.Second
 	if a.FIFO() {
-		life = min(life, HoldBound)
+		maxWait = min(maxWait, HoldBound)
 	}
-	return max(1, int(float64(life)/(float64(a.IdleWait(1, jitter))*(1+jitter))))
+	return max(1, int(float64(maxWait)/(float64(a.IdleWait(1, jitter))*(1+jitter))))
 }
 
 // FailureQueueOf describes a live queue as a dead-letter or parked queue.

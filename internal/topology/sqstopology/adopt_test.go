@@ -28,7 +28,8 @@ func TestSpecOfAnyQueue(t *testing.T) {
 							AttrFIFO: fmt.Sprint(id.FIFO), AttrVisibilityTimeout: visibility, AttrRetention: retention, AttrDelay: delay, AttrRedriveAllowPolicy: denyAllPolicy,
 						}
 						if count > 0 {
-							live[AttrRedrivePolicy] = fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`, id.ARN(id.suffixed("b")), count)
+							live[AttrRedrivePolicy] = fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`,
+								id.ARN(id.withFIFOSuffix("b")), count)
 						}
 						s := SpecOf(id, live)
 						want, err := s.Attributes()
@@ -49,7 +50,7 @@ func TestSpecOfAnyQueue(t *testing.T) {
 func TestSpecOfQueueWithoutRedrive(t *testing.T) {
 	t.Parallel()
 	s := SpecOf(custom("a"), Attributes{AttrPolicy: `{"Version":"2012-10-17","Id":"a/SQSDefaultPolicy"}`})
-	if life := time.Duration(s.longestLife()); life < DefaultRetention-10*time.Minute || s.validateRetention() != nil {
+	if life := time.Duration(s.maxMessageAge()); life < DefaultRetention-10*time.Minute || s.validateRetention() != nil {
 		t.Errorf("%+v takes %s", s.Retry, life)
 	}
 	if err := s.Validate(); err != nil || !s.AllowMessageLoss {

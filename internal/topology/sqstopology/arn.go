@@ -9,7 +9,7 @@ import (
 )
 
 // awsPartition is an AWS partition, with the prefix of its region names and the domain of its hosts.
-type awsPartition struct{ name, regions, domain string }
+type awsPartition struct{ name, regionPrefix, domain string }
 
 // awsPartitions are matched by region prefix, in order. The last entry matches all other regions.
 var awsPartitions = []awsPartition{
@@ -25,8 +25,8 @@ var awsPartitions = []awsPartition{
 
 // PartitionOf is the partition of a region: "aws", "aws-cn", "aws-us-gov" and so on.
 func PartitionOf(region string) string {
-	of := slices.IndexFunc(awsPartitions, func(p awsPartition) bool { return strings.HasPrefix(region, p.regions) })
-	return awsPartitions[of].name // the last prefix always matches
+	i := slices.IndexFunc(awsPartitions, func(p awsPartition) bool { return strings.HasPrefix(region, p.regionPrefix) })
+	return awsPartitions[i].name // the last prefix always matches
 }
 
 func (id Identity) partition() string {
@@ -70,22 +70,22 @@ func (id Identity) domain() string {
 
 // ParseARN returns the location and name in a queue's ARN. It sets only Partition, Region, Account and FIFO in the
 // identity.
-func ParseARN(text string) (where Identity, queueName string, err error) {
+func ParseARN(text string) (id Identity, queueName string, err error) {
 	parts := strings.Split(text, ":")
 	if len(parts) != 6 || parts[0] != "arn" || parts[2] != "sqs" {
 		return Identity{}, "", fmt.Errorf("%q is not the ARN of a queue, which looks like arn:aws:sqs:us-east-1:123456789012:orders", text)
 	}
-	where = Identity{Partition: parts[1], Region: parts[3], Account: parts[4], FIFO: strings.HasSuffix(parts[5], fifoSuffix)}
-	if where.Partition == "" || !where.Placed() {
+	id = Identity{Partition: parts[1], Region: parts[3], Account: parts[4], FIFO: strings.HasSuffix(parts[5], fifoSuffix)}
+	if id.Partition == "" || !id.Placed() {
 		return Identity{}, "", fmt.Errorf("ARN %q: it lacks the partition, the region or the account", text)
 	}
-	if err := where.validateWhere(); err != nil {
+	if err := id.validateLocation(); err != nil {
 		return Identity{}, "", fmt.Errorf("ARN %q: %w", text, err)
 	}
-	if err := where.validateSQSQueue("queue", parts[5]); err != nil {
+	if err := id.validateSQSQueue("queue", parts[5]); err != nil {
 		return Identity{}, "", fmt.Errorf("ARN %q: %w", text, err)
 	}
-	return where, parts[5], nil
+	return id, parts[5], nil
 }
 
 // location names a topic's region and account. A manifest without a work queue has them in an ARN whose queue name is
@@ -98,8 +98,8 @@ func location(m topology.Manifest) string {
 	return fmt.Sprintf("in region %s of account %s", parts[3], parts[4])
 }
 
-// validateWhere rejects a malformed account, region or partition. Each may be empty.
-func (id Identity) validateWhere() error {
+// validateLocation rejects a malformed account, region or partition. Each may be empty.
+func (id Identity) validateLocation() error {
 	switch {
 	case id.Account != "" && !awsAccount.MatchString(id.Account):
 		return fmt.Errorf("account id %q: an AWS account id has 12 digits, leading zeros included; write it as a string", id.Account)

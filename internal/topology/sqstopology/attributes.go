@@ -44,8 +44,9 @@ const (
 // seconds, "true" and "false", JSON. An empty value is an attribute that is not set; setting it to "" unsets it.
 type Attributes map[string]string
 
-// errUnplaced is why ARNs cannot be computed.
-var errUnplaced = errors.New("the region or the account id is not known, and redrive policies name queues by their ARNs; configure both")
+// errNoLocation reports that ARNs cannot be computed without a region and an account.
+var errNoLocation = errors.New("the region or the account id is not known, " +
+	"and redrive policies name queues by their ARNs; configure both")
 
 // Attributes returns the work queue's managed attributes, with "" for an attribute that must be unset. It fails if
 // [Spec.Validate] fails, or if the redrive policy needs a region or account that is unknown.
@@ -59,7 +60,7 @@ func (s Spec) Attributes() (Attributes, error) {
 	}
 	if count := s.MaxReceiveCount(); count > 0 {
 		if !s.Placed() {
-			return nil, fmt.Errorf("topic %q: %w", s.Topic, errUnplaced)
+			return nil, fmt.Errorf("topic %q: %w", s.Topic, errNoLocation)
 		}
 		attributes[AttrRedrivePolicy] = topology.CanonicalJSON(map[string]any{redriveTarget: s.ARN(s.DeadLetterQueue), redriveCount: int64(count)})
 	}
@@ -82,7 +83,7 @@ func (e FailureQueue) Attributes() (Attributes, error) {
 		return attributes, nil
 	}
 	if !e.Placed() {
-		return nil, fmt.Errorf("dead-letter queue %q of topic %q: %w", e.QueueName(), e.Topic, errUnplaced)
+		return nil, fmt.Errorf("dead-letter queue %q of topic %q: %w", e.QueueName(), e.Topic, errNoLocation)
 	}
 	switch e.Sources {
 	case SourcesUnmanaged:
@@ -205,21 +206,23 @@ func seconds(d time.Duration) string { return strconv.FormatInt(int64(d/time.Sec
 
 // SettingsOf converts a queue's live attributes to settings. A setting that equals the role's default is left zero.
 // Tags are left out, because they are not attributes.
-func SettingsOf(have Attributes, role topology.Role) QueueSettings {
-	live := have.Managed()
+func SettingsOf(attributes Attributes, role topology.Role) QueueSettings {
+	live := attributes.Managed()
 	retention := DefaultRetention
 	if role != topology.RoleWork {
 		retention = MaxRetention
 	}
-	other := func(value, usual time.Duration) time.Duration {
-		if value == usual {
+	omitDefault := func(value, defaultValue time.Duration) time.Duration {
+		if value == defaultValue {
 			return 0
 		}
 		return value
 	}
 	q := QueueSettings{
-		VisibilityTimeout: other(live.VisibilityTimeout(), DefaultVisibilityTimeout), Retention: other(live.Retention(), retention),
-		Delay: live.Delay(), ReceiveWait: live.seconds(AttrReceiveWait), KMSKey: live[AttrKMSKey], Policy: live[AttrPolicy],
+		VisibilityTimeout: omitDefault(live.VisibilityTimeout(), DefaultVisibilityTimeout),
+		Retention:         omitDefault(live.Retention(), retention),
+		Delay:             live.Delay(), ReceiveWait: live.seconds(AttrReceiveWait),
+		KMSKey: live[AttrKMSKey], Policy: live[AttrPolicy],
 		ContentBasedDeduplication: live[AttrContentBasedDedup] == "true",
 	}
 	if _, err := CanonicalPolicy(q.Policy); err != nil {
@@ -230,7 +233,7 @@ func SettingsOf(have Attributes, role topology.Role) QueueSettings {
 	}
 	switch {
 	case q.KMSKey != "":
-		q.SSE, q.KMSDataKeyReuse = SSEKMS, other(live.seconds(AttrKMSReuse), DefaultKMSReuse)
+		q.SSE, q.KMSDataKeyReuse = SSEKMS, omitDefault(live.seconds(AttrKMSReuse), DefaultKMSReuse)
 	case live[AttrManagedSSE] == "false":
 		q.SSE = SSENone
 	}
@@ -255,13 +258,13 @@ func (a Attributes) Delay() time.Duration { return a.seconds(AttrDelay) }
 // IdleWait returns how long a received message stays invisible if no consumer settles it. The result is capped so that
 // this many retries fit into the retention and, on a FIFO queue, into one receive.
 func (a Attributes) IdleWait(retries int, jitter float64) time.Duration {
-	longest := float64(HoldBound)
+	totalWait := float64(HoldBound)
 	if !a.FIFO() {
-		longest *= float64(retries)
+		totalWait *= float64(retries)
 	}
-	longest = min(longest, float64(topology.WaitsUntil(a.Retention())-a.Delay()-time.Second))
-	fits := time.Duration(longest/(float64(retries)*(1+jitter))) / time.Second * time.Second
-	return max(time.Second, min(fits, max(a.VisibilityTimeout(), DefaultVisibilityTimeout)))
+	totalWait = min(totalWait, float64(topology.WaitsUntil(a.Retention())-a.Delay()-time.Second))
+	maxWait := time.Duration(totalWait/(float64(retries)*(1+jitter))) / time.Second * time.Second
+	return max(time.Second, min(maxWait, max(a.VisibilityTimeout(), DefaultVisibilityTimeout)))
 }
 
 // MaxMessageSize is in bytes.
@@ -288,7 +291,7 @@ func (a Attributes) RedriveTarget() (arn string, maxReceiveCount int, ok bool) {
 		return "", 0, false
 	}
 	arn, _ = policy[redriveTarget].(string)
-	count, ok := wholeOf(policy[redriveCount])
+	count, ok := parseInteger(policy[redriveCount])
 	return arn, int(count), ok && arn != "" && count >= 1 && count <= MaxReceives
 }
 

@@ -34,28 +34,33 @@ func Audit(name string, queue, target Attributes) []topology.Finding {
 		out = append(out, topology.Finding{Rule: rule, Severity: severity, Object: name, Consequence: consequence, Fix: fix})
 	}
 	retention := topology.FormatDuration(queue.Retention())
-	stuck := fmt.Sprintf("Failed messages stay in queue %q until SQS deletes them after %s, because its dead-letter queue %q", name, retention, arn)
+	stuckText := fmt.Sprintf("Failed messages stay in queue %q until SQS deletes them after %s, "+
+		"because its dead-letter queue %q", name, retention, arn)
 	if target == nil {
-		report(RuleTargetMissing, topology.SeverityError, stuck+" does not exist.", "Create that queue, or name another one in the redrive policy.")
+		report(RuleTargetMissing, topology.SeverityError, stuckText+" does not exist.",
+			"Create that queue, or name another one in the redrive policy.")
 		return out
 	}
 	if !target.Allows(queue.ARN()) {
-		report(RuleRedriveDenied, topology.SeverityError, stuck+" does not accept them.",
+		report(RuleRedriveDenied, topology.SeverityError, stuckText+" does not accept them.",
 			fmt.Sprintf("Allow %q in the dead-letter queue's %s.", queue.ARN(), AttrRedriveAllowPolicy))
 	}
-	raise := fmt.Sprintf("Raise %s of the dead-letter queue to %d (%s).", AttrRetention, int(MaxRetention.Seconds()), topology.FormatDuration(MaxRetention))
-	left, short := timeToInspect(target.Retention(), float64(queue.Delay())+float64(receives)*float64(queue.VisibilityTimeout()), queue.FIFO())
+	retentionFix := fmt.Sprintf("Raise %s of the dead-letter queue to %d (%s).", AttrRetention,
+		int(MaxRetention.Seconds()), topology.FormatDuration(MaxRetention))
+	timeLeft, isTooShort := timeToInspect(target.Retention(),
+		float64(queue.Delay())+float64(receives)*float64(queue.VisibilityTimeout()), queue.FIFO())
 	switch {
 	case expiresOnArrival(queue.Retention(), target.Retention(), queue.FIFO()):
 		report(RuleRetentionShorter, topology.SeverityError,
 			fmt.Sprintf("SQS can delete a dead letter of queue %q on arrival, because it counts retention from the first send: %s in that queue, but %s in %q.",
-				name, retention, topology.FormatDuration(target.Retention()), arn), raise)
-	case short:
+				name, retention, topology.FormatDuration(target.Retention()), arn), retentionFix)
+	case isTooShort:
 		if target.Retention() == MaxRetention {
-			raise = "Lower maxReceiveCount or the visibility timeout."
+			retentionFix = "Lower maxReceiveCount or the visibility timeout."
 		}
 		report(RuleRetentionShort, topology.SeverityWarning,
-			fmt.Sprintf("A message that fails all its receives in queue %q stays in %q for only %s before SQS deletes it.", name, arn, topology.FormatWait(left)), raise)
+			fmt.Sprintf("A message that fails all its receives in queue %q stays in %q for only %s before SQS deletes it.",
+				name, arn, topology.FormatWait(timeLeft)), retentionFix)
 	}
 	return out
 }

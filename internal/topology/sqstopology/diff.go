@@ -23,9 +23,9 @@ var defaults = Attributes{
 // fifoOnly are the attributes that only FIFO queues have.
 var fifoOnly = []string{AttrContentBasedDedup, AttrDeduplicationScope, AttrFIFOThroughputLimit}
 
-// encryption lists the attributes that must be set together. Removing only the KMS key leaves a queue unencrypted, and
-// SQS rejects a KMS key combined with SQS-managed encryption.
-var encryption = []string{AttrManagedSSE, AttrKMSKey, AttrKMSReuse}
+// encryptionAttributes lists the attributes that must be set together. Removing only the KMS key leaves a queue
+// unencrypted, and SQS rejects a KMS key combined with SQS-managed encryption.
+var encryptionAttributes = []string{AttrManagedSSE, AttrKMSKey, AttrKMSReuse}
 
 // Managed returns, in canonical form, the attributes that [Spec.Attributes] and [FailureQueue.Attributes] manage.
 // Absent attributes get AWS's defaults, equivalent numbers and policies get the same text, and attributes that are
@@ -37,7 +37,8 @@ func (a Attributes) Managed() Attributes {
 		if name == AttrManagedSSE && value == "" && a[AttrKMSKey] != "" {
 			value = "false" // a KMS key excludes SQS-managed encryption
 		}
-		if value = canonicalAttribute(name, cmp.Or(value, defaults[name])); value != "" {
+		value = canonicalAttribute(name, cmp.Or(value, defaults[name]))
+		if value != "" {
 			out[name] = value
 		}
 	}
@@ -53,11 +54,11 @@ func (a Attributes) Managed() Attributes {
 	return out
 }
 
-// ManagedOn is [Attributes.Managed] for comparison with the live attributes have. AWS has two defaults for the maximum
-// message size, and ManagedOn uses the default that the live queue has.
-func (a Attributes) ManagedOn(have Attributes) Attributes {
+// ManagedOn is [Attributes.Managed] for comparison with a queue's live attributes. AWS has two defaults for the
+// maximum message size, and ManagedOn uses the default that the live queue has.
+func (a Attributes) ManagedOn(live Attributes) Attributes {
 	out := a.Managed()
-	if a[AttrMaxMessageSize] == "" && have.MaxMessageSize() == OldMaxMessageSize {
+	if a[AttrMaxMessageSize] == "" && live.MaxMessageSize() == OldMaxMessageSize {
 		out[AttrMaxMessageSize] = strconv.Itoa(OldMaxMessageSize)
 	}
 	return out
@@ -70,15 +71,15 @@ func (a Attributes) Set() Attributes {
 	return out
 }
 
-// Repair returns the attributes to set so that a queue with the attributes have matches a. If one encryption attribute
-// differs, all are included. An attribute that "" does not unset gets its default. FifoQueue is left out, because a
-// queue's type cannot change.
-func (a Attributes) Repair(have Attributes) Attributes {
+// Repair returns the attributes to set so that a live queue matches a. If one encryption attribute differs, all are
+// included. An attribute that cannot be unset with "" gets its default. FifoQueue is left out, because a queue's
+// type cannot change.
+func (a Attributes) Repair(live Attributes) Attributes {
 	out := Attributes{}
-	for _, d := range DiffAttributes(a, have) {
+	for _, d := range DiffAttributes(a, live) {
 		names := []string{d.Key}
-		if slices.Contains(encryption, d.Key) {
-			names = encryption
+		if slices.Contains(encryptionAttributes, d.Key) {
+			names = encryptionAttributes
 		}
 		for _, name := range names {
 			if value, managed := a[name]; managed {
@@ -113,15 +114,15 @@ func canonicalAttribute(name, value string) string {
 // canonicalRedrive returns a redrive or redrive-allow policy in canonical form. SQS accepts the count as a number or a
 // string, and sources in any order. A policy that allows all queues equals no policy, and becomes "".
 func canonicalRedrive(value string) string {
-	read, err := topology.DecodeStrict([]byte(value))
-	policy, isObject := read.(map[string]any)
+	decoded, err := topology.DecodeStrict([]byte(value))
+	policy, isObject := decoded.(map[string]any)
 	if err != nil || !isObject {
 		return value
 	}
 	if len(policy) == 0 || policy[redrivePermission] == redriveAllowAll {
 		return ""
 	}
-	if count, ok := wholeOf(policy[redriveCount]); ok {
+	if count, ok := parseInteger(policy[redriveCount]); ok {
 		policy[redriveCount] = count
 	}
 	if sources, ok := policy[redriveSources].([]any); ok {
@@ -130,8 +131,8 @@ func canonicalRedrive(value string) string {
 	return topology.CanonicalValue(policy)
 }
 
-// wholeOf parses an integer from a JSON number or string.
-func wholeOf(value any) (int64, bool) {
+// parseInteger parses an integer from a JSON number or string.
+func parseInteger(value any) (int64, bool) {
 	var text string
 	switch v := value.(type) {
 	case json.Number:
@@ -194,32 +195,37 @@ func explain(name, want, have string) string {
 	case want == "" && texts.added != "":
 		text = texts.added
 	}
-	show := func(value string) string { return value }
-	if texts.seconds {
-		show = showSeconds
+	format := func(value string) string { return value }
+	if texts.isSeconds {
+		format = showSeconds
 	}
-	return strings.NewReplacer("{want}", show(want), "{have}", show(have)).Replace(text)
+	return strings.NewReplacer("{want}", format(want), "{have}", format(have)).Replace(text)
 }
 
-// effect explains what a difference in one attribute means for messages. missing and added default to changed.
+// effect explains what a difference in one attribute means for messages. changed is the text if the values differ.
+// missing and added, if set, replace it if the live or the desired value is absent.
 type effect struct {
 	changed, missing, added string
-	seconds                 bool
+	isSeconds               bool
 }
 
 var effects = map[string]effect{
-	AttrVisibilityTimeout: {changed: "a message whose consumer has stopped is received again after {have} instead of {want}", seconds: true},
-	AttrRetention:         {changed: "SQS silently deletes a message {have} after it was sent instead of {want}", seconds: true},
-	AttrDelay:             {changed: "new messages are delayed by {have} instead of {want}", seconds: true},
-	AttrReceiveWait:       {changed: "a receive that sets no wait time waits {have} instead of {want}", seconds: true},
-	AttrMaxMessageSize:    {changed: "the maximum message size is {have} bytes instead of {want}"},
-	AttrManagedSSE:        {changed: "encryption with SQS-managed keys is {have} instead of {want}"},
+	AttrVisibilityTimeout: {
+		changed: "a message whose consumer has stopped is received again after {have} instead of {want}", isSeconds: true,
+	},
+	AttrRetention: {
+		changed: "SQS silently deletes a message {have} after it was sent instead of {want}", isSeconds: true,
+	},
+	AttrDelay:          {changed: "new messages are delayed by {have} instead of {want}", isSeconds: true},
+	AttrReceiveWait:    {changed: "a receive that sets no wait time waits {have} instead of {want}", isSeconds: true},
+	AttrMaxMessageSize: {changed: "the maximum message size is {have} bytes instead of {want}"},
+	AttrManagedSSE:     {changed: "encryption with SQS-managed keys is {have} instead of {want}"},
 	AttrKMSKey: {
 		changed: "messages are encrypted with the key {have} instead of {want}: producers and consumers need permission on it",
 		missing: "messages are not encrypted with the key {want}",
 		added:   "messages are encrypted with the key {have}: producers and consumers need permission on it",
 	},
-	AttrKMSReuse: {changed: "a data key is reused for {have} instead of {want}", seconds: true},
+	AttrKMSReuse: {changed: "a data key is reused for {have} instead of {want}", isSeconds: true},
 	AttrPolicy: {
 		changed: "the access policy grants different permissions than configured",
 		missing: "the access policy is missing: the services and accounts that it allows are denied",

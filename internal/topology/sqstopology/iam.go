@@ -66,22 +66,22 @@ func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, 
 	p := &iamPolicy{}
 	switch role {
 	case topology.AccessConsumer, topology.AccessConfirmingConsumer:
-		p.receive("Consume", m.WorkQueue)
-		p.consumerSends(m)
+		p.allowReceive("Consume", m.WorkQueue)
+		p.allowConsumerSends(m)
 	case AccessLambda:
-		p.receive("Consume", m.WorkQueue)
+		p.allowReceive("Consume", m.WorkQueue)
 		p.allow("EventSourceMapping", []string{ActionGetAttributes}, m.WorkQueue.ARN)
-		p.consumerSends(m)
+		p.allowConsumerSends(m)
 		p.note("The function also needs permission to write its logs, such as the policy AWSLambdaBasicExecutionRole.")
 	case topology.AccessPublisher, topology.AccessDelayedPublisher:
-		p.send("Publish", m.WorkQueue)
+		p.allowSend("Publish", m.WorkQueue)
 	case topology.AccessOperator:
-		p.operate(m)
+		p.allowOperator(m)
 	default:
 		return "", nil, fmt.Errorf("access role %q is not known: use one of %s",
 			role, topology.QuotedList(append(topology.AccessRoles(), AccessLambda)))
 	}
-	if p.unknownKeys {
+	if p.hasUnknownKeys {
 		p.note("A dead-letter or parked queue that is encrypted with an AWS KMS key needs permissions on that key too "+
 			"(%s to send; %s to receive). Set the topic's dead_letter_kms_key and parked_kms_key to add the keys to its manifest.",
 			actionDataKey+" and "+actionDecrypt, actionDecrypt)
@@ -89,39 +89,39 @@ func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, 
 	return p.encode(), p.notes, nil
 }
 
-// consumerSends grants permission to send to the dead-letter and parked queues, if the consumer sends to them. By
+// allowConsumerSends grants permission to send to the dead-letter and parked queues, if the consumer sends to them. By
 // default it does not.
-func (p *iamPolicy) consumerSends(m topology.Manifest) {
+func (p *iamPolicy) allowConsumerSends(m topology.Manifest) {
 	if m.Final == topology.FinalPublish && m.DeadLetter != nil {
-		p.send("DeadLetter", m.DeadLetter.ManifestQueue)
+		p.allowSend("DeadLetter", m.DeadLetter.ManifestQueue)
 		p.note("The consumer sends permanently failed messages to %q itself, with the reason (dead_letter_via = %q). "+
 			"With %q it would need no permission to send.",
 			m.DeadLetter.Name, ViaSend, ViaRedrive)
 	}
 	if m.Park == topology.ParkPublish && m.Parked != nil {
-		p.send("Park", m.Parked.ManifestQueue)
+		p.allowSend("Park", m.Parked.ManifestQueue)
 		p.note("The consumer sends unreadable messages to %q itself (park = %q).", m.Parked.Name, topology.ParkPublish)
 	}
 }
 
-// operate grants inspect and replay permissions.
-func (p *iamPolicy) operate(m topology.Manifest) {
+// allowOperator grants inspect and replay permissions.
+func (p *iamPolicy) allowOperator(m topology.Manifest) {
 	queues := []topology.ManifestQueue{m.WorkQueue}
 	if m.DeadLetter != nil {
 		queues = append(queues, m.DeadLetter.ManifestQueue)
-		p.receive("ReadDeadLetters", m.DeadLetter.ManifestQueue)
+		p.allowReceive("ReadDeadLetters", m.DeadLetter.ManifestQueue)
 		p.allow("MoveDeadLetters", []string{ActionStartMove, ActionCancelMove, ActionListMoves, ActionListSources, ActionPurge}, m.DeadLetter.ARN)
 		p.note("Inspecting a queue receives its messages, which hides them until they are released or their visibility " +
 			"timeout expires. On a queue with a redrive policy, this counts toward maxReceiveCount.")
 	}
 	if m.Parked != nil {
 		queues = append(queues, m.Parked.ManifestQueue)
-		p.receive("ReadParked", m.Parked.ManifestQueue)
+		p.allowReceive("ReadParked", m.Parked.ManifestQueue)
 		p.allow("PurgeParked", []string{ActionPurge}, m.Parked.ARN)
 		p.note("SQS runs message move tasks only from dead-letter queues, so messages in %q are replayed by receiving and sending them.", m.Parked.Name)
 	}
 	if len(queues) > 1 {
-		p.send("Replay", m.WorkQueue)
+		p.allowSend("Replay", m.WorkQueue)
 	} else {
 		p.note("Topic %q has neither a dead-letter nor a parked queue, so there is nothing to inspect or replay.", m.Topic)
 	}
@@ -136,8 +136,8 @@ func (p *iamPolicy) operate(m topology.Manifest) {
 type iamPolicy struct {
 	statements []iamStatement
 	notes      []string
-	// unknownKeys is true if, for some queue, it is unknown whether it has a KMS key.
-	unknownKeys bool
+	// hasUnknownKeys is true if, for some queue, it is unknown whether it has a KMS key.
+	hasUnknownKeys bool
 }
 
 func (p *iamPolicy) note(format string, args ...any) {
@@ -148,27 +148,28 @@ func (p *iamPolicy) allow(sid string, actions []string, arns ...string) {
 	p.statements = append(p.statements, iamStatement{Sid: sid, Effect: "Allow", Action: actions, Resource: arns})
 }
 
-// receive grants permission to receive and settle a queue's messages.
-func (p *iamPolicy) receive(sid string, q topology.ManifestQueue) {
+// allowReceive grants permission to receive and settle a queue's messages.
+func (p *iamPolicy) allowReceive(sid string, q topology.ManifestQueue) {
 	p.allow(sid, []string{ActionReceive, ActionDelete, ActionChangeVisibility}, q.ARN)
-	p.key(sid+"Key", []string{actionDecrypt}, q)
+	p.allowKey(sid+"Key", []string{actionDecrypt}, q)
 }
 
-// send grants permission to send to a queue. SQS also decrypts a new data key, to check it.
-func (p *iamPolicy) send(sid string, q topology.ManifestQueue) {
+// allowSend grants permission to send to a queue. SQS also decrypts a new data key, to check it.
+func (p *iamPolicy) allowSend(sid string, q topology.ManifestQueue) {
 	p.allow(sid, []string{ActionSend}, q.ARN)
-	p.key(sid+"Key", []string{actionDataKey, actionDecrypt}, q)
+	p.allowKey(sid+"Key", []string{actionDataKey, actionDecrypt}, q)
 }
 
-// key grants the use of a queue's KMS key. An alias is not a resource, so the grant covers the keys with that alias.
-func (p *iamPolicy) key(sid string, actions []string, q topology.ManifestQueue) {
-	p.unknownKeys = p.unknownKeys || q.Attributes == nil
+// allowKey grants the use of a queue's KMS key. An alias is not a resource, so the grant covers the keys with
+// that alias.
+func (p *iamPolicy) allowKey(sid string, actions []string, q topology.ManifestQueue) {
+	p.hasUnknownKeys = p.hasUnknownKeys || q.Attributes == nil
 	key := q.Attributes[AttrKMSKey]
-	where, _, err := ParseARN(q.ARN)
+	id, _, err := ParseARN(q.ARN)
 	if key == "" || key == managedKMSAlias || err != nil {
 		return
 	}
-	prefix := fmt.Sprintf("arn:%s:kms:%s:%s:", where.Partition, where.Region, where.Account)
+	prefix := fmt.Sprintf("arn:%s:kms:%s:%s:", id.Partition, id.Region, id.Account)
 	resource, condition := key, map[string]map[string]string(nil)
 	alias := key
 	if strings.HasPrefix(key, "arn:") {

@@ -34,12 +34,12 @@ func (a Attributes) BlockedServices() (services []string) {
 	if !a.HasManagedKey() || err != nil || json.Unmarshal([]byte(canonical), &policy) != nil {
 		return nil
 	}
-	sends := func(action string) bool {
+	allowsSend := func(action string) bool {
 		matches, _ := path.Match(strings.ToLower(action), strings.ToLower(ActionSend))
 		return matches
 	}
 	for _, s := range policy.Statement {
-		if s.Effect != "Allow" || !slices.ContainsFunc(s.Action, sends) {
+		if s.Effect != "Allow" || !slices.ContainsFunc(s.Action, allowsSend) {
 			continue
 		}
 		services = append(services, s.Principal.Service...)
@@ -57,7 +57,7 @@ func (a Attributes) BlockedServices() (services []string) {
 	return slices.Compact(services)
 }
 
-// sendingServices send to a queue as themselves, and not with a role of the account.
+// sendingServices send to a queue as a service principal, and not with a role of the account.
 var sendingServices = []string{"sns", "s3", "events"}
 
 // AuditSenders reports the services that cannot send to a queue. The finding has no scope.

@@ -98,11 +98,11 @@ func validateQueue(q topology.ManifestQueue, kind topology.QueueType) error {
 	if q.Type != Standard && q.Type != FIFO {
 		return fmt.Errorf("queue %q: type %q is not known: use %q or %q", q.Name, q.Type, Standard, FIFO)
 	}
-	where, name, err := ParseARN(q.ARN)
+	id, name, err := ParseARN(q.ARN)
 	switch {
 	case err != nil:
 		return fmt.Errorf("queue %q: arn: %w", q.Name, err)
-	case q.Type != kind || where.FIFO != (kind == FIFO):
+	case q.Type != kind || id.FIFO != (kind == FIFO):
 		return fmt.Errorf("queue %q is of type %q: its type and name must match the work queue's type, %q", q.Name, q.Type, kind)
 	case name != q.Name:
 		return fmt.Errorf("queue %q: its arn names queue %q", q.Name, name)
@@ -139,7 +139,7 @@ func validateWaits(r topology.ManifestRetry) error {
 	for i, d := range r.Delays {
 		delays[i] = time.Duration(d)
 	}
-	if err := validateInvisibleWaits(delays, r.Jitter); err != nil {
+	if err := validateVisibilityDelays(delays, r.Jitter); err != nil {
 		return fmt.Errorf("retry.delays: %w", err)
 	}
 	return nil
@@ -153,11 +153,12 @@ func draw(g *topology.Graph, m topology.Manifest, _ []string) {
 	g.Edge(publishers, work, "")
 	g.Edge(work, consumer, "")
 	if m.Retry.MaxRetries > 0 && m.Discovery == nil {
-		again := "then received again"
+		resumeLabel := "then received again"
 		if m.Sequence != nil {
-			again = "then handled again, its group waits"
+			resumeLabel = "then handled again, its group waits"
 		}
-		g.Edge(consumer, work, fmt.Sprintf("retry, invisible for %s, %s, at most %d retries", topology.JoinDurations(m.Retry.Delays), again, m.Retry.MaxRetries))
+		g.Edge(consumer, work, fmt.Sprintf("retry, invisible for %s, %s, at most %d retries",
+			topology.JoinDurations(m.Retry.Delays), resumeLabel, m.Retry.MaxRetries))
 	}
 	switch {
 	case m.DeadLetter == nil && m.Discovery != nil: // it may redrive to another work queue
@@ -184,17 +185,17 @@ func draw(g *topology.Graph, m topology.Manifest, _ []string) {
 // attributeDetails returns a queue's type and main attributes, one per line of a diagram.
 func attributeDetails(q topology.ManifestQueue) []string {
 	details := []string{string(q.Type)}
-	for _, shown := range []struct{ name, text string }{
+	for _, attribute := range []struct{ name, text string }{
 		{AttrVisibilityTimeout, "visibility timeout"}, {AttrRetention, "retention"}, {AttrDelay, "delay"}, {AttrKMSKey, "key"},
 	} {
-		value := q.Attributes[shown.name]
+		value := q.Attributes[attribute.name]
 		if value == "" || value == "0" {
 			continue
 		}
-		if !slices.Contains(encryption, shown.name) {
+		if !slices.Contains(encryptionAttributes, attribute.name) {
 			value = showSeconds(value)
 		}
-		details = append(details, shown.text+" "+value)
+		details = append(details, attribute.text+" "+value)
 	}
 	return details
 }

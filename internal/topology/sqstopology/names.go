@@ -14,7 +14,7 @@ const MaxNameLength = 80
 // fifoSuffix ends the name of every FIFO queue.
 const fifoSuffix = ".fifo"
 
-// Identity is what a topic's names on Amazon SQS are computed from.
+// Identity holds the values from which a topic's names on Amazon SQS are computed.
 type Identity struct {
 	// Topic is the topic's name. The work queue has the same name, plus ".fifo" if it is a [FIFO] queue.
 	Topic string
@@ -35,7 +35,8 @@ func (id Identity) names() topology.Names {
 	return topology.Names{Topic: id.Topic, Convention: id.Convention, ConsumerGroup: id.ConsumerGroup}
 }
 
-// Custom reports whether the queues follow no convention: no name or attribute is implied, and hazards are warnings.
+// Custom reports whether the queues follow no convention: no name or attribute is implied, and risky settings cause
+// warnings instead of errors.
 func (id Identity) Custom() bool { return id.Convention == topology.Custom }
 
 func (id Identity) queueType() topology.QueueType {
@@ -45,8 +46,8 @@ func (id Identity) queueType() topology.QueueType {
 	return Standard
 }
 
-// suffixed appends ".fifo" to a non-empty name if the topic is FIFO.
-func (id Identity) suffixed(name string) string {
+// withFIFOSuffix appends ".fifo" to a non-empty name if the topic is FIFO.
+func (id Identity) withFIFOSuffix(name string) string {
 	if name != "" && id.FIFO {
 		return name + fifoSuffix
 	}
@@ -54,15 +55,15 @@ func (id Identity) suffixed(name string) string {
 }
 
 // WorkQueueName is the name of the topic's work queue.
-func (id Identity) WorkQueueName() string { return id.suffixed(id.Topic) }
+func (id Identity) WorkQueueName() string { return id.withFIFOSuffix(id.Topic) }
 
 // DeadLetterQueueName is the name the convention gives the topic's dead-letter queue.
 func (id Identity) DeadLetterQueueName() string {
-	return id.suffixed(id.names().DeadLetterQueue())
+	return id.withFIFOSuffix(id.names().DeadLetterQueue())
 }
 
 // ParkedQueueName is the name the convention gives the topic's parked queue; "" if the convention has none.
-func (id Identity) ParkedQueueName() string { return id.suffixed(id.names().ParkedQueue()) }
+func (id Identity) ParkedQueueName() string { return id.withFIFOSuffix(id.names().ParkedQueue()) }
 
 // ForeignFailureQueue returns the other topic from which a dead-letter or parked queue's name appears to be derived. It
 // returns "" if the name derives from this topic or from no topic.
@@ -130,9 +131,9 @@ func (id Identity) Validate(role topology.Role) error {
 	if derived := (topology.Names{Topic: id.Topic, Convention: convention}).DeadLetterQueue(); strings.Contains(derived, ".") {
 		return fmt.Errorf("convention %q: it names the dead-letter queue %q, but SQS names cannot contain dots; use one of %s", convention, derived, topology.QuotedList(Conventions()))
 	}
-	if base, ending := convention.Reserved(id.Topic); base != "" {
+	if base, suffix := convention.Reserved(id.Topic); base != "" {
 		return fmt.Errorf("topic %q: under the %s convention the suffix %q is reserved for a queue derived from topic "+
-			"%q; give the topic another name", id.Topic, convention, ending, base)
+			"%q; give the topic another name", id.Topic, convention, suffix, base)
 	}
 	if id.ConsumerGroup != "" {
 		if convention.HasConsumerGroups() {
@@ -148,11 +149,12 @@ func (id Identity) Validate(role topology.Role) error {
 		return noParkedQueue(convention)
 	}
 	for _, derived := range []string{id.WorkQueueName(), id.DeadLetterQueueName(), id.ParkedQueueName()} {
-		if over := len(derived) - MaxNameLength; over > 0 {
-			return fmt.Errorf("topic %q: the name %q has %d characters and SQS allows %d; shorten the topic's name by %d", id.Topic, derived, len(derived), MaxNameLength, over)
+		if excess := len(derived) - MaxNameLength; excess > 0 {
+			return fmt.Errorf("topic %q: the name %q has %d characters and SQS allows %d; shorten the topic's name by %d",
+				id.Topic, derived, len(derived), MaxNameLength, excess)
 		}
 	}
-	return id.validateWhere()
+	return id.validateLocation()
 }
 
 func noParkedQueue(convention topology.Convention) error {
@@ -161,9 +163,9 @@ func noParkedQueue(convention topology.Convention) error {
 }
 
 var (
-	notName    = regexp.MustCompile(`[^A-Za-z0-9_-]`)
-	awsAccount = regexp.MustCompile(`^[0-9]{12}$`)
-	awsRegion  = regexp.MustCompile(`^[a-z0-9-]+$`)
+	illegalNameChar = regexp.MustCompile(`[^A-Za-z0-9_-]`)
+	awsAccount      = regexp.MustCompile(`^[0-9]{12}$`)
+	awsRegion       = regexp.MustCompile(`^[a-z0-9-]+$`)
 )
 
 // validateText checks the part of a queue name before the FIFO suffix.
@@ -171,8 +173,9 @@ func validateText(kind, name string) error {
 	if name == "" {
 		return fmt.Errorf("%s: the name is empty; give it one", kind)
 	}
-	if wrong := notName.FindString(name); wrong != "" {
-		return fmt.Errorf(`%s %q: SQS names allow only letters, digits, "-" and "_", and this one has a %q; replace it`, kind, name, wrong)
+	if char := illegalNameChar.FindString(name); char != "" {
+		return fmt.Errorf(`%s %q: SQS names allow only letters, digits, "-" and "_", and this one has a %q; replace it`,
+			kind, name, char)
 	}
 	return nil
 }
@@ -195,8 +198,9 @@ func (id Identity) validateSQSQueue(kind, name string) error {
 	if err := validateText(kind, base); err != nil {
 		return err
 	}
-	if over := len(name) - MaxNameLength; over > 0 {
-		return fmt.Errorf("%s %q: the name has %d characters and SQS allows %d; shorten it by %d", kind, name, len(name), MaxNameLength, over)
+	if excess := len(name) - MaxNameLength; excess > 0 {
+		return fmt.Errorf("%s %q: the name has %d characters and SQS allows %d; shorten it by %d",
+			kind, name, len(name), MaxNameLength, excess)
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func canonicalElement(key string, value any) (any, error) {
 	case "Action", "NotAction":
 		return textSet(value, canonicalAction)
 	case "Resource", "NotResource":
-		return textSet(value, same)
+		return textSet(value, identity)
 	case "Principal", "NotPrincipal":
 		return canonicalPrincipal(value)
 	case "Condition":
@@ -95,7 +95,7 @@ func canonicalElement(key string, value any) (any, error) {
 	}
 }
 
-func same(text string) string { return text }
+func identity(text string) string { return text }
 
 // textSet converts a string or a list of strings to a sorted list without duplicates.
 func textSet(value any, canonical func(string) string) (any, error) {
@@ -179,18 +179,18 @@ func canonicalCondition(value any) (any, error) {
 		if !ok {
 			return nil, fmt.Errorf("%s: it is %s and must be an object of keys", operator, topology.KindOf(operators[operator]))
 		}
-		lower := map[string]any{}
+		byLowerKey := map[string]any{}
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			if _, twice := lower[strings.ToLower(key)]; twice {
+			if _, isDuplicate := byLowerKey[strings.ToLower(key)]; isDuplicate {
 				return nil, fmt.Errorf("%s: the key %q appears twice, in different case", operator, key)
 			}
 			values, err := conditionValues(keys[key])
 			if err != nil {
 				return nil, fmt.Errorf("%s: %s: %w", operator, key, err)
 			}
-			lower[strings.ToLower(key)] = values
+			byLowerKey[strings.ToLower(key)] = values
 		}
-		out[operator] = lower
+		out[operator] = byLowerKey
 	}
 	return out, nil
 }

@@ -41,9 +41,10 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 			r.DeduplicationID = p.ID
 		}
 	}
-	if longest := min(MaxQueueDelay, topology.WaitsUntil(attributes.Retention())).Truncate(time.Second); p.Delay > longest {
+	maxDelay := min(MaxQueueDelay, topology.WaitsUntil(attributes.Retention())).Truncate(time.Second)
+	if p.Delay > maxDelay {
 		return r, fmt.Errorf("%w of %s: SQS delays a message by at most %s, and only within the queue's retention; use at most %s",
-			topology.ErrUnsupportedDelay, p.Delay, MaxQueueDelay, longest)
+			topology.ErrUnsupportedDelay, p.Delay, MaxQueueDelay, maxDelay)
 	}
 	if p.Delay > attributes.Delay() { // a message's delay replaces the queue's, and must not shorten it
 		r.Delay = topology.RoundUp(p.Delay, time.Second)

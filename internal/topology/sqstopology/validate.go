@@ -87,20 +87,23 @@ func (s Spec) validateFailureQueues() error {
 	case s.DeadLetterQueue == "" && s.DeadLetterVia != "":
 		return fmt.Errorf("dead_letter_via = %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", s.DeadLetterVia, s.Topic)
 	case s.DeadLetterQueue == "" && !s.AllowMessageLoss:
-		derived := ""
+		nameHint := ""
 		if name := s.DeadLetterQueueName(); name != "" {
-			derived = fmt.Sprintf(" (%q is its name under this convention)", name)
+			nameHint = fmt.Sprintf(" (%q is its name under this convention)", name)
 		}
 		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue%s, "+
-			"or accept the loss with allow_message_loss = true", s.Topic, derived)
+			"or accept the loss with allow_message_loss = true", s.Topic, nameHint)
 	case s.ParkedQueue != "" && !s.Convention.HasParkedQueue():
 		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", s.ParkedQueue, s.Convention.OrDefault())
 	case s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue:
 		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered", s.Topic, s.ParkedQueue)
 	}
-	for _, end := range []struct{ key, name, attribute string }{{s.DeadLetterKMSKey, s.DeadLetterQueue, "dead_letter"}, {s.ParkedKMSKey, s.ParkedQueue, "parked"}} {
-		if end.key != "" && end.name == "" {
-			return fmt.Errorf("%s_kms_key %q: topic %q has no such queue; set %[1]s_queue, or leave %[1]s_kms_key out", end.attribute, end.key, s.Topic)
+	for _, queue := range []struct{ key, name, attribute string }{
+		{s.DeadLetterKMSKey, s.DeadLetterQueue, "dead_letter"}, {s.ParkedKMSKey, s.ParkedQueue, "parked"},
+	} {
+		if queue.key != "" && queue.name == "" {
+			return fmt.Errorf("%s_kms_key %q: topic %q has no such queue; set %[1]s_queue, or leave %[1]s_kms_key out",
+				queue.attribute, queue.key, s.Topic)
 		}
 	}
 	if s.DeadLetterQueue != "" {
@@ -153,20 +156,21 @@ func (s Spec) validateRetry() error {
 	if err := s.Convention.ValidateDelays(r.Delays); err != nil {
 		return fmt.Errorf("retry.delays: %w", err)
 	}
-	if err := validateInvisibleWaits(r.Delays, r.Jitter); err != nil {
+	if err := validateVisibilityDelays(r.Delays, r.Jitter); err != nil {
 		return fmt.Errorf("retry.delays: %w", err)
 	}
-	if total := s.longestLife() - float64(s.Delay); s.FIFO && total > float64(HoldBound) {
+	if total := s.maxMessageAge() - float64(s.Delay); s.FIFO && total > float64(HoldBound) {
 		return fmt.Errorf("retry.max_retries %d of topic %q is too high for a FIFO queue: the retries take up to %s%s. "+
 			"To keep the group in order, all retries happen within one receive, which SQS limits to %s (%s is usable). "+
 			"Lower retry.max_retries or retry.delays, or set retry.give_up_after",
-			r.MaxRetries, s.Topic, topology.FormatWait(total), s.andHandlers(), topology.FormatDuration(MaxVisibility), topology.FormatDuration(HoldBound))
+			r.MaxRetries, s.Topic, topology.FormatWait(total), s.handlerClause(),
+			topology.FormatDuration(MaxVisibility), topology.FormatDuration(HoldBound))
 	}
 	return nil
 }
 
-// validateInvisibleWaits refuses delays that are not valid visibility timeouts. Jitter may lengthen a wait.
-func validateInvisibleWaits(delays []time.Duration, jitter float64) error {
+// validateVisibilityDelays refuses delays that are not valid visibility timeouts. Jitter may lengthen a wait.
+func validateVisibilityDelays(delays []time.Duration, jitter float64) error {
 	for _, delay := range delays {
 		longest := float64(delay) * (1 + jitter)
 		switch {
@@ -175,22 +179,23 @@ func validateInvisibleWaits(delays []time.Duration, jitter float64) error {
 		case longest > float64(HoldBound):
 			return fmt.Errorf("delay %s is too long for SQS: a message can stay invisible for %s from its receive, "+
 				"of which %s is usable%s; shorten it%s",
-				topology.FormatDuration(delay), topology.FormatDuration(MaxVisibility), topology.FormatDuration(HoldBound), withJitter(longest, jitter), lessJitter(delay))
+				topology.FormatDuration(delay), topology.FormatDuration(MaxVisibility), topology.FormatDuration(HoldBound),
+				jitterClause(longest, jitter), lowerJitterHint(delay))
 		}
 	}
 	return nil
 }
 
-// withJitter returns the clause of an error that states the delay with jitter, or "" if there is no jitter.
-func withJitter(longest, jitter float64) string {
+// jitterClause returns the clause of an error that states the delay with jitter, or "" if there is no jitter.
+func jitterClause(longest, jitter float64) string {
 	if jitter == 0 {
 		return ""
 	}
 	return ", and with jitter it is up to " + topology.FormatWait(longest)
 }
 
-// lessJitter returns the clause of an error that suggests less jitter, or "" if that would not help.
-func lessJitter(delay time.Duration) string {
+// lowerJitterHint returns the clause of an error that suggests less jitter, or "" if that would not help.
+func lowerJitterHint(delay time.Duration) string {
 	if delay > HoldBound {
 		return ""
 	}
@@ -228,20 +233,20 @@ func (s Spec) validateDeadLetterRetention() error {
 	return nil
 }
 
-// validateRetention refuses schedules that outlive the message.
+// validateRetention refuses retries that can take longer than the queue's retention.
 func (s Spec) validateRetention() error {
-	longest := s.longestLife()
+	longest := s.maxMessageAge()
 	if longest < float64(topology.WaitsUntil(s.retention())) {
 		return nil
 	}
-	way := "even the maximum retention is too short"
+	fix := "even the maximum retention is too short"
 	if longest < float64(topology.WaitsUntil(MaxRetention)) {
-		way = fmt.Sprintf("raise retention to %s or more", topology.FormatDuration(retentionFor(longest)))
+		fix = fmt.Sprintf("raise retention to %s or more", topology.FormatDuration(retentionFor(longest)))
 	}
 	return fmt.Errorf("topic %q: its retries take up to %s with jitter%s, but the queue keeps a message for %s. "+
 		"SQS would silently delete it before it is dead-lettered; %s, or lower retry.max_retries or the delays, "+
 		"or set retry.give_up_after",
-		s.Topic, topology.FormatWait(longest), s.andHandlers(), topology.FormatDuration(s.retention()), way)
+		s.Topic, topology.FormatWait(longest), s.handlerClause(), topology.FormatDuration(s.retention()), fix)
 }
 
 // validateDeadLetterSize rejects a dead-letter queue whose maximum message size is below the topic's. It accepts AWS's
@@ -256,7 +261,7 @@ func (s Spec) validateDeadLetterSize() error {
 		"so a larger message could not be dead-lettered; raise max_message_size of the dead-letter queue to %d, or lower the topic's", s.DeadLetterQueue, s.DeadLetterMessageSize, s.Topic, largest, largest)
 }
 
-func (s Spec) andHandlers() string {
+func (s Spec) handlerClause() string {
 	if s.HandlerTimeout == 0 {
 		return ""
 	}
@@ -272,17 +277,17 @@ func retentionFor(ns float64) time.Duration {
 	return retention
 }
 
-// longestLife is how old a message can become before its retries are spent, in nanoseconds.
-func (s Spec) longestLife() float64 {
+// maxMessageAge is how old a message can become before its retries are spent, in nanoseconds.
+func (s Spec) maxMessageAge() float64 {
 	return s.Retry.InPlaceManifest(MaxVisibility).LongestLife(s.Delay, s.HandlerTimeout)
 }
 
-// validate refuses settings that SQS does not take for a queue of this type.
+// validate refuses settings that SQS does not accept for a queue of this type.
 func (q QueueSettings) validate(id Identity) error {
 	for _, d := range []struct {
-		name        string
-		value       time.Duration
-		least, most time.Duration
+		name               string
+		value              time.Duration
+		minValue, maxValue time.Duration
 	}{
 		{"visibility_timeout", q.VisibilityTimeout, 0, MaxVisibility},
 		{"retention", q.Retention, MinRetention, MaxRetention},
@@ -294,8 +299,9 @@ func (q QueueSettings) validate(id Identity) error {
 		case d.value == 0: // the default
 		case d.value%time.Second != 0:
 			return fmt.Errorf("%s %s: SQS counts in whole seconds; use %s", d.name, d.value, topology.FormatDuration(topology.RoundUp(d.value, time.Second)))
-		case d.value < d.least || d.value > d.most:
-			return fmt.Errorf("%s %s: SQS allows %s to %s; use a value in that range", d.name, topology.FormatDuration(d.value), topology.FormatDuration(d.least), topology.FormatDuration(d.most))
+		case d.value < d.minValue || d.value > d.maxValue:
+			return fmt.Errorf("%s %s: SQS allows %s to %s; use a value in that range", d.name,
+				topology.FormatDuration(d.value), topology.FormatDuration(d.minValue), topology.FormatDuration(d.maxValue))
 		}
 	}
 	if q.MaxMessageSize != 0 && (q.MaxMessageSize < MinMessageSize || q.MaxMessageSize > MaxMessageSize) {
@@ -372,15 +378,15 @@ func (id Identity) validateTags(tags map[string]string) error {
 			return fmt.Errorf("tag %q: its key has %d characters and AWS allows %d; shorten it", key, len([]rune(key)), maxTagKey)
 		case len([]rune(value)) > maxTagValue:
 			return fmt.Errorf("tag %q: its value has %d characters and AWS allows %d; shorten it", key, len([]rune(value)), maxTagValue)
-		case !id.Custom() && strings.IndexFunc(key+value, notInTag) >= 0:
+		case !id.Custom() && strings.IndexFunc(key+value, isForbiddenInTag) >= 0:
 			return fmt.Errorf("tag %q = %q: tags allow only letters, digits, spaces and _ . : / = + - @; replace the other characters", key, value)
 		}
 	}
 	return nil
 }
 
-// notInTag reports whether AWS forbids r in a tag.
-func notInTag(r rune) bool {
+// isForbiddenInTag reports whether AWS forbids r in a tag.
+func isForbiddenInTag(r rune) bool {
 	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !unicode.IsSpace(r) && !strings.ContainsRune("_.:/=+-@", r)
 }
 
@@ -391,5 +397,5 @@ func WholeSeconds(schedule []time.Duration) ([]time.Duration, error) {
 	for i, delay := range schedule {
 		out[i] = topology.RoundUp(delay, time.Second)
 	}
-	return out, validateInvisibleWaits(out, 0)
+	return out, validateVisibilityDelays(out, 0)
 }

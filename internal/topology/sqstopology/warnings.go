@@ -12,10 +12,10 @@ import (
 const (
 	// fewRetries is the retry count below which receives without a handler failure can easily use up all retries.
 	fewRetries = 5
-	// longWaits is the total retry time at which waiting messages may reach the queue's in-flight limit.
-	longWaits = time.Hour
-	// shortLook is the minimum time that an operator should have to inspect a dead letter.
-	shortLook = topology.Day
+	// longRetryTime is the total retry time at which waiting messages may reach the queue's in-flight limit.
+	longRetryTime = time.Hour
+	// minInspectionTime is the minimum time that an operator should have to inspect a dead letter.
+	minInspectionTime = topology.Day
 )
 
 // The ids of warnings.
@@ -41,44 +41,48 @@ func WarningIDs() []string {
 func (s Spec) Warnings() []Warning {
 	var out []Warning
 	if count := s.MaxReceiveCount(); count > 0 && s.Retry.MaxRetries < fewRetries {
-		deferred := "Defer, "
+		deferClause := "Defer, "
 		if s.FIFO {
-			deferred = "" // waits in the same receive, as a retry does
+			deferClause = "" // waits in the same receive, as a retry does
 		}
 		out = append(out, Warning{
 			WarnFewReceives, "Every receive counts as a retry",
 			fmt.Sprintf("Topic %q dead-letters a message that was received %d times without success (retry.max_retries "+
 				"= %d). SQS counts every receive, including one after %sa crash, a shutdown that released the message, "+
 				"or an expired visibility timeout.",
-				s.Topic, s.Retry.MaxRetries+1, s.Retry.MaxRetries, deferred),
+				s.Topic, s.Retry.MaxRetries+1, s.Retry.MaxRetries, deferClause),
 		})
 	}
-	life := s.longestLife()
-	if life >= float64(longWaits) && s.Retry.MaxRetries > 0 {
+	retryTime := s.maxMessageAge()
+	if retryTime >= float64(longRetryTime) && s.Retry.MaxRetries > 0 {
 		out = append(out, Warning{
 			WarnInFlight, "Messages that wait for a retry are in flight",
 			fmt.Sprintf("A message of topic %q that always fails waits up to %s in total, "+
 				"and counts toward the SQS quota of %d messages in flight per queue. "+
-				"At %s or more failing messages per second, the queue stops delivering until some finish.", s.Topic, topology.FormatWait(life), MaxInFlight, rate(life)),
+				"At %s or more failing messages per second, the queue stops delivering until some finish.", s.Topic,
+				topology.FormatWait(retryTime), MaxInFlight, formatSaturationRate(retryTime)),
 		})
 	}
-	hazard := func(id, summary string, err error) {
+	warnOnError := func(id, summary string, err error) {
 		if err != nil {
 			text := err.Error()
 			out = append(out, Warning{id, summary, strings.ToUpper(text[:1]) + text[1:] + "."})
 		}
 	}
-	hazard(WarnShortLife, "Retries may outlast the queue's retention", s.validateRetention())
-	hazard(WarnSmallDeadSize, "The dead-letter queue accepts smaller messages than the topic", s.validateDeadLetterSize())
+	warnOnError(WarnShortLife, "Retries may outlast the queue's retention", s.validateRetention())
+	warnOnError(WarnSmallDeadSize, "The dead-letter queue accepts smaller messages than the topic",
+		s.validateDeadLetterSize())
 	if err := s.validateDeadLetterRetention(); err != nil {
-		hazard(WarnShortDeadLife, "A dead letter may be deleted as it arrives", err)
-	} else if left, short := timeToInspect(s.DeadLetterRetention, life, s.FIFO); s.DeadLetterQueue != "" && s.DeadLetterRetention > 0 && short {
+		warnOnError(WarnShortDeadLife, "A dead letter may be deleted as it arrives", err)
+	} else if timeLeft, isTooShort := timeToInspect(s.DeadLetterRetention, retryTime, s.FIFO); s.DeadLetterQueue != "" &&
+		s.DeadLetterRetention > 0 && isTooShort {
 		out = append(out, Warning{
 			WarnShortDeadLife, "A dead letter may be deleted soon after it arrives",
 			fmt.Sprintf("The retries of topic %q take up to %s, and its dead-letter queue %q keeps a message for %s "+
 				"from the first send. A message that exhausts its retries stays there for only %s. "+
-				"Raise the dead-letter queue's retention (up to %s).", s.Topic, topology.FormatWait(life), s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention),
-				topology.FormatWait(left), topology.FormatDuration(MaxRetention)),
+				"Raise the dead-letter queue's retention (up to %s).", s.Topic, topology.FormatWait(retryTime),
+				s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention),
+				topology.FormatWait(timeLeft), topology.FormatDuration(MaxRetention)),
 		})
 	}
 	if s.FIFO && s.MaxReceiveCount() > 1 && s.deadLetterVia() == ViaRedrive {
@@ -102,11 +106,12 @@ func (s Spec) Warnings() []Warning {
 
 // RetriesEndWithin reports whether a message that always fails leaves the queue before this retention ends.
 func (s Spec) RetriesEndWithin(retention time.Duration) bool {
-	return s.longestLife() <= float64(topology.WaitsUntil(retention))
+	return s.maxMessageAge() <= float64(topology.WaitsUntil(retention))
 }
 
-// rate formats the messages per second that reach [MaxInFlight] if each message waits for ns nanoseconds.
-func rate(ns float64) string {
+// formatSaturationRate formats the messages per second that reach [MaxInFlight] if each message waits for ns
+// nanoseconds.
+func formatSaturationRate(ns float64) string {
 	perSecond := MaxInFlight / (ns / float64(time.Second))
 	if perSecond >= 10 {
 		return fmt.Sprintf("%.0f", perSecond)

@@ -14,12 +14,12 @@ import (
 type foundTopic struct {
 	sqstopology.Identity
 	work, deadLetter, parked string
-	// other is a dead-letter queue whose name the convention does not derive from the topic.
-	other string
+	// customDeadLetter is a dead-letter queue whose name the convention does not derive from the topic.
+	customDeadLetter string
 }
 
-// parts counts the topic's queues that exist under the convention's names.
-func (t foundTopic) parts() int {
+// countQueues counts the topic's queues that exist under the convention's names.
+func (t foundTopic) countQueues() int {
 	n := 0
 	for _, name := range []string{t.work, t.deadLetter, t.parked} {
 		if name != "" {
@@ -34,24 +34,24 @@ func (t foundTopic) parts() int {
 func (v *Region) topics(conventions []topology.Convention, group string) []foundTopic {
 	best := map[string]foundTopic{} // by the work queue's name
 	for _, c := range conventions {
-		for name, t := range v.named(c, group) {
-			if have, ok := best[name]; !ok || t.parts() > have.parts() {
+		for name, t := range v.groupByName(c, group) {
+			if current, ok := best[name]; !ok || t.countQueues() > current.countQueues() {
 				best[name] = t
 			}
 		}
 	}
 	all := slices.SortedFunc(maps.Values(best), func(a, b foundTopic) int { return strings.Compare(a.WorkQueueName(), b.WorkQueueName()) })
-	all = apart(all)
-	v.others(all)
+	all = deduplicateQueues(all)
+	v.assignCustomDeadLetters(all)
 	return slices.DeleteFunc(all, func(t foundTopic) bool {
-		alone := t.deadLetter == "" && t.parked == "" && t.other == ""
+		isStandalone := t.deadLetter == "" && t.parked == "" && t.customDeadLetter == ""
 		_, _, redrives := v.Queues[t.work].RedriveTarget()
-		return alone && !redrives // nothing suggests that this queue is part of a topic
+		return isStandalone && !redrives // nothing suggests that this queue is part of a topic
 	})
 }
 
-// named groups the queues into topics by the convention's names. The key is the work queue's name.
-func (v *Region) named(c topology.Convention, group string) map[string]foundTopic {
+// groupByName groups the queues into topics by the convention's names. The key is the work queue's name.
+func (v *Region) groupByName(c topology.Convention, group string) map[string]foundTopic {
 	if !c.HasConsumerGroups() {
 		group = ""
 	}
@@ -77,18 +77,18 @@ func (v *Region) named(c topology.Convention, group string) map[string]foundTopi
 	}
 	if c.HasConsumerGroups() && group == "" {
 		for name, t := range topics {
-			topics[name] = v.grouped(t)
+			topics[name] = v.withInferredGroup(t)
 		}
 	}
 	return topics
 }
 
-// grouped infers a topic's consumer group from the name of its redrive target, unless a separate work queue named
-// TOPIC-GROUP exists.
-func (v *Region) grouped(t foundTopic) foundTopic {
+// withInferredGroup infers a topic's consumer group from the name of its redrive target, unless a separate work
+// queue named TOPIC-GROUP exists.
+func (v *Region) withInferredGroup(t foundTopic) foundTopic {
 	target := v.Target(t.work)
-	ending := strings.TrimPrefix(t.DeadLetterQueueName(), t.Topic)
-	group, ok := strings.CutSuffix(strings.TrimPrefix(target, t.Topic+"-"), ending)
+	suffix := strings.TrimPrefix(t.DeadLetterQueueName(), t.Topic)
+	group, ok := strings.CutSuffix(strings.TrimPrefix(target, t.Topic+"-"), suffix)
 	if !ok || group == "" || t.work == "" || v.Queues[target] == nil {
 		return t
 	}
@@ -102,50 +102,50 @@ func (v *Region) grouped(t foundTopic) foundTopic {
 	return foundTopic{Identity: id, work: t.work, deadLetter: target}
 }
 
-// apart ensures that each queue belongs to only one topic. Topics that have a work queue take precedence.
-func apart(all []foundTopic) []foundTopic {
-	taken := map[string]bool{}
-	take := func(name *string) {
-		if *name != "" && taken[*name] {
+// deduplicateQueues ensures that each queue belongs to only one topic. Topics that have a work queue take precedence.
+func deduplicateQueues(all []foundTopic) []foundTopic {
+	isClaimed := map[string]bool{}
+	claim := func(name *string) {
+		if *name != "" && isClaimed[*name] {
 			*name = ""
 		}
-		taken[*name] = true
+		isClaimed[*name] = true
 	}
-	for _, working := range []bool{true, false} {
+	for _, hasWorkQueue := range []bool{true, false} {
 		for i := range all {
-			if t := &all[i]; (t.work != "") == working {
-				take(&t.deadLetter)
-				take(&t.parked)
+			if t := &all[i]; (t.work != "") == hasWorkQueue {
+				claim(&t.deadLetter)
+				claim(&t.parked)
 			}
 		}
 	}
 	for i := range all {
-		take(&all[i].work)
+		claim(&all[i].work)
 	}
 	return all
 }
 
-// others assigns each dead-letter queue with a custom name to a topic that redrives to it. It prefers a topic that the
-// queue's redrive-allow policy admits, and otherwise picks the first. It also reassigns a queue that is named after a
-// topic without a work queue.
-func (v *Region) others(all []foundTopic) {
+// assignCustomDeadLetters assigns each dead-letter queue with a custom name to a topic that redrives to it. It
+// prefers a topic that the queue's redrive-allow policy admits, and otherwise picks the first. It also reassigns
+// a queue that is named after a topic without a work queue.
+func (v *Region) assignCustomDeadLetters(all []foundTopic) {
 	owner := map[string]*foundTopic{}
 	for i := range all {
 		if t := &all[i]; t.work != "" && t.deadLetter != "" {
 			owner[t.deadLetter] = t
 		}
 	}
-	for _, fits := range []bool{true, false} {
+	for _, mustMatch := range []bool{true, false} {
 		for i := range all {
 			t := &all[i]
 			target := v.Target(t.work)
 			if t.work == "" || v.Queues[target] == nil || owner[target] != nil {
 				continue
 			}
-			if fits && v.failureQueue(t.Identity, topology.RoleDeadLetter, target).Mismatch != nil {
+			if mustMatch && v.failureQueue(t.Identity, topology.RoleDeadLetter, target).Mismatch != nil {
 				continue
 			}
-			t.other, owner[target] = target, t
+			t.customDeadLetter, owner[target] = target, t
 		}
 	}
 	for i := range all {

@@ -13,7 +13,7 @@ import (
 // its dead-letter or parked queue.
 func (v *Region) Manifests() []topology.Manifest {
 	ids, roles := map[string]sqstopology.Identity{}, map[string]topology.Role{}
-	for _, r := range slices.Concat(v.custom(map[string]bool{})...) {
+	for _, r := range slices.Concat(v.customResources(map[string]bool{})...) {
 		ids[r.Queue], roles[r.Queue] = r.ID, r.Role
 	}
 	for _, t := range v.topics(sqstopology.Conventions(), "") {
@@ -37,7 +37,7 @@ func (v *Region) Manifests() []topology.Manifest {
 		}
 	}
 	return topology.WithLoneQueues(topics, names, func(name string) topology.Manifest {
-		return blank(topology.Custom).Alone(roles[name], v.queue(name))
+		return emptyManifest(topology.Custom).Alone(roles[name], v.queue(name))
 	})
 }
 
@@ -46,23 +46,23 @@ func (v *Region) manifest(name string, id sqstopology.Identity, roles map[string
 	s.Endpoint = strings.TrimSuffix(v.URLs[name], "/"+id.Account+"/"+name)
 	m, err := s.Manifest()
 	if err != nil { // SQS accepts queues that the provider would refuse to create
-		m = blank(id.Convention)
+		m = emptyManifest(id.Convention)
 		m.Topic, m.WorkQueue = id.Topic, v.queue(name)
 		m.WorkQueue.Attributes = topology.SQSAttributes(v.Queues[name].Managed().Set())
 		delete(m.WorkQueue.Attributes, sqstopology.AttrPolicy)
 	}
-	failed := func(queue string) *topology.ManifestTarget {
+	failureTarget := func(queue string) *topology.ManifestTarget {
 		if queue == "" || v.Queues[queue] != nil && roles[queue] == topology.RoleWork {
 			return nil
 		}
 		return &topology.ManifestTarget{ManifestQueue: v.queue(queue), RoutingKey: queue}
 	}
-	m.DeadLetter, m.Parked = failed(v.Target(name)), failed(s.ParkedQueue)
+	m.DeadLetter, m.Parked = failureTarget(v.Target(name)), failureTarget(s.ParkedQueue)
 	m.Discovery, m.Fingerprint = &topology.Discovery{ByName: []string{s.ParkedQueue}, InUse: s.DeadLetterQueue != ""}, m.Digest()
 	return m
 }
 
-func blank(c topology.Convention) topology.Manifest {
+func emptyManifest(c topology.Convention) topology.Manifest {
 	return topology.Manifest{
 		Version: topology.ManifestVersion, Broker: sqstopology.Name, Convention: c, Headers: c.Headers(),
 		Retry: topology.ManifestRetry{Strategy: topology.InPlace}, Final: topology.FinalBroker, Park: topology.ParkReject,

@@ -24,24 +24,26 @@ type Resource struct {
 	Mismatch error
 }
 
-// Resources describes the queues in groups: first each topic that matches a convention exactly, then each other queue
-// alone under the custom convention, if that is chosen. Only a group of one can have a mismatch.
-func (v *Region) Resources(chosen []topology.Convention, group string) [][]Resource {
+// Resources describes the queues in groups: first each topic that matches a convention exactly, then each other
+// queue alone under the custom convention, if conventions includes it. Only a group of one can have a mismatch.
+func (v *Region) Resources(conventions []topology.Convention, group string) [][]Resource {
 	var groups [][]Resource
-	named := slices.DeleteFunc(slices.Clone(chosen), func(c topology.Convention) bool { return c == topology.Custom })
-	for _, t := range v.topics(named, group) {
-		if parts := v.parts(t); !slices.ContainsFunc(parts, v.departs) {
+	namingConventions := slices.DeleteFunc(slices.Clone(conventions), func(c topology.Convention) bool {
+		return c == topology.Custom
+	})
+	for _, t := range v.topics(namingConventions, group) {
+		if parts := v.topicResources(t); !slices.ContainsFunc(parts, v.deviatesFromConvention) {
 			groups = append(groups, parts)
 		}
 	}
 	// A topic keeps its convention only if its dead-letter queue does.
-	exact := queuesOf(groups)
+	matchedQueues := queuesOf(groups)
 	groups = slices.DeleteFunc(groups, func(parts []Resource) bool {
 		target := parts[len(parts)-1].Spec.DeadLetterQueue
-		return target != "" && !exact[target]
+		return target != "" && !matchedQueues[target]
 	})
-	if slices.Contains(chosen, topology.Custom) {
-		groups = append(groups, v.custom(queuesOf(groups))...)
+	if slices.Contains(conventions, topology.Custom) {
+		groups = append(groups, v.customResources(queuesOf(groups))...)
 	}
 	return groups
 }
@@ -54,25 +56,25 @@ func queuesOf(groups [][]Resource) map[string]bool {
 	return queues
 }
 
-// parts are the resources of a topic under its convention, the work queue last.
-func (v *Region) parts(t foundTopic) (parts []Resource) {
-	for _, name := range []string{t.deadLetter, t.other} {
+// topicResources are the resources of a topic under its convention, the work queue last.
+func (v *Region) topicResources(t foundTopic) (topicResources []Resource) {
+	for _, name := range []string{t.deadLetter, t.customDeadLetter} {
 		if name != "" {
-			parts = append(parts, v.failureQueue(t.Identity, topology.RoleDeadLetter, name))
+			topicResources = append(topicResources, v.failureQueue(t.Identity, topology.RoleDeadLetter, name))
 		}
 	}
 	if t.parked != "" {
-		parts = append(parts, v.failureQueue(t.Identity, topology.RoleParked, t.parked))
+		topicResources = append(topicResources, v.failureQueue(t.Identity, topology.RoleParked, t.parked))
 	}
 	if t.work != "" {
-		parts = append(parts, v.workQueue(t.Identity))
+		topicResources = append(topicResources, v.workQueue(t.Identity))
 	}
-	return parts
+	return topicResources
 }
 
-// departs reports whether a queue departs from its convention: a plan would change it, or verify would report a dead-letter
-// or parked queue whose retention is shorter than the work queue's.
-func (v *Region) departs(r Resource) bool {
+// deviatesFromConvention reports whether a queue deviates from its convention: a plan would change it, or verify
+// would report a dead-letter or parked queue whose retention is shorter than the work queue's.
+func (v *Region) deviatesFromConvention(r Resource) bool {
 	return r.Mismatch != nil || slices.ContainsFunc([]string{r.Spec.DeadLetterQueue, r.Spec.ParkedQueue}, func(name string) bool {
 		return v.Queues[name] != nil && v.Queues[name].Retention() < v.Queues[r.Queue].Retention()
 	})
@@ -82,9 +84,9 @@ func (v *Region) departs(r Resource) bool {
 // can be recognised only by name.
 var deadLetterName = regexp.MustCompile(`(?i)dlq|dead[-_]?letter`)
 
-// custom describes the queues that are not in taken, under the custom convention. Each queue is listed after its
-// redrive target. A queue that redrives is a topic, even if it is also a dead-letter queue.
-func (v *Region) custom(taken map[string]bool) (groups [][]Resource) {
+// customResources describes the queues that are not in claimed, under the custom convention. Each queue is
+// listed after its redrive target. A queue that redrives is a topic, even if it is also a dead-letter queue.
+func (v *Region) customResources(claimed map[string]bool) (groups [][]Resource) {
 	targets := map[string]bool{}
 	for name := range v.Queues {
 		targets[v.Target(name)] = true
@@ -92,10 +94,10 @@ func (v *Region) custom(taken map[string]bool) (groups [][]Resource) {
 	var add func(name string)
 	add = func(name string) {
 		live := v.Queues[name]
-		if live == nil || taken[name] {
+		if live == nil || claimed[name] {
 			return
 		}
-		taken[name] = true
+		claimed[name] = true
 		add(v.Target(name))
 		id := v.Where
 		id.Convention, id.FIFO = topology.Custom, live.FIFO()
