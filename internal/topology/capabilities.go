@@ -7,8 +7,9 @@ import "time"
 type Capabilities struct {
 	// Counts says which deliveries of a message the broker counts.
 	Counts CountMode
-	// Journals: a retry stays in the consumer, which stores its count and due time in the broker. The broker counts no
-	// delivery, and gives a message to one consumer whether or not that consumer has prefetched it.
+	// Journals: is true if a retry stays in the consumer, which stores the retry count and due time in the broker.
+	// Such a broker does not count deliveries, and assigns a message to one consumer whether or not that consumer
+	// has prefetched it.
 	Journals bool
 	// DelayStep is the unit of the delay that a consumer can requeue a message with; 0 if the broker cannot delay a
 	// requeue.
@@ -20,20 +21,22 @@ type Capabilities struct {
 	DeliveryLimit int64
 	// NativeLimit is the number of deliveries after which the broker dead-letters a message that was only requeued; 0 if none.
 	NativeLimit int64
-	// NativeDeadLetter: the broker moves a rejected message to the dead-letter queue by itself.
+	// NativeDeadLetter is true if the broker moves a rejected message to the dead-letter queue by itself.
 	NativeDeadLetter bool
-	// DropsDeadLetters: the broker drops a rejected message that the dead-letter queue does not take.
+	// DropsDeadLetters is true if the broker drops a rejected message that the dead-letter queue does not accept.
 	DropsDeadLetters bool
-	// DiscardByAck: without a dead-letter queue the broker drops no rejected message, so a consumer discards it by an ack.
+	// DiscardByAck: is true if a consumer must ack a message to discard it, because the broker does not drop a
+	// rejected message even if there is no dead-letter queue.
 	DiscardByAck bool
-	// Routes: a message has a routing key and perhaps an exchange, and a copy gets new ones.
+	// Routes: is true if a message has a routing key and perhaps an exchange, which change if it is republished.
 	Routes bool
-	// NativeOrderKey: a message's routing key says which messages of a sequenced topic belong together.
+	// NativeOrderKey is true if a message's routing key says which messages of a sequenced (ordered) topic must
+	// stay in order.
 	NativeOrderKey bool
-	// StopKeepsOrder: after a consumer stops receiving, no other consumer gets the successors of its unsettled
-	// messages.
+	// StopKeepsOrder: is true if, after a consumer stops receiving, no other consumer gets the messages that follow
+	// its unacked messages.
 	StopKeepsOrder bool
-	// FixedWindow: the prefetch cannot change, because another consumer would take over the queue.
+	// FixedWindow is true if the prefetch count cannot change, because another consumer would take over the queue.
 	FixedWindow bool
 	// ReceiveBatch is how many messages one request returns at most; 0 if the broker fills a prefetch of any size.
 	ReceiveBatch int
@@ -58,7 +61,7 @@ const (
 	CountsDeliveries
 )
 
-// DeferMode says where a deferred message waits.
+// DeferMode says where a message waits if its handler defers it, that is, postpones it without reporting a failure.
 type DeferMode uint8
 
 // The defer modes.

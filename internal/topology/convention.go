@@ -81,24 +81,25 @@ type Headers struct {
 	Attempts string `json:"attempts,omitempty"`
 }
 
-// naming has a convention's names for a topic's queues and headers, on every broker. A function that is nil means that
-// the convention has no such queue.
+// naming holds a convention's rules for naming a topic's queues and headers, on every broker. A nil function means
+// that the convention has no such queue.
 type naming struct {
 	deadLetter, parked func(base string) string
-	// hold names the hold queue of tier (from 0).
+	// hold names the hold queue of a tier, which is a zero-based index into the retry delays.
 	hold func(base string, tier int, delay time.Duration) string
-	// numbered: a hold queue is named after its tier and not its delay, so delays may repeat or decrease.
-	numbered bool
-	// doubledDelay: the application lets its hold queues expire after twice their delay.
-	doubledDelay bool
-	// groups: derived names may carry a consumer group.
-	groups bool
+	// numbersHoldQueues is true if a hold queue is named after its tier and not its delay, so delays may repeat or
+	// decrease.
+	numbersHoldQueues bool
+	// expiresAtTwiceDelay is true if the application lets its hold queues expire after twice their delay.
+	expiresAtTwiceDelay bool
+	// hasConsumerGroups is true if derived names may carry a consumer group.
+	hasConsumerGroups bool
 
 	headers Headers
 	// errorDetails are further headers about an error, which only the convention's library writes.
 	errorDetails []string
-	// reserved matches names that could collide with another topic's derived names. Its first group is the suffix.
-	reserved *regexp.Regexp
+	// reservedPattern matches names that could collide with another topic's derived names. Its first group is the suffix.
+	reservedPattern *regexp.Regexp
 }
 
 // Suffix returns a function that appends s to a name.
@@ -116,23 +117,27 @@ func holdByDelay(base string, _ int, d time.Duration) string {
 	return fmt.Sprintf("%s-hold-%dms", base, d/time.Millisecond)
 }
 
-var ownHeaders = Headers{RetryCount: "x-redeliver-retry-count", FirstSeen: "x-redeliver-first-seen", Error: "x-redeliver-error"}
+var redeliverHeaders = Headers{
+	RetryCount: "x-redeliver-retry-count", FirstSeen: "x-redeliver-first-seen", Error: "x-redeliver-error",
+}
 
 var namings = map[Convention]naming{
-	Custom: {numbered: true, headers: ownHeaders},
+	Custom: {numbersHoldQueues: true, headers: redeliverHeaders},
 	Redeliver: {
-		deadLetter: Suffix("-dlq"),
-		parked:     Suffix("-parked"),
-		hold:       holdByDelay,
-		headers:    ownHeaders,
-		reserved:   regexp.MustCompile(`(?s).(-dlq|-parked|-retry|-hold-[0-9]+m?s(\.s[0-9]+)?|-migrating)$`),
+		deadLetter:      Suffix("-dlq"),
+		parked:          Suffix("-parked"),
+		hold:            holdByDelay,
+		headers:         redeliverHeaders,
+		reservedPattern: regexp.MustCompile(`(?s).(-dlq|-parked|-retry|-hold-[0-9]+m?s(\.s[0-9]+)?|-migrating)$`),
 	},
 	Shove: {
-		deadLetter: Suffix("-dlq"),
-		hold:       holdByDelay,
-		groups:     true,
-		headers:    Headers{RetryCount: "x-retry-count", RetryCountAlso: []string{"x-shove-retry-count"}},
-		reserved:   regexp.MustCompile(`(?s).(-dlq|-hold-[0-9]+m?s|-seq-hash|-seq-[0-9]+(-hold-[0-9]+m?s)?|-migrating)$`),
+		deadLetter:        Suffix("-dlq"),
+		hold:              holdByDelay,
+		hasConsumerGroups: true,
+		headers:           Headers{RetryCount: "x-retry-count", RetryCountAlso: []string{"x-shove-retry-count"}},
+		reservedPattern: regexp.MustCompile(
+			`(?s).(-dlq|-hold-[0-9]+m?s|-seq-hash|-seq-[0-9]+(-hold-[0-9]+m?s)?|-migrating)$`,
+		),
 	},
 	AceMQ: {
 		deadLetter: Suffix(".dlq"),
@@ -145,15 +150,17 @@ var namings = map[Convention]naming{
 			}
 			return fmt.Sprintf("%s.retry.%dms", base, d/time.Millisecond)
 		},
-		headers:  Headers{RetryCount: "x-acemq-attempt", RetryCountFrom: 1, FirstSeen: "x-acemq-first-seen", Error: "x-acemq-error"},
-		reserved: regexp.MustCompile(`(?s).(\.dlq|\.parked|\.retry\.[0-9]+(ms|s|m|h)|-migrating)$`),
+		headers: Headers{
+			RetryCount: "x-acemq-attempt", RetryCountFrom: 1, FirstSeen: "x-acemq-first-seen", Error: "x-acemq-error",
+		},
+		reservedPattern: regexp.MustCompile(`(?s).(\.dlq|\.parked|\.retry\.[0-9]+(ms|s|m|h)|-migrating)$`),
 	},
 	RabbitKit: {
 		deadLetter: Suffix(".dlq"),
 		hold: func(base string, tier int, _ time.Duration) string {
 			return fmt.Sprintf("%s.retry.%d", base, tier+1)
 		},
-		numbered: true,
+		numbersHoldQueues: true,
 		headers: Headers{
 			RetryCount: "x-rabbitkit-retry-count",
 			Error:      "x-rabbitkit-error-message", ErrorType: "x-rabbitkit-error-type", ErrorMax: 512,
@@ -161,8 +168,8 @@ var namings = map[Convention]naming{
 			OriginalExchange: "x-rabbitkit-original-exchange", OriginalRoutingKey: "x-rabbitkit-original-routing-key",
 			OriginalQueue: "x-rabbitkit-original-queue",
 		},
-		errorDetails: []string{"x-rabbitkit-error-category"},
-		reserved:     regexp.MustCompile(`(?s).(\.dlq|\.retry\.[0-9]+(\.s[0-9]+)?|-migrating)$`),
+		errorDetails:    []string{"x-rabbitkit-error-category"},
+		reservedPattern: regexp.MustCompile(`(?s).(\.dlq|\.retry\.[0-9]+(\.s[0-9]+)?|-migrating)$`),
 	},
 	Spring: {
 		deadLetter: Suffix("-dlt"),
@@ -170,21 +177,22 @@ var namings = map[Convention]naming{
 			RetryCount: "retry_topic-attempts", RetryCountFrom: 1, FirstSeen: "retry_topic-original-timestamp",
 			Error: "kafka_exception-message", ErrorType: "kafka_exception-fqcn",
 		},
-		errorDetails: []string{"kafka_exception-cause-fqcn", "kafka_exception-stacktrace"},
-		reserved:     regexp.MustCompile(`(?s).(-dlt|-retry(-[0-9]+){0,2})$`),
+		errorDetails:    []string{"kafka_exception-cause-fqcn", "kafka_exception-stacktrace"},
+		reservedPattern: regexp.MustCompile(`(?s).(-dlt|-retry(-[0-9]+){0,2})$`),
 	},
 	Queuey: {
 		deadLetter: Suffix(".dead"),
 		hold: func(base string, _ int, d time.Duration) string {
 			return fmt.Sprintf("%s.deferred.%d", base, d/time.Millisecond)
 		},
-		doubledDelay: true,
-		headers:      Headers{Error: "x-death-reason", OriginalQueue: "x-original-queue", Attempts: "x-attempts"},
-		reserved:     regexp.MustCompile(`(?s).(\.dead|\.deferred\.[0-9]+|-migrating)$`),
+		expiresAtTwiceDelay: true,
+		headers:             Headers{Error: "x-death-reason", OriginalQueue: "x-original-queue", Attempts: "x-attempts"},
+		reservedPattern:     regexp.MustCompile(`(?s).(\.dead|\.deferred\.[0-9]+|-migrating)$`),
 	},
 }
 
-// naming returns the convention's names. An unknown convention, which [ParseConvention] refuses, has none.
+// naming returns the convention's naming rules. They are empty for an unknown convention, which [ParseConvention]
+// refuses.
 func (c Convention) naming() naming { return namings[c.OrDefault()] }
 
 // OrDefault returns c, or [Redeliver] if c is empty.
@@ -205,25 +213,25 @@ func (c Convention) ErrorDetails() []string { return c.naming().errorDetails }
 func (c Convention) HasParkedQueue() bool { return c == Custom || c.naming().parked != nil }
 
 // HasConsumerGroups reports whether derived names may carry a consumer group.
-func (c Convention) HasConsumerGroups() bool { return c.naming().groups }
+func (c Convention) HasConsumerGroups() bool { return c.naming().hasConsumerGroups }
 
 // DerivedFrom splits a derived queue name into its base, which is the topic with any consumer group, and its suffix.
 // Both are empty if the name does not look derived under the convention.
-func (c Convention) DerivedFrom(name string) (base, ending string) {
-	reserved := c.naming().reserved
-	if reserved == nil {
+func (c Convention) DerivedFrom(name string) (base, suffix string) {
+	reservedPattern := c.naming().reservedPattern
+	if reservedPattern == nil {
 		return "", ""
 	}
-	match := reserved.FindStringSubmatchIndex(name)
+	match := reservedPattern.FindStringSubmatchIndex(name)
 	if match == nil {
 		return "", ""
 	}
 	return name[:match[2]], name[match[2]:]
 }
 
-// Reserved is [Convention.DerivedFrom] for names that users may not choose. The names of shove's millisecond tiers are
-// not reserved, because existing topics may have them.
-func (c Convention) Reserved(name string) (base, ending string) {
+// Reserved is [Convention.DerivedFrom] for names that users may not choose. The names of shove's hold queues that
+// end in "ms" are not reserved, because existing topics may have them.
+func (c Convention) Reserved(name string) (base, suffix string) {
 	if c == Shove && strings.HasSuffix(name, "ms") {
 		return "", ""
 	}

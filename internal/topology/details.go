@@ -16,7 +16,7 @@ const (
 	HeaderAttempts = "x-redeliver-attempts"
 	// HeaderFailedAt is when that attempt failed, in RFC 3339.
 	HeaderFailedAt = "x-redeliver-failed-at"
-	// HeaderOriginalExchange and HeaderOriginalRoutingKey are what the message was first published with.
+	// HeaderOriginalExchange and HeaderOriginalRoutingKey record the route of the message's first publish.
 	HeaderOriginalExchange   = "x-redeliver-exchange"
 	HeaderOriginalRoutingKey = "x-redeliver-routing-key"
 	// HeaderReplays is how often the message was replayed.
@@ -26,7 +26,7 @@ const (
 // HeaderEdited marks a message whose body a replay has patched. Its value is the digest of the latest patch.
 const HeaderEdited = "x-redeliver-edited"
 
-// HeaderMessageID is where shove keeps a message's id.
+// HeaderMessageID is the header in which the shove library stores a message's id.
 const HeaderMessageID = "x-message-id"
 
 // IsDetail reports whether a header is a detail header.

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// Meaning classifies a difference between the contract and a broker.
+// Meaning classifies a difference between the contract (the topology computed from configuration) and the live
+// broker.
 type Meaning string
 
 // The meanings.
@@ -26,7 +27,7 @@ const (
 type Difference struct {
 	// Key is the argument's name, or one of rmqtopology's KeyDurable, KeyAutoDelete and KeyExclusive.
 	Key string
-	// Want is what the contract computes and Live what the broker has, in the form of [CanonicalJSON]; "" is absent.
+	// Want is the computed value and Live is the broker's value, in the form of [CanonicalJSON]; "" is absent.
 	Want, Live string
 	// Meaning says whether the difference matters.
 	Meaning Meaning
@@ -47,8 +48,8 @@ func OrAbsent(text string) string {
 	return text
 }
 
-// Breaking reports whether any difference must be repaired by a replacement:
-// one that changes behaviour or is not known, unless its key is ignored.
+// Breaking reports whether any difference requires replacing the queue. A changed behaviour or an unknown argument
+// does, unless its key is ignored.
 func Breaking(diffs []Difference, ignored ...string) bool {
 	return slices.ContainsFunc(diffs, func(d Difference) bool {
 		return d.Meaning != EqualInEffect && d.Meaning != NotStated && !slices.Contains(ignored, d.Key)

@@ -3,16 +3,18 @@ package topology
 import "slices"
 
 // Discovery describes a manifest that was read from a broker. A broker does not know how consumers retry, so the
-// manifest's retry policy is a guess: do not show it, and do not consume by it.
+// manifest's retry policy is a guess: do not show it, and do not run a consumer with it.
 //
 // A hold, dead-letter or parked queue that belongs to no topic has a manifest of its own, without a work queue.
 type Discovery struct {
 	// ByName lists the dead-letter and parked queues that are linked to the topic only by their names.
 	ByName []string
-	// InUse is true if the work queue has consumers, has a dead-letter route, is exclusive or is a stream. Such a queue
-	// is evidently a work queue, and is never scanned. With WholeQueue, InUse describes a queue in ByName.
+	// InUse is true if the work queue has consumers, has a dead-letter route, is exclusive or is a stream. Such a
+	// queue is evidently a work queue, and is never scanned for dead letters. With WholeQueue, InUse describes a
+	// queue in ByName.
 	InUse bool
-	// WholeQueue: the manifest stands for its dead-letter or parked queue, and owns all messages there.
+	// WholeQueue: is true if the manifest represents a dead-letter or parked queue, and owns all messages in that
+	// queue.
 	WholeQueue bool
 	// Topics are the topics that those messages can be replayed to.
 	Topics []Manifest
@@ -34,8 +36,9 @@ type Router interface {
 // TopicOf returns the discovered topic that has this work queue, or else m.
 func (m Manifest) TopicOf(workQueue string) Manifest {
 	if m.Discovery != nil {
-		if at := slices.IndexFunc(m.Discovery.Topics, func(t Manifest) bool { return t.WorkQueue.Name == workQueue }); at >= 0 && workQueue != "" {
-			return m.Discovery.Topics[at]
+		i := slices.IndexFunc(m.Discovery.Topics, func(t Manifest) bool { return t.WorkQueue.Name == workQueue })
+		if i >= 0 && workQueue != "" {
+			return m.Discovery.Topics[i]
 		}
 	}
 	return m
@@ -58,41 +61,41 @@ func (m Manifest) QueueNames() []string {
 	return names
 }
 
-// Alone returns a manifest for one queue of a broker. It keeps m's location and headers, and has no work queue.
+// Alone returns a standalone manifest for a single queue. It keeps m's location and headers, and has no work queue.
 func (m Manifest) Alone(role Role, q ManifestQueue) Manifest {
-	alone := Manifest{
+	standalone := Manifest{
 		Version: ManifestVersion, Broker: m.Broker, VHost: m.VHost, Topic: q.Name, Convention: m.Convention, Headers: m.Headers,
 		Discovery: &Discovery{WholeQueue: true},
 	}
 	if m.Discovery != nil {
-		alone.Discovery.Router = m.Discovery.Router
+		standalone.Discovery.Router = m.Discovery.Router
 	}
 	if q.URL != "" { // the targets of a move are addressed relative to the work queue
-		alone.WorkQueue = ManifestQueue{URL: q.URL[:len(q.URL)-len(q.Name)], ARN: q.ARN[:len(q.ARN)-len(q.Name)]}
+		standalone.WorkQueue = ManifestQueue{URL: q.URL[:len(q.URL)-len(q.Name)], ARN: q.ARN[:len(q.ARN)-len(q.Name)]}
 	}
 	switch target := (&ManifestTarget{ManifestQueue: q, RoutingKey: q.Name}); role {
 	case RoleHold:
-		alone.HoldQueues = []ManifestHoldQueue{{ManifestQueue: q}}
+		standalone.HoldQueues = []ManifestHoldQueue{{ManifestQueue: q}}
 	case RoleParked:
-		alone.Parked = target
+		standalone.Parked = target
 	default:
-		alone.DeadLetter = target
+		standalone.DeadLetter = target
 	}
-	return alone
+	return standalone
 }
 
-// WithLoneQueues adds a manifest for each of the named queues that no topic has.
-func WithLoneQueues(topics []Manifest, names []string, alone func(name string) Manifest) []Manifest {
-	taken := map[string]bool{}
+// WithLoneQueues returns the topics, plus a manifest for each queue in names that belongs to none of them.
+func WithLoneQueues(topics []Manifest, names []string, manifestFor func(name string) Manifest) []Manifest {
+	hasTopic := map[string]bool{}
 	for _, m := range topics {
 		for _, name := range m.QueueNames() {
-			taken[name] = true
+			hasTopic[name] = true
 		}
 	}
 	all := slices.Clone(topics)
 	for _, name := range names {
-		if !taken[name] {
-			m := alone(name)
+		if !hasTopic[name] {
+			m := manifestFor(name)
 			m.Discovery.Topics = topics
 			all = append(all, m)
 		}
@@ -100,8 +103,8 @@ func WithLoneQueues(topics []Manifest, names []string, alone func(name string) M
 	return all
 }
 
-// drawAlone draws a manifest that has no work queue.
-func (g *Graph) drawAlone(m Manifest) {
+// drawStandalone draws a manifest that has no work queue.
+func (g *Graph) drawStandalone(m Manifest) {
 	switch {
 	case m.DeadLetter != nil:
 		g.Node(m.Topic, RoleDeadLetter.Text(), ShapeQueue, "dead")

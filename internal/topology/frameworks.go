@@ -13,13 +13,14 @@ import (
 
 // Origin is where a message failed.
 type Origin struct {
-	// Queue is the queue that it failed in, and Route what it was published with. Both are empty if unknown.
+	// Queue is the queue that the message failed in, and Route is its exchange and routing key. Both are empty if
+	// unknown.
 	Queue string
 	Route
 	// KeyKnown tells an empty routing key from an unknown one.
 	KeyKnown bool
-	// Stream is set if the message names the stream that it was read from, and not a queue. Group is the group that read
-	// it, if the message says. [Broker].QueueOf finds the queue.
+	// Stream is set if the message names the stream that it was read from, and not a queue. Group is the group that
+	// read it, if the message records it. [Broker].QueueOf finds the queue.
 	Stream, Group string
 }
 
@@ -33,10 +34,11 @@ type Failure struct {
 
 // framework lists the headers in which another framework records a failure.
 type framework struct {
-	// marks are the headers that show that the framework sent the message to its error queue. One of them is enough.
-	marks []string
-	// bundle holds the other headers as a JSON object on Amazon SQS.
-	bundle string
+	// markerHeaders are the headers that show that the framework sent the message to its error queue. One of them is
+	// enough.
+	markerHeaders []string
+	// bundleHeader names the header that holds the other headers as a JSON object on Amazon SQS.
+	bundleHeader string
 
 	queue, exchange, routingKey      field
 	stream, group                    field
@@ -45,10 +47,10 @@ type framework struct {
 	innerType, failedAt field
 }
 
-// field is a header. If part is set, it extracts the value from the header's text.
+// field names a header. If extract is set, it extracts the value from the header's text.
 type field struct {
-	header string
-	part   func(string) string
+	header  string
+	extract func(string) string
 }
 
 const symfonyStamp = `X-Message-Stamp-Symfony\Component\Messenger\Stamp\`
@@ -62,78 +64,78 @@ const HeaderSpringRoutingKey = "x-original-routingKey"
 
 var frameworks = []framework{
 	{ // MassTransit
-		marks:     []string{"MT-Reason", "MT-Fault-InputAddress", "MT-Fault-Message"},
-		queue:     field{"MT-Fault-InputAddress", lastPathSegment},
-		cause:     field{header: "MT-Reason"},
-		errorType: field{header: "MT-Fault-ExceptionType"},
-		message:   field{header: "MT-Fault-Message"},
-		failedAt:  field{header: "MT-Fault-Timestamp"},
+		markerHeaders: []string{"MT-Reason", "MT-Fault-InputAddress", "MT-Fault-Message"},
+		queue:         field{"MT-Fault-InputAddress", lastPathSegment},
+		cause:         field{header: "MT-Reason"},
+		errorType:     field{header: "MT-Fault-ExceptionType"},
+		message:       field{header: "MT-Fault-Message"},
+		failedAt:      field{header: "MT-Fault-Timestamp"},
 	},
 	{ // NServiceBus
-		marks:     []string{"NServiceBus.FailedQ"},
-		bundle:    "NServiceBus.AmazonSQS.Headers",
-		queue:     field{header: "NServiceBus.FailedQ"},
-		errorType: field{header: "NServiceBus.ExceptionInfo.ExceptionType"},
-		message:   field{header: "NServiceBus.ExceptionInfo.Message"},
-		failedAt:  field{"NServiceBus.TimeOfFailure", nServiceBusTime},
+		markerHeaders: []string{"NServiceBus.FailedQ"},
+		bundleHeader:  "NServiceBus.AmazonSQS.Headers",
+		queue:         field{header: "NServiceBus.FailedQ"},
+		errorType:     field{header: "NServiceBus.ExceptionInfo.ExceptionType"},
+		message:       field{header: "NServiceBus.ExceptionInfo.Message"},
+		failedAt:      field{"NServiceBus.TimeOfFailure", nServiceBusTime},
 	},
 	{ // Rebus
-		marks:   []string{"rbs2-source-queue"},
-		queue:   field{header: "rbs2-source-queue"},
-		message: field{header: "rbs2-error-details"},
+		markerHeaders: []string{"rbs2-source-queue"},
+		queue:         field{header: "rbs2-source-queue"},
+		message:       field{header: "rbs2-error-details"},
 	},
 	{ // Spring AMQP's RepublishMessageRecoverer
-		marks:      []string{"x-exception-message", "x-exception-stacktrace", HeaderSpringRoutingKey},
-		exchange:   field{header: "x-original-exchange"},
-		routingKey: field{header: HeaderSpringRoutingKey},
-		message:    field{header: "x-exception-message"},
-		trace:      field{header: "x-exception-stacktrace"},
+		markerHeaders: []string{"x-exception-message", "x-exception-stacktrace", HeaderSpringRoutingKey},
+		exchange:      field{header: "x-original-exchange"},
+		routingKey:    field{header: HeaderSpringRoutingKey},
+		message:       field{header: "x-exception-message"},
+		trace:         field{header: "x-exception-stacktrace"},
 	},
 	{ // Symfony Messenger. It records the name of a transport, which need not be the name of a queue.
-		marks:     []string{HeaderSymfonyFailed},
-		bundle:    "X-Symfony-Messenger",
-		errorType: field{symfonyStamp + "ErrorDetailsStamp", lastStamp("exceptionClass")},
-		message:   field{symfonyStamp + "ErrorDetailsStamp", lastStamp("exceptionMessage")},
-		failedAt:  field{symfonyStamp + "RedeliveryStamp", lastStamp("redeliveredAt")},
+		markerHeaders: []string{HeaderSymfonyFailed},
+		bundleHeader:  "X-Symfony-Messenger",
+		errorType:     field{symfonyStamp + "ErrorDetailsStamp", lastStamp("exceptionClass")},
+		message:       field{symfonyStamp + "ErrorDetailsStamp", lastStamp("exceptionMessage")},
+		failedAt:      field{symfonyStamp + "RedeliveryStamp", lastStamp("redeliveredAt")},
 	},
 	{ // AWS Lambda
-		marks:   []string{"ErrorCode"},
-		message: field{header: "ErrorMessage"},
+		markerHeaders: []string{"ErrorCode"},
+		message:       field{header: "ErrorMessage"},
 	},
 	{ // Amazon EventBridge and its Scheduler
-		marks:   []string{"ERROR_CODE"},
-		cause:   field{header: "ERROR_CODE"},
-		message: field{header: "ERROR_MESSAGE"},
+		markerHeaders: []string{"ERROR_CODE"},
+		cause:         field{header: "ERROR_CODE"},
+		message:       field{header: "ERROR_MESSAGE"},
 	},
 	springKafka("kafka_dlt-"), // its DeadLetterPublishingRecoverer
 	springKafka("kafka_"),     // its retry topics
 	{ // Kafka Connect
-		marks:     []string{"__connect.errors.topic", "__connect.errors.stage"},
-		stream:    field{header: "__connect.errors.topic"},
-		cause:     field{header: "__connect.errors.stage"},
-		errorType: field{header: "__connect.errors.exception.class.name"},
-		message:   field{header: "__connect.errors.exception.message"},
-		trace:     field{header: "__connect.errors.exception.stacktrace"},
+		markerHeaders: []string{"__connect.errors.topic", "__connect.errors.stage"},
+		stream:        field{header: "__connect.errors.topic"},
+		cause:         field{header: "__connect.errors.stage"},
+		errorType:     field{header: "__connect.errors.exception.class.name"},
+		message:       field{header: "__connect.errors.exception.message"},
+		trace:         field{header: "__connect.errors.exception.stacktrace"},
 	},
 	{ // Kafka Streams
-		marks:     []string{"__streams.errors.topic", "__streams.errors.exception"},
-		stream:    field{header: "__streams.errors.topic"},
-		errorType: field{header: "__streams.errors.exception"},
-		message:   field{header: "__streams.errors.message"},
-		trace:     field{header: "__streams.errors.stacktrace"},
+		markerHeaders: []string{"__streams.errors.topic", "__streams.errors.exception"},
+		stream:        field{header: "__streams.errors.topic"},
+		errorType:     field{header: "__streams.errors.exception"},
+		message:       field{header: "__streams.errors.message"},
+		trace:         field{header: "__streams.errors.stacktrace"},
 	},
 }
 
-// springKafka is one of the two families of Spring Kafka's headers.
+// springKafka describes Spring Kafka's failure headers under one of their two prefixes.
 func springKafka(prefix string) framework {
 	return framework{
-		marks:     []string{prefix + "exception-fqcn", prefix + "exception-message"},
-		stream:    field{header: prefix + "original-topic"},
-		group:     field{header: "kafka_dlt-original-consumer-group"},
-		innerType: field{header: prefix + "exception-cause-fqcn"},
-		errorType: field{header: prefix + "exception-fqcn"},
-		message:   field{header: prefix + "exception-message"},
-		trace:     field{header: prefix + "exception-stacktrace"},
+		markerHeaders: []string{prefix + "exception-fqcn", prefix + "exception-message"},
+		stream:        field{header: prefix + "original-topic"},
+		group:         field{header: "kafka_dlt-original-consumer-group"},
+		innerType:     field{header: prefix + "exception-cause-fqcn"},
+		errorType:     field{header: prefix + "exception-fqcn"},
+		message:       field{header: prefix + "exception-message"},
+		trace:         field{header: prefix + "exception-stacktrace"},
 	}
 }
 
@@ -146,11 +148,11 @@ func IsFrameworkDelayQueue(name string) bool { return delayQueues.MatchString(na
 func FrameworkFailure(headers map[string]any) (latest Failure, found bool) {
 	for i := range frameworks {
 		f := &frameworks[i]
-		own := f.unbundle(headers)
-		if !f.marked(own) {
+		frameworkHeaders := f.unbundle(headers)
+		if !f.hasMarker(frameworkHeaders) {
 			continue
 		}
-		if failure := f.read(own); failure != (Failure{}) && (!found || failure.At.After(latest.At)) {
+		if failure := f.read(frameworkHeaders); failure != (Failure{}) && (!found || failure.At.After(latest.At)) {
 			latest, found = failure, true
 		}
 	}
@@ -168,27 +170,27 @@ var conventionErrors = func() (fields []field) {
 // RetryError returns the error that any convention or framework recorded when it retried a message, or "".
 func RetryError(headers map[string]any) string {
 	for _, f := range conventionErrors {
-		if text := f.of(headers); text != "" {
+		if text := f.valueIn(headers); text != "" {
 			return text
 		}
 	}
 	for i := range frameworks {
 		f := &frameworks[i]
-		own := f.unbundle(headers)
-		if text := f.errorOf(own); text != "" && !f.marked(own) {
+		frameworkHeaders := f.unbundle(headers)
+		if text := f.errorOf(frameworkHeaders); text != "" && !f.hasMarker(frameworkHeaders) {
 			return text
 		}
 	}
 	return ""
 }
 
-func (f *framework) marked(headers map[string]any) bool {
-	return slices.ContainsFunc(f.marks, func(name string) bool { return headers[name] != nil })
+func (f *framework) hasMarker(headers map[string]any) bool {
+	return slices.ContainsFunc(f.markerHeaders, func(name string) bool { return headers[name] != nil })
 }
 
 // unbundle returns the headers in the framework's bundle, or else the message's own.
 func (f *framework) unbundle(headers map[string]any) map[string]any {
-	text := field{header: f.bundle}.of(headers)
+	text := field{header: f.bundleHeader}.valueIn(headers)
 	if text == "" {
 		return headers
 	}
@@ -200,12 +202,12 @@ func (f *framework) unbundle(headers map[string]any) map[string]any {
 }
 
 func (f *framework) read(headers map[string]any) Failure {
-	out := Failure{Cause: f.cause.of(headers), Error: f.errorOf(headers)}
-	out.At, _ = time.Parse(time.RFC3339, f.failedAt.of(headers))
-	out.Stream, out.Group = f.stream.of(headers), f.group.of(headers)
-	out.Queue = cmp.Or(f.queue.of(headers), out.Stream)
-	if _, has := headers[f.routingKey.header]; has && f.routingKey.header != "" {
-		out.Route, out.KeyKnown = Route{f.exchange.of(headers), f.routingKey.of(headers)}, true
+	out := Failure{Cause: f.cause.valueIn(headers), Error: f.errorOf(headers)}
+	out.At, _ = time.Parse(time.RFC3339, f.failedAt.valueIn(headers))
+	out.Stream, out.Group = f.stream.valueIn(headers), f.group.valueIn(headers)
+	out.Queue = cmp.Or(f.queue.valueIn(headers), out.Stream)
+	if _, ok := headers[f.routingKey.header]; ok && f.routingKey.header != "" {
+		out.Route, out.KeyKnown = Route{f.exchange.valueIn(headers), f.routingKey.valueIn(headers)}, true
 		if headers[f.exchange.header] != nil && out.Exchange == "" { // the default exchange routes by a queue's name
 			out.Queue = out.RoutingKey
 		}
@@ -214,11 +216,11 @@ func (f *framework) read(headers map[string]any) Failure {
 }
 
 func (f *framework) errorOf(headers map[string]any) string {
-	text := cmp.Or(f.message.of(headers), f.trace.of(headers))
+	text := cmp.Or(f.message.valueIn(headers), f.trace.valueIn(headers))
 	for _, frame := range []string{"\n\tat ", "\n   at "} { // the stack traces of Java and .NET
 		text, _, _ = strings.Cut(text, frame)
 	}
-	return typedError(cmp.Or(f.innerType.of(headers), f.errorType.of(headers)), strings.TrimSuffix(text, "\r"))
+	return typedError(cmp.Or(f.innerType.valueIn(headers), f.errorType.valueIn(headers)), strings.TrimSuffix(text, "\r"))
 }
 
 func typedError(errorType, text string) string {
@@ -228,15 +230,15 @@ func typedError(errorType, text string) string {
 	return errorType + ": " + text
 }
 
-func (f field) of(headers map[string]any) string {
+func (f field) valueIn(headers map[string]any) string {
 	if f.header == "" {
 		return ""
 	}
 	text := LastHeaderText(headers[f.header])
-	if f.part == nil || text == "" {
+	if f.extract == nil || text == "" {
 		return text
 	}
-	return f.part(text)
+	return f.extract(text)
 }
 
 func lastPathSegment(address string) string {
@@ -258,7 +260,8 @@ func nServiceBusTime(text string) string {
 	return date + "T" + seconds + "." + fraction + "Z"
 }
 
-// lastStamp reads a property of the newest stamp in a JSON list.
+// lastStamp returns a function that reads a property of the newest stamp (Symfony's message metadata) in a JSON
+// list.
 func lastStamp(property string) func(string) string {
 	return func(text string) (value string) {
 		var stamps []map[string]json.RawMessage

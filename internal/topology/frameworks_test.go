@@ -92,7 +92,7 @@ func FuzzFrameworkFailure(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, fw := range frameworks {
-			headers := map[string]any{fw.marks[0]: text, fw.bundle: text}
+			headers := map[string]any{fw.markerHeaders[0]: text, fw.bundleHeader: text}
 			for _, h := range []field{
 				fw.queue, fw.exchange, fw.routingKey, fw.errorType, fw.message, fw.trace, fw.failedAt, fw.stream, fw.group,
 			} {

@@ -20,20 +20,20 @@ type Graph struct {
 func (b Brokers) Draw(manifests ...Manifest) *Graph {
 	g := &Graph{exchanges: map[string]string{}}
 	for _, m := range manifests {
-		var of []string
+		var topicLabel []string
 		if len(manifests) > 1 {
-			of = []string{"of " + m.Topic}
+			topicLabel = []string{"of " + m.Topic}
 		}
 		if len(m.WorkQueues()) == 0 {
-			g.drawAlone(m)
+			g.drawStandalone(m)
 		} else if broker, err := b.Find(m.Broker); err == nil {
-			broker.Draw(g, m, of)
+			broker.Draw(g, m, topicLabel)
 		}
 	}
 	return g
 }
 
-// nodeShape is what a node looks like.
+// nodeShape is the outline of a node.
 type nodeShape int
 
 // The shapes of nodes.
@@ -119,8 +119,8 @@ var graphStyles = []struct{ class, fill, stroke, dashes string }{
 	{"client", "#f3f4f6", "#4b5563", ""},
 }
 
-// graphText is the text colour of labels.
-const graphText = "#111827"
+// graphTextColour is the text colour of labels.
+const graphTextColour = "#111827"
 
 // controlPicture returns the Unicode symbol for a control character. It returns false for any other rune.
 func controlPicture(r rune) (rune, bool) {

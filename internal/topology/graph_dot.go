@@ -17,8 +17,9 @@ var dotShapes = map[nodeShape][2]string{
 // substitutes another monospace font.
 func (g *Graph) DOT() string {
 	var b strings.Builder
-	b.WriteString("digraph redeliver {\n  rankdir=LR\n  nodesep=0.4\n  ranksep=0.9\n  node [fontname=\"Courier\" fontsize=10 fontcolor=\"" + graphText + "\"]\n" +
-		"  edge [fontname=\"Courier\" fontsize=9 color=\"#4b5563\" fontcolor=\"" + graphText + "\"]\n")
+	b.WriteString("digraph redeliver {\n  rankdir=LR\n  nodesep=0.4\n  ranksep=0.9\n" +
+		"  node [fontname=\"Courier\" fontsize=10 fontcolor=\"" + graphTextColour + "\"]\n" +
+		"  edge [fontname=\"Courier\" fontsize=9 color=\"#4b5563\" fontcolor=\"" + graphTextColour + "\"]\n")
 	for _, n := range g.nodes {
 		style := graphStyles[0]
 		for _, s := range graphStyles {
@@ -27,11 +28,12 @@ func (g *Graph) DOT() string {
 			}
 		}
 		shape := dotShapes[n.shape]
-		look := shape[1]
+		nodeStyle := shape[1]
 		if style.dashes != "" {
-			look += ",dashed"
+			nodeStyle += ",dashed"
 		}
-		fmt.Fprintf(&b, "  %s [label=\"%s\" shape=%s style=\"%s\" fillcolor=\"%s\" color=\"%s\"]\n", n.id, dotLabel(n), shape[0], look, style.fill, style.stroke)
+		fmt.Fprintf(&b, "  %s [label=\"%s\" shape=%s style=\"%s\" fillcolor=\"%s\" color=\"%s\"]\n",
+			n.id, dotLabel(n), shape[0], nodeStyle, style.fill, style.stroke)
 	}
 	for _, e := range g.edges {
 		if e.label == "" {
@@ -47,11 +49,11 @@ func (g *Graph) DOT() string {
 // dotLabel returns a node's label, with its kind and name centred and its details left-aligned.
 func dotLabel(n graphNode) string {
 	var b strings.Builder
-	details := len(n.lines()) - len(n.details)
+	firstDetail := len(n.lines()) - len(n.details)
 	for i, line := range n.lines() {
 		b.WriteString(escapeDOT(line))
 		switch {
-		case i >= details:
+		case i >= firstDetail:
 			b.WriteString(`\l`)
 		case i < len(n.lines())-1:
 			b.WriteString(`\n`)

@@ -36,7 +36,7 @@ func (g *Graph) Mermaid() string {
 	}
 	for _, s := range graphStyles {
 		if ids := classes[s.class]; len(ids) > 0 {
-			style := "fill:" + s.fill + ",stroke:" + s.stroke + ",color:" + graphText
+			style := "fill:" + s.fill + ",stroke:" + s.stroke + ",color:" + graphTextColour
 			if s.dashes != "" {
 				style += ",stroke-dasharray:" + s.dashes
 			}

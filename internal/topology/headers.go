@@ -34,8 +34,8 @@ const (
 	HeaderOriginalUserID     = "x-redeliver-user-id"
 )
 
-// HeaderMovedDeath is the x-death of a message that an operator moved. Under its own
-// name the broker would take it for a cycle, and could drop the message.
+// HeaderMovedDeath holds the x-death of a message that an operator moved. If the history stayed in x-death, the
+// broker would see a dead-letter cycle, and could drop the message.
 const HeaderMovedDeath = "x-redeliver-death"
 
 // HeaderOriginal is a table on a copy that was republished to the back of the same RabbitMQ queue. It records the
@@ -63,7 +63,7 @@ func CopyHeaders(headers map[string]any, expiration, userID string, set map[stri
 		set = make(map[string]any, len(headers))
 	}
 	keep := func(key string, value any) {
-		if _, taken := set[key]; !taken && !slices.Contains(unset, key) {
+		if _, exists := set[key]; !exists && !slices.Contains(unset, key) {
 			set[key] = value
 		}
 	}
@@ -102,10 +102,11 @@ func HeaderText(value any) string {
 	}
 }
 
-// LastHeaderText is [HeaderText] for a header that repeats if each failure appends its own value.
+// LastHeaderText is like [HeaderText], but returns the last value of a list. Some frameworks append a value for
+// each failure.
 func LastHeaderText(value any) string {
-	if repeated, _ := value.([]any); len(repeated) > 0 {
-		value = repeated[len(repeated)-1]
+	if values, _ := value.([]any); len(values) > 0 {
+		value = values[len(values)-1]
 	}
 	return HeaderText(value)
 }

@@ -58,7 +58,7 @@ func decodeValue(dec *json.Decoder, depth int) (any, error) {
 				return nil, err
 			}
 			name, _ := key.(string)
-			if _, twice := object[name]; twice {
+			if _, isDuplicate := object[name]; isDuplicate {
 				return nil, fmt.Errorf("field %q appears twice", name)
 			}
 			if object[name], err = decodeValue(dec, depth+1); err != nil {
@@ -83,20 +83,20 @@ func nextToken(dec *json.Decoder) (json.Token, error) {
 // CheckSyntax checks that text is one JSON value within the nesting limit of encoding/json. The error gives a position
 // and no excerpt, because the text there can be a secret.
 func CheckSyntax(text []byte) error {
-	var syntax *json.SyntaxError
-	if !errors.As(json.Unmarshal(text, new(struct{})), &syntax) {
+	var syntaxErr *json.SyntaxError
+	if !errors.As(json.Unmarshal(text, new(struct{})), &syntaxErr) {
 		return nil
 	}
-	at := Position(text, syntax.Offset)
-	switch message := syntax.Error(); {
+	position := Position(text, syntaxErr.Offset)
+	switch message := syntaxErr.Error(); {
 	case message == "unexpected end of JSON input":
 		return errTruncated
 	case strings.HasSuffix(message, "exceeded max depth"):
-		return fmt.Errorf("%s: the JSON nests deeper than 10,000 levels", at)
+		return fmt.Errorf("%s: the JSON nests deeper than 10,000 levels", position)
 	case strings.HasSuffix(message, "after top-level value"):
-		return fmt.Errorf("%s: the JSON has more text after its end", at)
+		return fmt.Errorf("%s: the JSON has more text after its end", position)
 	}
-	return fmt.Errorf("%s: invalid JSON", at)
+	return fmt.Errorf("%s: invalid JSON", position)
 }
 
 // Position names the line and column of the nth byte of text, counting from 1.

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// Broker is what one kind of broker adds to the contract. Everything in it is pure.
+// Broker holds the rules that are specific to one kind of broker. All its functions are pure.
 type Broker struct {
 	// Name identifies the broker in manifests. Title is its display name.
 	Name, Title string
-	// QueueObject is the JSON name of its [StreamQueue]; "" if it has none.
+	// QueueObject is the manifest's JSON key for the broker's [StreamQueue]; "" if it has none.
 	QueueObject string
 	// MarksDone says that a purge only marks messages as done, because the broker cannot delete individual messages.
 	MarksDone bool
@@ -49,7 +49,7 @@ type NameOptions interface {
 	Flag(name string) bool
 }
 
-// QueueNames are the names of a topic's queues; "" for one that its convention lacks.
+// QueueNames are the names of a topic's queues; a name is "" if the convention has no such queue.
 type QueueNames struct{ Work, DeadLetter, Parked string }
 
 // Brokers is the list of broker kinds whose manifests can be decoded and drawn.

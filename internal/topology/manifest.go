@@ -134,7 +134,7 @@ type ManifestRoute struct {
 	RoutingKey string `json:"routing_key"`
 }
 
-// HoldTarget is a hold queue with the route that leads to it.
+// HoldTarget returns a hold queue together with the exchange and routing key that route to it.
 func (m Manifest) HoldTarget(q ManifestHoldQueue) *ManifestTarget {
 	if q.Route != nil {
 		return &ManifestTarget{ManifestQueue: q.ManifestQueue, Exchange: q.Route.Exchange, RoutingKey: q.Route.RoutingKey}
@@ -183,8 +183,8 @@ type ManifestBinding struct {
 	Arguments Arguments `json:"arguments,omitempty"`
 }
 
-// WorkQueues are the queues that are consumed, all of them and each on its own:
-// the shards of a sequenced topic, else the work queue alone. A discovered manifest may have none.
+// WorkQueues returns the queues that consumers read, each separately: the shards of a sequenced topic, or else the
+// single work queue. A discovered manifest may have none.
 func (m Manifest) WorkQueues() []ManifestQueue {
 	if m.Discovery != nil && m.WorkQueue.Name == "" {
 		return nil
@@ -195,25 +195,30 @@ func (m Manifest) WorkQueues() []ManifestQueue {
 	return []ManifestQueue{m.WorkQueue}
 }
 
-// Owns reports whether a queue is one of the topic's, by its name: also a hold queue or a shard that the topic had once.
-// "" stands for a message that does not say where it failed. It is the topic's, unless the queue that has it may be shared.
+// Owns reports whether the named queue belongs to the topic. Former hold queues and shards count too. An empty name
+// stands for a message that does not record where it failed. The topic owns such a message, unless its dead-letter
+// or parked queue may be shared with other topics.
 func (m Manifest) Owns(queue string) bool {
-	known := func(q ManifestQueue) bool { return q.Name == queue }
+	matchesName := func(q ManifestQueue) bool { return q.Name == queue }
 	switch {
 	case m.Discovery != nil && m.Discovery.WholeQueue:
 		return true
 	case queue == "":
 		return m.Convention != Custom || m.namedAfterTopic(m.DeadLetter) && m.namedAfterTopic(m.Parked)
-	case slices.ContainsFunc(m.WorkQueues(), known), slices.ContainsFunc(m.HoldQueues, func(q ManifestHoldQueue) bool { return known(q.ManifestQueue) }):
+	case slices.ContainsFunc(m.WorkQueues(), matchesName),
+		slices.ContainsFunc(m.HoldQueues, func(q ManifestHoldQueue) bool {
+			return matchesName(q.ManifestQueue)
+		}):
 		return true
-	case m.DeadLetter != nil && known(m.DeadLetter.ManifestQueue), m.Parked != nil && known(m.Parked.ManifestQueue):
+	case m.DeadLetter != nil && matchesName(m.DeadLetter.ManifestQueue),
+		m.Parked != nil && matchesName(m.Parked.ManifestQueue):
 		return true
 	}
 	return m.Convention.baseOf(queue) == m.Convention.baseOf(m.WorkQueue.Name)
 }
 
-// namedAfterTopic reports whether a queue's name is the topic's and one more word, as in "orders_error" and Spring's
-// "error.orders". No queue is too.
+// namedAfterTopic reports whether a queue's name is the topic's name plus one more word, as in "orders_error" and
+// Spring's "error.orders". It also returns true for a nil queue.
 func (m Manifest) namedAfterTopic(queue *ManifestTarget) bool {
 	if queue == nil || queue.Name == "error."+m.Topic {
 		return true
@@ -229,14 +234,14 @@ func (m Manifest) Encode() []byte {
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
-	if err := enc.Encode(m.withoutNil()); err != nil {
+	if err := enc.Encode(m.withEmptyLists()); err != nil {
 		panic(fmt.Sprintf("topology: a manifest always encodes: %v", err)) // arguments are normalised JSON values
 	}
 	return b.Bytes()
 }
 
-// withoutNil writes lists that are nil as empty ones, as the manifest's schema has them.
-func (m Manifest) withoutNil() Manifest {
+// withEmptyLists replaces nil lists with empty lists, as the manifest's schema requires.
+func (m Manifest) withEmptyLists() Manifest {
 	m.HoldQueues = append([]ManifestHoldQueue{}, m.HoldQueues...)
 	m.Bindings = append([]ManifestBinding{}, m.Bindings...)
 	m.Retry.Delays = append([]Duration{}, m.Retry.Delays...)
@@ -252,11 +257,10 @@ func (m Manifest) PolicyDigest() string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// Digest is the fingerprint: it covers every name, type and argument: the topology and not the
-// policy. Its fields are listed here, so that a field that is added to the
-// manifest does not change the fingerprints of those already written.
+// Digest computes the fingerprint. It covers every name, type and argument, but not the retry policy. The fields
+// are listed explicitly, so that a new manifest field does not change the fingerprints of existing manifests.
 func (m Manifest) Digest() string {
-	m = m.withoutNil()
+	m = m.withEmptyLists()
 	sum := sha256.Sum256([]byte(CanonicalJSON(struct {
 		Broker        string              `json:"broker"`
 		VHost         string              `json:"vhost"`

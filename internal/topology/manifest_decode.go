@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// restoreManifest is the fix for a manifest that the provider would not have written.
-const restoreManifest = "if the manifest was edited by hand, export it from Terraform again"
+// restoreManifestHint is the advice in errors about a manifest that the provider would not have written.
+const restoreManifestHint = "if the manifest was edited by hand, export it from Terraform again"
 
 // Decode reads a manifest in any form that [ManifestJSON] accepts. It refuses a newer version, and names any field that
 // is unknown, missing, repeated or invalid. White space, field order and escaping do not matter, so a manifest may pass
@@ -32,29 +32,30 @@ func (b Brokers) Decode(raw []byte) (Manifest, error) {
 	}
 	var m Manifest
 	if err := json.Unmarshal(text, &m); err != nil {
-		var mistyped *json.UnmarshalTypeError
-		if errors.As(err, &mistyped) {
-			return Manifest{}, fmt.Errorf("manifest: field %q cannot be a JSON %s; %s", mistyped.Field, mistyped.Value, restoreManifest)
+		var typeErr *json.UnmarshalTypeError
+		if errors.As(err, &typeErr) {
+			return Manifest{}, fmt.Errorf("manifest: field %q cannot be a JSON %s; %s",
+				typeErr.Field, typeErr.Value, restoreManifestHint)
 		}
 		return Manifest{}, fmt.Errorf("manifest: %w", err)
 	}
-	broker, wrong := b.Find(m.Broker)
-	if wrong != nil && m.Broker != "" { // the required fields depend on the broker
-		return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, wrong)
+	broker, validationErr := b.Find(m.Broker)
+	if validationErr != nil && m.Broker != "" { // the required fields depend on the broker
+		return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, validationErr)
 	}
 	// Encoding the result again reveals every field that encoding/json skipped or left at its zero value.
-	written, err := DecodeStrict(m.Encode())
+	reencoded, err := DecodeStrict(m.Encode())
 	if err == nil {
-		err = diffTrees("", tree, written)
+		err = diffTrees("", tree, reencoded)
 	}
 	if err != nil {
 		return Manifest{}, fmt.Errorf("manifest: %w", err)
 	}
-	if wrong == nil {
-		wrong = m.validate(broker)
+	if validationErr == nil {
+		validationErr = m.validate(broker)
 	}
-	if wrong != nil {
-		return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, wrong)
+	if validationErr != nil {
+		return Manifest{}, fmt.Errorf("manifest of topic %q: %w", m.Topic, validationErr)
 	}
 	return m, nil
 }
@@ -94,12 +95,13 @@ func manifestTree(text []byte) (map[string]any, error) {
 }
 
 // diffTrees names the first field that differs between the input and its encoding. path is empty or ends with a dot.
-func diffTrees(path string, read, written any) error {
-	switch want := written.(type) {
+func diffTrees(path string, input, reencoded any) error {
+	switch want := reencoded.(type) {
 	case map[string]any:
-		got, ok := read.(map[string]any)
+		got, ok := input.(map[string]any)
 		if !ok {
-			return fmt.Errorf("field %q is %s and must be an object; %s", strings.TrimSuffix(path, "."), KindOf(read), restoreManifest)
+			return fmt.Errorf("field %q is %s and must be an object; %s",
+				strings.TrimSuffix(path, "."), KindOf(input), restoreManifestHint)
 		}
 		for _, key := range slices.Sorted(maps.Keys(got)) {
 			if _, known := want[key]; !known {
@@ -109,7 +111,7 @@ func diffTrees(path string, read, written any) error {
 		for _, key := range slices.Sorted(maps.Keys(want)) {
 			value, present := got[key]
 			if !present {
-				return fmt.Errorf("field %q is missing; %s", path+key, restoreManifest)
+				return fmt.Errorf("field %q is missing; %s", path+key, restoreManifestHint)
 			}
 			if err := diffTrees(path+key+".", value, want[key]); err != nil {
 				return err
@@ -117,9 +119,10 @@ func diffTrees(path string, read, written any) error {
 		}
 		return nil
 	case []any:
-		got, ok := read.([]any)
+		got, ok := input.([]any)
 		if !ok || len(got) != len(want) {
-			return fmt.Errorf("field %q is %s and must be a list; %s", strings.TrimSuffix(path, "."), KindOf(read), restoreManifest)
+			return fmt.Errorf("field %q is %s and must be a list; %s",
+				strings.TrimSuffix(path, "."), KindOf(input), restoreManifestHint)
 		}
 		for i := range want {
 			if err := diffTrees(fmt.Sprintf("%s[%d].", strings.TrimSuffix(path, "."), i), got[i], want[i]); err != nil {
@@ -128,8 +131,9 @@ func diffTrees(path string, read, written any) error {
 		}
 		return nil
 	default:
-		if got, want := CanonicalValue(read), CanonicalValue(written); got != want {
-			return fmt.Errorf("field %q is %s, but the provider would have written %s; %s", strings.TrimSuffix(path, "."), got, want, restoreManifest)
+		if got, want := CanonicalValue(input), CanonicalValue(reencoded); got != want {
+			return fmt.Errorf("field %q is %s, but the provider would have written %s; %s",
+				strings.TrimSuffix(path, "."), got, want, restoreManifestHint)
 		}
 		return nil
 	}
@@ -159,10 +163,10 @@ func (m Manifest) validate(broker Broker) error {
 		return err
 	}
 	if m.Convention == "" || m.Topic == "" {
-		return fmt.Errorf("topic %q and convention %q must not be empty; %s", m.Topic, m.Convention, restoreManifest)
+		return fmt.Errorf("topic %q and convention %q must not be empty; %s", m.Topic, m.Convention, restoreManifestHint)
 	}
 	if m.Fingerprint != m.Digest() {
-		return errors.New("the fingerprint does not match the content; " + restoreManifest)
+		return errors.New("the fingerprint does not match the content; " + restoreManifestHint)
 	}
 	return errors.Join(broker.Validate(m), m.Retry.validate(m), m.validateModes())
 }

@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// StreamQueue is the object that a broker of streams adds to a queue of the manifest.
+// StreamQueue is the broker-specific part of a manifest queue on a stream-based broker: NATS, Redis or Kafka.
 type StreamQueue interface {
 	fmt.Stringer
 	// Address names the stream, and the consumer or group that reads it.
 	Address() (stream, reader string)
 }
 
-// Stream returns the queue's own object on a broker of streams, and nil on other brokers.
+// Stream returns the queue's broker-specific part on a stream-based broker, and nil on other brokers.
 func (q ManifestQueue) Stream() StreamQueue {
 	switch {
 	case q.JetStream != nil:

@@ -10,7 +10,7 @@ import (
 // MaxManifestSize is the size limit of a manifest in bytes.
 const MaxManifestSize = 8 << 20
 
-// HowToSaveManifest is the fix for input that is not a manifest.
+// HowToSaveManifest is the advice in errors about input that is not a manifest.
 const HowToSaveManifest = `use the topic resource's manifest attribute, as "terraform output -raw NAME" prints it`
 
 // ManifestJSON returns a manifest's JSON as UTF-8. It accepts the encodings of [DecodeText], and removes the heredoc or

@@ -15,7 +15,7 @@ type Names struct {
 	ConsumerGroup string
 }
 
-// Base is what every derived name starts with.
+// Base returns the prefix of every derived name.
 func (n Names) Base() string {
 	if n.ConsumerGroup != "" {
 		return n.Topic + "-" + n.ConsumerGroup
@@ -72,9 +72,9 @@ func (n Names) ValidateGroup() error {
 		return fmt.Errorf("consumer group %q: the %s convention has no consumer groups, only %s does; leave it out",
 			n.ConsumerGroup, n.Convention.OrDefault(), Shove)
 	}
-	if base, ending := n.Convention.Reserved(n.Base()); base != "" {
+	if base, suffix := n.Convention.Reserved(n.Base()); base != "" {
 		return fmt.Errorf("consumer group %q: the group's names would start with %q, but the %s convention reserves names that end in %q; "+
-			"rename the group", n.ConsumerGroup, n.Base(), n.Convention.OrDefault(), ending)
+			"rename the group", n.ConsumerGroup, n.Base(), n.Convention.OrDefault(), suffix)
 	}
 	return nil
 }
@@ -85,12 +85,13 @@ func (n Names) ValidateSetAside(role Role, name string) error {
 	if name == "" {
 		return nil
 	}
-	topic := n
-	topic.ConsumerGroup = "" // the topic's own dead-letter queue may be shared by its groups
+	withoutGroup := n
+	withoutGroup.ConsumerGroup = "" // the topic's own dead-letter queue may be shared by its groups
 	base, _ := n.Convention.Reserved(name)
-	own := base != "" && (base == n.Base() || base == n.Topic) && name != n.DeadLetterQueue() && name != n.ParkedQueue() &&
-		name != topic.DeadLetterQueue()
-	if own || name == n.Topic || name == n.MigratingQueue() {
+	isReserved := base != "" && (base == n.Base() || base == n.Topic) &&
+		name != n.DeadLetterQueue() && name != n.ParkedQueue() &&
+		name != withoutGroup.DeadLetterQueue()
+	if isReserved || name == n.Topic || name == n.MigratingQueue() {
 		return fmt.Errorf("%s %q: topic %q itself uses this name for another of its queues; choose another", role.Text(), name, n.Topic)
 	}
 	return nil

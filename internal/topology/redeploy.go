@@ -22,48 +22,49 @@ const (
 	RedeployStopFirst RedeployOrder = "stop_first"
 )
 
-// Redeploy is what a change of a manifest requires of the topic's consumers.
+// Redeploy describes the steps that a manifest change requires of the topic's consumers.
 type Redeploy struct {
 	Order RedeployOrder
 	// Advice gives the reasons and the steps, one sentence per line.
 	Advice string
 }
 
-// Redeploy compares a topic's manifests before and after a change. Both were decoded, or made by a spec.
+// Redeploy compares a topic's manifests before and after a change. Both must have been decoded or built from a
+// spec.
 func (b Brokers) Redeploy(before, after Manifest) Redeploy {
-	old, changed := b.consumerView(before), b.consumerView(after)
-	late, early := old.problemsOn(changed), changed.problemsOn(old)
+	oldView, newView := b.consumerView(before), b.consumerView(after)
+	problemsAfter, problemsBefore := oldView.problemsOn(newView), newView.problemsOn(oldView)
 	var lines []string
-	withoutHolds := old
+	withoutHolds := oldView
 	withoutHolds.HoldQueues = nil
-	if len(late) > 0 && len(early) > 0 && len(withoutHolds.problemsOn(changed)) == 0 {
-		late, lines = nil, []string{
+	if len(problemsAfter) > 0 && len(problemsBefore) > 0 && len(withoutHolds.problemsOn(newView)) == 0 {
+		problemsAfter, lines = nil, []string{
 			"After the apply, consumers with the old manifest keep a retry in memory if its hold queue is gone.",
 			"With older releases of the library, such a retry waits for the redeploy.",
 		}
 	}
-	for _, problem := range late {
+	for _, problem := range problemsAfter {
 		lines = append(lines, "After the apply, consumers with the old manifest "+problem+".")
 	}
-	for _, problem := range early {
+	for _, problem := range problemsBefore {
 		lines = append(lines, "Before the apply, consumers with the new manifest "+problem+".")
 	}
 	var order RedeployOrder
 	switch {
-	case len(late) > 0 && len(early) > 0:
+	case len(problemsAfter) > 0 && len(problemsBefore) > 0:
 		order = RedeployStopFirst
 		lines = append(lines, "Stop the consumers, apply, then start them with the new manifest.",
 			"To avoid the stop, split the change: first add, then redeploy, then remove.")
-	case len(late) > 0:
+	case len(problemsAfter) > 0:
 		order = RedeployBeforeApply
 		lines = append(lines, "Redeploy the consumers with the new manifest first, then apply.")
-	case len(early) > 0 || old.settings() != changed.settings() || before.Paused != after.Paused:
+	case len(problemsBefore) > 0 || oldView.settings() != newView.settings() || before.Paused != after.Paused:
 		order = RedeployAfterApply
 		lines = append(lines, "Running consumers keep their old settings.", "Apply first, then redeploy the consumers with the new manifest.")
 	default:
 		return Redeploy{}
 	}
-	if !slices.Equal(old.writes(), changed.writes()) && len(changed.targets()) > 0 {
+	if !slices.Equal(oldView.writeTargets(), newView.writeTargets()) && len(newView.targets()) > 0 {
 		lines = append(lines, "Check the consumers' write permissions before you redeploy: see `redeliver permissions`.")
 	}
 	if after.repeatsDelay() && !before.repeatsDelay() {
@@ -110,7 +111,7 @@ func BoundsAmong(settings map[string]string, keys ...string) (bounds []string) {
 // SameSubscription reports whether a consumer can change between two manifests without subscribing again. They may
 // differ in delays and retry limits, and in settings that consumers do not act on.
 func (b Brokers) SameSubscription(before, after Manifest) bool {
-	binding := func(m Manifest) string {
+	subscriptionKey := func(m Manifest) string {
 		v := b.consumerView(m)
 		v.Retry, v.DeliveryLimit, v.Redeliveries = ManifestRetry{Strategy: m.Retry.Strategy}, 0, 0
 		if m.Retry.Strategy == DeadLetterLoop { // the queue's arguments route its retries
@@ -118,11 +119,12 @@ func (b Brokers) SameSubscription(before, after Manifest) bool {
 		}
 		return fmt.Sprint(m.Topic, m.Convention, v.sources(), v.settings())
 	}
-	return binding(before) == binding(after)
+	return subscriptionKey(before) == subscriptionKey(after)
 }
 
 func (m Manifest) repeatsDelay() bool {
-	return !m.Convention.naming().numbered && len(slices.Compact(slices.Clone(m.Retry.Delays))) < len(m.Retry.Delays)
+	return !m.Convention.naming().numbersHoldQueues &&
+		len(slices.Compact(slices.Clone(m.Retry.Delays))) < len(m.Retry.Delays)
 }
 
 // Limits are the settings of a work queue that matter to consumers besides its [Capabilities].
@@ -153,7 +155,7 @@ func (b Brokers) consumerView(m Manifest) consumerView {
 	return consumerView{m, capabilities, broker.Limits(m)}
 }
 
-// problemsOn lists what goes wrong if consumers with this manifest run on the topology that live describes.
+// problemsOn lists the problems that occur if consumers with this manifest run on the topology that live describes.
 func (v consumerView) problemsOn(live consumerView) []string {
 	if !slices.Equal(v.sources(), live.sources()) {
 		return []string{"consume from the wrong queues"}
@@ -184,17 +186,19 @@ func (v consumerView) problemsOn(live consumerView) []string {
 	return problems
 }
 
-// settings is everything that consumers act on, in a comparable form. It leaves out bindings and most arguments.
+// settings returns all settings that consumers act on, in a comparable form. It leaves out bindings and most
+// arguments.
 func (v consumerView) settings() string {
-	var receives int64 // consumers act on the limit only if every delivery counts
+	var redeliveryLimit int64 // consumers act on the limit only if every delivery counts
 	if v.Counts == CountsDeliveries {
-		receives = v.Redeliveries
+		redeliveryLimit = v.Redeliveries
 	}
 	v.NativeLimit = 0 // it affects only messages that are about to reach that limit
-	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, receives, v.Lease, v.Sequence != nil, v.targets(), v.deadLetter(), v.Trims, v.Other)
+	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, redeliveryLimit, v.Lease,
+		v.Sequence != nil, v.targets(), v.deadLetter(), v.Trims, v.Other)
 }
 
-// route is how a queue is reached.
+// route is the address of a queue.
 type route struct{ queue, url, exchange, key string }
 
 // target is a queue that consumers can publish to. Only hold queues have a delay.
@@ -218,14 +222,14 @@ func (v consumerView) sources() []string {
 
 // queues are the topic's hold, dead-letter and parked queues.
 func (v consumerView) queues() []target {
-	return slices.Concat(v.holds(), v.deadLetter(), targetOf(v.Parked))
+	return slices.Concat(v.holdQueues(), v.deadLetter(), targetOf(v.Parked))
 }
 
 // targets are the queues that consumers publish to.
 func (v consumerView) targets() []target {
 	var targets []target
 	if v.Retry.Strategy == Republish || v.Retry.Strategy == Hybrid {
-		targets = v.holds()
+		targets = v.holdQueues()
 	}
 	if v.Final == FinalPublish {
 		targets = append(targets, v.deadLetter()...)
@@ -236,23 +240,24 @@ func (v consumerView) targets() []target {
 	return targets
 }
 
-// writes identifies what consumers need write permission for: exchanges or, if the broker has none, queues.
-func (v consumerView) writes() []string {
-	var writes []string
+// writeTargets lists the objects that consumers need write permission for: exchanges or, if the broker has none,
+// queues.
+func (v consumerView) writeTargets() []string {
+	var writeTargets []string
 	for _, t := range v.targets() {
-		writes = append(writes, t.route.exchange+t.route.url)
+		writeTargets = append(writeTargets, t.route.exchange+t.route.url)
 	}
-	slices.Sort(writes)
-	return slices.Compact(writes)
+	slices.Sort(writeTargets)
+	return slices.Compact(writeTargets)
 }
 
-func (v consumerView) holds() []target {
-	holds := make([]target, len(v.HoldQueues))
+func (v consumerView) holdQueues() []target {
+	holdQueues := make([]target, len(v.HoldQueues))
 	for i, q := range v.HoldQueues {
 		to := v.HoldTarget(q)
-		holds[i] = target{route{queue: q.Name, exchange: to.Exchange, key: to.RoutingKey}, time.Duration(q.Delay)}
+		holdQueues[i] = target{route{queue: q.Name, exchange: to.Exchange, key: to.RoutingKey}, time.Duration(q.Delay)}
 	}
-	return holds
+	return holdQueues
 }
 
 func (v consumerView) deadLetter() []target { return targetOf(v.DeadLetter) }

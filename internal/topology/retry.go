@@ -12,7 +12,7 @@ const MaxDelay = 10 * 365 * 24 * time.Hour
 // DefaultMaxRetries is the maximum number of retries if none is configured.
 const DefaultMaxRetries = 10
 
-// DefaultHoldFrom is the shortest delay that the hybrid strategy waits in a hold queue.
+// DefaultHoldFrom is the shortest delay for which the hybrid strategy uses a hold queue.
 const DefaultHoldFrom = 30 * time.Second
 
 // DefaultJitter is the fraction by which a wait in the consumer may be shorter or longer.
@@ -47,7 +47,7 @@ func (r Role) Text() string {
 	}
 }
 
-// Strategy says how Retry and Defer are carried out.
+// Strategy says how a consumer delays a message whose handler returns Retry or Defer.
 type Strategy string
 
 // The strategies.
@@ -65,7 +65,7 @@ func Strategies() []Strategy {
 	return []Strategy{InPlace, BrokerDelayed, Republish, Hybrid, DeadLetterLoop}
 }
 
-// ParkMode says how Park is carried out if messages settle in place.
+// ParkMode says what a consumer that retries in place does with a message whose handler returns Park.
 type ParkMode string
 
 // The park modes.
@@ -83,15 +83,15 @@ type RetryPolicy struct {
 	// MaxRetries is the number of Retry outcomes that are honoured. Zero means none: use [DefaultMaxRetries] for the
 	// default.
 	MaxRetries int
-	// Delays are the tiers, shortest first; a message that was retried k times waits Delays[min(k, len-1)]. If Delays
-	// is empty, the ladder's delays are used. [BrokerDelayed] has none.
+	// Delays are the tiers, shortest first; a message that was retried k times waits Delays[min(k, len-1)]. If
+	// Delays is empty, the delays of the ladder (the topic's hold queues) are used. [BrokerDelayed] has none.
 	Delays []time.Duration
 	// LastDelayRepeats allows fewer delays than retries if each attempt has a hold queue of its own ([RabbitKit]).
 	LastDelayRepeats bool
 	// DelayMin and DelayMax replace Delays under [BrokerDelayed]: the broker delays a message by min(DelayMin *
 	// retries, DelayMax).
 	DelayMin, DelayMax time.Duration
-	// HoldFrom is the shortest delay that [Hybrid] waits in a hold queue; 0 is [DefaultHoldFrom].
+	// HoldFrom is the shortest delay for which [Hybrid] uses a hold queue; 0 is [DefaultHoldFrom].
 	HoldFrom time.Duration
 	// GiveUpAfter is the age at which a message is no longer retried; 0 is never.
 	GiveUpAfter time.Duration
@@ -100,7 +100,7 @@ type RetryPolicy struct {
 	Jitter float64
 }
 
-// DeliveryHeadroom is how many deliveries the default limit leaves for crashes.
+// DeliveryHeadroom is the number of extra deliveries that the default delivery limit allows for consumer crashes.
 const DeliveryHeadroom = 10
 
 // DefaultDeliveryLimit returns the work queue's delivery limit: the smallest of a few fixed steps that allows
@@ -170,28 +170,29 @@ func (r RetryPolicy) InPlaceManifest(consumerTimeout time.Duration) ManifestRetr
 // LongestLife is how old a message can become before its retries are spent, in nanoseconds: the wait before its first
 // delivery, each attempt's handler and all delays with jitter. It is a float64 because it can overflow a
 // [time.Duration].
-func (r ManifestRetry) LongestLife(first, handlerTimeout time.Duration) float64 {
-	handler := float64(handlerTimeout)
-	total, last := float64(first)+handler, 0.0
+func (r ManifestRetry) LongestLife(initialWait, handlerTimeout time.Duration) float64 {
+	handlerTime := float64(handlerTimeout)
+	total, lastDelay := float64(initialWait)+handlerTime, 0.0
 	for tier, delay := range r.Delays {
 		if tier >= r.MaxRetries {
 			break
 		}
-		times := 1.0
+		repetitions := 1.0
 		if tier == len(r.Delays)-1 {
-			times = float64(r.MaxRetries - tier)
+			repetitions = float64(r.MaxRetries - tier)
 		}
-		last = float64(delay) * (1 + r.Jitter)
-		total += times * (last + handler)
+		lastDelay = float64(delay) * (1 + r.Jitter)
+		total += repetitions * (lastDelay + handlerTime)
 	}
 	if r.GiveUpAfter > 0 {
-		return min(total, float64(r.GiveUpAfter)+last+handler)
+		return min(total, float64(r.GiveUpAfter)+lastDelay+handlerTime)
 	}
 	return total
 }
 
-// WaitsUntil is the age until which a message may wait in a queue of this retention. The rest, five minutes or a tenth
-// of a short retention, is reserved for receiving, handling and dead-lettering the message.
+// WaitsUntil returns the maximum age until which a message may wait in a queue with this retention. The remaining
+// time, five minutes or a tenth of a short retention, is reserved for receiving, handling and dead-lettering the
+// message.
 func WaitsUntil(retention time.Duration) time.Duration {
 	return retention - min(5*time.Minute, retention/10)
 }

@@ -52,8 +52,8 @@ func validateSchedule(attempts int, kind string, delay time.Duration) error {
 	return nil
 }
 
-// Tiers removes repeated delays from an ascending schedule. A ladder needs each delay once, because its last tier
-// repeats automatically.
+// Tiers removes repeated delays from an ascending schedule. Each remaining delay is a tier. A ladder (a topic's set
+// of hold queues) needs each delay once, because its last tier repeats automatically.
 func Tiers(schedule []time.Duration) []time.Duration {
 	var tiers []time.Duration
 	for _, delay := range schedule {
@@ -95,8 +95,8 @@ func GivesUp(age time.Duration, known bool, limit time.Duration) bool {
 	return limit > 0 && known && age >= limit
 }
 
-// Jitter varies delay both ways by up to factor: r in [0, 1) picks the place
-// in that range. The result is at least 1 ms.
+// Jitter lengthens or shortens delay by up to the fraction factor. r is a random number in [0, 1) that selects the
+// result within that range. The result is at least 1 ms.
 func Jitter(delay time.Duration, factor, r float64) time.Duration {
 	jittered := float64(delay) * (1 + factor*(2*r-1))
 	if jittered >= math.MaxInt64 {
@@ -118,10 +118,10 @@ func RoundUp(delay, granularity time.Duration) time.Duration {
 	return rounded + granularity
 }
 
-// ValidateTiers is [Convention.ValidateDelays] for delays that have hold queues. Those are named after their delays, so
-// a delay cannot repeat unless the convention numbers them.
+// ValidateTiers is [Convention.ValidateDelays] for delays that have hold queues. Hold queues are named after their
+// delays, so a delay cannot repeat unless the convention numbers them.
 func (c Convention) ValidateTiers(delays []time.Duration) error {
-	for i := 1; i < len(delays) && !c.naming().numbered; i++ {
+	for i := 1; i < len(delays) && !c.naming().numbersHoldQueues; i++ {
 		if delays[i] == delays[i-1] {
 			return fmt.Errorf("delay %d repeats %s: each tier needs its own delay; remove the duplicate, as the last tier "+
 				"repeats automatically", i+1, FormatDuration(delays[i]))
@@ -133,10 +133,12 @@ func (c Convention) ValidateTiers(delays []time.Duration) error {
 // ValidateDelays refuses delays that are not positive or longer than a hold queue can hold. They must not decrease
 // unless the convention numbers its hold queues.
 func (c Convention) ValidateDelays(delays []time.Duration) error {
-	names := c.naming()
-	longest, why := MaxDelay, "RabbitMQ refuses a longer TTL"
-	if names.doubledDelay {
-		longest, why = MaxDelay/2, fmt.Sprintf("RabbitMQ refuses a TTL over %s, and the %s convention needs twice the delay", FormatDuration(MaxDelay), c.OrDefault())
+	rules := c.naming()
+	longest, reason := MaxDelay, "RabbitMQ refuses a longer TTL"
+	if rules.expiresAtTwiceDelay {
+		longest, reason = MaxDelay/2,
+			fmt.Sprintf("RabbitMQ refuses a TTL over %s, and the %s convention needs twice the delay",
+				FormatDuration(MaxDelay), c.OrDefault())
 	}
 	for i, delay := range delays {
 		text := FormatDuration(delay)
@@ -146,8 +148,9 @@ func (c Convention) ValidateDelays(delays []time.Duration) error {
 		case delay%time.Millisecond != 0:
 			return fmt.Errorf("delay %d is %s: RabbitMQ counts in whole milliseconds; use %s", i+1, delay, FormatDuration(RoundUp(delay, time.Millisecond)))
 		case delay > longest:
-			return fmt.Errorf("delay %d is %s: delays are at most %s, because %s; shorten it", i+1, text, FormatDuration(longest.Truncate(time.Second)), why)
-		case names.numbered: // any order
+			return fmt.Errorf("delay %d is %s: delays are at most %s, because %s; shorten it", i+1,
+				text, FormatDuration(longest.Truncate(time.Second)), reason)
+		case rules.numbersHoldQueues: // any order
 		case i > 0 && delay < delays[i-1]:
 			return fmt.Errorf("delay %d (%s) is shorter than the one before it (%s): list delays shortest first", i+1, text, FormatDuration(delays[i-1]))
 		}

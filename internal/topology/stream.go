@@ -19,7 +19,7 @@ func StreamManifest(m Manifest) Manifest {
 	if m.Parked != nil {
 		m.Park = ParkPublish
 	}
-	m = m.withoutNil()
+	m = m.withEmptyLists()
 	m.Fingerprint = m.Digest()
 	return m
 }
@@ -76,19 +76,20 @@ func (n Names) ValidateOn(broker string, conventions []Convention) error {
 	if n.ConsumerGroup != "" {
 		return fmt.Errorf("consumer_group %q does not apply to %s: bind one topic for each group to an existing stream", n.ConsumerGroup, broker)
 	}
-	if _, ending := n.Convention.Reserved(n.Topic); ending != "" {
-		return fmt.Errorf("topic %q: the %s convention reserves names that end in %q; rename the topic", n.Topic, n.Convention.OrDefault(), ending)
+	if _, suffix := n.Convention.Reserved(n.Topic); suffix != "" {
+		return fmt.Errorf("topic %q: the %s convention reserves names that end in %q; rename the topic",
+			n.Topic, n.Convention.OrDefault(), suffix)
 	}
 	return nil
 }
 
-// ValidateFailureQueues refuses a topic that discards messages without allowLoss, or whose parked queue is unsupported
-// or is also its dead-letter queue. derived is the convention's name for the dead-letter queue.
-func (n Names) ValidateFailureQueues(deadLetter, parked, derived string, allowLoss bool) error {
+// ValidateFailureQueues refuses a topic that discards messages without allowLoss, or whose parked queue is
+// unsupported or is also its dead-letter queue. defaultName is the convention's name for the dead-letter queue.
+func (n Names) ValidateFailureQueues(deadLetter, parked, defaultName string, allowLoss bool) error {
 	switch {
 	case deadLetter == "" && !allowLoss:
 		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue "+
-			"(%q is its name under this convention), or accept the loss with allow_message_loss = true", n.Topic, derived)
+			"(%q is its name under this convention), or accept the loss with allow_message_loss = true", n.Topic, defaultName)
 	case parked != "" && !n.Convention.HasParkedQueue():
 		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", parked, n.Convention)
 	case deadLetter != "" && deadLetter == parked:

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Symfony's default serializer writes the stamps into the body, as an escaped PHP object. It encodes a body that is not
-// UTF-8 in base64.
+// symfonyEnvelope starts a body from Symfony's default serializer, which writes the stamps (message metadata) into
+// the body as an escaped PHP object. The serializer encodes a body that is not UTF-8 in base64.
 const symfonyEnvelope = `O:36:\"Symfony\\Component\\Messenger\\Envelope\"`
 
 var (
@@ -29,23 +29,23 @@ func WithBodyStamps(headers map[string]any, body []byte) map[string]any {
 	if !bytes.HasPrefix(body, []byte(symfonyEnvelope)) {
 		return headers
 	}
-	envelope, all := phpUnescape.Replace(string(body)), map[string]any{}
-	maps.Copy(all, headers)
-	stamp := func(name string, properties map[string]string) {
+	envelope, merged := phpUnescape.Replace(string(body)), map[string]any{}
+	maps.Copy(merged, headers)
+	addStamp := func(name string, properties map[string]string) {
 		text, _ := json.Marshal([]map[string]string{properties}) // text always encodes
-		all[symfonyStamp+name] = string(text)
+		merged[symfonyStamp+name] = string(text)
 	}
-	stamp("ErrorDetailsStamp", map[string]string{
+	addStamp("ErrorDetailsStamp", map[string]string{
 		"exceptionClass":   phpString(lastProperty(envelope, "ErrorDetailsStamp", "exceptionClass")),
 		"exceptionMessage": phpString(lastProperty(envelope, "ErrorDetailsStamp", "exceptionMessage")),
 	})
 	if at, ok := phpTime(lastProperty(envelope, "RedeliveryStamp", "redeliveredAt")); ok {
-		stamp("RedeliveryStamp", map[string]string{"redeliveredAt": at.Format(time.RFC3339Nano)})
+		addStamp("RedeliveryStamp", map[string]string{"redeliveredAt": at.Format(time.RFC3339Nano)})
 	}
 	if lastProperty(envelope, "SentToFailureTransportStamp", "originalReceiverName") != "" {
-		stamp("SentToFailureTransportStamp", nil)
+		addStamp("SentToFailureTransportStamp", nil)
 	}
-	return all
+	return merged
 }
 
 // ErrSymfonyStamp refuses the replay of a message for which [HasSymfonyStamp] holds.

@@ -186,7 +186,7 @@ func (a Arguments) Canonical() map[string]string {
 	return out
 }
 
-// ParseCanonical reads what [Arguments.Canonical] wrote.
+// ParseCanonical parses the output of [Arguments.Canonical].
 func ParseCanonical(args map[string]string) (Arguments, error) {
 	raw := make(map[string]any, len(args))
 	for key, text := range args {

@@ -8,17 +8,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// holdStrategies move waiting retries out of the consumers. The convention in except has no hold queues there.
+// holdStrategies maps a broker to the strategy that moves waiting retries from consumers to hold queues.
+// unsupportedConvention has no hold queues on that broker.
 var holdStrategies = map[string]struct {
-	name   topology.Strategy
-	except topology.Convention
+	name                  topology.Strategy
+	unsupportedConvention topology.Convention
 }{rmqtopology.Name: {name: topology.Hybrid}, kafkatopology.Name: {topology.Republish, topology.Shove}}
 
 // FullRemedy says what to do if too many retries wait in a topic's consumers. It names a strategy only if the topic can
 // change to it.
 func FullRemedy(m topology.Manifest) string {
 	s := holdStrategies[m.Broker]
-	if s.name == "" || m.Sequence != nil || m.Retry.Strategy != topology.InPlace || m.Convention.OrDefault() == s.except {
+	if s.name == "" || m.Sequence != nil || m.Retry.Strategy != topology.InPlace ||
+		m.Convention.OrDefault() == s.unsupportedConvention {
 		return "fix the cause of the failures, or shorten the delays"
 	}
 	return fmt.Sprintf("fix the cause of the failures, shorten the delays, or use the strategy %q", s.name)

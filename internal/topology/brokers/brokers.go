@@ -9,7 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// All are the kinds of broker that a manifest can be of. A new one adds its entry here.
+// All lists the kinds of broker that a manifest can name. Add a new broker here.
 var All = topology.Brokers{
 	rmqtopology.Broker, sqstopology.Broker, natstopology.Broker, redistopology.Broker, kafkatopology.Broker,
 }
