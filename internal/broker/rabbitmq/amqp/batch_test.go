@@ -49,7 +49,7 @@ func (s *slowSocket) SetWriteDeadline(time.Time) error { return nil }
 func TestBatch(t *testing.T) {
 	t.Parallel()
 	socket := newSlowSocket()
-	b := newBatch(socket)
+	b := newBufferedConn(socket)
 	var want []byte
 	write := func(text string) {
 		if n, err := b.Write([]byte(text)); n != len(text) || err != nil {
@@ -80,7 +80,7 @@ func TestBatch(t *testing.T) {
 func TestBatchIsBounded(t *testing.T) {
 	t.Parallel()
 	socket, broken := newSlowSocket(), errors.New("broken pipe")
-	b := newBatch(socket)
+	b := newBufferedConn(socket)
 	ended := make(chan error)
 	written := 0
 	go func() {
@@ -102,7 +102,7 @@ func TestBatchIsBounded(t *testing.T) {
 	if err := <-ended; !errors.Is(err, broken) {
 		t.Errorf("got %v, want what the socket said", err)
 	}
-	if written > 2*batchMax {
+	if written > 2*maxBufferedBytes {
 		t.Errorf("%d bytes were taken that nobody wrote", written)
 	}
 	if _, err := b.Write([]byte("more")); !errors.Is(err, broken) {

@@ -10,20 +10,20 @@ import (
 )
 
 const (
-	// renewAt sets when a secret is renewed: with 1/renewAt of its remaining lifetime left.
-	renewAt = 5
-	// renewAgain is the least time between two attempts.
-	renewAgain = time.Second
+	// renewalDivisor sets when a secret is renewed: with 1/renewalDivisor of its remaining lifetime left.
+	renewalDivisor = 5
+	// minRenewalInterval is the least time between two attempts.
+	minRenewalInterval = time.Second
 )
 
 // Credentials are a user with a password, or with a token that expires.
 type Credentials struct {
 	User, Password string
-	// Expires is when the broker stops to accept Password; zero is never.
+	// Expires is when the broker stops accepting Password. The zero value means never.
 	Expires time.Time
 }
 
-// authenticate asks for credentials, unless the URL has them.
+// authenticate sets cfg.SASL from the Credentials or SASL callback. If neither is set, the URL's credentials apply.
 func (b *Broker) authenticate(ctx context.Context, cfg *amqp091.Config) (expires time.Time, err error) {
 	switch {
 	case b.cfg.Credentials != nil:
@@ -51,19 +51,19 @@ func (e *CredentialsError) Error() string { return "getting credentials: " + e.E
 // Unwrap returns the callback's error.
 func (e *CredentialsError) Unwrap() error { return e.Err }
 
-// keepFresh tells the broker a new secret before the old one expires, until the connection ends. If renewal keeps
-// failing, the broker closes the connection, and the next dial asks for new credentials.
-func (b *Broker) keepFresh(c *Conn, expires time.Time) {
+// renewCredentials tells the broker a new secret before the old one expires, until the connection ends. If renewal
+// keeps failing, the broker closes the connection, and the next dial asks for new credentials.
+func (b *Broker) renewCredentials(c *Conn, expires time.Time) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	closes := c.NotifyClose(make(chan *amqp091.Error, 1))
 	go func() {
-		<-closes //nolint:errcheck // why does not matter here
+		<-closes //nolint:errcheck // the close reason does not matter here
 		cancel()
 	}()
 	for !expires.IsZero() {
-		rest := time.Until(expires)
-		if sleep.For(ctx, max(renewAgain, rest-rest/renewAt)) != nil {
+		remainingLifetime := time.Until(expires)
+		if sleep.For(ctx, max(minRenewalInterval, remainingLifetime-remainingLifetime/renewalDivisor)) != nil {
 			return
 		}
 		next, err := b.cfg.Credentials(ctx)

@@ -10,11 +10,11 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// MaxDepth is how many tables and arrays are decoded inside each other in one header. A deeper one becomes a []byte of its
-// encoded entries: a broker sets no bound, and everything that walks headers does it on the stack.
+// MaxDepth is the nesting limit for tables and arrays in one header. A deeper value is decoded as a []byte of its
+// encoded entries, because the broker sets no limit and all code that walks headers is recursive.
 const MaxDepth = 100
 
-// The flags by which a header frame says which properties follow, in this order (AMQP 0-9-1, class basic).
+// These flags of a content header frame mark the properties that follow, in this order (AMQP 0-9-1, class basic).
 const (
 	hasContentType uint16 = 1 << (15 - iota)
 	hasContentEncoding
@@ -31,15 +31,14 @@ const (
 	hasAppID
 )
 
-// decoder reads a frame's payload into the values that amqp091-go would make of
-// it. After an error it reads zeros.
+// decoder reads a frame's payload into the same Go values as amqp091-go. After an error it reads zeros.
 type decoder struct {
-	rest []byte
-	err  error
+	unread []byte
+	err    error
 }
 
-// deliver reads what follows the consumer tag in basic.deliver.
-func (d *decoder) deliver(into *amqp091.Delivery) {
+// readDeliver reads the fields that follow the consumer tag in basic.deliver.
+func (d *decoder) readDeliver(into *amqp091.Delivery) {
 	into.DeliveryTag = d.longLong()
 	into.Redelivered = d.octet()&1 != 0
 	into.Exchange = string(d.shortBytes())
@@ -51,14 +50,14 @@ func (d *decoder) contentHeader(into *amqp091.Delivery) (bodySize uint64) {
 	d.long() // class and weight
 	bodySize = d.longLong()
 	flags := d.short()
-	text := func(flag uint16) string {
+	readString := func(flag uint16) string {
 		if flags&flag == 0 {
 			return ""
 		}
 		return string(d.shortBytes())
 	}
-	into.ContentType = text(hasContentType)
-	into.ContentEncoding = text(hasContentEncoding)
+	into.ContentType = readString(hasContentType)
+	into.ContentEncoding = readString(hasContentEncoding)
 	if flags&hasHeaders != 0 {
 		into.Headers = d.table(0)
 	}
@@ -68,36 +67,36 @@ func (d *decoder) contentHeader(into *amqp091.Delivery) (bodySize uint64) {
 	if flags&hasPriority != 0 {
 		into.Priority = d.octet()
 	}
-	into.CorrelationId = text(hasCorrelationID)
-	into.ReplyTo = text(hasReplyTo)
-	into.Expiration = text(hasExpiration)
-	into.MessageId = text(hasMessageID)
+	into.CorrelationId = readString(hasCorrelationID)
+	into.ReplyTo = readString(hasReplyTo)
+	into.Expiration = readString(hasExpiration)
+	into.MessageId = readString(hasMessageID)
 	if flags&hasTimestamp != 0 {
 		into.Timestamp = d.timestamp()
 	}
-	into.Type = text(hasType)
-	into.UserId = text(hasUserID)
-	into.AppId = text(hasAppID)
+	into.Type = readString(hasType)
+	into.UserId = readString(hasUserID)
+	into.AppId = readString(hasAppID)
 	return bodySize
 }
 
 func (d *decoder) table(depth int) amqp091.Table {
-	entries, made := decoder{rest: d.longBytes()}, amqp091.Table{}
-	for len(entries.rest) > 0 {
+	entries, result := decoder{unread: d.longBytes()}, amqp091.Table{}
+	for len(entries.unread) > 0 {
 		name := string(entries.shortBytes())
-		made[name] = entries.field(depth)
+		result[name] = entries.field(depth)
 	}
 	d.fail(entries.err)
-	return made
+	return result
 }
 
-func (d *decoder) array(depth int) (made []any) {
-	entries := decoder{rest: d.longBytes()}
-	for len(entries.rest) > 0 {
-		made = append(made, entries.field(depth))
+func (d *decoder) array(depth int) (result []any) {
+	entries := decoder{unread: d.longBytes()}
+	for len(entries.unread) > 0 {
+		result = append(result, entries.field(depth))
 	}
 	d.fail(entries.err)
-	return made
+	return result
 }
 
 // field reads a value of a table or an array. The types are RabbitMQ's, which
@@ -163,25 +162,25 @@ func (d *decoder) longBytes() []byte  { return d.take(d.long()) }
 
 // number reads the n bytes of a number.
 func (d *decoder) number(n uint32) []byte {
-	if taken := d.take(n); taken != nil {
-		return taken
+	if data := d.take(n); data != nil {
+		return data
 	}
 	return make([]byte, n)
 }
 
 // take reads n bytes. It returns nil if fewer are left.
-func (d *decoder) take(n uint32) (taken []byte) {
-	if uint64(n) > uint64(len(d.rest)) {
+func (d *decoder) take(n uint32) (data []byte) {
+	if uint64(n) > uint64(len(d.unread)) {
 		d.fail(errMalformed)
 		return nil
 	}
-	taken, d.rest = d.rest[:n], d.rest[n:]
-	return taken
+	data, d.unread = d.unread[:n], d.unread[n:]
+	return data
 }
 
 // fail records the first error and discards the remaining input. It ignores a nil error.
 func (d *decoder) fail(err error) {
 	if err != nil && d.err == nil {
-		d.rest, d.err = nil, err
+		d.unread, d.err = nil, err
 	}
 }

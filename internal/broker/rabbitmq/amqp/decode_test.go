@@ -15,12 +15,14 @@ import (
 
 // deliverFrame is basic.deliver to a consumer.
 func deliverFrame(channel uint16, tag string) []byte {
-	return frameOf(frameMethod, channel, fmt.Appendf(nil, "\x00\x3c\x00\x3c%c%s\x01\x02\x03\x04\x05\x06\x07\x08\x01\x04shop\x06orders", len(tag), tag))
+	return encodeFrame(frameMethod, channel,
+		fmt.Appendf(nil, "\x00\x3c\x00\x3c%c%s\x01\x02\x03\x04\x05\x06\x07\x08\x01\x04shop\x06orders", len(tag), tag))
 }
 
 // headerFrame announces a body; properties begin with their flags.
 func headerFrame(channel uint16, bodySize uint64, properties string) []byte {
-	return frameOf(frameHeader, channel, append(binary.BigEndian.AppendUint64([]byte{0, classBasic, 0, 0}, bodySize), properties...))
+	return encodeFrame(frameHeader, channel,
+		append(binary.BigEndian.AppendUint64([]byte{0, classBasic, 0, 0}, bodySize), properties...))
 }
 
 func longString(s string) string {
@@ -50,12 +52,14 @@ func byLibrary(t *testing.T, frames []byte) (amqp091.Delivery, bool) {
 	go func() {
 		request := make([]byte, 4096)
 		for _, answer := range [][]byte{
-			frameOf(frameMethod, 0, []byte("\x00\x0a\x00\x0a\x00\x09"+longString("")+longString("PLAIN")+longString("en_US"))), // start
-			frameOf(frameMethod, 0, []byte("\x00\x0a\x00\x1e\x00\x01\x00\x00\x00\x00\x00\x00")),                                // tune
+			encodeFrame(frameMethod, 0,
+				[]byte("\x00\x0a\x00\x0a\x00\x09"+longString("")+longString("PLAIN")+longString("en_US"))), // start
+			encodeFrame(frameMethod, 0,
+				[]byte("\x00\x0a\x00\x1e\x00\x01\x00\x00\x00\x00\x00\x00")), // tune
 			nil,
-			frameOf(frameMethod, 0, []byte("\x00\x0a\x00\x29\x00")),            // open-ok
-			frameOf(frameMethod, 1, []byte("\x00\x14\x00\x0b"+longString(""))), // channel.open-ok
-			frameOf(frameMethod, 1, []byte("\x00\x3c\x00\x15\x01c")),           // consume-ok
+			encodeFrame(frameMethod, 0, []byte("\x00\x0a\x00\x29\x00")),            // open-ok
+			encodeFrame(frameMethod, 1, []byte("\x00\x14\x00\x0b"+longString(""))), // channel.open-ok
+			encodeFrame(frameMethod, 1, []byte("\x00\x3c\x00\x15\x01c")),           // consume-ok
 		} {
 			if _, _ = server.Read(request); answer != nil {
 				_, _ = server.Write(answer)
@@ -90,7 +94,8 @@ func FuzzDecoder(f *testing.F) {
 		f.Add(properties)
 	}
 	f.Fuzz(func(t *testing.T, properties string) {
-		frames := slices.Concat(deliverFrame(1, "c"), headerFrame(1, 4, properties), frameOf(frameBody, 1, []byte("body")))
+		frames := slices.Concat(deliverFrame(1, "c"), headerFrame(1, 4, properties),
+			encodeFrame(frameBody, 1, []byte("body")))
 		ours, _, err := throughWire(t, bytes.NewReader(frames))
 		theirs, ok := byLibrary(t, frames)
 		// The library reads less than is valid, and takes an array that is cut short, which no broker does, for a shorter one.

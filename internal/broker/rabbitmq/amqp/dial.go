@@ -26,7 +26,7 @@ const (
 
 // Config has a broker's connection settings.
 type Config struct {
-	// URL is the broker's, with credentials unless SASL is set.
+	// URL is the broker's AMQP URL. It includes the credentials, unless SASL or Credentials is set.
 	URL string
 	// SASL authenticates each connection instead of the credentials in URL: by a token that is renewed, or by a client
 	// certificate. Optional.
@@ -38,9 +38,9 @@ type Config struct {
 	OnRenewalError func(err error, expires time.Time)
 	// Addresses are further nodes ("host" or "host:port") with the same credentials.
 	Addresses []string
-	// TLS is used with amqps; nil is the library's default. It is not modified.
+	// TLS is used with amqps; if it is nil, the URL's parameters configure TLS. It is not modified.
 	TLS *tls.Config
-	// VHost is the virtual host; empty is the URL's.
+	// VHost is the virtual host. If it is empty, the vhost in URL is used.
 	VHost string
 	// Name is shown for the connections in the management UI.
 	Name string
@@ -66,19 +66,19 @@ func NewBroker(cfg Config) (*Broker, error) {
 		return nil, errors.New("URL is not an AMQP URL, such as amqp://user:password@host:5672; " +
 			"special characters in the user, the password and the vhost are percent-encoded (url.UserPassword does it)")
 	}
-	first, err := url.Parse(cfg.URL)
+	firstURL, err := url.Parse(cfg.URL)
 	if err != nil { // ParseURI has parsed it the same way
 		return nil, errors.New("URL cannot be parsed")
 	}
-	if cfg.TLS != nil && first.Scheme != "amqps" {
+	if cfg.TLS != nil && firstURL.Scheme != "amqps" {
 		return nil, errors.New("TLS is set and the URL begins with amqp://; use amqps://, or leave TLS out")
 	}
-	b := &Broker{cfg: cfg, urls: []*url.URL{first}}
+	b := &Broker{cfg: cfg, urls: []*url.URL{firstURL}}
 	for _, address := range cfg.Addresses {
 		if address == "" || strings.ContainsAny(address, "/@") {
 			return nil, errors.New("an entry of Addresses is not a host or host:port; credentials and vhost come from URL")
 		}
-		u := *first
+		u := *firstURL
 		u.Host = address
 		b.urls = append(b.urls, &u)
 	}
@@ -93,8 +93,8 @@ func badParameter(text string) string {
 	}
 	for _, name := range []string{"heartbeat", "connection_timeout", "channel_max"} {
 		if value := u.Query(); value.Has(name) {
-			alone := url.URL{Scheme: "amqp", Host: "localhost", RawQuery: url.Values{name: value[name]}.Encode()}
-			if _, err := amqp091.ParseURI(alone.String()); err != nil {
+			probeURL := url.URL{Scheme: "amqp", Host: "localhost", RawQuery: url.Values{name: value[name]}.Encode()}
+			if _, err := amqp091.ParseURI(probeURL.String()); err != nil {
 				return name
 			}
 		}
@@ -122,13 +122,14 @@ func (b *Broker) Address() string { return b.urls[0].Host }
 // Conn is a connection to one node.
 type Conn struct {
 	*amqp091.Connection
-	// Address is the node's.
+	// Address is the node's host, with its port if configured.
 	Address string
 	socket  net.Conn
-	in      *wire
-	out     *batch
+	reader  *wire
+	writer  *bufferedConn
 	state   *atomic.Pointer[connState]
-	// release is nil unless the connection is shared.
+	// release gives up this user's share of the connection, and reports whether it was the last user. It is nil unless
+	// the connection is shared.
 	release func() (last bool)
 }
 
@@ -136,30 +137,30 @@ type Conn struct {
 // configuration. purpose becomes part of the connection's name. The error is a
 // *DialError.
 func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
-	var failed []string
-	var first error
+	var failedHosts []string
+	var firstErr error
 	for i, u := range b.urls {
 		timeout := time.Duration(math.MaxInt64)
-		if deadline, ok := ctx.Deadline(); ok { // a node that is silent leaves time for the others
+		if deadline, ok := ctx.Deadline(); ok { // an unresponsive node must leave time for the other nodes
 			timeout = min(timeout, time.Until(deadline)/time.Duration(len(b.urls)-i))
 		}
 		conn, err := b.dialNode(ctx, u, purpose, timeout)
 		if err == nil {
 			return conn, nil
 		}
-		if ctx.Err() != nil || sameEverywhere(err) {
+		if ctx.Err() != nil || isClusterWideRefusal(err) {
 			return nil, &DialError{Address: u.Host, Err: err}
 		}
-		if first == nil {
-			first = err
+		if firstErr == nil {
+			firstErr = err
 		}
-		failed = append(failed, u.Host)
+		failedHosts = append(failedHosts, u.Host)
 	}
-	return nil, &DialError{Address: strings.Join(failed, ", "), Err: first}
+	return nil, &DialError{Address: strings.Join(failedHosts, ", "), Err: firstErr}
 }
 
-// sameEverywhere reports whether err is a refusal that every other node would repeat.
-func sameEverywhere(err error) bool {
+// isClusterWideRefusal reports whether err is a refusal that every other node would repeat.
+func isClusterWideRefusal(err error) bool {
 	switch ReplyCode(err) {
 	case amqp091.AccessRefused: // ErrSASL has this code too
 		return true
@@ -170,16 +171,15 @@ func sameEverywhere(err error) bool {
 	}
 }
 
-// AtLimit says whether a node refused a connection because there are too many,
-// on the node, in the vhost or of the user. Only the text tells that from a
-// vhost that does not exist.
+// AtLimit reports whether a node refused a connection because of the node's, the vhost's or the user's connection
+// limit. A missing vhost has the same reply code, so only the reply text tells the two apart.
 func AtLimit(err error) bool {
 	var reply *amqp091.Error
 	return errors.As(err, &reply) && reply.Code == amqp091.NotAllowed && strings.Contains(reply.Reason, "limit (")
 }
 
 func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeout time.Duration) (*Conn, error) {
-	made := &Conn{Address: u.Host}
+	result := &Conn{Address: u.Host}
 	stop := func() bool { return true }
 	properties := amqp091.NewConnectionProperties()
 	properties.SetClientConnectionName(b.cfg.Name + purpose)
@@ -189,65 +189,65 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(timeout, cmp.Or(max(0, time.Duration(uri.ConnectionTimeout)*time.Millisecond), dialTimeout)))
 	defer cancel()
-	secure := uri.Scheme == "amqps"
-	plain := *u
-	if secure { // wire must read decrypted frames, so Dial below does TLS and amqp091-go gets a plain URL
-		plain.Scheme, plain.Host = "amqp", net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port))
+	usesTLS := uri.Scheme == "amqps"
+	plainURL := *u
+	if usesTLS { // wire must read decrypted frames, so Dial below does TLS and amqp091-go gets a plain URL
+		plainURL.Scheme, plainURL.Host = "amqp", net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port))
 	}
 	cfg := amqp091.Config{
 		Vhost:      b.cfg.VHost,
 		Properties: properties,
 		FrameSize:  amqp091.FrameSizeUnlimited, // accept the broker's frame_max
-		// The handshakes obey ctx: when it ends, or times out, the connection is closed under them.
+		// The socket is closed when ctx ends or times out, which aborts the TLS and AMQP handshakes.
 		Dial: func(network, address string) (net.Conn, error) {
 			conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}
-			made.socket = conn
-			stop = context.AfterFunc(ctx, made.Abandon)
-			if secure {
-				if conn, err = b.secure(ctx, conn, uri); err != nil {
+			result.socket = conn
+			stop = context.AfterFunc(ctx, result.Abandon)
+			if usesTLS {
+				if conn, err = b.startTLS(ctx, conn, uri); err != nil {
 					return nil, err
 				}
 			}
-			made.out = newBatch(conn)
-			made.in = newWire(&handshakeConn{Conn: made.out})
-			return made.in, nil
+			result.writer = newBufferedConn(conn)
+			result.reader = newWire(&handshakeConn{Conn: result.writer})
+			return result.reader, nil
 		},
 	}
 	expires, err := b.authenticate(ctx, &cfg)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := amqp091.DialConfig(plain.String(), cfg)
+	conn, err := amqp091.DialConfig(plainURL.String(), cfg)
 	if !stop() || err != nil && ctx.Err() != nil {
 		err = ctx.Err()
 	}
 	if err != nil {
-		if made.socket != nil { // after a failed handshake the library leaves it open
-			made.Abandon()
+		if result.socket != nil { // after a failed handshake amqp091-go leaves the socket open
+			result.Abandon()
 		}
 		return nil, handshakeError(err)
 	}
-	made.in.frameMax.Store(int64(conn.Config.FrameSize))
-	made.Connection = conn
-	made.follow()
+	result.reader.frameMax.Store(int64(conn.Config.FrameSize))
+	result.Connection = conn
+	result.trackState()
 	if !expires.IsZero() {
-		go b.keepFresh(made, expires)
+		go b.renewCredentials(result, expires)
 	}
-	return made, nil
+	return result, nil
 }
 
 // Flush writes the buffered frames now, without waiting for the background writer.
-func (c *Conn) Flush() { c.out.push() }
+func (c *Conn) Flush() { c.writer.writeBuffer() }
 
 // Abandon closes the socket at once, for all users of the connection, without the AMQP close handshake.
 func (c *Conn) Abandon() { _ = c.socket.Close() }
 
 // Close closes the connection unless it has other users. It waits until ctx's deadline, and for CloseTimeout at most.
 func (c *Conn) Close(ctx context.Context) error {
-	if !c.leave() {
+	if !c.releaseShare() {
 		return nil
 	}
 	deadline := time.Now().Add(CloseTimeout)

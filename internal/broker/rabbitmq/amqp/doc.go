@@ -6,15 +6,15 @@
 //	handshake.go     telling a refused login from a dropped connection
 //	share.go         a connection with several users
 //	tls.go           TLS as the configuration or the URL says
-//	wire.go          the socket: messages are read here and not by the library, and why
+//	wire.go          the socket: deliveries are decoded here instead of by amqp091-go
 //	decode.go        a message's properties and headers
-//	subscription.go  the deliveries to one consumer, and their end
+//	subscription.go  the deliveries to one consumer, until it is cancelled
 //	batch.go         frames are buffered during a socket write, so a frame that amqp091-go has written may not have been
 //	                 sent yet; only a confirm proves that it arrived
 //	errors.go        the results of a publish, and the text of the broker's replies
 //	publisher.go     the pipelined, confirming publisher: its connection, its timeouts
-//	lane.go          the copies in flight to one exchange or queue, their writer, and the channels that they use
-//	link.go          a channel in confirm mode: confirms, returns, its end
+//	lane.go          the messages in flight to one exchange or queue, their writer, and the channels that they use
+//	link.go          a channel in confirm mode: confirms, returns, closing
 //	size.go          how large a message's header frame is
 //	headers.go       a copy of a message, and which headers it keeps
 //	queue.go         whether a queue exists, why its consumer was cancelled, and whether its acks were processed

@@ -9,9 +9,9 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// Why a publish failed; match them with errors.Is.
+// These errors say why a publish failed. Match them with errors.Is.
 var (
-	// ErrUnroutable: the message came back, because no queue took it.
+	// ErrUnroutable: the broker returned the message (basic.return), because it was routed to no queue.
 	ErrUnroutable = errors.New("no queue received it")
 	// ErrNoExchange: the exchange does not exist.
 	ErrNoExchange = errors.New("the exchange does not exist")
@@ -31,9 +31,8 @@ var (
 	ErrClosed = errors.New("the publisher is closed")
 )
 
-// TooLargeError says that a message was not published because its properties
-// and headers do not fit into one frame. The broker would close the connection,
-// and with it fail every other message that is on its way.
+// TooLargeError says that a message was not published because its properties and headers do not fit into one frame. The
+// broker would close the connection, and with it fail every other message in flight.
 type TooLargeError struct {
 	msg *amqp091.Publishing // an unexported pointer, so logging the error does not log the body
 	// Size and Max are in bytes, framing included.
@@ -53,7 +52,7 @@ func (e *TooLargeError) Message() amqp091.Publishing { return *e.msg }
 
 // DialError says that no node could be connected to.
 type DialError struct {
-	// Address is the node's, or several, separated by commas.
+	// Address is the node's address, or a comma-separated list if several nodes failed.
 	Address string
 	// Err is the node's or the network's error. If several nodes failed, it is the first node's.
 	Err error
@@ -64,20 +63,20 @@ func (e *DialError) Error() string {
 	return fmt.Sprintf("connecting to %s: %v", e.Address, Said(e.Err))
 }
 
-// Unwrap returns what the node said.
+// Unwrap returns the node's or the network's error.
 func (e *DialError) Unwrap() error { return e.Err }
 
 // Said formats an AMQP error from the broker with the broker's code and text. It returns other errors unchanged.
 func Said(err error) error {
-	var said *replyError
+	var formattedErr *replyError
 	var reply *amqp091.Error
-	if errors.As(err, &said) || !errors.As(err, &reply) || !reply.Server {
+	if errors.As(err, &formattedErr) || !errors.As(err, &reply) || !reply.Server {
 		return err
 	}
 	return &replyError{reply}
 }
 
-// replyError words an AMQP error like the broker's log does.
+// replyError formats an AMQP error like the broker's log does.
 type replyError struct{ reply *amqp091.Error }
 
 func (e *replyError) Error() string {

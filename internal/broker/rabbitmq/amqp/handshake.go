@@ -23,9 +23,9 @@ func handshakeError(err error) error {
 
 const (
 	connectionStartOk = 10<<16 | 11
-	// capabilitiesField begins the client's table of capabilities, and loginReply is an entry of it.
-	capabilitiesField = "\x0ccapabilitiesF"
-	loginReply        = "\x1cauthentication_failure_closet\x01"
+	// capabilitiesField begins the client's table of capabilities, and authFailureCapability is an entry of it.
+	capabilitiesField     = "\x0ccapabilitiesF"
+	authFailureCapability = "\x1cauthentication_failure_closet\x01"
 )
 
 // handshakeConn adds the capability authentication_failure_close to connection.start-ok. Without it, RabbitMQ refuses
@@ -37,27 +37,29 @@ type handshakeConn struct {
 
 // Write implements net.Conn. The first write is the protocol header, and the second begins with connection.start-ok.
 func (c *handshakeConn) Write(p []byte) (int, error) {
-	if c.writes++; c.writes != 2 {
+	c.writes++
+	if c.writes != 2 {
 		return c.Conn.Write(p)
 	}
-	if _, err := c.Conn.Write(withLoginReply(p)); err != nil {
+	if _, err := c.Conn.Write(withAuthFailureCapability(p)); err != nil {
 		return 0, err
 	}
 	return len(p), nil
 }
 
-// withLoginReply returns the start of a frame with loginReply added, if it is connection.start-ok.
-func withLoginReply(frame []byte) []byte {
-	const frameSizeAt, propertiesSizeAt = 3, frameHead + 4
+// withAuthFailureCapability returns the start of a frame with authFailureCapability added, if it is
+// connection.start-ok.
+func withAuthFailureCapability(frame []byte) []byte {
+	const frameSizeOffset, propertiesSizeOffset = 3, framePrefixSize + 4
 	before, table, found := bytes.Cut(frame, []byte(capabilitiesField))
-	if !found || len(before) < propertiesSizeAt || len(table) < 4 ||
-		binary.BigEndian.Uint32(frame[frameHead:]) != connectionStartOk {
+	if !found || len(before) < propertiesSizeOffset || len(table) < 4 ||
+		binary.BigEndian.Uint32(frame[framePrefixSize:]) != connectionStartOk {
 		return frame
 	}
-	tableSizeAt := len(before) + len(capabilitiesField)
-	frame = slices.Concat(frame[:tableSizeAt+4], []byte(loginReply), table[4:])
-	for _, at := range []int{frameSizeAt, propertiesSizeAt, tableSizeAt} {
-		binary.BigEndian.PutUint32(frame[at:], binary.BigEndian.Uint32(frame[at:])+uint32(len(loginReply)))
+	tableSizeOffset := len(before) + len(capabilitiesField)
+	frame = slices.Concat(frame[:tableSizeOffset+4], []byte(authFailureCapability), table[4:])
+	for _, offset := range []int{frameSizeOffset, propertiesSizeOffset, tableSizeOffset} {
+		binary.BigEndian.PutUint32(frame[offset:], binary.BigEndian.Uint32(frame[offset:])+uint32(len(authFailureCapability)))
 	}
 	return frame
 }

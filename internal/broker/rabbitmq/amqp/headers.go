@@ -10,11 +10,11 @@ import (
 
 // copyHeaders returns the result of topology.CopyHeaders, with maps converted to amqp091.Table recursively.
 func copyHeaders(headers map[string]any, expiration, userID string, set map[string]any, unset []string) amqp091.Table {
-	made := topology.CopyHeaders(headers, expiration, userID, set, unset)
-	for name, value := range made {
-		made[name] = table(value)
+	result := topology.CopyHeaders(headers, expiration, userID, set, unset)
+	for name, value := range result {
+		result[name] = toAMQPValue(value)
 	}
-	return made
+	return result
 }
 
 // Copy returns a publishing with a delivery's body, properties and headers. It omits the headers in unset and those
@@ -41,27 +41,27 @@ func Table(headers map[string]any) amqp091.Table {
 	for _, value := range headers {
 		switch value.(type) {
 		case map[string]any, amqp091.Table, []any, int:
-			return table(headers).(amqp091.Table)
+			return toAMQPValue(headers).(amqp091.Table)
 		}
 	}
 	return headers
 }
 
-// PlainHeaders is headers without the client library's types. The common case, no
-// nested table, costs nothing.
+// PlainHeaders returns headers with every amqp091.Table converted to a map. It copies nothing in the common case, in
+// which no value is a table or an array.
 func PlainHeaders(headers amqp091.Table) map[string]any {
 	if headers == nil {
 		return nil
 	}
 	for _, value := range headers {
-		if nests(value) {
-			return plain(headers).(map[string]any)
+		if isTableOrArray(value) {
+			return toPlainValue(headers).(map[string]any)
 		}
 	}
 	return headers
 }
 
-func nests(value any) bool {
+func isTableOrArray(value any) bool {
 	switch value.(type) {
 	case amqp091.Table, []any:
 		return true
@@ -70,28 +70,28 @@ func nests(value any) bool {
 	}
 }
 
-// plain converts tables to maps recursively.
-func plain(value any) any {
+// toPlainValue converts tables to maps recursively.
+func toPlainValue(value any) any {
 	switch v := value.(type) {
 	case amqp091.Table:
-		made := make(map[string]any, len(v))
+		result := make(map[string]any, len(v))
 		for key, inner := range v {
-			made[key] = plain(inner)
+			result[key] = toPlainValue(inner)
 		}
-		return made
+		return result
 	case []any:
-		made := make([]any, len(v))
+		result := make([]any, len(v))
 		for i, inner := range v {
-			made[i] = plain(inner)
+			result[i] = toPlainValue(inner)
 		}
-		return made
+		return result
 	default:
 		return value
 	}
 }
 
-// table is the reverse of plain. It also widens an int that amqp091-go would truncate to 32 bits.
-func table(value any) any {
+// toAMQPValue is the reverse of toPlainValue. It also widens an int that amqp091-go would truncate to 32 bits.
+func toAMQPValue(value any) any {
 	switch v := value.(type) {
 	case int:
 		if v < math.MinInt32 || v > math.MaxInt32 {
@@ -99,19 +99,19 @@ func table(value any) any {
 		}
 		return value
 	case amqp091.Table:
-		return table(map[string]any(v))
+		return toAMQPValue(map[string]any(v))
 	case map[string]any:
-		made := make(amqp091.Table, len(v))
+		result := make(amqp091.Table, len(v))
 		for name, inner := range v {
-			made[name] = table(inner)
+			result[name] = toAMQPValue(inner)
 		}
-		return made
+		return result
 	case []any:
-		made := make([]any, len(v))
+		result := make([]any, len(v))
 		for i, inner := range v {
-			made[i] = table(inner)
+			result[i] = toAMQPValue(inner)
 		}
-		return made
+		return result
 	default:
 		return value
 	}

@@ -12,197 +12,200 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// outgoing is a message that is being published. It is in lane.queue or in link.flight. If the publisher gives up on
-// it, it stays in link.flight until the broker answers. Its fields are guarded by the publisher's lock unless they
-// never change.
-type outgoing struct {
-	next *outgoing
+// pendingMessage is a message that is being published. It is in lane.queue or in link.inFlight. If the publisher gives
+// up on it, it stays in link.inFlight until the broker answers. Its fields are guarded by the publisher's lock unless
+// they never change.
+type pendingMessage struct {
+	next *pendingMessage
 
-	key   string
-	msg   amqp091.Publishing
-	size  int         // of its header frame
-	done  func(error) // nil once finish has taken it
-	since time.Time   // when it was published, then when it was written
+	key       string
+	msg       amqp091.Publishing
+	size      int         // of its header frame
+	done      func(error) // nil once finish has taken it
+	waitStart time.Time   // when it was published, then when it was written
 	// confirm is set after the message is written, without holding the lock.
-	confirm  atomic.Pointer[amqp091.DeferredConfirmation]
-	returned error // why the broker returned it
+	confirm   atomic.Pointer[amqp091.DeferredConfirmation]
+	returnErr error // why the broker returned it
 }
 
-// finished is a publish result whose callback has not been called yet.
-type finished struct {
-	done  func(error)
-	err   error
-	since time.Time // from outgoing.since
+// publishResult is a publish result whose callback has not been called yet.
+type publishResult struct {
+	done      func(error)
+	err       error
+	waitStart time.Time // from outgoing.since
 }
 
-// finish appends the message's result to list. Only the first call has an effect.
-func (o *outgoing) finish(list []finished, err error) []finished {
-	if o.done == nil {
-		return list
+// finish appends the message's result to results. Only the first call has an effect.
+func (pending *pendingMessage) finish(results []publishResult, err error) []publishResult {
+	if pending.done == nil {
+		return results
 	}
-	list = append(list, finished{o.done, err, o.since})
-	o.done = nil
-	return list
+	results = append(results, publishResult{pending.done, err, pending.waitStart})
+	pending.done = nil
+	return results
 }
 
-// tell calls each result's callback. The publisher's lock is not held.
-func tell(list []finished) {
-	for _, f := range list {
+// reportResults calls each result's callback. The publisher's lock is not held.
+func reportResults(results []publishResult) {
+	for _, f := range results {
 		f.done(f.err)
 	}
 }
 
-// outgoings is a list in order of publication.
-type outgoings struct {
-	head, tail *outgoing
+// messageList is a list in order of publication.
+type messageList struct {
+	head, tail *pendingMessage
 	n          int
 }
 
-func (l *outgoings) push(o *outgoing) {
+func (l *messageList) push(pending *pendingMessage) {
 	if l.tail == nil {
-		l.head = o
+		l.head = pending
 	} else {
-		l.tail.next = o
+		l.tail.next = pending
 	}
-	l.tail = o
+	l.tail = pending
 	l.n++
 }
 
-func (l *outgoings) pop() *outgoing {
-	o := l.head
-	l.head, o.next = o.next, nil
+func (l *messageList) pop() *pendingMessage {
+	pending := l.head
+	l.head, pending.next = pending.next, nil
 	if l.head == nil {
 		l.tail = nil
 	}
 	l.n--
-	return o
+	return pending
 }
 
-// take removes and returns messages, scanning from the front. want reports whether to remove a message, and whether to
-// continue the scan.
-func (l *outgoings) take(want func(*outgoing) (take, goOn bool)) (taken outgoings) {
-	var before *outgoing
-	for o, goOn := l.head, true; o != nil && goOn; {
-		next := o.next
+// removeIf removes and returns messages, scanning from the front. decide reports whether to remove a message, and
+// whether to continue the scan.
+func (l *messageList) removeIf(decide func(*pendingMessage) (take, keepScanning bool)) (removedMessages messageList) {
+	var previous *pendingMessage
+	for pending, keepScanning := l.head, true; pending != nil && keepScanning; {
+		next := pending.next
 		var take bool
-		if take, goOn = want(o); take {
-			if before == nil {
+		take, keepScanning = decide(pending)
+		if take {
+			if previous == nil {
 				l.head = next
 			} else {
-				before.next = next
+				previous.next = next
 			}
 			if next == nil {
-				l.tail = before
+				l.tail = previous
 			}
 			l.n--
-			o.next = nil
-			taken.push(o)
+			pending.next = nil
+			removedMessages.push(pending)
 		} else {
-			before = o
+			previous = pending
 		}
-		o = next
+		pending = next
 	}
-	return taken
+	return removedMessages
 }
 
-// giveUp removes every message, and appends a result with err to list for each.
-func (l *outgoings) giveUp(list []finished, err error) []finished {
+// failAll removes every message, and appends a result with err for each.
+func (l *messageList) failAll(results []publishResult, err error) []publishResult {
 	for l.n > 0 {
-		list = l.pop().finish(list, err)
+		results = l.pop().finish(results, err)
 	}
-	return list
+	return results
 }
 
-// lane has the pending messages for one exchange, or for one of its routing keys, and a goroutine that writes them.
-// Lanes share no channels, because a publish to a missing or forbidden exchange closes the channel.
+// lane has the pending messages for one exchange, or for one of its routing keys, and a goroutine that writes them. It
+// writes them on links, which are channels in confirm mode. Lanes share no channels, because a publish to a missing or
+// forbidden exchange closes the channel.
 type lane struct {
 	p        *Publisher
 	exchange string
 	wake     *sync.Cond // on the publisher's lock: there may be something to write
 
-	queue outgoings // not written yet
-	// links are the lane's channels, the one in use first. There is none before the first message and after the
-	// channels have ended, and more than one only under load: see widen.
-	links    []*link
-	widening bool       // another link is being opened
-	retired  []*link    // links that get no new messages, but may still get confirms
-	ahead    []finished // results that wait for an older message on another link: see inOrder
-	room     int        // the limit of messages in flight on a link
-	prompt   int        // consecutive prompt confirms or nacks since the last widen
-	heard    time.Time  // when the broker last confirmed or nacked a message
-	timedOut time.Time  // when a confirm last timed out
+	queue messageList // not written yet
+	// links are the lane's channels; the first is in use. The slice is empty before the first message and after the
+	// channels have closed. It has several links only under load: see openExtraLink.
+	links         []*link
+	isOpeningLink bool            // another link is being opened
+	retiredLinks  []*link         // links that get no new messages, but may still get confirms
+	heldResults   []publishResult // results that wait for an older message on another link
+	window        int             // the limit of messages in flight on a link
+	quickConfirms int             // consecutive quick confirms or nacks since the last openExtraLink
+	lastConfirmAt time.Time       // when the broker last confirmed or nacked a message
+	lastTimeoutAt time.Time       // when a confirm last timed out
 	// safeSize is the largest body that the broker is known to take: see mustWait.
 	safeSize int
 }
 
-// assumedSafeSize is a body size that every broker is taken to accept, until one refuses it.
+// assumedSafeSize is a body size that every broker is assumed to accept, until the broker refuses such a message.
 const assumedSafeSize = 64 << 10
 
 func newLane(p *Publisher, exchange string) *lane {
-	return &lane{p: p, exchange: exchange, wake: sync.NewCond(&p.mu), room: p.opts.Window, safeSize: assumedSafeSize}
+	return &lane{p: p, exchange: exchange, wake: sync.NewCond(&p.mu), window: p.opts.Window, safeSize: assumedSafeSize}
 }
 
 // run writes messages until the publisher is closed. Writing may block for as
 // long as the network does, and so happens here and nowhere else.
 func (l *lane) run() {
-	defer l.p.running.Done()
+	defer l.p.goroutines.Done()
 	defer l.closeLinks()
 	for {
-		k, o := l.next()
+		lnk, pending := l.next()
 		switch {
-		case o != nil:
-			k.write(o)
+		case pending != nil:
+			lnk.write(pending)
 		case !l.open():
 			return
 		}
 	}
 }
 
-// closeLinks follows the last write, because a frame on a closed channel would end the connection.
+// closeLinks closes the lane's channels. It must run after the last write, because a frame on a closed channel would
+// end the connection.
 func (l *lane) closeLinks() {
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()
-	for _, k := range slices.Concat(l.retired, l.links) {
-		go k.ch.Close() // collect waits for it
+	for _, lnk := range slices.Concat(l.retiredLinks, l.links) {
+		go lnk.ch.Close() // collect waits for it
 	}
-	l.retired, l.links = nil, nil
+	l.retiredLinks, l.links = nil, nil
 }
 
-// next waits for a message that can be written. It adds the message to link.flight first, because basic.return may
+// next waits for a message that can be written. It adds the message to link.inFlight first, because basic.return may
 // arrive before the write returns. It returns nil if the lane has no channel, or after Close.
-func (l *lane) next() (*link, *outgoing) {
+func (l *lane) next() (*link, *pendingMessage) {
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()
 	for {
-		k := l.free()
+		lnk := l.freeLink()
 		switch {
-		case l.p.closed:
+		case l.p.isClosed:
 			return nil, nil
-		case l.queue.n == 0, l.p.blocked:
+		case l.queue.n == 0, l.p.isBlocked:
 			l.wake.Wait()
 		case len(l.links) == 0:
 			return nil, nil
-		case k == nil:
-			l.widen()
+		case lnk == nil:
+			l.openExtraLink()
 			l.wake.Wait()
-		case l.mustWait(k):
+		case l.mustWait(lnk):
 			l.wake.Wait()
 		default:
-			o := l.queue.pop()
-			limit := k.conn.Config.FrameSize
-			if limit > 0 && o.size > limit && topology.DropDetails(o.msg.Headers) {
-				o.size, _ = headerSize(l.exchange, o.key, &o.msg) // Publish has checked the rest
+			pending := l.queue.pop()
+			limit := lnk.conn.Config.FrameSize
+			if limit > 0 && pending.size > limit && topology.DropDetails(pending.msg.Headers) {
+				pending.size, _ = headerSize(l.exchange, pending.key, &pending.msg) // Publish has checked the rest
 			}
-			if limit > 0 && o.size > limit {
-				refused := o.finish(nil, &TooLargeError{msg: &o.msg, Size: o.size, Max: limit})
+			if limit > 0 && pending.size > limit {
+				results := pending.finish(nil, &TooLargeError{msg: &pending.msg, Size: pending.size, Max: limit})
 				l.p.mu.Unlock()
-				tell(refused)
+				reportResults(results)
 				l.p.mu.Lock()
 				continue
 			}
-			o.since = time.Now()
-			k.flight.push(o)
-			return k, o
+			pending.waitStart = time.Now()
+			lnk.inFlight.push(pending)
+			return lnk, pending
 		}
 	}
 }
@@ -210,166 +213,169 @@ func (l *lane) next() (*link, *outgoing) {
 // mustWait reports whether the next message has to wait until a link is empty. RabbitMQ does not announce its
 // max_message_size, and closes the channel of a message that exceeds it. So a body that is larger than any before it
 // is alone on its channel. The publisher's lock is held.
-func (l *lane) mustWait(k *link) bool {
-	return k.flight.n > 0 && len(l.queue.head.msg.Body) > l.safeSize || k.testsSize()
+func (l *lane) mustWait(lnk *link) bool {
+	return lnk.inFlight.n > 0 && len(l.queue.head.msg.Body) > l.safeSize || lnk.hasUntestedSize()
 }
 
-// free returns a link with capacity for a message, or nil. It stays on one link until that is full, because alternating
-// channels for each message is no faster than one channel (measured on 3.10). The publisher's lock is held.
-func (l *lane) free() *link {
-	l.links = slices.DeleteFunc(l.links, func(k *link) bool { return k.ch.IsClosed() })
-	if len(l.links) > 1 && l.links[0].flight.n >= l.room {
-		slices.SortFunc(l.links, func(a, b *link) int { return a.flight.n - b.flight.n })
+// freeLink returns a link with capacity for a message, or nil. It stays on one link until that is full, because
+// alternating channels for each message is no faster than one channel (measured on 3.10). The publisher's lock is held.
+func (l *lane) freeLink() *link {
+	l.links = slices.DeleteFunc(l.links, func(lnk *link) bool { return lnk.ch.IsClosed() })
+	if len(l.links) > 1 && l.links[0].inFlight.n >= l.window {
+		slices.SortFunc(l.links, func(a, b *link) int { return a.inFlight.n - b.inFlight.n })
 	}
-	if len(l.links) == 0 || l.links[0].flight.n >= l.room {
+	if len(l.links) == 0 || l.links[0].inFlight.n >= l.window {
 		return nil
 	}
 	return l.links[0]
 }
 
-// hear records that the broker has confirmed or nacked messages. If that took long, the lane shrinks to one link: the
-// queue or the network is slow, and more messages in flight would only time out. The publisher's lock is held.
-func (l *lane) hear(decided outgoings, now time.Time) {
-	l.heard = now
-	l.safeSize = max(l.safeSize, len(decided.head.msg.Body))
-	l.room = min(2*l.room, l.p.opts.Window)
-	l.prompt += decided.n
-	if now.Sub(decided.head.since) > l.p.timeout/promptPart {
-		l.prompt = 0
-		l.narrow(1)
+// recordConfirms records that the broker has confirmed or nacked messages. If that took long, the lane shrinks to one
+// link: the queue or the network is slow, and more messages in flight would only time out. The publisher's lock is
+// held.
+func (l *lane) recordConfirms(answeredMessages messageList, now time.Time) {
+	l.lastConfirmAt = now
+	l.safeSize = max(l.safeSize, len(answeredMessages.head.msg.Body))
+	l.window = min(2*l.window, l.p.opts.Window)
+	l.quickConfirms += answeredMessages.n
+	if now.Sub(answeredMessages.head.waitStart) > l.p.timeout/quickConfirmDivisor {
+		l.quickConfirms = 0
+		l.retireLinks(1)
 	}
 	l.wake.Signal()
 }
 
-// mayWiden reports whether a lane whose windows are all full may open another channel. Each new channel requires a full
-// window of prompt confirms, the last of them after the oldest waiting message was queued. This limits duplicates,
-// because messages sent to a stuck queue are resent later. Half of channel_max is reserved for future lanes. The
-// publisher's lock is held.
-func (l *lane) mayWiden(channelMax int) bool {
-	return !l.widening && len(l.links) < l.p.channels && len(l.p.lanes)*l.p.channels <= channelMax/2 &&
-		l.prompt >= l.p.opts.Window && l.heard.After(l.queue.head.since)
+// mayOpenExtraLink reports whether a lane whose windows are all full may open another channel. Each new channel
+// requires a full window of quick confirms (see quickConfirmDivisor), the last of them after the oldest waiting message
+// was queued. This limits duplicates, because messages sent to a stuck queue are resent later. Half of channel_max is
+// reserved for future lanes. The publisher's lock is held.
+func (l *lane) mayOpenExtraLink(channelMax int) bool {
+	return !l.isOpeningLink && len(l.links) < l.p.maxChannels && len(l.p.lanes)*l.p.maxChannels <= channelMax/2 &&
+		l.quickConfirms >= l.p.opts.Window && l.lastConfirmAt.After(l.queue.head.waitStart)
 }
 
-// widen opens another channel in the background, if mayWiden allows it. The publisher's lock is held.
-func (l *lane) widen() {
+// openExtraLink opens another channel in the background, if mayOpenExtraLink allows it. The publisher's lock is held.
+func (l *lane) openExtraLink() {
 	conn := l.links[0].conn
-	if !l.mayWiden(int(conn.Config.ChannelMax)) {
+	if !l.mayOpenExtraLink(int(conn.Config.ChannelMax)) {
 		return
 	}
-	l.widening, l.prompt = true, 0
-	l.p.running.Go(func() {
+	l.isOpeningLink, l.quickConfirms = true, 0
+	l.p.goroutines.Go(func() {
 		ch, err := l.p.openChannel(conn)
 		l.p.mu.Lock()
 		defer l.p.mu.Unlock()
-		l.widening = false
+		l.isOpeningLink = false
 		switch {
 		case err != nil:
-		case l.p.closed, l.room < l.p.opts.Window: // a smaller window means that a confirm timed out meanwhile
+		case l.p.isClosed, l.window < l.p.opts.Window: // a smaller window means that a confirm timed out meanwhile
 			go ch.Close()
 		default:
-			l.add(conn, ch)
+			l.addLink(conn, ch)
 		}
 	})
 }
 
-// add puts a channel to use. The publisher's lock is held.
-func (l *lane) add(conn *Conn, ch *amqp091.Channel) {
-	k := newLink(l, conn, ch)
-	l.links = append(l.links, k)
-	l.p.running.Go(k.collect)
+// addLink creates a link for ch and starts collecting its confirms. The publisher's lock is held.
+func (l *lane) addLink(conn *Conn, ch *amqp091.Channel) {
+	lnk := newLink(l, conn, ch)
+	l.links = append(l.links, lnk)
+	l.p.goroutines.Go(lnk.collect)
 	l.wake.Signal()
 }
 
-// narrow retires all but the first keep links. The publisher's lock is held.
-func (l *lane) narrow(keep int) {
+// retireLinks retires all but the first keep links. The publisher's lock is held.
+func (l *lane) retireLinks(keep int) {
 	if len(l.links) > keep {
-		l.retired = append(l.retired, l.links[keep:]...)
+		l.retiredLinks = append(l.retiredLinks, l.links[keep:]...)
 		l.links = slices.Delete(l.links, keep, len(l.links))
 	}
 }
 
-// inOrder takes new results and returns the results to report now. With several links, it holds a result back while an
-// older message is in flight. The broker confirms each channel separately, and a consumer whose copies are confirmed
-// out of order must ack the originals one by one. The order is an optimization, not a guarantee: each link reports on
-// its own goroutine, and held results are released by the next expire or when a link closes. The publisher's lock is
-// held.
-func (l *lane) inOrder(list []finished) []finished {
-	if l.p.closed || len(l.links) < 2 && len(l.ahead) == 0 {
-		return list
+// orderResults takes new results and returns the results to report now. With several links, it holds a result back
+// while an older message is in flight. The broker confirms each channel separately, and a consumer whose copies are
+// confirmed out of order must ack the originals one by one. The order is an optimization, not a guarantee: each link
+// reports on its own goroutine, and held results are released by the next expire or when a link closes. The publisher's
+// lock is held.
+func (l *lane) orderResults(results []publishResult) []publishResult {
+	if l.p.isClosed || len(l.links) < 2 && len(l.heldResults) == 0 {
+		return results
 	}
-	l.ahead = append(l.ahead, list...)
-	slices.SortStableFunc(l.ahead, func(a, b finished) int { return a.since.Compare(b.since) })
-	n := len(l.ahead)
-	for _, k := range l.links {
-		for k.flight.n > 0 && n > 0 && l.ahead[n-1].since.After(k.flight.head.since) {
+	l.heldResults = append(l.heldResults, results...)
+	slices.SortStableFunc(l.heldResults, func(a, b publishResult) int { return a.waitStart.Compare(b.waitStart) })
+	n := len(l.heldResults)
+	for _, lnk := range l.links {
+		for lnk.inFlight.n > 0 && n > 0 && l.heldResults[n-1].waitStart.After(lnk.inFlight.head.waitStart) {
 			n--
 		}
 	}
-	return l.takeAhead(list[:0], n)
+	return l.releaseHeldResults(results[:0], n)
 }
 
-// takeAhead takes the first n of the messages that inOrder kept. The publisher's lock is held.
-func (l *lane) takeAhead(list []finished, n int) []finished {
-	list = append(list, l.ahead[:n]...)
-	l.ahead = slices.Delete(l.ahead, 0, n)
-	return list
+// releaseHeldResults moves the first n of l.heldResults to results. The publisher's lock is held.
+func (l *lane) releaseHeldResults(results []publishResult, n int) []publishResult {
+	results = append(results, l.heldResults[:n]...)
+	l.heldResults = slices.Delete(l.heldResults, 0, n)
+	return results
 }
 
-// open opens the first channel. If that fails, so do the messages that wait for it, unless an old connection has just
-// ended. A channel limit fails them too, because it would cut the next connection. It returns false when the publisher
-// was closed.
+// open opens the first channel. If that fails, the queued messages fail too, unless the cause is that an existing
+// connection has just closed. They always fail at the broker's channel limit, which would close the next connection
+// too. open returns false if the publisher was closed.
 func (l *lane) open() bool {
 	l.p.mu.Lock()
-	old := l.p.conn
+	oldConn := l.p.conn
 	l.p.mu.Unlock()
 	conn, err := l.p.connection(l.p.ctx)
 	var ch *amqp091.Channel
-	var opening error
-	if err == nil && !conn.blocked() {
-		ch, opening = l.p.openChannelInTime(conn)
+	var openErr error
+	if err == nil && !conn.isBlocked() {
+		ch, openErr = l.p.openChannelWithTimeout(conn)
 	}
 	l.p.mu.Lock()
-	if l.p.closed {
+	if l.p.isClosed {
 		l.p.mu.Unlock()
 		if ch != nil {
 			go ch.Close()
 		}
 		return false
 	}
-	var lost []finished
+	var results []publishResult
 	switch {
 	case err != nil:
-		lost = l.queue.giveUp(nil, err)
-	case opening != nil && conn == old && conn.IsClosed() && ReplyCode(opening) != amqp091.NotAllowed:
+		results = l.queue.failAll(nil, err)
+	case openErr != nil && conn == oldConn && conn.IsClosed() && ReplyCode(openErr) != amqp091.NotAllowed:
 		// The next call dials.
-	case opening != nil:
-		lost = l.queue.giveUp(nil, l.p.rest(opening))
+	case openErr != nil:
+		results = l.queue.failAll(nil, l.p.startBackoff(openErr))
 	case ch == nil: // next waits for the end of the alarm
 	default:
-		l.p.failures = 0
-		l.add(conn, ch)
+		l.p.dialFailures = 0
+		l.addLink(conn, ch)
 	}
 	l.p.mu.Unlock()
-	tell(lost)
+	reportResults(results)
 	return true
 }
 
-// giveUp fails all undecided messages with err. Messages in flight stay in link.flight. The publisher's lock is held.
-func (l *lane) giveUp(list []finished, err error) []finished {
-	list = l.takeAhead(list, len(l.ahead))
-	list = l.queue.giveUp(list, err)
-	for _, k := range slices.Concat(l.retired, l.links) {
-		for o := k.flight.head; o != nil; o = o.next {
-			list = o.finish(list, err)
+// failAll fails all messages that have no result yet with err. Messages in flight stay in link.inFlight. The
+// publisher's lock is held.
+func (l *lane) failAll(results []publishResult, err error) []publishResult {
+	results = l.releaseHeldResults(results, len(l.heldResults))
+	results = l.queue.failAll(results, err)
+	for _, lnk := range slices.Concat(l.retiredLinks, l.links) {
+		for pending := lnk.inFlight.head; pending != nil; pending = pending.next {
+			results = pending.finish(results, err)
 		}
 	}
-	return list
+	return results
 }
 
-// idle reports whether the lane has no pending messages, and no channel that is opening or retired. The publisher's
+// isIdle reports whether the lane has no pending messages, and no channel that is opening or retired. The publisher's
 // lock is held.
-func (l *lane) idle() bool {
-	return l.queue.n == 0 && len(l.retired) == 0 && !l.widening && !slices.ContainsFunc(l.links, (*link).waits)
+func (l *lane) isIdle() bool {
+	return l.queue.n == 0 && len(l.retiredLinks) == 0 && !l.isOpeningLink &&
+		!slices.ContainsFunc(l.links, (*link).hasWaitingCaller)
 }
 
 // expire fails messages that have timed out, and closes the extra channels of an idle lane. The publisher's lock is
@@ -378,46 +384,48 @@ func (l *lane) idle() bool {
 // If a confirm times out, each of the lane's channels is closed as soon as no other message waits on it. RabbitMQ 3.10
 // then discards the messages that a leaderless queue has not accepted, so resending does not duplicate them; 4.3 keeps
 // them. The next channel sends one message at a time until the broker confirms or nacks one.
-func (l *lane) expire(list []finished, now time.Time) []finished {
-	list = l.takeAhead(list, len(l.ahead))
-	before := len(list)
-	for _, k := range l.links {
-		list = k.expire(list, now)
+func (l *lane) expire(results []publishResult, now time.Time) []publishResult {
+	results = l.releaseHeldResults(results, len(l.heldResults))
+	initialCount := len(results)
+	for _, lnk := range l.links {
+		results = lnk.expire(results, now)
 	}
 	switch {
-	case len(list) > before:
-		l.narrow(0)
-		l.room, l.prompt, l.timedOut = 1, 0, now
+	case len(results) > initialCount:
+		l.retireLinks(0)
+		l.window, l.quickConfirms, l.lastTimeoutAt = 1, 0, now
 		l.wake.Signal()
-	case l.idle():
-		l.narrow(1)
+	case l.isIdle():
+		l.retireLinks(1)
 	default:
-		l.narrow(l.p.channels)
+		l.retireLinks(l.p.maxChannels)
 	}
-	l.retired = slices.DeleteFunc(l.retired, func(k *link) bool {
-		list = k.expire(list, now)
-		if k.waits() {
+	l.retiredLinks = slices.DeleteFunc(l.retiredLinks, func(lnk *link) bool {
+		results = lnk.expire(results, now)
+		if lnk.hasWaitingCaller() {
 			return false
 		}
-		go k.ch.Close() // may be as slow as the confirms; returns at the latest when the connection closes
+		go lnk.ch.Close() // may be as slow as the confirms; returns at the latest when the connection closes
 		return true
 	})
-	if now.Sub(l.heard) < l.p.timeout || slices.ContainsFunc(l.links, (*link).testsSize) {
-		return list // the lane makes progress, or waits for a large message, which has its own timeout
+	if now.Sub(l.lastConfirmAt) < l.p.timeout || slices.ContainsFunc(l.links, (*link).hasUntestedSize) {
+		return results // the lane makes progress, or waits for a large message, which has its own timeout
 	}
-	for l.queue.n > 0 && now.Sub(l.queue.head.since) >= l.p.timeout {
-		o := l.queue.pop()
-		list = o.finish(list, l.stalled(o))
+	for l.queue.n > 0 && now.Sub(l.queue.head.waitStart) >= l.p.timeout {
+		pending := l.queue.pop()
+		results = pending.finish(results, l.notSentError(pending))
 	}
-	return list
+	return results
 }
 
-// stalled is why a message was not written. The redial that follows a missing confirm is not the cause.
-func (l *lane) stalled(o *outgoing) error {
+// notSentError returns the error for a message that timed out before it was written. If the connection closed after a
+// confirm timed out, the error blames the missing confirm instead of the connection.
+func (l *lane) notSentError(pending *pendingMessage) error {
 	switch {
-	case l.p.blocked:
-		return fmt.Errorf("%w: not sent within %s, because an alarm blocks publishers: %s", ErrNotConnected, l.p.timeout, l.p.reason)
-	case l.p.conn == nil || l.p.conn.IsClosed() && o.since.After(l.timedOut):
+	case l.p.isBlocked:
+		return fmt.Errorf("%w: not sent within %s, because an alarm blocks publishers: %s",
+			ErrNotConnected, l.p.timeout, l.p.blockReason)
+	case l.p.conn == nil || l.p.conn.IsClosed() && pending.waitStart.After(l.lastTimeoutAt):
 		return fmt.Errorf("%w within %s", ErrNotConnected, l.p.timeout)
 	default:
 		return fmt.Errorf("not sent within %s: earlier messages are %w", l.p.timeout, ErrUnconfirmed)

@@ -54,7 +54,9 @@ func (f *fates) awaitLane(queue, what string, is func(*lane) bool) {
 
 func (f *fates) awaitChannels(queue string, n int) {
 	f.t.Helper()
-	f.awaitLane(queue, fmt.Sprint(n, " channels"), func(l *lane) bool { return len(l.links) == n && len(l.retired) == 0 })
+	f.awaitLane(queue, fmt.Sprint(n, " channels"), func(l *lane) bool {
+		return len(l.links) == n && len(l.retiredLinks) == 0
+	})
 }
 
 // TestChannelsUnderLoad: a lane takes more channels while messages wait, and gives them back. Whatever ends the load,
@@ -104,7 +106,7 @@ func TestChannelLimit(t *testing.T) {
 	f := publish(t, Options{Dial: dialerTo(t, withChannelLimit(t, b, vhost, 2)), PerKey: true, Window: 5, Channels: 20})
 	stop := f.flood("orders", 200)
 	f.awaitLane("orders", "one channel of a new connection", func(l *lane) bool {
-		return l.p.channels == 1 && len(l.links) == 1 && !l.links[0].conn.IsClosed()
+		return l.p.maxChannels == 1 && len(l.links) == 1 && !l.links[0].conn.IsClosed()
 	})
 	sent := stop()
 	f.await(len(sent))
@@ -161,9 +163,9 @@ func TestMayWiden(t *testing.T) {
 		now, p := time.Now(), NewPublisher(Options{Channels: c.channels})
 		l := newLane(p, "")
 		p.lanes[[2]string{}], l.links = l, []*link{{}, {}}
-		l.queue.push(&outgoing{since: now.Add(-c.waited)})
-		l.hear(outgoings{head: &outgoing{since: now.Add(-c.took)}, n: c.decided}, now)
-		if got := l.mayWiden(c.channelMax); got != c.want || len(l.links) != c.links {
+		l.queue.push(&pendingMessage{waitStart: now.Add(-c.waited)})
+		l.recordConfirms(messageList{head: &pendingMessage{waitStart: now.Add(-c.took)}, n: c.decided}, now)
+		if got := l.mayOpenExtraLink(c.channelMax); got != c.want || len(l.links) != c.links {
 			t.Errorf("%s: %t with %d channels, want %t with %d", name, got, len(l.links), c.want, c.links)
 		}
 	}
@@ -173,22 +175,26 @@ func TestMayWiden(t *testing.T) {
 func TestInOrder(t *testing.T) {
 	t.Parallel()
 	begun := time.Now()
-	for name, release := range map[string]func(*lane) []finished{
-		"the older one is decided": func(l *lane) []finished { l.links[0].flight.pop(); return l.inOrder(nil) },
-		"time passes":              func(l *lane) []finished { return l.expire(nil, begun) },
-		"the publisher is closed":  func(l *lane) []finished { return l.giveUp(nil, ErrClosed) },
+	for name, release := range map[string]func(*lane) []publishResult{
+		"the older one is decided": func(l *lane) []publishResult { l.links[0].inFlight.pop(); return l.orderResults(nil) },
+		"time passes":              func(l *lane) []publishResult { return l.expire(nil, begun) },
+		"the publisher is closed":  func(l *lane) []publishResult { return l.failAll(nil, ErrClosed) },
 	} {
 		l := newLane(NewPublisher(Options{Channels: 2}), "")
 		l.links = []*link{{lane: l}, {lane: l}}
-		l.links[0].flight.push(&outgoing{since: begun.Add(2), done: func(error) {}})
+		l.links[0].inFlight.push(&pendingMessage{waitStart: begun.Add(2), done: func(error) {}})
 		var told []string
-		decided := func(n int, err error) finished {
-			return finished{since: begun.Add(time.Duration(n)), err: err, done: func(err error) { told = append(told, fmt.Sprint(n, err == nil)) }}
+		decided := func(n int, err error) publishResult {
+			return publishResult{
+				waitStart: begun.Add(time.Duration(n)), err: err, done: func(err error) {
+					told = append(told, fmt.Sprint(n, err == nil))
+				},
+			}
 		}
-		tell(l.inOrder([]finished{decided(4, ErrNacked)}))
-		tell(l.inOrder([]finished{decided(1, nil), decided(3, nil)}))
+		reportResults(l.orderResults([]publishResult{decided(4, ErrNacked)}))
+		reportResults(l.orderResults([]publishResult{decided(1, nil), decided(3, nil)}))
 		told = append(told, "then")
-		tell(release(l))
+		reportResults(release(l))
 		if want := []string{"1 true", "then", "3 true", "4 false"}; !slices.Equal(told, want) {
 			t.Errorf("%s: told %q, want %q", name, told, want)
 		}

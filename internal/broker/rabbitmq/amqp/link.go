@@ -9,98 +9,99 @@ import (
 )
 
 const (
-	// sweepFirst and sweepMax bound the pause between two scans for messages that were confirmed before an older one.
-	// It doubles while the scans find none.
-	sweepFirst = 5 * time.Millisecond
-	sweepMax   = 100 * time.Millisecond
+	// initialScanInterval and maxScanInterval bound the pause between two scans for messages that were confirmed before
+	// an older one. It doubles while the scans find none.
+	initialScanInterval = 5 * time.Millisecond
+	maxScanInterval     = 100 * time.Millisecond
 )
 
-// link is a channel in confirm mode with the messages in flight on it. The lane writes; collect reads the results.
+// link is a channel in confirm mode with the messages in flight on it. Its lane (the writer for one exchange or routing
+// key) publishes them, and collect reads the results.
 type link struct {
-	lane    *lane
-	conn    *Conn
-	ch      *amqp091.Channel
-	returns <-chan amqp091.Return
-	closes  <-chan *amqp091.Error
-	written chan struct{} // the first message in flight may have been written
+	lane        *lane
+	conn        *Conn
+	ch          *amqp091.Channel
+	returns     <-chan amqp091.Return
+	closes      <-chan *amqp091.Error
+	writeSignal chan struct{} // the first message in flight may have been written
 
-	flight outgoings // in the order in which they were written; guarded by the publisher's lock
+	inFlight messageList // in the order in which they were written; guarded by the publisher's lock
 }
 
 func newLink(l *lane, conn *Conn, ch *amqp091.Channel) *link {
 	return &link{
-		lane: l, conn: conn, ch: ch, written: make(chan struct{}, 1),
+		lane: l, conn: conn, ch: ch, writeSignal: make(chan struct{}, 1),
 		// amqp091-go drops a return that is not received in time, and the message would then count as delivered. The
 		// buffer holds one return for each message in flight. That is enough, because returns are drained whenever
-		// messages leave link.flight.
+		// messages leave link.inFlight.
 		returns: ch.NotifyReturn(make(chan amqp091.Return, l.p.opts.Window)),
 		closes:  ch.NotifyClose(make(chan *amqp091.Error, 1)),
 	}
 }
 
 // write writes a message that is in flight.
-func (k *link) write(o *outgoing) {
-	confirm, err := k.ch.PublishWithDeferredConfirm(k.lane.exchange, o.key, true, false, o.msg)
+func (lnk *link) write(pending *pendingMessage) {
+	confirm, err := lnk.ch.PublishWithDeferredConfirm(lnk.lane.exchange, pending.key, true, false, pending.msg)
 	if err != nil {
-		return // the channel has ended, which collect learns by itself
+		return // the channel has closed, and collect will fail the message
 	}
-	o.confirm.Store(confirm)
+	pending.confirm.Store(confirm)
 	select {
-	case k.written <- struct{}{}:
+	case lnk.writeSignal <- struct{}{}:
 	default:
 	}
 }
 
 // collect reports the results of the messages in flight, until the channel closes.
-func (k *link) collect() {
-	timer := time.NewTimer(sweepMax)
+func (lnk *link) collect() {
+	timer := time.NewTimer(maxScanInterval)
 	defer timer.Stop()
-	pause := sweepFirst
-	var list []finished
+	pause := initialScanInterval
+	var results []publishResult
 	for {
-		oldest := k.oldest()
-		if oldest == nil {
+		oldestConfirm := lnk.oldestConfirm()
+		if oldestConfirm == nil {
 			select {
-			case <-k.written:
+			case <-lnk.writeSignal:
 				continue
-			case reply := <-k.closes:
-				k.lose(reply)
+			case reply := <-lnk.closes:
+				lnk.handleClose(reply)
 				return
 			}
 		}
-		sweep := false
-		if !isDone(oldest) {
+		scanAll := false
+		if !isDone(oldestConfirm) {
 			timer.Reset(pause)
 			select {
-			case <-oldest.Done():
+			case <-oldestConfirm.Done():
 			case <-timer.C:
-				sweep = true
+				scanAll = true
 			}
 		}
-		list = k.gather(list[:0], sweep)
-		tell(list)
+		results = lnk.takeResults(results[:0], scanAll)
+		reportResults(results)
 		switch {
-		case len(list) > 0:
-			pause = sweepFirst
-			clear(list)
-		case k.ch.IsClosed():
-			k.lose(<-k.closes)
+		case len(results) > 0:
+			pause = initialScanInterval
+			clear(results)
+		case lnk.ch.IsClosed():
+			lnk.handleClose(<-lnk.closes)
 			return
-		case sweep:
-			pause = min(2*pause, sweepMax)
+		case scanAll:
+			pause = min(2*pause, maxScanInterval)
 		}
 	}
 }
 
-// oldest returns the confirm of the first message in flight. It returns nil if there is no message, or if the message
-// has not been written yet.
-func (k *link) oldest() *amqp091.DeferredConfirmation {
-	k.lane.p.mu.Lock()
-	defer k.lane.p.mu.Unlock()
-	if k.flight.head == nil {
+// oldestConfirm returns the confirm of the first message in flight. It returns nil if there is no message, or if the
+// message has not been written yet.
+func (lnk *link) oldestConfirm() *amqp091.DeferredConfirmation {
+	lnk.lane.p.mu.Lock()
+	defer lnk.lane.p.mu.Unlock()
+	if lnk.inFlight.head == nil {
 		return nil
 	}
-	return k.flight.head.confirm.Load()
+	return lnk.inFlight.head.confirm.Load()
 }
 
 func isDone(confirm *amqp091.DeferredConfirmation) bool {
@@ -112,134 +113,134 @@ func isDone(confirm *amqp091.DeferredConfirmation) bool {
 	}
 }
 
-// gather removes confirmed and nacked messages from k.flight, and returns their results. It stops at the first
-// undecided message, unless sweep is set.
-func (k *link) gather(list []finished, sweep bool) []finished {
-	l := k.lane
+// takeResults removes confirmed and nacked messages from inFlight, and returns their results. It stops at the first
+// message that the broker has not answered, unless scanAll is set.
+func (lnk *link) takeResults(results []publishResult, scanAll bool) []publishResult {
+	l := lnk.lane
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()
-	decided := k.flight.take(func(o *outgoing) (take, goOn bool) {
-		confirm := o.confirm.Load()
+	answeredMessages := lnk.inFlight.removeIf(func(pending *pendingMessage) (take, keepScanning bool) {
+		confirm := pending.confirm.Load()
 		if confirm == nil {
 			return false, false
 		}
 		// When a channel closes, amqp091-go reports all its unconfirmed messages as nacked.
-		take = isDone(confirm) && (confirm.Acked() || !k.ch.IsClosed())
-		return take, take || sweep
+		take = isDone(confirm) && (confirm.Acked() || !lnk.ch.IsClosed())
+		return take, take || scanAll
 	})
-	if decided.n == 0 {
-		return list
+	if answeredMessages.n == 0 {
+		return results
 	}
-	k.markReturned(decided)
-	l.hear(decided, time.Now())
-	for o := decided.head; o != nil; o = o.next {
-		list = o.finish(list, o.verdict())
+	lnk.markReturned(answeredMessages)
+	l.recordConfirms(answeredMessages, time.Now())
+	for pending := answeredMessages.head; pending != nil; pending = pending.next {
+		results = pending.finish(results, pending.brokerResult())
 	}
-	return l.inOrder(list)
+	return l.orderResults(results)
 }
 
-// verdict is what the broker decided.
-func (o *outgoing) verdict() error {
+// brokerResult returns the error for a returned or nacked message, and nil if a queue has accepted the message.
+func (pending *pendingMessage) brokerResult() error {
 	switch {
-	case o.returned != nil:
-		return o.returned
-	case o.confirm.Load().Acked():
+	case pending.returnErr != nil:
+		return pending.returnErr
+	case pending.confirm.Load().Acked():
 		return nil
 	default:
 		return ErrNacked
 	}
 }
 
-// markReturned marks the returned messages in decided and in k.flight. A return arrives before its message's confirm,
-// and wire strips the returned message down to its id.
+// markReturned marks the returned messages in answeredMessages and in inFlight. A return arrives before its message's
+// confirm, and the socket reader (wire) strips the returned message down to its id.
 //
 // A return does not identify its publish, and the publisher adds no marker to messages. So a return marks every message
 // with the same routing key and message id. If a queue did accept one of them, that message was most likely lost: the
 // queue was deleted before the returned message arrived. At worst, a message is published twice.
-func (k *link) markReturned(decided outgoings) {
+func (lnk *link) markReturned(answeredMessages messageList) {
 	for {
 		select {
-		case r, ok := <-k.returns:
+		case r, ok := <-lnk.returns:
 			if !ok {
 				return
 			}
 			err := fmt.Errorf("%w: returned: %d %s", ErrUnroutable, r.ReplyCode, r.ReplyText)
-			decided.mark(&r, err)
-			k.flight.mark(&r, err)
+			answeredMessages.markReturned(&r, err)
+			lnk.inFlight.markReturned(&r, err)
 		default:
 			return
 		}
 	}
 }
 
-func (l *outgoings) mark(r *amqp091.Return, err error) {
-	for o := l.head; o != nil; o = o.next {
-		if o.key == r.RoutingKey && o.msg.MessageId == r.MessageId {
-			o.returned = err
+func (l *messageList) markReturned(r *amqp091.Return, err error) {
+	for pending := l.head; pending != nil; pending = pending.next {
+		if pending.key == r.RoutingKey && pending.msg.MessageId == r.MessageId {
+			pending.returnErr = err
 		}
 	}
 }
 
-// lose finishes the messages in flight after the channel has closed.
-func (k *link) lose(reply *amqp091.Error) {
-	l := k.lane
+// handleClose finishes the messages in flight after the channel has closed.
+func (lnk *link) handleClose(reply *amqp091.Error) {
+	l := lnk.lane
 	l.p.mu.Lock()
-	k.markReturned(outgoings{})
+	lnk.markReturned(messageList{})
 	err := closeReason(reply)
-	limit, oversized := sizeLimit(reply)
-	if oversized {
-		l.safeSize, l.heard = min(l.safeSize, limit), time.Now()
+	limit, isOversized := sizeLimit(reply)
+	if isOversized {
+		l.safeSize, l.lastConfirmAt = min(l.safeSize, limit), time.Now()
 		err = fmt.Errorf("%w: an oversized message closed the channel", ErrUnconfirmed)
 	}
-	list := l.takeAhead(nil, len(l.ahead))
-	for k.flight.n > 0 {
-		o := k.flight.pop()
-		switch confirm := o.confirm.Load(); {
+	results := l.releaseHeldResults(nil, len(l.heldResults))
+	for lnk.inFlight.n > 0 {
+		pending := lnk.inFlight.pop()
+		switch confirm := pending.confirm.Load(); {
 		case confirm != nil && confirm.Acked():
-			list = o.finish(list, o.verdict())
-		case oversized && len(o.msg.Body) > limit:
-			list = o.finish(list, fmt.Errorf("%w: its body has %d bytes and the broker's max_message_size is %d; "+
-				"make it smaller, or raise max_message_size", ErrUnsendable, len(o.msg.Body), limit))
+			results = pending.finish(results, pending.brokerResult())
+		case isOversized && len(pending.msg.Body) > limit:
+			results = pending.finish(results, fmt.Errorf("%w: its body has %d bytes and the broker's max_message_size is %d; "+
+				"make it smaller, or raise max_message_size", ErrUnsendable, len(pending.msg.Body), limit))
 		default:
-			list = o.finish(list, err)
+			results = pending.finish(results, err)
 		}
 	}
-	l.links = slices.DeleteFunc(l.links, func(other *link) bool { return other == k })
+	l.links = slices.DeleteFunc(l.links, func(other *link) bool { return other == lnk })
 	l.wake.Signal()
 	l.p.mu.Unlock()
-	tell(list)
+	reportResults(results)
 }
 
 // expire fails the messages that were not confirmed in time. The publisher's lock is held.
-func (k *link) expire(list []finished, now time.Time) []finished {
-	p := k.lane.p
+func (lnk *link) expire(results []publishResult, now time.Time) []publishResult {
+	p := lnk.lane.p
 	limit := p.timeout
-	for o := k.flight.head; o != nil; o = o.next {
-		limit += time.Duration(len(o.msg.Body)) * time.Second / slowest
-		if now.Sub(o.since) < limit {
+	for pending := lnk.inFlight.head; pending != nil; pending = pending.next {
+		limit += time.Duration(len(pending.msg.Body)) * time.Second / minBytesPerSecond
+		if now.Sub(pending.waitStart) < limit {
 			break
 		}
-		confirm := o.confirm.Load()
+		confirm := pending.confirm.Load()
 		switch {
-		case confirm == nil && !p.blocked:
-			k.conn.Abandon() // even the write buffer is blocked, so the network is broken
+		case confirm == nil && !p.isBlocked:
+			lnk.conn.Abandon() // even the write buffer is blocked, so the network is broken
 		case confirm != nil && isDone(confirm):
 			continue // collect is about to report the result
 		}
-		list = o.finish(list, fmt.Errorf("%w within %s", ErrUnconfirmed, limit.Round(time.Second)))
+		results = pending.finish(results, fmt.Errorf("%w within %s", ErrUnconfirmed, limit.Round(time.Second)))
 	}
-	return list
+	return results
 }
 
-// testsSize reports whether the message in flight may be too large for the broker. The publisher's lock is held.
-func (k *link) testsSize() bool {
-	return k.flight.n > 0 && len(k.flight.head.msg.Body) > k.lane.safeSize
+// hasUntestedSize reports whether the message in flight may be too large for the broker. The publisher's lock is held.
+func (lnk *link) hasUntestedSize() bool {
+	return lnk.inFlight.n > 0 && len(lnk.inFlight.head.msg.Body) > lnk.lane.safeSize
 }
 
-// waits reports whether a caller still waits for a message in flight. The publisher's lock is held.
-func (k *link) waits() bool {
-	for o := k.flight.head; o != nil; o = o.next {
-		if o.done != nil {
+// hasWaitingCaller reports whether a caller still waits for a message in flight. The publisher's lock is held.
+func (lnk *link) hasWaitingCaller() bool {
+	for pending := lnk.inFlight.head; pending != nil; pending = pending.next {
+		if pending.done != nil {
 			return true
 		}
 	}

@@ -12,24 +12,24 @@ import (
 )
 
 const (
-	// DefaultWindow is how many messages may be unconfirmed on a channel. A broker stops reading a connection one of
-	// whose channels has used up its credit, which is 400 messages at first and is topped up after every 200: so 200
-	// are always left. Within that limit, a queue without a leader blocks only its own channels (measured on 3.10 and
-	// 4.3; with 256 it can block the connection).
+	// DefaultWindow is how many messages may be unconfirmed on a channel. The broker stops reading from a connection if
+	// one of its channels has used up its flow-control credit. The credit is 400 messages at first and is topped up
+	// after every 200, so 200 are always left. Within that limit, a queue without a leader blocks only its own channels
+	// (measured on 3.10 and 4.3; with 256 it can block the connection).
 	DefaultWindow = 200
-	// confirmTimeout is how long a confirm may take, and how long a message waits to be written while nothing of its lane
-	// is confirmed.
+	// confirmTimeout is how long a confirm may take, and how long a message waits to be written while no message of its
+	// lane is confirmed. A lane writes the messages for one exchange or routing key.
 	confirmTimeout = 10 * time.Second
-	// promptPart defines a prompt confirm: it arrives within 1/promptPart of the timeout. If a whole window is
-	// confirmed promptly, several windows fit into the timeout.
-	promptPart = 10
-	// slowest is the lowest assumed network speed, in bytes a second. It extends the timeout of a large message and of
-	// the messages behind it.
-	slowest = 100 << 10
-	// restFirst and restMax bound the backoff after a failed attempt to connect. It doubles, and jitter shortens it to
-	// half at most, so that publishers do not come back to a broker all at once.
-	restFirst = 100 * time.Millisecond
-	restMax   = 5 * time.Second
+	// quickConfirmDivisor defines a quick confirm: it arrives within the timeout divided by this number. If a whole
+	// window is confirmed quickly, several windows fit into the timeout.
+	quickConfirmDivisor = 10
+	// minBytesPerSecond is the lowest assumed network speed, in bytes a second. It extends the timeout of a large
+	// message and of the messages behind it.
+	minBytesPerSecond = 100 << 10
+	// initialBackoff and maxBackoff bound the backoff after a failed attempt to connect. It doubles, and jitter
+	// shortens it to half at most, so that publishers do not reconnect all at once.
+	initialBackoff = 100 * time.Millisecond
+	maxBackoff     = 5 * time.Second
 	// openTimeout bounds the opening of a channel.
 	openTimeout = 5 * time.Second
 )
@@ -60,25 +60,25 @@ type Options struct {
 // Publisher publishes messages, mandatory and persistent, and reports the result of each. Many can be in flight at
 // once. It connects when it is first used, and again after the connection was lost.
 type Publisher struct {
-	opts    Options
-	timeout time.Duration // confirmTimeout, except in tests
-	ctx     context.Context
-	cancel  context.CancelFunc // called by Close
-	running sync.WaitGroup
+	opts       Options
+	timeout    time.Duration // confirmTimeout, except in tests
+	ctx        context.Context
+	cancel     context.CancelFunc // called by Close
+	goroutines sync.WaitGroup
 
-	dialing sync.Mutex // one lane connects, the others wait for it
+	dialMu sync.Mutex // one lane connects, the others wait for it
 
-	mu       sync.Mutex
-	closed   bool
-	lanes    map[[2]string]*lane
-	channels int    // limit per lane: Options.Channels, or 1 after hitting the broker's channel limit
-	conn     *Conn  // nil before the first message; it may have been lost
-	blocked  bool   // the broker takes no messages on conn
-	reason   string // the broker's reason for blocking
-	failures int    // consecutive failures to connect
-	failed   error  // the last of them
-	restEnds time.Time
-	watching bool // a call of watch is due
+	mu               sync.Mutex
+	isClosed         bool
+	lanes            map[[2]string]*lane
+	maxChannels      int    // limit per lane: Options.Channels, or 1 after hitting the broker's channel limit
+	conn             *Conn  // nil before the first message; it may have been lost
+	isBlocked        bool   // the broker takes no messages on conn
+	blockReason      string // the broker's reason for blocking
+	dialFailures     int    // consecutive failures to connect
+	dialErr          error  // the error of the last failure to connect
+	backoffEnd       time.Time
+	isCheckScheduled bool // a call of checkTimeouts is due
 }
 
 // NewPublisher makes a publisher.
@@ -86,7 +86,7 @@ func NewPublisher(o Options) *Publisher {
 	if o.Window <= 0 {
 		o.Window = DefaultWindow
 	}
-	p := &Publisher{opts: o, timeout: confirmTimeout, channels: max(1, o.Channels), lanes: make(map[[2]string]*lane)}
+	p := &Publisher{opts: o, timeout: confirmTimeout, maxChannels: max(1, o.Channels), lanes: make(map[[2]string]*lane)}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -95,11 +95,11 @@ func NewPublisher(o Options) *Publisher {
 // queue took it. It never blocks. The body and headers of msg must not change until then. done must return quickly,
 // since the messages of the same lane wait for it, and may be called concurrently.
 func (p *Publisher) Publish(exchange, key string, msg amqp091.Publishing, done func(error)) {
-	name := [2]string{exchange}
+	laneKey := [2]string{exchange}
 	if p.opts.PerKey {
-		name[1] = key
+		laneKey[1] = key
 	}
-	p.publish(name, exchange, key, msg, done)
+	p.publish(laneKey, exchange, key, msg, done)
 }
 
 // PublishAnyKey is Publish for routing keys that are not known in advance. They share their channels even with PerKey.
@@ -107,30 +107,30 @@ func (p *Publisher) PublishAnyKey(exchange, key string, msg amqp091.Publishing, 
 	p.publish([2]string{exchange}, exchange, key, msg, done)
 }
 
-func (p *Publisher) publish(name [2]string, exchange, key string, msg amqp091.Publishing, done func(error)) {
+func (p *Publisher) publish(laneKey [2]string, exchange, key string, msg amqp091.Publishing, done func(error)) {
 	msg.DeliveryMode = amqp091.Persistent
 	size, err := headerSize(exchange, key, &msg)
 	if err != nil {
 		go done(fmt.Errorf("%w: %w", ErrUnsendable, err))
 		return
 	}
-	o := &outgoing{key: key, msg: msg, size: size, done: done, since: time.Now()}
+	o := &pendingMessage{key: key, msg: msg, size: size, done: done, waitStart: time.Now()}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed {
+	if p.isClosed {
 		go done(ErrClosed)
 		return
 	}
-	l := p.lanes[name]
+	l := p.lanes[laneKey]
 	if l == nil {
 		l = newLane(p, exchange)
-		p.lanes[name] = l
-		p.running.Add(1)
+		p.lanes[laneKey] = l
+		p.goroutines.Add(1)
 		go l.run()
 	}
 	l.queue.push(o)
 	l.wake.Signal()
-	p.watchSoon()
+	p.scheduleTimeoutCheck()
 }
 
 // Connect connects now instead of at the first message.
@@ -143,7 +143,7 @@ func (p *Publisher) Connect(ctx context.Context) error {
 func (p *Publisher) Blocked() (reason string, blocked bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.reason, p.blocked
+	return p.blockReason, p.isBlocked
 }
 
 // Probe checks that messages can be published to an exchange, as far as possible without delivering one. It publishes
@@ -170,10 +170,10 @@ func (p *Publisher) probe(ctx context.Context, exchange string, msg amqp091.Publ
 	if err != nil {
 		return err
 	}
-	if conn.blocked() {
+	if conn.isBlocked() {
 		return fmt.Errorf("%w: an alarm blocks publishers", ErrUnconfirmed)
 	}
-	ch, err := p.openChannelInTime(conn)
+	ch, err := p.openChannelWithTimeout(conn)
 	if err != nil {
 		return err
 	}
@@ -203,38 +203,39 @@ func (p *Publisher) probe(ctx context.Context, exchange string, msg amqp091.Publ
 func (p *Publisher) Close(ctx context.Context) error {
 	p.cancel()
 	p.mu.Lock()
-	if p.closed {
+	if p.isClosed {
 		p.mu.Unlock()
 		return nil
 	}
-	p.closed = true
-	var left []finished
+	p.isClosed = true
+	var results []publishResult
 	for _, l := range p.lanes {
-		left = l.giveUp(left, ErrClosed)
+		results = l.failAll(results, ErrClosed)
 		l.wake.Broadcast()
 	}
-	conn, blocked := p.conn, p.blocked
+	conn, blocked := p.conn, p.isBlocked
 	p.mu.Unlock()
 
 	ctx, cancel := context.WithTimeout(ctx, CloseTimeout)
 	defer cancel()
-	ended := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
-		defer close(ended)
-		if tell(left); !blocked { // on a shared connection, the channels close when the alarm ends
-			p.running.Wait()
+		defer close(done)
+		reportResults(results)
+		if !blocked { // on a shared connection, the channels close when the alarm ends
+			p.goroutines.Wait()
 		}
 	}()
 	var err error
 	switch {
 	case conn == nil:
 	case blocked: // the broker would not answer connection.close
-		conn.drop()
+		conn.closeAbruptly()
 	default:
 		err = conn.Close(ctx)
 	}
 	select {
-	case <-ended:
+	case <-done:
 	case <-ctx.Done():
 	}
 	return err
@@ -243,26 +244,26 @@ func (p *Publisher) Close(ctx context.Context) error {
 // connection returns the connection, dialling if there is none. For a while after a failed attempt it returns that
 // attempt's error.
 func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
-	p.dialing.Lock()
-	defer p.dialing.Unlock()
+	p.dialMu.Lock()
+	defer p.dialMu.Unlock()
 	p.mu.Lock()
-	conn, failed, rest := p.conn, p.failed, time.Until(p.restEnds)
+	conn, dialErr, backoff := p.conn, p.dialErr, time.Until(p.backoffEnd)
 	p.mu.Unlock()
 	switch {
 	case conn != nil && !conn.IsClosed():
 		return conn, nil
-	case rest > 0:
-		return nil, failed
+	case backoff > 0:
+		return nil, dialErr
 	case conn != nil:
-		conn.leave()
+		conn.releaseShare()
 	}
 	conn, err := p.opts.Dial(ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case p.closed:
+	case p.isClosed:
 		if err == nil {
-			conn.drop()
+			conn.closeAbruptly()
 		}
 		return nil, ErrClosed
 	case err != nil:
@@ -270,34 +271,35 @@ func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
 		if ctx.Err() != nil {
 			return nil, err
 		}
-		return nil, p.rest(err)
+		return nil, p.startBackoff(err)
 	}
 	p.conn = conn
-	p.running.Go(func() { p.listen(conn) })
+	p.goroutines.Go(func() { p.watchBlocked(conn) })
 	return conn, nil
 }
 
-// rest records a failure to connect, and starts the backoff. p.mu is held.
-func (p *Publisher) rest(err error) error {
-	pause := restMax
-	if p.failures < 6 {
-		pause = min(restMax, restFirst<<p.failures)
+// startBackoff records a failure to connect, and starts the backoff. p.mu is held.
+func (p *Publisher) startBackoff(err error) error {
+	pause := maxBackoff
+	if p.dialFailures < 6 {
+		pause = min(maxBackoff, initialBackoff<<p.dialFailures)
 	}
-	p.failures++
-	p.failed = err
-	p.restEnds = time.Now().Add(pause/2 + mathrand.N(pause/2))
-	return p.failed
+	p.dialFailures++
+	p.dialErr = err
+	p.backoffEnd = time.Now().Add(pause/2 + mathrand.N(pause/2))
+	return p.dialErr
 }
 
-// listen tracks whether the broker blocks conn, until conn or the publisher is closed.
-func (p *Publisher) listen(conn *Conn) {
+// watchBlocked tracks whether the broker blocks conn, until conn or the publisher is closed.
+func (p *Publisher) watchBlocked(conn *Conn) {
 	for {
 		state := conn.state.Load()
-		if p.updateBlocked(); state.outdated == nil {
+		p.updateBlocked()
+		if state.changeSignal == nil {
 			return
 		}
 		select {
-		case <-state.outdated:
+		case <-state.changeSignal:
 		case <-p.ctx.Done():
 			return
 		}
@@ -307,8 +309,8 @@ func (p *Publisher) listen(conn *Conn) {
 func (p *Publisher) updateBlocked() {
 	p.mu.Lock()
 	b := p.conn.state.Load().blocking
-	changed := p.blocked != b.Active
-	p.blocked, p.reason = b.Active, b.Reason
+	changed := p.isBlocked != b.Active
+	p.isBlocked, p.blockReason = b.Active, b.Reason
 	if changed {
 		for _, l := range p.lanes {
 			l.wake.Signal()
@@ -320,35 +322,35 @@ func (p *Publisher) updateBlocked() {
 	}
 }
 
-// watchSoon schedules a call of watch, unless one is pending. p.mu is held.
-func (p *Publisher) watchSoon() {
-	if !p.watching {
-		p.watching = true
-		time.AfterFunc(p.timeout/20, p.watch)
+// scheduleTimeoutCheck schedules a call of checkTimeouts, unless one is pending. p.mu is held.
+func (p *Publisher) scheduleTimeoutCheck() {
+	if !p.isCheckScheduled {
+		p.isCheckScheduled = true
+		time.AfterFunc(p.timeout/20, p.checkTimeouts)
 	}
 }
 
-// watch fails messages that have timed out, and reschedules itself while any lane is busy.
-func (p *Publisher) watch() {
+// checkTimeouts fails messages that have timed out, and reschedules itself while any lane is busy.
+func (p *Publisher) checkTimeouts() {
 	p.mu.Lock()
 	now := time.Now()
-	var late []finished
-	busy := false
+	var results []publishResult
+	isBusy := false
 	for _, l := range p.lanes {
-		late = l.expire(late, now)
-		busy = busy || !l.idle() || len(l.links) > 1
+		results = l.expire(results, now)
+		isBusy = isBusy || !l.isIdle() || len(l.links) > 1
 	}
-	p.watching = false
-	if busy && !p.closed {
-		p.watchSoon()
+	p.isCheckScheduled = false
+	if isBusy && !p.isClosed {
+		p.scheduleTimeoutCheck()
 	}
 	p.mu.Unlock()
-	tell(late)
+	reportResults(results)
 }
 
-// openChannelInTime is openChannel with a timeout, for callers that wait. On a timeout it abandons the connection as
-// unusable.
-func (p *Publisher) openChannelInTime(conn *Conn) (*amqp091.Channel, error) {
+// openChannelWithTimeout is openChannel with a timeout, for callers that wait. On a timeout it abandons the connection
+// as unusable.
+func (p *Publisher) openChannelWithTimeout(conn *Conn) (*amqp091.Channel, error) {
 	timer := time.AfterFunc(openTimeout, conn.Abandon)
 	defer timer.Stop()
 	return p.openChannel(conn)
@@ -364,7 +366,7 @@ func (p *Publisher) openChannel(conn *Conn) (*amqp091.Channel, error) {
 	}
 	if ReplyCode(err) == amqp091.NotAllowed {
 		p.mu.Lock()
-		p.channels = 1
+		p.maxChannels = 1
 		p.mu.Unlock()
 	}
 	if err != nil {

@@ -10,10 +10,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// SettleGrace is how long a channel stays open after its last settlement, at least, on a quorum queue. The broker's
-// channel process sends the queue 32 settlements at a time, keeps the others until those are committed, and forgets
-// them when it is closed: if a close directly followed 500 acks, 1 to 93% were lost on 3.10, 4.0 and 4.3 alike, and
-// none after 20 ms. Nothing in the protocol tells when they are committed.
+// SettleGrace is how long a channel stays open after its last settlement (an ack, nack or reject), at least, on a
+// quorum queue. The broker's channel process sends the queue 32 settlements at a time, keeps the others until those are
+// committed, and forgets them when it is closed: if a close directly followed 500 acks, 1 to 93% were lost on 3.10, 4.0
+// and 4.3 alike, and none after 20 ms. Nothing in the protocol tells when they are committed.
 const SettleGrace = 100 * time.Millisecond
 
 const (
@@ -23,19 +23,19 @@ const (
 	afterCancelPause   = 100 * time.Millisecond
 )
 
-// FindQueue asks for a queue and its counts, on a channel of its own, since a refusal closes it.
-// Some versions want more permissions for that than a consumer has (4.2.6 and
-// 4.3.0 wanted configure): a 403 says nothing about the queue.
+// FindQueue returns a queue's counts from a passive declare. It uses a separate channel, because a refusal closes the
+// channel. Some versions require more permissions for a passive declare than a consumer has (4.2.6 and 4.3.0 require
+// configure), so a 403 says nothing about the queue.
 func (c *Conn) FindQueue(queue string) (amqp091.Queue, error) {
 	ch, err := c.Channel()
 	if err != nil {
 		return amqp091.Queue{}, err
 	}
-	found, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
+	info, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
 	if err != nil {
 		return amqp091.Queue{}, err
 	}
-	return found, ch.Close()
+	return info, ch.Close()
 }
 
 // AfterCancel is FindQueue for a queue whose consumer the broker cancelled. It returns nil if the queue still exists.

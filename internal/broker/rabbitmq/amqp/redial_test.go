@@ -69,20 +69,20 @@ func TestUnsentMessagesFailDuringASlowRedial(t *testing.T) {
 	f := stalling(t, b, rmqtest.VHost(t, b), func(ctx context.Context) { <-ctx.Done() })
 	f.send("", "a", "written", "behind")
 	f.awaitLane("a", "a write", func(l *lane) bool {
-		written := l.links[0].flight.head
+		written := l.links[0].inFlight.head
 		if written == nil || written.confirm.Load() == nil {
 			return false
 		}
-		written.since = written.since.Add(-2 * l.p.timeout)
+		written.waitStart = written.waitStart.Add(-2 * l.p.timeout)
 		return true
 	})
-	f.p.watch()
+	f.p.checkTimeouts()
 	f.awaitLane("a", "the connection to end", func(l *lane) bool { return l.p.conn.IsClosed() })
 	f.send("", "a", "later")
 	f.p.mu.Lock()
 	f.p.timeout = time.Millisecond
 	f.p.mu.Unlock()
-	f.p.watch()
+	f.p.checkTimeouts()
 	f.await(4)
 	f.want([]string{"written", "behind"}, ErrUnconfirmed)
 	f.want([]string{"later"}, ErrNotConnected)

@@ -15,45 +15,49 @@ func (c *Conn) Fits(publishers int) bool {
 	return !c.IsClosed() && publishers*channelsPerPublisher <= int(c.Config.ChannelMax)
 }
 
-// Share returns the connection for one of its users. Close calls release, and ends the connection only for the last.
+// Share returns a handle to the connection for one of its users. The handle's Close calls release, and closes the
+// connection only if release reports that this was the last user.
 func (c *Conn) Share(release func() (last bool)) *Conn {
 	share := *c
 	share.release = release
 	return &share
 }
 
-func (c *Conn) leave() (last bool) { return c.release == nil || c.release() }
+func (c *Conn) releaseShare() (last bool) { return c.release == nil || c.release() }
 
-// drop is Close without the AMQP close handshake.
-func (c *Conn) drop() {
-	if c.leave() {
+// closeAbruptly is Close without the AMQP close handshake.
+func (c *Conn) closeAbruptly() {
+	if c.releaseShare() {
 		c.Abandon()
 	}
 }
 
-// connState is what the broker last said about a connection. Users cannot ask the library, which never removes a
-// listener, and does not tell a new one what it has missed.
+// connState is the blocked or closed state that the broker last reported for a connection. The connection's users
+// cannot each register a listener: amqp091-go never removes a listener, and does not replay past events to a new
+// listener.
 type connState struct {
 	blocking amqp091.Blocking
-	// outdated is closed when there is a newer state. It is nil once the connection has ended, and reply says why.
-	outdated chan struct{}
-	reply    *amqp091.Error
+	// changeSignal is closed when there is a newer state. It is nil once the connection has ended, and closeReply says
+	// why.
+	changeSignal chan struct{}
+	closeReply   *amqp091.Error
 }
 
-// follow keeps the state up to date.
-func (c *Conn) follow() {
+// trackState keeps the state up to date.
+func (c *Conn) trackState() {
 	c.state = new(atomic.Pointer[connState])
-	c.state.Store(&connState{outdated: make(chan struct{})})
+	c.state.Store(&connState{changeSignal: make(chan struct{})})
 	blocks, closes := c.NotifyBlocked(make(chan amqp091.Blocking, 1)), c.NotifyClose(make(chan *amqp091.Error, 1))
 	go func() {
 		for {
 			select {
 			case b := <-blocks:
-				close(c.state.Swap(&connState{blocking: b, outdated: make(chan struct{})}).outdated)
+				close(c.state.Swap(&connState{blocking: b, changeSignal: make(chan struct{})}).changeSignal)
 			case reply := <-closes:
-				close(c.state.Swap(&connState{reply: reply}).outdated)
+				close(c.state.Swap(&connState{closeReply: reply}).changeSignal)
 				// amqp091-go closes the socket only when it has every channel's lock, and a write to a broken network
-				// holds one for a quarter of an hour. The delay lets a buffered connection.close-ok be written first.
+				// holds such a lock for a quarter of an hour. The delay lets a buffered connection.close-ok be written
+				// first.
 				time.AfterFunc(flushTimeout, c.Abandon)
 				return
 			}
@@ -61,10 +65,10 @@ func (c *Conn) follow() {
 	}()
 }
 
-func (c *Conn) blocked() bool { return c.state.Load().blocking.Active }
+func (c *Conn) isBlocked() bool { return c.state.Load().blocking.Active }
 
 // ExceededLimit reports whether the broker closed the connection for a channel beyond the user's or the node's limit.
 func (c *Conn) ExceededLimit() bool {
-	reply := c.state.Load().reply
+	reply := c.state.Load().closeReply
 	return reply != nil && reply.Code == amqp091.NotAllowed
 }

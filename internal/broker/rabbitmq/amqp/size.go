@@ -8,16 +8,17 @@ import (
 )
 
 const (
-	// headerFixed is the part of a header frame's payload that every message has: class, weight, body size and the flags.
-	headerFixed = 14
-	// maxShort is the longest short string in bytes.
-	maxShort = 255
+	// fixedHeaderSize is the part of a header frame's payload that every message has: class, weight, body size and the
+	// flags.
+	fixedHeaderSize = 14
+	// maxShortString is the longest short string in bytes.
+	maxShortString = 255
 )
 
-// headerSize is how many bytes the frame with a message's properties and headers takes. It refuses what amqp091-go
-// would fail to encode, because amqp091-go fails in the middle of a frame, which ends the connection.
+// headerSize is how many bytes the frame with a message's properties and headers takes. It refuses values that
+// amqp091-go would fail to encode, because amqp091-go fails in the middle of a frame, which ends the connection.
 func headerSize(exchange, key string, msg *amqp091.Publishing) (int, error) {
-	size := frameOverhead + headerFixed
+	size := frameOverhead + fixedHeaderSize
 	for _, p := range [...]struct{ name, value string }{
 		{"content type", msg.ContentType},
 		{"content encoding", msg.ContentEncoding},
@@ -31,8 +32,8 @@ func headerSize(exchange, key string, msg *amqp091.Publishing) (int, error) {
 		{"exchange", exchange},
 		{"routing key", key},
 	} {
-		if len(p.value) > maxShort {
-			return 0, fmt.Errorf("its %s has %d bytes and AMQP allows at most %d", p.name, len(p.value), maxShort)
+		if len(p.value) > maxShortString {
+			return 0, fmt.Errorf("its %s has %d bytes and AMQP allows at most %d", p.name, len(p.value), maxShortString)
 		}
 		if p.value != "" {
 			size += 1 + len(p.value)
@@ -61,8 +62,9 @@ func Size(msg amqp091.Publishing) int64 {
 func tableSize(table amqp091.Table) (int, error) {
 	size := 4
 	for key, value := range table {
-		if len(key) > maxShort {
-			return 0, fmt.Errorf("the name of its header %.40q has %d bytes and AMQP allows at most %d", key, len(key), maxShort)
+		if len(key) > maxShortString {
+			return 0, fmt.Errorf("the name of its header %.40q has %d bytes and AMQP allows at most %d",
+				key, len(key), maxShortString)
 		}
 		n, err := fieldSize(value)
 		if err != nil {

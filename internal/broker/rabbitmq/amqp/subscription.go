@@ -10,30 +10,30 @@ import (
 
 // Subscription has the deliveries to one consumer. One goroutine at a time receives from it.
 type Subscription struct {
-	// Abandoned, if it is set, makes Next return nil once it is closed, without waiting for the broker.
+	// Abandoned is optional. Closing it makes Next return nil without waiting for the broker.
 	Abandoned <-chan struct{}
 
 	ch       *amqp091.Channel
 	tag      string
 	registry *subscriptions
 
-	// ended is amqp091-go's delivery channel, which gets no deliveries because wire intercepts them. It is closed when
-	// the consumer is cancelled, after the last put, or when ch is closed.
-	ended  <-chan amqp091.Delivery
-	closed <-chan *amqp091.Error
-	// more signals that waiting may have new deliveries.
-	more chan struct{}
+	// endSignal is amqp091-go's delivery channel, which gets no deliveries because the socket reader (wire) intercepts
+	// them. It is closed when the consumer is cancelled, after the last put, or when ch is closed.
+	endSignal   <-chan amqp091.Delivery
+	closeSignal <-chan *amqp091.Error
+	// arrivalSignal signals that inbox may have new deliveries.
+	arrivalSignal chan struct{}
 
-	// waiting is bounded only by the prefetch. put must not block, because its goroutine also reads the broker's
-	// replies.
-	mu      sync.Mutex
-	waiting []*amqp091.Delivery
+	// mu guards inbox, which is bounded only by the prefetch. put must not block, because its goroutine also reads the
+	// broker's replies.
+	mu    sync.Mutex
+	inbox []*amqp091.Delivery
 
-	// Next returns taken[next:] before the deliveries in waiting. last is true if no deliveries follow taken. Only the
-	// receiving goroutine uses these fields.
-	taken []*amqp091.Delivery
-	next  int
-	last  bool
+	// Next returns batch[next:] before the deliveries in inbox. isLastBatch is true if no deliveries follow batch. Only
+	// the receiving goroutine uses these fields.
+	batch       []*amqp091.Delivery
+	next        int
+	isLastBatch bool
 }
 
 // Consume starts a consumer with manual acks, on a channel of this connection, under a tag that no other consumer of
@@ -46,15 +46,15 @@ func (c *Conn) Consume(ch *amqp091.Channel, queue, tag string) (*Subscription, e
 
 // ConsumeWith is [Conn.Consume] with consumer arguments.
 func (c *Conn) ConsumeWith(ch *amqp091.Channel, queue, tag string, args amqp091.Table) (*Subscription, error) {
-	s, err := c.in.subscriptions.add(ch, tag) // register first: deliveries follow consume-ok at once
+	s, err := c.reader.subscriptions.add(ch, tag) // register first: deliveries follow consume-ok at once
 	if err != nil {
 		return nil, err
 	}
-	if s.ended, err = ch.Consume(queue, tag, false, false, false, false, args); err != nil {
-		s.end()
+	if s.endSignal, err = ch.Consume(queue, tag, false, false, false, false, args); err != nil {
+		s.unregister()
 		return nil, err
 	}
-	s.closed = ch.NotifyClose(make(chan *amqp091.Error, 1))
+	s.closeSignal = ch.NotifyClose(make(chan *amqp091.Error, 1))
 	return s, nil
 }
 
@@ -63,32 +63,32 @@ func (c *Conn) ConsumeWith(ch *amqp091.Channel, queue, tag string, args amqp091.
 // NotifyCancel and NotifyClose listeners registered before Consume have been notified by then, unless this client ended
 // the consumer.
 func (s *Subscription) Next() *amqp091.Delivery {
-	for s.next == len(s.taken) {
-		if s.last {
+	for s.next == len(s.batch) {
+		if s.isLastBatch {
 			return nil
 		}
 		select {
-		case <-s.more:
+		case <-s.arrivalSignal:
 		case <-s.Abandoned:
 			return nil
-		case <-s.ended:
-			s.end()
+		case <-s.endSignal:
+			s.unregister()
 		}
 		s.mu.Lock()
-		s.taken, s.waiting, s.next = s.waiting, s.taken[:0], 0
+		s.batch, s.inbox, s.next = s.inbox, s.batch[:0], 0
 		s.mu.Unlock()
 	}
 	select {
-	case <-s.closed: //nolint:errcheck // the caller has its own NotifyClose
-		s.end()
-		s.taken, s.next = nil, 0
+	case <-s.closeSignal: //nolint:errcheck // the caller has its own NotifyClose
+		s.unregister()
+		s.batch, s.next = nil, 0
 		return nil
 	case <-s.Abandoned:
 		return nil
 	default:
 	}
-	d := s.taken[s.next]
-	s.taken[s.next] = nil
+	d := s.batch[s.next]
+	s.batch[s.next] = nil
 	s.next++
 	return d
 }
@@ -102,8 +102,8 @@ func (s *Subscription) Chan() <-chan *amqp091.Delivery {
 		for d := s.Next(); d != nil; d = s.Next() {
 			select {
 			case deliveries <- d:
-			case <-s.closed: //nolint:errcheck // as in Next
-				s.end()
+			case <-s.closeSignal: //nolint:errcheck // as in Next
+				s.unregister()
 				return
 			}
 		}
@@ -115,18 +115,18 @@ func (s *Subscription) Chan() <-chan *amqp091.Delivery {
 func (s *Subscription) put(d *amqp091.Delivery) {
 	d.Acknowledger, d.ConsumerTag = s.ch, s.tag
 	s.mu.Lock()
-	s.waiting = append(s.waiting, d)
+	s.inbox = append(s.inbox, d)
 	s.mu.Unlock()
 	select {
-	case s.more <- struct{}{}:
+	case s.arrivalSignal <- struct{}{}:
 	default:
 	}
 }
 
-// end notes that nothing more is delivered.
-func (s *Subscription) end() {
-	if !s.last {
-		s.last = true
+// unregister records that no more deliveries arrive, and frees the consumer tag.
+func (s *Subscription) unregister() {
+	if !s.isLastBatch {
+		s.isLastBatch = true
 		s.registry.remove(s)
 	}
 }
@@ -148,7 +148,7 @@ func (r *subscriptions) add(ch *amqp091.Channel, tag string) (*Subscription, err
 	if r.byTag == nil {
 		r.byTag = map[string]*Subscription{}
 	}
-	s := &Subscription{ch: ch, tag: tag, registry: r, more: make(chan struct{}, 1)}
+	s := &Subscription{ch: ch, tag: tag, registry: r, arrivalSignal: make(chan struct{}, 1)}
 	r.byTag[tag] = s
 	return s, nil
 }

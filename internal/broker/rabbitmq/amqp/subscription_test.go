@@ -127,7 +127,10 @@ func TestBodies(t *testing.T) {
 	b := rmqtest.Shared(t)
 	vhost := rmqtest.VHost(t, b)
 	var sent []amqp091.Publishing
-	for _, size := range []int{0, 1, readBuffer - frameOverhead, readBuffer - frameOverhead + 1, 128<<10 - frameOverhead, 128 << 10, 3 << 20, 0} {
+	for _, size := range []int{
+		0, 1, readBufferSize - frameOverhead, readBufferSize - frameOverhead + 1, 128<<10 - frameOverhead, 128 << 10,
+		3 << 20, 0,
+	} {
 		body := make([]byte, size)
 		_, _ = rand.Read(body)
 		sent = append(sent, amqp091.Publishing{Body: body})
@@ -171,7 +174,7 @@ func TestSubscriptionEnds(t *testing.T) {
 			rmqtest.WaitFor(t, func() (bool, string) {
 				s.mu.Lock()
 				defer s.mu.Unlock()
-				return len(s.waiting) == sent, "deliveries are on their way"
+				return len(s.inbox) == sent, "deliveries are on their way"
 			})
 			closed := s.ch.NotifyClose(make(chan *amqp091.Error, 1))
 			if tt.end(conn, s.ch); tt.want == 0 {
@@ -186,7 +189,7 @@ func TestSubscriptionEnds(t *testing.T) {
 			if got != tt.want || s.ch.IsClosed() != (tt.want == 0) {
 				t.Errorf("%d deliveries, want %d; the channel is closed: %t", got, tt.want, s.ch.IsClosed())
 			}
-			if s.Next() != nil || conn.in.subscriptions.find([]byte("orders")) != nil {
+			if s.Next() != nil || conn.reader.subscriptions.find([]byte("orders")) != nil {
 				t.Error("the subscription is still there")
 			}
 		})

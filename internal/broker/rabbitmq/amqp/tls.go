@@ -12,14 +12,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
 )
 
-// secure speaks TLS on a connection to a node.
-func (b *Broker) secure(ctx context.Context, conn net.Conn, uri amqp091.URI) (net.Conn, error) {
+// startTLS performs the TLS handshake on a connection to a node.
+func (b *Broker) startTLS(ctx context.Context, conn net.Conn, uri amqp091.URI) (net.Conn, error) {
 	cfg, err := b.tlsConfig(uri)
 	if err != nil {
 		return nil, err
 	}
-	secured := tls.Client(conn, cfg)
-	return secured, secured.HandshakeContext(ctx)
+	tlsConn := tls.Client(conn, cfg)
+	return tlsConn, tlsConn.HandshakeContext(ctx)
 }
 
 // tlsConfig returns a node's TLS configuration: Config.TLS, or else one built from amqp091-go's URL parameters. It

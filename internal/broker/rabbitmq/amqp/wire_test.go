@@ -116,7 +116,7 @@ func throughWire(t *testing.T, stream io.Reader) (taken []*amqp091.Delivery, pas
 		t.Fatal(err)
 	}
 	passed, err = io.ReadAll(w)
-	return s.waiting, bytes.ReplaceAll(passed, frameOf(frameHeartbeat, 0, nil), nil), err
+	return s.inbox, bytes.ReplaceAll(passed, encodeFrame(frameHeartbeat, 0, nil), nil), err
 }
 
 type wireCase struct {
@@ -127,11 +127,11 @@ type wireCase struct {
 
 func wireCases() map[string]wireCase {
 	join := slices.Concat[[]byte]
-	body := func(channel uint16, s string) []byte { return frameOf(frameBody, channel, []byte(s)) }
+	body := func(channel uint16, s string) []byte { return encodeFrame(frameBody, channel, []byte(s)) }
 	untouched := func(in []byte) wireCase { return wireCase{in: in, passed: in} }
-	tune := frameOf(frameMethod, 0, []byte{0, 10, 0, 30, 7, 255, 0, 2, 0, 0, 0, 60})
-	cancel := frameOf(frameMethod, 1, []byte("\x00\x3c\x00\x1e\x01c\x01"))
-	returned := frameOf(frameMethod, 1, []byte("\x00\x3c\x00\x32\x01\x38\x00\x00\x01k"))
+	tune := encodeFrame(frameMethod, 0, []byte{0, 10, 0, 30, 7, 255, 0, 2, 0, 0, 0, 60})
+	cancel := encodeFrame(frameMethod, 1, []byte("\x00\x3c\x00\x1e\x01c\x01"))
+	returned := encodeFrame(frameMethod, 1, []byte("\x00\x3c\x00\x32\x01\x38\x00\x00\x01k"))
 	deliver, header := deliverFrame(1, "c"), headerFrame(1, 2, everyProperty())
 	return map[string]wireCase{
 		"handshake":        untouched(join(tune, tune)),
@@ -149,15 +149,15 @@ func wireCases() map[string]wireCase {
 			bodies: []string{"z", "ab"}, passed: tune,
 		},
 		"a return":              {in: join(returned, header, body(1, "ab"), cancel), passed: join(returned, headerFrame(1, 0, "\x00\x80\x01f"), cancel)},
-		"cut short":             {in: join(deliver, header, body(1, "ab")[:frameHead+2])},
+		"cut short":             {in: join(deliver, header, body(1, "ab")[:framePrefixSize+2])},
 		"a huge body announced": {in: join(deliver, headerFrame(1, 1<<63, "\x00\x00"), []byte{frameBody, 0, 1, 255, 255, 255, 255, 0})},
 
-		"no header":         {in: join(deliver, body(1, "")), err: errOutOfTurn},
-		"two headers":       {in: join(deliver, header, header), err: errOutOfTurn},
-		"too much body":     {in: join(deliver, header, body(1, "abc")), err: errOutOfTurn},
-		"too little body":   {in: join(deliver, header, body(1, "a"), deliver), err: errOutOfTurn},
+		"no header":         {in: join(deliver, body(1, "")), err: errUnexpectedFrame},
+		"two headers":       {in: join(deliver, header, header), err: errUnexpectedFrame},
+		"too much body":     {in: join(deliver, header, body(1, "abc")), err: errUnexpectedFrame},
+		"too little body":   {in: join(deliver, header, body(1, "a"), deliver), err: errUnexpectedFrame},
 		"no end":            {in: join(deliver[:len(deliver)-1], header), err: errMalformed},
-		"half a method":     {in: frameOf(frameMethod, 1, deliver[frameHead:frameHead+9]), err: errMalformed},
+		"half a method":     {in: encodeFrame(frameMethod, 1, deliver[framePrefixSize:framePrefixSize+9]), err: errMalformed},
 		"a missing id":      {in: join(deliver, headerFrame(1, 0, "\x00\x80")), err: errMalformed},
 		"a header's type Z": {in: join(deliver, headerFrame(1, 0, "\x20\x00"+longString("\x01kA"+longString("Z")))), err: errMalformed},
 	}
@@ -180,8 +180,10 @@ func TestWire(t *testing.T) {
 // TestHeaderRoom: a frame may exceed frame_max by so much, and by no more.
 func TestHeaderRoom(t *testing.T) {
 	t.Parallel()
-	header := headerFrame(1, 0, "\x20\x00"+longString("\x01kS"+longString(strings.Repeat("x", 4096+headerRoom))))
-	for frameMax, want := range map[int]error{0: nil, len(header) - headerRoom: nil, len(header) - headerRoom - 1: errFrame} {
+	header := headerFrame(1, 0, "\x20\x00"+longString("\x01kS"+longString(strings.Repeat("x", 4096+frameMaxTolerance))))
+	for frameMax, want := range map[int]error{
+		0: nil, len(header) - frameMaxTolerance: nil, len(header) - frameMaxTolerance - 1: errFrameTooLarge,
+	} {
 		w := newWire(incoming{from: bytes.NewReader(append(deliverFrame(1, "c"), header...))})
 		w.frameMax.Store(int64(frameMax))
 		if _, err := w.subscriptions.add(nil, "c"); err != nil {
