@@ -17,7 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// EnvName is the environment variable of a setting: that of "endpoints" is REDELIVER_RABBITMQ_ENDPOINTS.
+// EnvName returns a setting's environment variable, such as REDELIVER_RABBITMQ_ENDPOINTS for "endpoints".
 func EnvName(setting string) string { return "REDELIVER_RABBITMQ_" + strings.ToUpper(setting) }
 
 // Settings are the unparsed connection settings. A setting has the name of the provider's attribute.
@@ -31,11 +31,11 @@ type Settings struct {
 	Getenv func(string) string
 }
 
-// Source is where a setting comes from or, if it is not set, where it can be set.
+// Source returns the attribute, flag or environment variable that sets a setting or, if it is unset, that can set it.
 func (s Settings) Source(setting string) string {
 	label, variable := s.Label(setting), EnvName(setting)
-	switch _, given := s.Given[setting]; {
-	case given:
+	switch _, isGiven := s.Given[setting]; {
+	case isGiven:
 		return label
 	case label == "" || s.Getenv(variable) != "":
 		return variable
@@ -45,13 +45,13 @@ func (s Settings) Source(setting string) string {
 
 // Text is the text of a setting, "" if it is not set.
 func (s Settings) Text(setting string) string {
-	if _, given := s.Given[setting]; given {
-		return s.given(setting)
+	if _, isGiven := s.Given[setting]; isGiven {
+		return s.givenText(setting)
 	}
 	return s.Getenv(EnvName(setting))
 }
 
-func (s Settings) given(setting string) string {
+func (s Settings) givenText(setting string) string {
 	if texts := s.Given[setting]; len(texts) > 0 {
 		return texts[0]
 	}
@@ -59,12 +59,13 @@ func (s Settings) given(setting string) string {
 }
 
 func (s Settings) list(setting string) []string {
-	if texts, given := s.Given[setting]; given {
+	if texts, isGiven := s.Given[setting]; isGiven {
 		return texts
 	}
 	var list []string
 	for item := range strings.SplitSeq(s.Getenv(EnvName(setting)), ",") {
-		if item = strings.TrimSpace(item); item != "" {
+		item = strings.TrimSpace(item)
+		if item != "" {
 			list = append(list, item)
 		}
 	}
@@ -75,12 +76,12 @@ func (s Settings) list(setting string) []string {
 // the environment. Among given settings, username wins; in the environment, a token wins.
 func (s Settings) Identity() string {
 	for _, setting := range []string{"username", "token_file", "token"} {
-		if s.given(setting) != "" {
+		if s.givenText(setting) != "" {
 			return setting
 		}
 	}
 	switch {
-	case s.given("password") != "":
+	case s.givenText("password") != "":
 		return "username"
 	case s.Text("token_file") != "":
 		return "token_file"
@@ -90,14 +91,15 @@ func (s Settings) Identity() string {
 	return "username"
 }
 
-// Read makes the configuration of the client, and returns every setting that cannot be used. No error quotes a secret.
+// Read makes the configuration of the client, and returns an error for every setting that cannot be used. No error
+// quotes a secret.
 func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
-	var wrong []*rmqadmin.SettingError
+	var settingErrs []*rmqadmin.SettingError
 	// parse reads a setting that is not empty.
 	parse := func(setting string, read func(text string) error) {
 		if text := s.Text(setting); text != "" {
 			if err := read(text); err != nil {
-				wrong = append(wrong, &rmqadmin.SettingError{Setting: setting, Err: err})
+				settingErrs = append(settingErrs, &rmqadmin.SettingError{Setting: setting, Err: err})
 			}
 		}
 	}
@@ -110,12 +112,14 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 		token := s.Text("token")
 		cfg.Token = func() (string, error) { return token, nil }
 	default:
-		if cfg.Username = s.Text("username"); cfg.Username != "" {
+		cfg.Username = s.Text("username")
+		if cfg.Username != "" {
 			cfg.Password = s.Text("password")
 		}
 	}
 	parse("auth_mechanism", func(text string) error {
-		if cfg.External = text == "EXTERNAL"; !cfg.External && text != "PLAIN" {
+		cfg.External = text == "EXTERNAL"
+		if !cfg.External && text != "PLAIN" {
 			return fmt.Errorf("%q is not one of %s", text, strings.Join(AuthMechanisms(), ", "))
 		}
 		return nil
@@ -146,7 +150,8 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 		if err != nil || n < 0 {
 			return fmt.Errorf("%q is not a whole number from 0 up", text)
 		}
-		if cfg.MaxRetries = n; n == 0 {
+		cfg.MaxRetries = n
+		if n == 0 {
 			cfg.MaxRetries = -1 // the client's zero value is its default
 		}
 		return nil
@@ -160,22 +165,25 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 	})
 	var err error
 	cfg.TLS, err = tlsconfig.Load(s.Text("ca_cert"), s.Text("client_cert"), s.Text("client_key"))
-	var part *tlsconfig.Error
-	if errors.As(err, &part) {
-		setting := map[tlsconfig.Part]string{tlsconfig.CA: "ca_cert", tlsconfig.Certificate: "client_cert", tlsconfig.Key: "client_key"}[part.Part]
-		return cfg, append(wrong, &rmqadmin.SettingError{Setting: setting, Err: part.Err})
+	var tlsErr *tlsconfig.Error
+	if errors.As(err, &tlsErr) {
+		setting := map[tlsconfig.Part]string{
+			tlsconfig.CA: "ca_cert", tlsconfig.Certificate: "client_cert", tlsconfig.Key: "client_key",
+		}[tlsErr.Part]
+		return cfg, append(settingErrs, &rmqadmin.SettingError{Setting: setting, Err: tlsErr.Err})
 	}
 	cfg.TLS.InsecureSkipVerify = insecure
-	return cfg, wrong
+	return cfg, settingErrs
 }
 
-// AuthMechanisms are those that can be chosen for AMQP; the first is the default.
+// AuthMechanisms returns the supported SASL mechanisms for AMQP; the first is the default.
 func AuthMechanisms() []string { return []string{"PLAIN", "EXTERNAL"} }
 
 // maxSecretSize is the size limit of a password or token file in bytes.
 const maxSecretSize = 1 << 20
 
-// ReadSecret reads a secret from a file. The error leaves out the file's name, which may be a secret in the wrong place.
+// ReadSecret reads a secret from a file. The error leaves out the file's name, because the user may have passed the
+// secret itself as the name.
 func ReadSecret(name string) (string, error) {
 	var content []byte
 	file, err := os.Open(name)
@@ -183,9 +191,9 @@ func ReadSecret(name string) (string, error) {
 		defer file.Close()
 		content, err = topology.ReadAtMost(file, maxSecretSize)
 	}
-	var failed *os.PathError
-	if errors.As(err, &failed) {
-		err = failed.Err
+	var pathErr *os.PathError
+	if errors.As(err, &pathErr) {
+		err = pathErr.Err
 	}
 	if err != nil {
 		return "", fmt.Errorf("the file cannot be read: %w", err)
