@@ -11,23 +11,24 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Journal has the pending steps of one vhost during one run. It is safe for concurrent use. Changes reach the broker
-// with [Journal.Save].
+// Journal has the pending steps of one vhost during one Terraform run. It is safe for concurrent use. Changes reach the
+// broker with [Journal.Save].
 type Journal struct {
 	client *rmqadmin.Client
 	vhost  string
 
 	mu    sync.Mutex
 	steps []Step
-	// finished are the steps that this run has finished.
-	finished []Step
-	// kept has the keys of the bindings that a resource of this run wants.
-	kept map[string]bool
+	// finishedSteps are the steps that this run has finished.
+	finishedSteps []Step
+	// keptBindings has the keys of the bindings that a resource of this run wants.
+	keptBindings map[string]bool
 	// deadLetterExchanges has the exchanges on dead-letter routes. It is nil until it is first needed.
 	deadLetterExchanges map[string]bool
 
-	saving sync.Mutex
-	// records has the names of the steps' exchanges. A name is false if its declaration failed: it may exist or not.
+	saveMu sync.Mutex
+	// records has the names of the exchanges that store the steps on the broker. A value is false if the declaration
+	// failed, so the exchange may or may not exist.
 	records map[string]bool
 }
 
@@ -37,7 +38,7 @@ func Load(ctx context.Context, client *rmqadmin.Client, vhost string) (*Journal,
 	if err != nil {
 		return nil, err
 	}
-	j := &Journal{client: client, vhost: vhost, kept: map[string]bool{}, records: map[string]bool{}}
+	j := &Journal{client: client, vhost: vhost, keptBindings: map[string]bool{}, records: map[string]bool{}}
 	for _, e := range exchanges {
 		if s, ok := parseRecord(e.Name, e.Arguments); ok {
 			s.Inherited = true
@@ -69,15 +70,16 @@ func (j *Journal) Add(steps ...Step) {
 		}
 	}
 	j.steps = nil
-	added := map[string]bool{}
+	addedKeys := map[string]bool{}
 	for _, s := range slices.Backward(all) {
 		if s.Kind == Unbind {
-			if s.Binding = new(moves[s.Binding.Destination].renamed(*s.Binding)); j.kept[s.Binding.Key()] {
+			s.Binding = new(moves[s.Binding.Destination].renameBinding(*s.Binding))
+			if j.keptBindings[s.Binding.Key()] {
 				continue
 			}
 		}
-		if key := s.key(); !added[key] {
-			j.steps, added[key] = append(j.steps, s), true
+		if key := s.key(); !addedKeys[key] {
+			j.steps, addedKeys[key] = append(j.steps, s), true
 		}
 	}
 	slices.Reverse(j.steps)
@@ -96,7 +98,7 @@ func (j *Journal) Cancel(match func(Step) bool) bool {
 func (j *Journal) Keep(objects rmqtopology.Objects) {
 	j.mu.Lock()
 	for _, b := range objects.Bindings {
-		j.kept[b.Key()] = true
+		j.keptBindings[b.Key()] = true
 	}
 	j.mu.Unlock()
 	j.Cancel(func(s Step) bool { return s.Changes(objects) })
@@ -120,11 +122,12 @@ func (j *Journal) Finish(s Step) {
 	j.Cancel(func(other Step) bool { return other.key() == s.key() })
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.finished = append(j.finished, s)
+	j.finishedSteps = append(j.finishedSteps, s)
 }
 
-// Family returns a resource's objects, sorted: those that its state names, the new ones that an interrupted apply has
-// created, and the old ones that it has not deleted yet. kinds selects queues or exchanges.
+// Family returns the sorted names of a resource's objects: the given names from its Terraform state, the new objects
+// that an interrupted apply has created, and the old objects that it has not deleted yet. kinds selects queues or
+// exchanges.
 //
 // A pending move away from one of the names does not add its target, which may belong to another configuration.
 func (j *Journal) Family(names []string, kinds ...Kind) []string {
@@ -132,12 +135,12 @@ func (j *Journal) Family(names []string, kinds ...Kind) []string {
 	family := slices.Clone(names)
 	for i := 0; i < len(family); i++ {
 		for _, s := range links {
-			known, linked := s.To, s.From
+			knownName, linkedName := s.To, s.From
 			if s.Kind == NewQueue || s.Kind == NewExchange {
-				known, linked = s.From, s.To
+				knownName, linkedName = s.From, s.To
 			}
-			if known == family[i] && !slices.Contains(family, linked) {
-				family = append(family, linked)
+			if knownName == family[i] && !slices.Contains(family, linkedName) {
+				family = append(family, linkedName)
 			}
 		}
 	}
@@ -150,17 +153,17 @@ func (j *Journal) Copies(b rmqtopology.Binding) []rmqtopology.Binding {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	copies := []rmqtopology.Binding{b}
-	for _, s := range slices.Concat(j.finished, j.steps) {
+	for _, s := range slices.Concat(j.finishedSteps, j.steps) {
 		for _, b := range copies {
-			copies = append(copies, s.renamed(b))
+			copies = append(copies, s.renameBinding(b))
 		}
 		copies, _ = rmqtopology.DiffBindings(copies, nil) // removes duplicates
 	}
 	return copies
 }
 
-// renamed returns what a binding becomes through the step.
-func (s Step) renamed(b rmqtopology.Binding) rmqtopology.Binding {
+// renameBinding returns b with the new name of the queue or exchange that the step moves or renames.
+func (s Step) renameBinding(b rmqtopology.Binding) rmqtopology.Binding {
 	toExchange := b.DestinationType == rmqtopology.BindingToExchange
 	if s.Kind == Rename && b.Source == s.From {
 		b.Source = s.To
@@ -171,44 +174,45 @@ func (s Step) renamed(b rmqtopology.Binding) rmqtopology.Binding {
 	return b
 }
 
-// Renamed returns what bindings become through the step.
+// Renamed returns the bindings with the new name of the queue or exchange that the step moves or renames.
 func (s Step) Renamed(bindings []rmqtopology.Binding) []rmqtopology.Binding {
 	out := make([]rmqtopology.Binding, len(bindings))
 	for i, b := range bindings {
-		out[i] = s.renamed(b)
+		out[i] = s.renameBinding(b)
 	}
 	return out
 }
 
 // Save stores the new steps on the broker, and then deletes the records of finished and cancelled ones.
 func (j *Journal) Save(ctx context.Context) error {
-	j.saving.Lock()
-	defer j.saving.Unlock()
-	pending := map[string]bool{}
-	var failed error
+	j.saveMu.Lock()
+	defer j.saveMu.Unlock()
+	pendingRecords := map[string]bool{}
+	var saveErr error
 	for _, s := range j.Steps(func(s Step) bool { return !s.Transient }) {
 		name, arguments := s.record()
-		if pending[name] = true; j.records[name] {
+		pendingRecords[name] = true
+		if j.records[name] {
 			continue
 		}
 		err := j.client.CreateExchange(ctx, j.vhost, rmqadmin.LiveExchange{
 			Name: name, Type: "fanout", Durable: true, Internal: true, Arguments: arguments,
 		})
-		denied := errors.Is(err, rmqadmin.ErrUnauthorized)
-		if !denied {
+		isDenied := errors.Is(err, rmqadmin.ErrUnauthorized)
+		if !isDenied {
 			j.records[name] = err == nil
 		}
 		// The plan checks the permissions for a rename. Other steps still work without a record, within this run.
-		if err != nil && (!denied || s.Kind == Move || s.Kind == Rename) {
-			failed = errors.Join(failed, fmt.Errorf("recording the pending change of %s: %w", s.Object(), err))
+		if err != nil && (!isDenied || s.Kind == Move || s.Kind == Rename) {
+			saveErr = errors.Join(saveErr, fmt.Errorf("recording the pending change of %s: %w", s.Object(), err))
 		}
 	}
 	for name := range j.records {
-		if !pending[name] && failed == nil {
-			if failed = j.client.DeleteExchange(ctx, j.vhost, name); failed == nil {
+		if !pendingRecords[name] && saveErr == nil {
+			if saveErr = j.client.DeleteExchange(ctx, j.vhost, name); saveErr == nil {
 				delete(j.records, name)
 			}
 		}
 	}
-	return failed
+	return saveErr
 }

@@ -14,11 +14,11 @@ type Kind string
 
 // The kinds of steps.
 const (
-	// NewQueue and NewExchange say that To belongs to the resource whose state has From. They are saved before To is
-	// created, so that an interrupted apply can take it over. They never run.
+	// NewQueue and NewExchange say that To belongs to the resource whose Terraform state has From. They are saved
+	// before To is created, so that an interrupted apply can take it over. They never run.
 	NewQueue    Kind = "new_queue"
 	NewExchange Kind = "new_exchange"
-	// Update gives the hold queue From new settings.
+	// Update gives the hold queue From, in which retries wait, new settings.
 	Update Kind = "update"
 	// Move moves the bindings and messages of queue From to queue To, and deletes From.
 	Move Kind = "move"
@@ -39,8 +39,9 @@ type Step struct {
 	Role      topology.Role      `json:"role,omitempty"`
 	Arguments topology.Arguments `json:"arguments,omitempty"`
 	Policy    map[string]string  `json:"policy,omitempty"`
-	// Exchanges lists the convention's old exchanges. Each is deleted after the step, if nothing uses it. For
-	// NewQueue it lists the new ones, which a revert deletes.
+	// Exchanges lists the old exchanges that the naming convention created for the queue. Each is deleted after the
+	// step, if nothing uses it. For NewQueue it lists the new exchanges, which are deleted if the configuration is
+	// reverted.
 	Exchanges []string `json:"exchanges,omitempty"`
 	Options   Options  `json:"options,omitzero"`
 	// Declaring marks a NewQueue whose declaration is under way. Nothing routes to the queue yet.
@@ -125,7 +126,8 @@ func DeadLetterNames(settings topology.Arguments) []string {
 	return names
 }
 
-// key is the same for steps that contradict each other.
+// key identifies the step's object. Steps with the same key contradict each other, so the journal keeps only the
+// latest.
 func (s Step) key() string {
 	switch s.Kind {
 	case Unbind:

@@ -18,9 +18,10 @@ type Wait struct {
 	Blocked bool
 	// KeepOld is true if a [Move] may move bindings and messages, but must not delete its queue.
 	KeepOld bool
-	// Why gives the reason for either. It is "" if the step only waits for another step.
+	// Why explains Blocked or KeepOld. It is "" if the step only waits for another step.
 	Why string
-	// Returning are the moves of hold queues that return to the old queue by name. They must be empty when it is deleted.
+	// Returning are the moves of hold queues (in which retries wait) that dead-letter to the old queue by name, through
+	// the default exchange. These hold queues must be empty when the old queue is deleted.
 	Returning []Step
 }
 
@@ -31,44 +32,44 @@ func (w Wait) Ready() bool { return !w.Blocked && !w.KeepOld }
 func (j *Journal) Wait(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
 	switch s.Kind {
 	case Update:
-		return j.waitForRoute(ctx, view, s)
+		return j.checkRoute(ctx, view, s)
 	case Move:
-		return j.waitToMove(ctx, view, s)
+		return j.checkMove(ctx, view, s)
 	case Rename:
-		return j.waitToRename(ctx, view, s)
+		return j.checkRename(ctx, view, s)
 	case Unbind:
-		return j.waitToUnbind(ctx, view, s)
+		return j.checkUnbind(ctx, view, s)
 	default:
 		return Wait{Blocked: true}, nil
 	}
 }
 
-// waitForRoute blocks a hold queue whose new dead-letter route does not exist yet. Its messages would be lost when they
+// checkRoute blocks a hold queue whose new dead-letter route does not exist yet. Its messages would be lost when they
 // expire.
-func (j *Journal) waitForRoute(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+func (j *Journal) checkRoute(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
 	if s.Role != topology.RoleHold || s.Options.AllowMessageLoss {
 		return Wait{}, nil
 	}
-	m, settings, err := view.Follow(ctx, j.vhost)
+	routing, settings, err := view.Follow(ctx, j.vhost)
 	if err != nil {
 		return Wait{}, err
 	}
-	arrives := func(settings topology.Arguments) bool {
-		route, routed := routes.RouteOf(settings)
-		return routed && !m.DeadLetters(s.From, route).Nowhere()
+	reachesQueue := func(settings topology.Arguments) bool {
+		route, hasRoute := routes.RouteOf(settings)
+		return hasRoute && !routing.DeadLetters(s.From, route).Nowhere()
 	}
-	if arrives(m.Settings(s.Queue(), "")) || !arrives(settings(s.From)) {
+	if reachesQueue(routing.Settings(s.Queue(), "")) || !reachesQueue(settings(s.From)) {
 		return Wait{}, nil
 	}
 	return Wait{Blocked: true, Why: "its new dead-letter route reaches no queue, so retries would be lost"}, nil
 }
 
-// waitToMove keeps the old queue while other queues dead-letter to it by name. A move cannot reroute those.
-func (j *Journal) waitToMove(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+// checkMove keeps the old queue while other queues dead-letter to it by name. A move cannot reroute such dead letters.
+func (j *Journal) checkMove(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
 	if _, found, err := view.FindQueue(ctx, j.vhost, s.To); !found {
 		return Wait{Blocked: true}, err
 	}
-	wait, err := j.waitForRoute(ctx, view, s)
+	wait, err := j.checkRoute(ctx, view, s)
 	if err != nil || wait.Blocked {
 		return wait, err
 	}
@@ -82,7 +83,7 @@ func (j *Journal) waitToMove(ctx context.Context, view *rmqadmin.View, s Step) (
 			return other.Kind == Move && other.From == source.Queue && other.Role == topology.RoleHold
 		})
 		if len(moves) > 0 && s.Role == topology.RoleWork {
-			if other, err := j.waitForRoute(ctx, view, moves[0]); err != nil {
+			if other, err := j.checkRoute(ctx, view, moves[0]); err != nil {
 				return wait, err
 			} else if !other.Blocked {
 				wait.Returning = append(wait.Returning, moves[0])
@@ -97,8 +98,9 @@ func (j *Journal) waitToMove(ctx context.Context, view *rmqadmin.View, s Step) (
 	return wait, nil
 }
 
-// waitToRename keeps the old exchange, with all its bindings, until their owners have released every one.
-func (j *Journal) waitToRename(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+// checkRename keeps the old exchange, with all its bindings, until nothing uses it except bindings that pending steps
+// remove.
+func (j *Journal) checkRename(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
 	users, err := view.ExchangeUsers(ctx, j.vhost, s.From)
 	var texts []string
 	for _, user := range users {
@@ -117,29 +119,29 @@ func (j *Journal) Releases(b rmqtopology.Binding) bool {
 	return j.Has(func(s Step) bool { return s.Changes(rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}) })
 }
 
-// waitToUnbind keeps a binding that dead letters need, or that another step has yet to move or delete.
-func (j *Journal) waitToUnbind(ctx context.Context, view *rmqadmin.View, unbind Step) (Wait, error) {
+// checkUnbind keeps a binding that dead letters need, or that another step has yet to move or delete.
+func (j *Journal) checkUnbind(ctx context.Context, view *rmqadmin.View, unbind Step) (Wait, error) {
 	b := *unbind.Binding
-	if !unbind.Transient && j.Has(func(s Step) bool { return s.Kind == Rename && s.renamed(b).Key() != b.Key() }) {
+	if !unbind.Transient && j.Has(func(s Step) bool { return s.Kind == Rename && s.renameBinding(b).Key() != b.Key() }) {
 		return Wait{Blocked: true}, nil // without it, the old exchange would accept messages and drop them
 	}
-	inherited, err := Inherited(ctx, view, j.vhost, j.Steps(func(s Step) bool { return s.To == b.Destination }))
-	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, inherited); len(missing) == 0 || err != nil {
+	pendingBindings, err := Inherited(ctx, view, j.vhost, j.Steps(func(s Step) bool { return s.To == b.Destination }))
+	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, pendingBindings); len(missing) == 0 || err != nil {
 		return Wait{Blocked: true}, err
 	}
-	needing, err := j.Needing(ctx, view, b)
-	if len(needing) == 0 {
+	dependentQueues, err := j.Needing(ctx, view, b)
+	if len(dependentQueues) == 0 {
 		return Wait{}, err
 	}
-	return Wait{Blocked: true, Why: "these queues dead-letter through it: " + topology.QuotedList(needing)}, err
+	return Wait{Blocked: true, Why: "these queues dead-letter through it: " + topology.QuotedList(dependentQueues)}, err
 }
 
 // Needing returns the queues whose dead letters need a binding.
 func (j *Journal) Needing(ctx context.Context, view *rmqadmin.View, b rmqtopology.Binding) ([]string, error) {
-	if passed, err := j.passesDeadLetters(ctx, b.Source); !passed {
+	if isOnRoute, err := j.passesDeadLetters(ctx, b.Source); !isOnRoute {
 		return nil, err
 	}
-	all, err := view.Routes(ctx, j.vhost)
+	routing, err := view.Routes(ctx, j.vhost)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +149,7 @@ func (j *Journal) Needing(ctx context.Context, view *rmqadmin.View, b rmqtopolog
 	if err != nil {
 		return nil, err
 	}
-	return all.Needing(b, settings), nil
+	return routing.Needing(b, settings), nil
 }
 
 // MayWait reports whether the removal of a binding could have to wait. It reads the vhost only once in a run.
@@ -164,7 +166,7 @@ func (j *Journal) passesDeadLetters(ctx context.Context, exchange string) (bool,
 	defer j.mu.Unlock()
 	if j.deadLetterExchanges == nil {
 		view := j.client.FreshView()
-		all, err := view.Routes(ctx, j.vhost)
+		routing, err := view.Routes(ctx, j.vhost)
 		if err != nil {
 			return false, fmt.Errorf("checking whether dead letters pass exchange %q: %w", exchange, err)
 		}
@@ -172,31 +174,31 @@ func (j *Journal) passesDeadLetters(ctx context.Context, exchange string) (bool,
 		if err != nil {
 			return false, err
 		}
-		j.deadLetterExchanges = all.DeadLetterExchanges(settings)
+		j.deadLetterExchanges = routing.DeadLetterExchanges(settings)
 	}
 	return j.deadLetterExchanges[exchange], nil
 }
 
-// Inherited returns the bindings that moves have yet to give their new queues. Creating one now would deliver each
-// message to both queues.
+// Inherited returns the bindings that moves have yet to give their new queues. Creating such a binding now would
+// deliver each message to both queues.
 func Inherited(ctx context.Context, view *rmqadmin.View, vhost string, steps []Step) ([]rmqtopology.Binding, error) {
-	var inherited []rmqtopology.Binding
+	var pendingBindings []rmqtopology.Binding
 	for _, s := range steps {
 		if s.Kind != Move {
 			continue
 		}
-		direct, err := view.QueueBindings(ctx, vhost, s.From)
+		directBindings, err := view.QueueBindings(ctx, vhost, s.From)
 		if err != nil {
 			return nil, err
 		}
-		_, diverted, err := view.ExchangeBindings(ctx, vhost, rmqtopology.Queue{Name: s.From}.Migrating().Switch)
+		_, divertedBindings, err := view.ExchangeBindings(ctx, vhost, rmqtopology.Queue{Name: s.From}.Migrating().Switch)
 		if err != nil {
 			return nil, err
 		}
-		for _, b := range slices.Concat(direct, diverted) {
+		for _, b := range slices.Concat(directBindings, divertedBindings) {
 			b.Destination, b.DestinationType = s.To, rmqtopology.BindingToQueue
-			inherited = append(inherited, b)
+			pendingBindings = append(pendingBindings, b)
 		}
 	}
-	return inherited, nil
+	return pendingBindings, nil
 }
