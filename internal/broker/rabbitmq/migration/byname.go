@@ -13,16 +13,17 @@ import (
 
 // A queue is watched for messages sent by name (through the default exchange) for about this long before it is deleted:
 // briefly if it has consumers, and longer if there are signs of such messages.
-const briefWatch, longWatch = 2 * time.Second, 8 * time.Second
+const shortWatchTime, longWatchTime = 2 * time.Second, 8 * time.Second
 
-// sentByName reports whether a client has published a message to its queue's name. It leaves out dead letters, whose
+// isSentByName reports whether a client has published a message to its queue's name. It leaves out dead letters, whose
 // sources have their own check, and messages that consumers have requeued.
-func sentByName(d *amqp091.Delivery) bool {
+func isSentByName(d *amqp091.Delivery) bool {
 	return d.Exchange == "" && !d.Redelivered && d.Headers[topology.HeaderDeath] == nil
 }
 
 // guardsByName reports whether messages sent by name stop the migration. A renamed hold, dead-letter or parked queue is
-// exempt: only consumers publish to it, and they get the new name with their manifest.
+// exempt: only consumers publish to it, and they get the new name from their manifest (the JSON description of the
+// topology).
 func (o Options) guardsByName() bool {
 	return !o.AllowDefaultExchangeLoss && (o.From == "" || o.Queue.Role == topology.RoleWork)
 }
@@ -34,12 +35,12 @@ func (d *drain) watchTime(ctx context.Context, inBacklog, hasConsumers bool) tim
 		return 0
 	}
 	var wait time.Duration
-	published, _ := d.Client.PublishedByName(ctx, d.VHost) // the statistics are only a hint
+	publishCount, _ := d.Client.PublishedByName(ctx, d.VHost) // the statistics are only a hint
 	switch {
-	case inBacklog, published > 0 && d.Queue.Role == topology.RoleWork:
-		wait = longWatch
+	case inBacklog, publishCount > 0 && d.Queue.Role == topology.RoleWork:
+		wait = longWatchTime
 	case hasConsumers:
-		wait = briefWatch
+		wait = shortWatchTime
 	}
 	if live, _ := d.Client.Queue(ctx, d.VHost, d.queue); live.Type == rmqtopology.Quorum && hasConsumers {
 		return wait / 3 // the watch goes on while the delete waits 5 to 10 s for a new count
@@ -49,7 +50,7 @@ func (d *drain) watchTime(ctx context.Context, inBacklog, hasConsumers bool) tim
 
 // checkByName refuses the delete if a message has arrived by name.
 func (d *drain) checkByName() error {
-	n := d.byName.Load()
+	n := d.sentByNameCount.Load()
 	if n == 0 || !d.guardsByName() {
 		return nil
 	}

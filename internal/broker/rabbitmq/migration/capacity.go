@@ -14,8 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// capacityWait is how long a run waits for a full queue. Cancelled consumers have resubscribed by then.
-const capacityWait = time.Minute
+// capacityTimeout is how long a run waits for a full queue. Cancelled consumers have resubscribed by then.
+const capacityTimeout = time.Minute
 
 // checkLength refuses a new length limit that the stored messages exceed.
 func (m *run) checkLength(ctx context.Context, live rmqadmin.LiveQueue) error {
@@ -23,14 +23,15 @@ func (m *run) checkLength(ctx context.Context, live rmqadmin.LiveQueue) error {
 	if err != nil {
 		return err
 	}
-	before, after := m.oldQueue(argumentsOf(live)).Capacity(policies), m.Queue.PlannedCapacity(policies)
-	after.Bytes = rmqtopology.Unlimited // see checkBytes
-	if !after.Below(before) {
+	oldCapacity, newCapacity := m.oldQueue(argumentsOf(live)).Capacity(policies), m.Queue.PlannedCapacity(policies)
+	newCapacity.Bytes = rmqtopology.Unlimited // see checkBytes
+	if !newCapacity.Below(oldCapacity) {
 		return nil
 	}
 	depths, total, err := m.depths(ctx)
-	if why := after.Shortfall(before, total); err == nil && why != "" {
-		return refusef("%s, and %s: let consumers drain it first, or set a higher limit%s", depths, why, m.limitedBy(policies))
+	if reason := newCapacity.Shortfall(oldCapacity, total); err == nil && reason != "" {
+		return refusef("%s, and %s: let consumers drain it first, or set a higher limit%s",
+			depths, reason, m.describePolicyLimits(policies))
 	}
 	return err
 }
@@ -39,14 +40,14 @@ func (m *run) checkLength(ctx context.Context, live rmqadmin.LiveQueue) error {
 func (m *run) checkFull(ctx context.Context) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	capacity := m.Queue.PlannedCapacity(policies)
-	if err != nil || m.Discard || !m.waitsFor(capacity) {
+	if err != nil || m.Discard || !m.mustWaitForCapacity(capacity) {
 		return err
 	}
-	depths, err := m.reader.Depths(ctx, m.VHost, []string{m.old()})
+	depths, err := m.reader.Depths(ctx, m.VHost, []string{m.oldName()})
 	if err == nil && depths[0].Ready >= capacity.Messages {
 		return refusef("with %s = %d it is full and cannot take messages published during the migration: remove messages from it first, "+
 			"or set a higher limit%s",
-			rmqtopology.ArgMaxLength, capacity.Messages, m.limitedBy(policies))
+			rmqtopology.ArgMaxLength, capacity.Messages, m.describePolicyLimits(policies))
 	}
 	return err
 }
@@ -60,33 +61,33 @@ func (m *run) checkBytes(ctx context.Context) error {
 		return err
 	}
 	read := m.Client.View().Backlog
-	if m.From != "" { // the successor has no consumers yet, so waiting retries fill it too
+	if m.From != "" { // the renamed queue has no consumers yet, so waiting retries fill it too
 		read = m.Client.View().Held
 	}
-	held, err := read(ctx, m.VHost, []string{m.old()})
-	if len(held) == 0 {
+	backlog, err := read(ctx, m.VHost, []string{m.oldName()})
+	if len(backlog) == 0 {
 		return err
 	}
-	if d, err := m.estimate(ctx, true); err != nil || fits(d.bytes, c.Bytes) {
+	if d, err := m.estimateDemand(ctx, true); err != nil || fits(d.bytes, c.Bytes) {
 		return err
 	}
 	return refusef("with %s = %d%s %w: drain it first, or set %s = \"reject-publish\"",
-		rmqtopology.ArgMaxLengthBytes, c.Bytes, m.limitedBy(policies), ErrMayOverflow, rmqtopology.ArgOverflow)
+		rmqtopology.ArgMaxLengthBytes, c.Bytes, m.describePolicyLimits(policies), ErrMayOverflow, rmqtopology.ArgOverflow)
 }
 
 // ErrMayOverflow is a refusal that [Options.AllowOverflow] lifts.
 var ErrMayOverflow = errors.New("the queue drops its oldest messages if it exceeds that limit during the migration")
 
-// limitedBy names the policies that set limits, or returns "".
-func (m *run) limitedBy(policies []rmqtopology.Policy) (text string) {
+// describePolicyLimits names the policies that set limits, or returns "".
+func (m *run) describePolicyLimits(policies []rmqtopology.Policy) (text string) {
 	for _, e := range m.Queue.PlannedLimits(policies) {
 		text += fmt.Sprintf(" (%s = %s comes from %s)", e.Key, e.Effective, e.Policy)
 	}
 	return text
 }
 
-// waitsFor reports whether moved messages must wait for free capacity.
-func (m *run) waitsFor(c rmqtopology.Capacity) bool {
+// mustWaitForCapacity reports whether moved messages must wait for free capacity.
+func (m *run) mustWaitForCapacity(c rmqtopology.Capacity) bool {
 	return c.Messages != rmqtopology.Unlimited && (c.Refuses || !m.AllowOverflow)
 }
 
@@ -97,64 +98,64 @@ func (m *run) readCapacity(ctx context.Context, q rmqtopology.Queue) error {
 	return err
 }
 
-// freeMessages waits until the target has capacity, and returns how many messages fit; 0 means all. A full queue that
-// drops its oldest messages still confirms new ones, so it must be counted.
-func (m *run) freeMessages(ctx context.Context, from string) (int, error) {
-	if from == m.Queue.Name || !m.waitsFor(m.capacity) {
+// awaitMessageCapacity waits until the target has capacity, and returns how many messages fit; 0 means all. A full
+// queue that drops its oldest messages still confirms new ones, so it must be counted.
+func (m *run) awaitMessageCapacity(ctx context.Context, from string) (int, error) {
+	if from == m.Queue.Name || !m.mustWaitForCapacity(m.capacity) {
 		return 0, nil
 	}
-	for begun := time.Now(); ; {
-		ready, err := m.ready(ctx, m.Queue.Name)
+	for start := time.Now(); ; {
+		ready, err := m.countReady(ctx, m.Queue.Name)
 		if err != nil || ready < m.capacity.Messages {
 			return int(min(m.capacity.Messages-ready, math.MaxInt32)), err
 		}
-		left, err := m.ready(ctx, m.names.Queue.Name)
-		if err != nil || left == 0 {
+		remaining, err := m.countReady(ctx, m.names.Queue.Name)
+		if err != nil || remaining == 0 {
 			return 1, err
 		}
-		if err := m.waitForCapacity(ctx, left, begun); err != nil {
+		if err := m.waitForCapacity(ctx, remaining, start); err != nil {
 			return 0, err
 		}
 	}
 }
 
-// freeBytes waits until the target has capacity, and returns how many bytes to move; 0 means all. It returns half of
-// what is free, because publishers use it too and the next count takes seconds.
-func (m *run) freeBytes(ctx context.Context, from string) (int64, error) {
+// awaitByteCapacity waits until the target has capacity, and returns how many bytes to move; 0 means all. It returns
+// half of the free bytes, because publishers use it too and the next count takes seconds.
+func (m *run) awaitByteCapacity(ctx context.Context, from string) (int64, error) {
 	c := m.capacity
 	if from == m.Queue.Name || c.Bytes == rmqtopology.Unlimited || c.Refuses || m.AllowOverflow {
 		return 0, nil
 	}
-	for begun := time.Now(); ; {
-		ready, err := m.ready(ctx, m.Queue.Name)
+	for start := time.Now(); ; {
+		ready, err := m.countReady(ctx, m.Queue.Name)
 		if err != nil {
 			return 0, err
 		}
-		var used int64
+		var usedBytes int64
 		if ready > 0 {
-			if used, err = m.Client.ReadyBytes(ctx, m.VHost, m.Queue.Name); err != nil {
+			if usedBytes, err = m.Client.ReadyBytes(ctx, m.VHost, m.Queue.Name); err != nil {
 				return 0, err
 			}
 		}
-		if used < c.Bytes {
-			return (c.Bytes - used + 1) / 2, nil
+		if usedBytes < c.Bytes {
+			return (c.Bytes - usedBytes + 1) / 2, nil
 		}
-		left, err := m.ready(ctx, m.names.Queue.Name)
-		if err != nil || left == 0 {
+		remaining, err := m.countReady(ctx, m.names.Queue.Name)
+		if err != nil || remaining == 0 {
 			return 1, err
 		}
-		if err := m.waitForCapacity(ctx, left, begun); err != nil {
+		if err := m.waitForCapacity(ctx, remaining, start); err != nil {
 			return 0, err
 		}
 	}
 }
 
 // waitForCapacity pauses once. It fails if the queue has been full for too long.
-func (m *run) waitForCapacity(ctx context.Context, left int64, begun time.Time) error {
-	full := &FullError{Queue: m.Queue.Name, Migrating: m.names.Queue.Name, Capacity: m.capacity, Left: left}
-	m.progress(Progress{Left: int(left), Waiting: full.Error()})
-	if err := sleep.For(ctx, movePause); err != nil || time.Since(begun) > capacityWait {
-		return errors.Join(full, err)
+func (m *run) waitForCapacity(ctx context.Context, remaining int64, start time.Time) error {
+	fullErr := &FullError{Queue: m.Queue.Name, Migrating: m.names.Queue.Name, Capacity: m.capacity, Left: remaining}
+	m.reportProgress(Progress{Left: int(remaining), Waiting: fullErr.Error()})
+	if err := sleep.For(ctx, movePause); err != nil || time.Since(start) > capacityTimeout {
+		return errors.Join(fullErr, err)
 	}
 	return nil
 }
@@ -178,7 +179,7 @@ func (e *FullError) Error() string {
 		e.Queue, strings.Join(limits, ", "), e.Left, e.Migrating)
 }
 
-// depths counts the messages on both sides of the switch.
+// depths counts the messages in the queue and in the temporary queue (in a rename, the old queue).
 func (m *run) depths(ctx context.Context) (text string, total int64, err error) {
 	names := []string{m.Queue.Name, m.names.Queue.Name}
 	depths, err := m.reader.Depths(ctx, m.VHost, names)
@@ -193,15 +194,16 @@ func (m *run) depths(ctx context.Context) (text string, total int64, err error) 
 		if !d.Known {
 			return "", 0, fmt.Errorf("the broker reports no message count for queue %q: try again when the queue has a leader", d.Queue)
 		}
-		if total += d.Total; d.Total > 0 {
+		total += d.Total
+		if d.Total > 0 {
 			texts = append(texts, d.String())
 		}
 	}
 	return strings.Join(texts, ", "), total, nil
 }
 
-// ready counts a queue's ready messages.
-func (m *run) ready(ctx context.Context, queue string) (int64, error) {
+// countReady counts a queue's ready messages.
+func (m *run) countReady(ctx context.Context, queue string) (int64, error) {
 	conn, err := m.broker.Dial(ctx, "")
 	if err != nil {
 		return 0, err

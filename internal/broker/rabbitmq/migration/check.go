@@ -15,7 +15,7 @@ import (
 // ByNameError says that a queue receives messages through the default exchange, which a migration cannot reroute.
 type ByNameError struct {
 	Queue string
-	// Senders says who sends them, and Fix how to stop that.
+	// Senders describes the source of the messages, and Fix says how to stop them.
 	Senders, Fix string
 }
 
@@ -43,22 +43,22 @@ func NeedsIdle(err error) bool {
 
 func refusef(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
-// reader is what the checks read from: the plan's shared view, or the broker.
+// reader is the data source of the checks: the cached view that a Terraform plan shares, or the broker.
 type reader interface {
 	QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error)
 	DeadLetteringByName(ctx context.Context, vhost, queue string) ([]rmqadmin.NameSource, error)
 	Depths(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
 }
 
-// exact reads from the broker. It also counts over AMQP, because a quorum queue's counts are some seconds old.
-type exact struct{ *rmqadmin.Client }
+// liveReader reads from the broker. It also counts over AMQP, because a quorum queue's counts are some seconds old.
+type liveReader struct{ *rmqadmin.Client }
 
-func (e exact) Depths(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error) {
+func (e liveReader) Depths(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error) {
 	return e.ExactDepths(ctx, vhost, queues)
 }
 
-// Check returns the refusal that [Run] would return for a recreate. A redirect is checked only here, before its
-// successor is created. live is the old queue.
+// Check returns the refusal that [Run] would return for new arguments. A rename (Options.From) is checked only here,
+// before the new queue is created. live is the old queue.
 func Check(ctx context.Context, o Options, live rmqadmin.LiveQueue) error {
 	m := newRun(o, o.Client.View())
 	if err := m.connect(ctx); err != nil {
@@ -67,24 +67,24 @@ func Check(ctx context.Context, o Options, live rmqadmin.LiveQueue) error {
 	if o.From == "" {
 		m.keepIgnored(argumentsOf(live))
 	}
-	begun, err := rmqadmin.IsMigrating(ctx, o.Client.View(), o.VHost, o.old())
+	hasBegun, err := rmqadmin.IsMigrating(ctx, o.Client.View(), o.VHost, o.oldName())
 	if err != nil {
 		return err
 	}
 	check := m.checkStart
-	if begun {
+	if hasBegun {
 		check = m.check
 	}
 	if check(ctx, live) == nil {
 		return nil
 	}
-	m.reader = exact{o.Client} // the view may be stale
+	m.reader = liveReader{o.Client} // the view may be stale
 	return check(ctx, live)
 }
 
 // CheckPermissions returns an error unless the user may declare the migration's objects and move the queue's bindings.
 func CheckPermissions(ctx context.Context, o Options) error {
-	return newRun(o, exact{o.Client}).checkPermissions(ctx)
+	return newRun(o, liveReader{o.Client}).checkPermissions(ctx)
 }
 
 func (m *run) checkPermissions(ctx context.Context) error {
@@ -97,13 +97,13 @@ func (m *run) checkPermissions(ctx context.Context) error {
 				m.names.Switch, m.names.Branch, err)
 		}
 	}
-	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.old())
+	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.oldName())
 	if err != nil {
 		return err
 	}
 	for _, b := range bindings {
 		b.Destination = m.Queue.Name
-		if err := m.Client.CheckBind(ctx, m.VHost, m.old(), b); err != nil {
+		if err := m.Client.CheckBind(ctx, m.VHost, m.oldName(), b); err != nil {
 			return err
 		}
 	}
@@ -146,31 +146,33 @@ func (m *run) check(ctx context.Context, live rmqadmin.LiveQueue) error {
 
 // checkIdle refuses a queue that is in use, if it can be migrated safely only while no messages flow.
 func (m *run) checkIdle(ctx context.Context, live rmqadmin.LiveQueue) error {
-	why, fix, err := m.needsIdle(ctx, live)
-	if why == "" || err != nil {
+	reason, fix, err := m.idleRequirement(ctx, live)
+	if reason == "" || err != nil {
 		return err
 	}
-	use, err := m.inUse(ctx, m.old(), true)
-	if use == "" && err == nil {
-		use, err = m.feederInUse(ctx)
+	usage, err := m.describeUsage(ctx, m.oldName(), true)
+	if usage == "" && err == nil {
+		usage, err = m.describeFeederUsage(ctx)
 	}
-	if use == "" || err != nil {
+	if usage == "" || err != nil {
 		return err
 	}
-	return refusal{busyError{fmt.Errorf("%s, and %s. Stop its publishers and consumers and drain it%s", use, why, fix)}}
+	return refusal{busyError{fmt.Errorf("%s, and %s. Stop its publishers and consumers and drain it%s",
+		usage, reason, fix)}}
 }
 
-// needsIdle returns why a queue must be idle, or "". fix is an alternative to append to the advice to drain the queue.
-func (m *run) needsIdle(ctx context.Context, live rmqadmin.LiveQueue) (why, fix string, err error) {
-	single := rmqtopology.ArgSingleActiveConsumer
+// idleRequirement returns why a queue must be idle, or "". fix is an alternative to append to the advice to drain the
+// queue.
+func (m *run) idleRequirement(ctx context.Context, live rmqadmin.LiveQueue) (reason, fix string, err error) {
+	singleActiveArg := rmqtopology.ArgSingleActiveConsumer
 	switch {
-	case m.Ordered, live.Arguments[single] == true, m.Queue.Arguments[single] == true:
+	case m.Ordered, live.Arguments[singleActiveArg] == true, m.Queue.Arguments[singleActiveArg] == true:
 		return "a migration would break its message order", "", nil
-	// An old hold queue drains itself.
+	// An old hold queue needs no move, because its messages expire and are dead-lettered.
 	case m.broker == nil && !m.ReadOnly && (m.From == "" || m.Queue.Role != topology.RoleHold):
 		return "moving messages needs AMQP", ", or set the provider's rabbitmq.amqp_endpoints", nil
 	}
-	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.old())
+	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.oldName())
 	if err != nil {
 		return "", "", err
 	}
@@ -188,11 +190,11 @@ func (m *run) needsIdle(ctx context.Context, live rmqadmin.LiveQueue) (why, fix 
 	if m.From != "" {
 		return "", "", nil
 	}
-	why, err = m.expectedTempHazard(ctx)
-	return why, ", or have the policy's owner raise that limit or start its pattern with ^(?!.*-migrating$)", err
+	reason, err = m.expectedTempQueueRisk(ctx)
+	return reason, ", or have the policy's owner raise that limit or start its pattern with ^(?!.*-migrating$)", err
 }
 
-// checkSources refuses to recreate a queue while other queues can dead-letter to it by name. A redirect needs no such
+// checkSources refuses to recreate a queue while other queues can dead-letter to it by name. A rename needs no such
 // check, because its caller keeps the old queue for them.
 func (m *run) checkSources(ctx context.Context) error {
 	if m.AllowDefaultExchangeLoss || m.From != "" {
@@ -202,18 +204,18 @@ func (m *run) checkSources(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	work := m.Queue.Role == topology.RoleWork
+	isWorkQueue := m.Queue.Role == topology.RoleWork
 	for _, source := range slices.Concat(sources, m.PlannedSources) {
-		use, err := m.inUse(ctx, source.Queue, !source.AtLeastOnce && (work || source.Expires))
-		if use == "" && err == nil && work && !source.AtLeastOnce { // the queue's consumers can fill the source
-			use, err = m.inUse(ctx, m.Queue.Name, false)
+		usage, err := m.describeUsage(ctx, source.Queue, !source.AtLeastOnce && (isWorkQueue || source.Expires))
+		if usage == "" && err == nil && isWorkQueue && !source.AtLeastOnce { // the queue's consumers can fill the source
+			usage, err = m.describeUsage(ctx, m.Queue.Name, false)
 		}
 		if err != nil {
 			return err
 		}
-		if use != "" {
+		if usage != "" {
 			return refusal{&ByNameError{
-				Queue: m.Queue.Name, Senders: fmt.Sprintf("queue %q dead-letters to it, and %s", source.Queue, use),
+				Queue: m.Queue.Name, Senders: fmt.Sprintf("queue %q dead-letters to it, and %s", source.Queue, usage),
 				Fix: "Stop the consumers and let the hold queues drain, or dead-letter through an exchange",
 			}}
 		}
@@ -224,67 +226,68 @@ func (m *run) checkSources(ctx context.Context) error {
 // checkBound refuses a queue that is in use and has no binding, because its publishers must be using its name. RabbitMQ
 // does not report whether a bound queue has such publishers too.
 func (m *run) checkBound(ctx context.Context) error {
-	work := m.Queue.Role == topology.RoleWork
+	isWorkQueue := m.Queue.Role == topology.RoleWork
 	if !m.guardsByName() {
 		return nil
 	}
-	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.old())
+	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.oldName())
 	if err != nil || slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return !b.LeadsHome() }) {
 		return err
 	}
-	var use string
+	var usage string
 	fix := "Stop those consumers, which publish to it"
-	if work {
-		use, err = m.inUse(ctx, m.old(), true)
+	if isWorkQueue {
+		usage, err = m.describeUsage(ctx, m.oldName(), true)
 		fix = "Bind the queue and publish to that exchange, or stop its publishers and consumers and drain it"
 	} else {
-		use, err = m.feederInUse(ctx)
+		usage, err = m.describeFeederUsage(ctx)
 	}
-	if use == "" || err != nil {
+	if usage == "" || err != nil {
 		return err
 	}
-	return refusal{&ByNameError{Queue: m.old(), Senders: "it has no bindings for publishers, and " + use, Fix: fix}}
+	return refusal{&ByNameError{Queue: m.oldName(), Senders: "it has no bindings for publishers, and " + usage, Fix: fix}}
 }
 
-// feederInUse describes the consumers that may publish to the queue. For a hold queue, they are the consumers of the
-// queues that it dead-letters to.
-func (m *run) feederInUse(ctx context.Context) (string, error) {
+// describeFeederUsage describes a feeder that has consumers, or returns "". A feeder is a queue whose consumers may
+// publish to the migrated queue. The feeders of a hold queue, in which retries wait, are the queues that it
+// dead-letters to.
+func (m *run) describeFeederUsage(ctx context.Context) (string, error) {
 	feeders := m.Feeders
 	if m.Queue.Role == topology.RoleHold {
 		routing, settings, err := m.Client.View().Follow(ctx, m.VHost)
 		if err != nil {
 			return "", err
 		}
-		if route, routed := routes.RouteOf(settings(m.old())); routed {
-			reached := routing.DeadLetters(m.old(), route)
-			feeders = slices.Concat(reached.Certain, reached.Possible)
+		if route, hasRoute := routes.RouteOf(settings(m.oldName())); hasRoute {
+			targets := routing.DeadLetters(m.oldName(), route)
+			feeders = slices.Concat(targets.Certain, targets.Possible)
 		}
 	}
 	for _, queue := range feeders {
-		if use, err := m.inUse(ctx, queue, false); use != "" || err != nil {
-			return use, err
+		if usage, err := m.describeUsage(ctx, queue, false); usage != "" || err != nil {
+			return usage, err
 		}
 	}
 	return "", nil
 }
 
-func (m *run) inUse(ctx context.Context, queue string, orMessages bool) (string, error) {
-	return InUse(ctx, m.Client, m.VHost, queue, orMessages)
+func (m *run) describeUsage(ctx context.Context, queue string, includeMessages bool) (string, error) {
+	return InUse(ctx, m.Client, m.VHost, queue, includeMessages)
 }
 
-// InUse describes a queue's consumers or, if orMessages is set, its messages. It returns "" if there are none. A queue
-// with neither has no active publisher.
-func InUse(ctx context.Context, client *rmqadmin.Client, vhost, queue string, orMessages bool) (string, error) {
+// InUse describes a queue's consumers or, if includeMessages is set, its messages. It returns "" if there are none. A
+// queue with neither has no active publisher.
+func InUse(ctx context.Context, client *rmqadmin.Client, vhost, queue string, includeMessages bool) (string, error) {
 	consumers, err := client.ConsumerCount(ctx, vhost, queue)
 	if consumers > 0 {
 		return fmt.Sprintf("queue %q has consumers", queue), nil
 	}
-	if err != nil || !orMessages {
+	if err != nil || !includeMessages {
 		return "", err
 	}
-	held, err := client.View().Held(ctx, vhost, []string{queue})
-	if len(held) > 0 && held[0].Known {
-		return held[0].String(), nil
+	depths, err := client.View().Held(ctx, vhost, []string{queue})
+	if len(depths) > 0 && depths[0].Known {
+		return depths[0].String(), nil
 	}
 	return "", err
 }

@@ -10,15 +10,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// These estimate what a migration needs. They are pessimistic for ordinary brokers and messages.
+// These constants estimate the time and space that a migration needs. They are pessimistic for ordinary brokers and
+// messages.
 const (
-	expectedPause  = 30 * time.Second
-	expectedPerMsg = time.Millisecond
-	expectedSize   = 16 << 10
+	expectedPause          = 30 * time.Second
+	expectedTimePerMessage = time.Millisecond
+	expectedSize           = 16 << 10
 	// A moved message is delivered again only after an interruption, or if its target is full.
 	expectedDeliveries = 3
-	// expectedResume is how soon the next apply follows a killed one.
-	expectedResume = 24 * time.Hour
+	// expectedResumeDelay is how soon the next apply follows a killed one.
+	expectedResumeDelay = 24 * time.Hour
 )
 
 // demand is how much a migration stores, and for how long.
@@ -30,29 +31,29 @@ type demand struct {
 // fits reports whether n leaves a quarter of the limit free.
 func fits(n, limit int64) bool { return n <= limit-limit/4 }
 
-// estimate returns the demand of the stored messages, and of those that arrive at the current rate. Counting the bytes
-// of a backlog takes seconds, so that is optional.
-func (m *run) estimate(ctx context.Context, withBytes bool) (demand, error) {
-	depths, err := m.reader.Depths(ctx, m.VHost, []string{m.old()})
+// estimateDemand returns the demand of the stored messages, and of those that arrive at the current rate. Counting the
+// bytes of a backlog takes seconds, so that is optional.
+func (m *run) estimateDemand(ctx context.Context, withBytes bool) (demand, error) {
+	depths, err := m.reader.Depths(ctx, m.VHost, []string{m.oldName()})
 	if err != nil || !depths[0].Exists {
 		return demand{}, err
 	}
-	stored, perSecond := depths[0], 1.0
-	if stats, err := m.Client.Stats(ctx, m.VHost, m.old()); err == nil && stats.In != nil {
+	depth, perSecond := depths[0], 1.0
+	if stats, err := m.Client.Stats(ctx, m.VHost, m.oldName()); err == nil && stats.In != nil {
 		perSecond = max(perSecond, *stats.In)
 	}
-	d := demand{duration: expectedPause + time.Duration(stored.Total)*expectedPerMsg}
-	d.messages = stored.Total + int64(perSecond*d.duration.Seconds())
+	d := demand{duration: expectedPause + time.Duration(depth.Total)*expectedTimePerMessage}
+	d.messages = depth.Total + int64(perSecond*d.duration.Seconds())
 	if !withBytes {
 		return d, nil
 	}
-	if stored.Ready == 0 {
-		d.bytes = d.messages * cmp.Or(m.averageSize(ctx, m.old()), expectedSize)
+	if depth.Ready == 0 {
+		d.bytes = d.messages * cmp.Or(m.averageSize(ctx, m.oldName()), expectedSize)
 		return d, nil
 	}
 	d.bytes = rmqtopology.Unlimited
-	if total, err := m.Client.ReadyBytes(ctx, m.VHost, m.old()); err == nil {
-		d.bytes = d.messages * (total/stored.Ready + 1)
+	if total, err := m.Client.ReadyBytes(ctx, m.VHost, m.oldName()); err == nil {
+		d.bytes = d.messages * (total/depth.Ready + 1)
 	}
 	return d, ctx.Err()
 }
@@ -66,35 +67,35 @@ func (m *run) averageSize(ctx context.Context, queue string) int64 {
 	return live.Bytes / *live.Messages
 }
 
-// expectedTempHazard is tempHazard for the estimated demand.
-func (m *run) expectedTempHazard(ctx context.Context) (string, error) {
+// expectedTempQueueRisk is tempQueueRisk for the estimated demand.
+func (m *run) expectedTempQueueRisk(ctx context.Context) (string, error) {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	if err != nil || len(m.names.Queue.PossibleEffects(policies)) == 0 {
 		return "", err
 	}
-	d, err := m.estimate(ctx, m.names.Queue.Capacity(policies).Bytes != rmqtopology.Unlimited)
+	d, err := m.estimateDemand(ctx, m.names.Queue.Capacity(policies).Bytes != rmqtopology.Unlimited)
 	if err != nil {
 		return "", err
 	}
-	return m.tempHazard(ctx, d)
+	return m.tempQueueRisk(ctx, d)
 }
 
-// tempHazard describes the policy under which the temporary queue would drop or reject messages, or returns "".
-func (m *run) tempHazard(ctx context.Context, d demand) (string, error) {
+// tempQueueRisk describes the policy under which the temporary queue would drop or reject messages, or returns "".
+func (m *run) tempQueueRisk(ctx context.Context, d demand) (string, error) {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	needs := map[string]int64{
 		rmqtopology.ArgMaxLength:      d.messages,
 		rmqtopology.ArgMaxLengthBytes: d.bytes,
 		rmqtopology.ArgMessageTTL:     d.duration.Milliseconds(),
-		rmqtopology.ArgExpires:        expectedResume.Milliseconds(),
+		rmqtopology.ArgExpires:        expectedResumeDelay.Milliseconds(),
 		rmqtopology.ArgDeliveryLimit:  expectedDeliveries,
 	}
 	if d.messages > m.Queue.PlannedCapacity(policies).Messages { // each wait for capacity requeues messages
 		needs[rmqtopology.ArgDeliveryLimit] = max(expectedDeliveries, d.messages)
 	}
 	for _, e := range m.names.Queue.PossibleEffects(policies) {
-		limit, invalid := strconv.ParseInt(e.Effective, 10, 64)
-		if need, limits := needs[e.Key]; limits && invalid == nil && !fits(need, limit) {
+		limit, parseErr := strconv.ParseInt(e.Effective, 10, 64)
+		if need, isLimit := needs[e.Key]; isLimit && parseErr == nil && !fits(need, limit) {
 			return fmt.Sprintf("the migration keeps about %d messages for %s in queue %q, for which %s sets %s = %d",
 				d.messages, d.duration.Round(time.Second), m.names.Queue.Name, e.Policy, rmqtopology.PolicyKey(e.Key), limit), nil
 		}

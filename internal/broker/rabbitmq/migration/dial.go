@@ -27,7 +27,7 @@ func Broker(client *rmqadmin.Client, vhost string) (*amqp.Broker, error) {
 
 // connect sets m.broker if AMQP is configured or found on the management API's host.
 func (m *run) connect(ctx context.Context) error {
-	endpoints, err := m.Client.AMQPEndpoints(ctx, m.VHost, m.old())
+	endpoints, err := m.Client.AMQPEndpoints(ctx, m.VHost, m.oldName())
 	if len(endpoints) > 0 {
 		m.broker, err = brokerAt(m.Client, m.VHost, endpoints)
 	}
@@ -38,17 +38,17 @@ func brokerAt(client *rmqadmin.Client, vhost string, endpoints []*url.URL) (*amq
 	if len(endpoints) == 0 {
 		return nil, ErrNoAMQP
 	}
-	_, secure, sasl := client.AMQP()
-	at := *endpoints[0]
-	query := at.Query()
+	_, tlsConfig, sasl := client.AMQP()
+	endpoint := *endpoints[0]
+	query := endpoint.Query()
 	query.Set("heartbeat", strconv.Itoa(int(heartbeat/time.Second)))
-	at.RawQuery = query.Encode()
-	cfg := amqp.Config{URL: at.String(), SASL: sasl, VHost: vhost, Name: "redeliver"}
-	if at.Scheme == "amqps" {
-		cfg.TLS = secure
+	endpoint.RawQuery = query.Encode()
+	cfg := amqp.Config{URL: endpoint.String(), SASL: sasl, VHost: vhost, Name: "redeliver"}
+	if endpoint.Scheme == "amqps" {
+		cfg.TLS = tlsConfig
 	}
 	for _, other := range endpoints[1:] {
-		if other.Scheme == at.Scheme {
+		if other.Scheme == endpoint.Scheme {
 			cfg.Addresses = append(cfg.Addresses, other.Host)
 		}
 	}

@@ -3,8 +3,8 @@
 // Terraform nor conventions.
 //
 //	migration.go         options, and one run from the lock to the report
-//	recreate.go          new arguments: out to a temporary queue, and back
-//	redirect.go          a new name: on to a successor
+//	recreate.go          new arguments: messages move to a temporary queue, and back
+//	redirect.go          a new name: messages move to the new queue, the successor
 //	check.go             refusals, shared by plan and apply
 //	state.go             progress, read from the broker
 //	switch.go            the switch and its branch
@@ -73,6 +73,6 @@
 //
 // The default exchange cannot be rerouted. A message sent to the queue by name is lost during the second in which the
 // queue does not exist. [Check] refuses a queue that shows signs of such traffic, and a run keeps the queue if such a
-// message arrives after the bindings are diverted. A rare publisher escapes both. A replay publishes by name, so it
-// refuses a queue that is being migrated.
+// message arrives after the bindings are diverted. Both checks can miss a client that publishes rarely. A replay
+// publishes by name, so it refuses a queue that is being migrated.
 package migration

@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	// followPatience is how long the broker may take to cancel the consumer of a deleted queue.
-	followPatience = 15 * time.Second
-	// followPrefetch has capacity for the messages that consumers requeue at once. Messages beyond it would be
+	// cancelTimeout is how long the broker may take to cancel the consumer of a deleted queue.
+	cancelTimeout = 15 * time.Second
+	// forwardPrefetch is large enough for the messages that consumers requeue at once. Messages beyond it would be
 	// redelivered to those consumers.
-	followPrefetch = 1 << 14
+	forwardPrefetch = 1 << 14
 )
 
 // drain empties and deletes one queue.
@@ -32,16 +32,17 @@ type drain struct {
 	queue string
 	// detach stops new messages. It is called before each attempt to delete.
 	detach func() error
-	// checked is when watch last read from the broker.
-	checked time.Time
-	// held describes the messages that keep the queue from being deleted.
-	held string
-	// stopFollowing is nil until follow is called. followed counts the messages that follow has moved.
-	stopFollowing func(deleted bool)
-	followed      atomic.Int64
-	// followErr is why follow has failed. pulseEnded is true once consumers are no longer asked to requeue.
-	followErr  atomic.Pointer[error]
-	pulseEnded atomic.Bool
+	// lastCheckAt is when checkAbort last read from the broker.
+	lastCheckAt time.Time
+	// backlogText describes the messages that keep the queue from being deleted.
+	backlogText string
+	// stopForwarding is nil until startForwarding is called. forwardedCount counts the messages forwarded since then.
+	stopForwarding func(isDeleted bool)
+	forwardedCount atomic.Int64
+	// forwardErr is the error that ended the forwarding. hasSignalEnded is true once consumers are no longer asked to
+	// requeue.
+	forwardErr     atomic.Pointer[error]
+	hasSignalEnded atomic.Bool
 	// hasUnacked is true if the last count had unacked messages.
 	hasUnacked atomic.Bool
 	stall      stallDetector
@@ -50,42 +51,42 @@ type drain struct {
 // drainAndDelete moves a queue's remaining messages, waits for unacked ones, and deletes the queue.
 func (m *run) drainAndDelete(ctx context.Context, queue string, detach func() error) error {
 	d := &drain{run: m, queue: queue, detach: detach}
-	err := d.untilDeleted(ctx)
-	if d.stopFollowing != nil {
-		d.stopFollowing(err == nil)
+	err := d.retryUntilDeleted(ctx)
+	if d.stopForwarding != nil {
+		d.stopForwarding(err == nil)
 	}
 	if err == nil && d.hasClients() {
-		m.report.ByName = int(m.byName.Load())
+		m.report.ByName = int(m.sentByNameCount.Load())
 	}
 	if err == nil {
-		m.progress(Progress{}) // a quick step may not have reported yet
-	} else if ctx.Err() != nil && d.held != "" {
-		err = fmt.Errorf("%s, and its consumers must settle their unacknowledged messages: %w", d.held, ctx.Err())
+		m.reportProgress(Progress{}) // a quick step may not have reported yet
+	} else if ctx.Err() != nil && d.backlogText != "" {
+		err = fmt.Errorf("%s, and its consumers must settle their unacknowledged messages: %w", d.backlogText, ctx.Err())
 	}
 	return err
 }
 
-func (d *drain) untilDeleted(ctx context.Context) error {
+func (d *drain) retryUntilDeleted(ctx context.Context) error {
 	if err := d.begin(ctx); err != nil {
 		return err
 	}
 	for {
 		err := d.tryDelete(ctx)
-		notEmpty, waits := errors.AsType[*rmqadmin.NotEmptyError](err)
-		if !waits {
+		notEmpty, isNotEmpty := errors.AsType[*rmqadmin.NotEmptyError](err)
+		if !isNotEmpty {
 			return err
 		}
 		depth := notEmpty.Depths[0]
-		if d.broker == nil && (d.queue != d.old() || d.Queue.Role != topology.RoleHold) { // a hold queue drains itself
+		if d.broker == nil && (d.queue != d.oldName() || d.Queue.Role != topology.RoleHold) { // a hold queue drains itself
 			return fmt.Errorf("%s, and %w", depth, ErrNoAMQP)
 		}
-		if depth.Unacknowledged > 0 || d.held != "" {
-			d.follow(ctx)
+		if depth.Unacknowledged > 0 || d.backlogText != "" {
+			d.startForwarding(ctx)
 		}
-		d.waitFor(depth)
+		d.reportWaiting(depth)
 		err = sleep.For(ctx, movePause)
 		if err == nil && depth.Queue != d.queue {
-			err = d.deleteReturning(ctx)
+			err = d.deleteReturningQueues(ctx)
 		}
 		if err != nil {
 			return err
@@ -94,9 +95,10 @@ func (d *drain) untilDeleted(ctx context.Context) error {
 }
 
 // hasClients reports whether the drain must consider the queue's consumers and publishers.
-func (d *drain) hasClients() bool { return d.queue == d.old() && d.broker != nil && !d.Discard }
+func (d *drain) hasClients() bool { return d.queue == d.oldName() && d.broker != nil && !d.Discard }
 
-// begin detaches and empties the old queue. Whatever reaches it afterwards was requeued, or sent by name.
+// begin detaches and empties the old queue. A message that reaches it afterwards was requeued, or sent by name (through
+// the default exchange).
 func (d *drain) begin(ctx context.Context) error {
 	if !d.hasClients() {
 		return nil
@@ -108,13 +110,14 @@ func (d *drain) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	inBacklog := d.byName.Swap(0) > 0
+	inBacklog := d.sentByNameCount.Swap(0) > 0
 	if consumers > 0 {
-		d.follow(ctx)
+		d.startForwarding(ctx)
 	}
-	for end := time.Now().Add(d.watchTime(ctx, inBacklog, consumers > 0)); err == nil && time.Now().Before(end); {
-		if err = d.watch(ctx); err == nil {
-			err = sleep.For(ctx, min(movePause, time.Until(end)))
+	deadline := time.Now().Add(d.watchTime(ctx, inBacklog, consumers > 0))
+	for err == nil && time.Now().Before(deadline) {
+		if err = d.checkAbort(ctx); err == nil {
+			err = sleep.For(ctx, min(movePause, time.Until(deadline)))
 		}
 	}
 	return err
@@ -131,82 +134,83 @@ func (d *drain) detachAndMove(ctx context.Context) error {
 func (d *drain) tryDelete(ctx context.Context) error {
 	request := rmqadmin.SafeDelete{
 		VHost: d.VHost, Queues: []string{d.queue}, AlsoEmpty: d.Returning,
-		DeleteNonEmpty: d.Discard && (d.queue == d.old() || d.broker == nil),
+		DeleteNonEmpty: d.Discard && (d.queue == d.oldName() || d.broker == nil),
 	}
 	if d.hasClients() {
-		request.Watch = func() error { return d.watch(ctx) }
+		request.Watch = func() error { return d.checkAbort(ctx) }
 	}
 	if err := d.detachAndMove(ctx); err != nil {
 		return err
 	}
-	if err := d.watch(ctx); err != nil {
+	if err := d.checkAbort(ctx); err != nil {
 		return err
 	}
 	result, err := d.Client.SafeDelete(ctx, request)
-	if d.queue == d.old() {
-		d.late = append(d.late, result.Bindings...)
+	if d.queue == d.oldName() {
+		d.lateBindings = append(d.lateBindings, result.Bindings...)
 	}
 	return err
 }
 
-// watch returns the reason to give up, if there is one.
-func (d *drain) watch(ctx context.Context) error {
+// checkAbort returns an error if the drain must be aborted.
+func (d *drain) checkAbort(ctx context.Context) error {
 	if !d.hasClients() {
 		return nil
 	}
-	if time.Since(d.checked) >= movePause {
-		d.checked = time.Now()
+	if time.Since(d.lastCheckAt) >= movePause {
+		d.lastCheckAt = time.Now()
 		if err := d.checkWait(ctx); err != nil {
 			return err
 		}
 	}
-	if err := d.followErr.Load(); err != nil { // consumers would take the messages that arrive by name
+	if err := d.forwardErr.Load(); err != nil { // consumers would take the messages that arrive by name
 		return fmt.Errorf("watching queue %q for new messages: %w", d.queue, *err)
 	}
 	return d.checkByName()
 }
 
-func (d *drain) waitFor(depth rmqadmin.Depth) {
-	d.held = depth.String()
-	d.progress(Progress{Left: int(depth.Total), Waiting: d.held})
+func (d *drain) reportWaiting(depth rmqadmin.Depth) {
+	d.backlogText = depth.String()
+	d.reportProgress(Progress{Left: int(depth.Total), Waiting: d.backlogText})
 }
 
-// follow moves the old queue's messages as soon as they are ready, and asks consumers to requeue those that wait.
-// Otherwise a consumer that retries in place would get its message back until its last retry.
-func (d *drain) follow(ctx context.Context) {
-	if d.stopFollowing != nil || !d.hasClients() {
+// startForwarding moves the old queue's messages as soon as they are ready, and asks consumers to requeue messages that
+// wait for a retry. Otherwise a consumer that keeps a message unacked between retries would get its message back until
+// its last retry.
+func (d *drain) startForwarding(ctx context.Context) {
+	if d.stopForwarding != nil || !d.hasClients() {
 		return
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	o := d.transfer(d.queue)
-	o.Follow, o.Prefetch = true, followPrefetch
+	o := d.transferOptions(d.queue)
+	o.Follow, o.Prefetch = true, forwardPrefetch
 	edit := o.Edit
-	o.Edit = func(original *amqp091.Delivery, moved *amqp091.Publishing) {
-		d.followed.Add(1)
-		edit(original, moved)
+	o.Edit = func(original *amqp091.Delivery, publishing *amqp091.Publishing) {
+		d.forwardedCount.Add(1)
+		edit(original, publishing)
 	}
-	if d.queue != d.Queue.Name && d.waitsFor(d.capacity) {
+	if d.queue != d.Queue.Name && d.mustWaitForCapacity(d.capacity) {
 		o.Target, o.Capacity = d.Queue.Name, d.capacity.Messages
 	}
 	var report transfer.Report
-	var running sync.WaitGroup
-	running.Go(func() { d.pulse(ctx) })
-	running.Go(func() {
+	var wg sync.WaitGroup
+	wg.Go(func() { d.signalRequeue(ctx) })
+	wg.Go(func() {
 		defer cancel()
 		var err error
 		report, err = rmqtransfer.Move(ctx, o)
 		hasExclusiveConsumer := amqp.ReplyCode(err) == amqp091.AccessRefused
 		if err != nil && !hasExclusiveConsumer && !errors.Is(err, rmqtransfer.ErrFull) {
-			d.followErr.Store(&err)
+			d.forwardErr.Store(&err)
 		}
 	})
-	d.stopFollowing = func(deleted bool) {
-		var patience time.Duration
-		if deleted { // the move has the only copy of its messages, so let it run until the broker cancels it
-			patience = followPatience
+	d.stopForwarding = func(isDeleted bool) {
+		var timeout time.Duration
+		if isDeleted { // the move has the only copy of its messages, so let it run until the broker cancels it
+			timeout = cancelTimeout
 		}
-		defer time.AfterFunc(patience, cancel).Stop()
-		running.Wait()
-		d.count(report)
+		defer time.AfterFunc(timeout, cancel).Stop()
+		wg.Wait()
+		d.addToReport(report)
 	}
 }

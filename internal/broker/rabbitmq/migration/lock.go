@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// lockPatience is how long a run waits for the lock. The broker closes the connection of a dead run by then.
-	lockPatience = 4 * heartbeat
-	lockPause    = 500 * time.Millisecond
+	// lockTimeout is how long a run waits for the lock. The broker closes the connection of a dead run by then.
+	lockTimeout       = 4 * heartbeat
+	lockRetryInterval = 500 * time.Millisecond
 )
 
 // LockedError says that another run works on the queue.
@@ -28,17 +28,17 @@ type LockedError struct {
 }
 
 func (e *LockedError) Error() string {
-	by := ""
+	holderText := ""
 	if e.Holder != "" {
-		by = " (on " + e.Holder
+		holderText = " (on " + e.Holder
 		if e.From != "" {
-			by += ", from " + e.From
+			holderText += ", from " + e.From
 		}
-		by += ")"
+		holderText += ")"
 	}
 	return fmt.Sprintf("another run%s is migrating queue %q: it has held the lock queue %q for at least %s. "+
 		"Concurrent migrations would duplicate messages. Wait for it to end and apply again, "+
-		"and use a backend with state locking to prevent this", by, e.Queue, e.Lock, lockPatience)
+		"and use a backend with state locking to prevent this", holderText, e.Queue, e.Lock, lockTimeout)
 }
 
 // LockLostError says that a run has stopped because another one may have begun.
@@ -56,52 +56,52 @@ func (e *LockLostError) Unwrap() error { return e.Err }
 
 // lock declares a queue that is exclusive to a new connection. The returned context ends with a [LockLostError] if the
 // lock is lost.
-func (m *run) lock(ctx context.Context) (held context.Context, release func(), err error) {
-	conn, err := m.broker.Dial(ctx, " (migration of "+m.old()+")")
+func (m *run) lock(ctx context.Context) (lockCtx context.Context, release func(), err error) {
+	conn, err := m.broker.Dial(ctx, " (migration of "+m.oldName()+")")
 	if err != nil {
 		return nil, nil, err
 	}
-	shut := func() { _ = conn.Close(context.WithoutCancel(ctx)) }
+	closeConn := func() { _ = conn.Close(context.WithoutCancel(ctx)) }
 	ch, err := m.declareLock(ctx, conn)
 	if err != nil {
-		shut()
+		closeConn()
 		return nil, nil, err
 	}
-	closed := ch.NotifyClose(make(chan *amqp091.Error, 1))
-	// A consumer is also told if the queue is deleted.
+	closes := ch.NotifyClose(make(chan *amqp091.Error, 1))
+	// The run consumes from the lock queue, because the broker cancels the consumer if the queue is deleted.
 	deliveries, err := conn.Consume(ch, m.names.Lock, "lock")
 	if err != nil {
-		shut()
+		closeConn()
 		return nil, nil, fmt.Errorf("consuming from lock queue %q: %w", m.names.Lock, amqp.Said(err))
 	}
-	held, lose := context.WithCancelCause(ctx)
+	lockCtx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for d := range deliveries.Chan() { // discard whatever another client publishes here
 			_ = d.Ack(false) // a failure ends the deliveries
 		}
 		reason := errors.New("it was deleted")
 		select {
-		case reply := <-closed:
+		case reply := <-closes:
 			if reply != nil {
 				reason = amqp.Said(reply)
 			}
 		default:
 		}
-		lose(&LockLostError{Lock: m.names.Lock, Err: reason})
+		cancel(&LockLostError{Lock: m.names.Lock, Err: reason})
 	}()
-	return held, func() {
-		lose(nil)
-		shut()
+	return lockCtx, func() {
+		cancel(nil)
+		closeConn()
 	}, nil
 }
 
-// declareLock declares the lock. It waits for another holder, whose process may be dead.
+// declareLock declares the lock. If another run holds it, declareLock retries, because that run's process may be dead.
 func (m *run) declareLock(ctx context.Context, conn *amqp.Conn) (*amqp091.Channel, error) {
 	args := amqp091.Table{}
 	for key, value := range m.names.LockArguments(holder()) {
 		args[key] = value
 	}
-	for end := time.Now().Add(lockPatience); ; {
+	for deadline := time.Now().Add(lockTimeout); ; {
 		ch, err := conn.Channel()
 		if err != nil {
 			return nil, err
@@ -113,21 +113,21 @@ func (m *run) declareLock(ctx context.Context, conn *amqp.Conn) (*amqp091.Channe
 		case amqp.ReplyCode(err) != amqp091.ResourceLocked:
 			return nil, fmt.Errorf("declaring lock queue %q: %w", m.names.Lock, amqp.Said(err))
 		}
-		locked := m.locked(ctx)
-		if time.Now().After(end) {
-			return nil, locked
+		lockedErr := m.newLockedError(ctx)
+		if time.Now().After(deadline) {
+			return nil, lockedErr
 		}
 		m.step = StepLock
-		m.progress(Progress{Waiting: locked.Error()})
-		if err := sleep.For(ctx, lockPause); err != nil {
-			return nil, fmt.Errorf("%w: %w", locked, err)
+		m.reportProgress(Progress{Waiting: lockedErr.Error()})
+		if err := sleep.For(ctx, lockRetryInterval); err != nil {
+			return nil, fmt.Errorf("%w: %w", lockedErr, err)
 		}
 	}
 }
 
-// locked identifies the holder of the lock.
-func (m *run) locked(ctx context.Context) *LockedError {
-	e := &LockedError{Queue: m.old(), Lock: m.names.Lock}
+// newLockedError identifies the holder of the lock.
+func (m *run) newLockedError(ctx context.Context) *LockedError {
+	e := &LockedError{Queue: m.oldName(), Lock: m.names.Lock}
 	if live, err := m.findQueue(ctx, m.names.Lock); err == nil && live != nil {
 		e.Holder, e.From = rmqtopology.Holder(live.Arguments), live.Owner
 	}

@@ -157,7 +157,7 @@ func TestLockOfADeadPeer(t *testing.T) {
 	o.Client = y.client(y.b.ManagementURL(), r.Address())
 	ctx, crash := context.WithCancel(t.Context())
 	t.Cleanup(crash)
-	m := newRun(o, exact{o.Client})
+	m := newRun(o, liveReader{o.Client})
 	var err error
 	m.broker, err = Broker(o.Client, o.VHost)
 	must(t, err)
@@ -180,7 +180,7 @@ func TestLockOfADeadPeer(t *testing.T) {
 	}
 	y.runTo(next)
 	t.Logf("the broker gave the connection up after about %s", waited)
-	if waited == 0 || waited > lockPatience+heartbeat {
+	if waited == 0 || waited > lockTimeout+heartbeat {
 		t.Errorf("the next run waited %s", waited)
 	}
 	y.settled(y.after())

@@ -27,14 +27,15 @@ type Options struct {
 	// Hurry routes new messages to Queue before it moves stored ones there, at the cost of their order.
 	Hurry bool
 
-	// From is the queue that Queue succeeds. Queue must exist. It gets From's bindings and messages, and From is
-	// deleted. If From is "", Queue is recreated under its own name.
+	// From is the old queue of a rename, which this package calls a redirect. Queue must exist. It gets From's bindings
+	// and messages, and From is deleted. If From is "", Queue is recreated under its own name.
 	From string
 	// KeepOld leaves From on the broker.
 	KeepOld bool
-	// Returning lists queues that dead-letter to From by name and are about to be deleted. From is deleted only while
-	// they are empty. Drain, if set, moves their messages away before each attempt. If publishers keep filling them,
-	// Drain is called with andDelete, once From's consumers have settled every message.
+	// Returning lists queues that dead-letter to From by name (through the default exchange) and are about to be
+	// deleted. From is deleted only while they are empty. Drain, if set, moves their messages away before each attempt.
+	// If publishers keep filling them, Drain is called with andDelete, once From's consumers have settled every
+	// message.
 	Returning []string
 	Drain     func(ctx context.Context, andDelete bool) error
 
@@ -46,11 +47,12 @@ type Options struct {
 	PlannedSources []rmqadmin.NameSource
 	// AllowDefaultExchangeLoss accepts the loss of messages that are sent by name while the queue does not exist.
 	AllowDefaultExchangeLoss bool
-	// AllowOverflow lets a full queue drop its oldest messages for moved ones. Otherwise those wait for capacity.
+	// AllowOverflow lets a full queue drop its oldest messages to fit moved messages. Otherwise the moved messages wait
+	// for capacity.
 	AllowOverflow bool
 	// Discard deletes the old queue with its messages, and accepts every other loss.
 	Discard bool
-	// ReadOnly makes [Check] skip what depends on the user, because another user applies the change.
+	// ReadOnly makes [Check] skip the checks that depend on the user's access, because another user applies the change.
 	ReadOnly bool
 
 	// Replaced, if set, is called once the new queue exists and before messages return, to write its policy. created is
@@ -60,10 +62,10 @@ type Options struct {
 	Progress func(Progress)
 }
 
-// old returns the name of the queue that is deleted.
-func (o Options) old() string { return cmp.Or(o.From, o.Queue.Name) }
+// oldName returns the name of the queue that is deleted.
+func (o Options) oldName() string { return cmp.Or(o.From, o.Queue.Name) }
 
-// Step is what a run is doing.
+// Step is a phase of a run.
 type Step string
 
 // The steps, in order. A redirect has StepForward in place of the four before it.
@@ -102,14 +104,14 @@ type Report struct {
 // Run migrates a queue, or resumes an interrupted run. It does nothing if there is nothing to change. After an
 // [*UndoneError] the queue is as it was. After any other error the next run resumes.
 func Run(ctx context.Context, o Options) (Report, error) {
-	m := newRun(o, exact{o.Client})
+	m := newRun(o, liveReader{o.Client})
 	err := m.connect(ctx)
 	if err == nil {
 		err = m.runLocked(ctx)
 	}
-	var undone *UndoneError
-	if err != nil && !errors.As(err, &undone) {
-		err = fmt.Errorf("migrating queue %q in vhost %q: %w", o.old(), o.VHost, err)
+	var undoneErr *UndoneError
+	if err != nil && !errors.As(err, &undoneErr) {
+		err = fmt.Errorf("migrating queue %q in vhost %q: %w", o.oldName(), o.VHost, err)
 	}
 	return m.report, err
 }
@@ -117,26 +119,29 @@ func Run(ctx context.Context, o Options) (Report, error) {
 // run is one migration.
 type run struct {
 	Options
-	// names.Queue is the queue on the other side of the switch: the temporary queue, or From.
+	// names has the migration's own objects, such as the switch, the exchange that reroutes new messages. names.Queue
+	// is the temporary queue or, in a redirect, From.
 	names rmqtopology.Migrating
 	// broker is nil if AMQP is not available.
 	broker *amqp.Broker
 	reader reader
 	report Report
 	step   Step
-	// created is true if this run declared the new queue.
-	created bool
+	// hasCreatedQueue is true if this run declared the new queue.
+	hasCreatedQueue bool
 	// capacity has the length limits of Queue.
 	capacity rmqtopology.Capacity
-	// late are the bindings that another client added just before the old queue was deleted.
-	late []rmqtopology.Binding
-	// unpin releases the pinned hold queues.
+	// lateBindings are the bindings that another client added just before the old queue was deleted.
+	lateBindings []rmqtopology.Binding
+	// unpin requeues the messages that pinSources keeps unacked so that they do not expire.
 	unpin func()
-	// byName counts the moved messages that were sent by name. It restarts when the old queue is detached and empty.
-	byName atomic.Int64
-	// begun is when the attempt began to move messages. patience is how long it waits while no message is settled.
-	begun    time.Time
-	patience time.Duration
+	// sentByNameCount counts the moved messages that were sent by name. It restarts when the old queue is detached and
+	// empty.
+	sentByNameCount atomic.Int64
+	// attemptStart is when the attempt began to move messages. stallTimeout is how long it waits while no message is
+	// settled.
+	attemptStart time.Time
+	stallTimeout time.Duration
 }
 
 func newRun(o Options, r reader) *run {
@@ -156,25 +161,26 @@ func (m *run) runLocked(ctx context.Context) error {
 	if m.broker == nil {
 		return m.run(ctx)
 	}
-	held, release, err := m.lock(ctx)
+	lockCtx, release, err := m.lock(ctx)
 	if err != nil {
 		return err
 	}
 	defer release()
-	err = m.run(held)
-	var lost *LockLostError
-	var undone *UndoneError
-	if err == nil || errors.As(err, &undone) || errors.As(err, &lost) || !errors.As(context.Cause(held), &lost) {
+	err = m.run(lockCtx)
+	var lostErr *LockLostError
+	var undoneErr *UndoneError
+	if err == nil || errors.As(err, &undoneErr) || errors.As(err, &lostErr) ||
+		!errors.As(context.Cause(lockCtx), &lostErr) {
 		return err
 	}
 	if errors.Is(err, context.Canceled) {
-		return lost
+		return lostErr
 	}
-	return fmt.Errorf("%w: %w", lost, err)
+	return fmt.Errorf("%w: %w", lostErr, err)
 }
 
 func (m *run) run(ctx context.Context) error {
-	if err := m.finishOther(ctx); err != nil {
+	if err := m.finishOtherRun(ctx); err != nil {
 		return err
 	}
 	if m.From != "" {
@@ -183,29 +189,29 @@ func (m *run) run(ctx context.Context) error {
 	return m.recreateInAttempts(ctx)
 }
 
-// finishOther finishes an interrupted run that had another target, so that this one can use the switch.
-func (m *run) finishOther(ctx context.Context) error {
+// finishOtherRun finishes an interrupted run that had another target, so that this one can use the switch.
+func (m *run) finishOtherRun(ctx context.Context) error {
 	s, err := m.readSwitch(ctx)
-	if err != nil || !s.begun || s.successor == m.successor() {
+	if err != nil || !s.hasBegun || s.successor == m.successor() {
 		return err
 	}
 	o := Options{
-		Client: m.Client, VHost: m.VHost, Queue: rmqtopology.Queue{Name: m.old()}, Keep: true, Hurry: m.Hurry,
+		Client: m.Client, VHost: m.VHost, Queue: rmqtopology.Queue{Name: m.oldName()}, Keep: true, Hurry: m.Hurry,
 		AllowOverflow: m.AllowOverflow, Progress: m.Progress,
 	}
 	if s.successor != "" {
-		o.From, o.Queue.Name, o.KeepOld = m.old(), s.successor, true
+		o.From, o.Queue.Name, o.KeepOld = m.oldName(), s.successor, true
 	}
 	other := newRun(o, m.reader)
 	other.broker = m.broker
 	if err := other.run(ctx); err != nil || m.From != "" || m.Keep {
 		return err
 	}
-	return m.declareAgain(ctx)
+	return m.redeclareQueue(ctx)
 }
 
-// declareAgain declares the queue if an interrupted redirect has deleted it.
-func (m *run) declareAgain(ctx context.Context) error {
+// redeclareQueue declares the queue if an interrupted redirect has deleted it.
+func (m *run) redeclareQueue(ctx context.Context) error {
 	if live, err := m.findQueue(ctx, m.Queue.Name); live != nil || err != nil {
 		return err
 	}
@@ -223,22 +229,22 @@ func (m *run) successor() string {
 	return m.Queue.Name
 }
 
-func (m *run) enter(step Step) {
+func (m *run) enterStep(step Step) {
 	m.step = step
-	m.progress(Progress{})
+	m.reportProgress(Progress{})
 }
 
-// progress reports p. p.Moved counts messages that are not in the report yet.
-func (m *run) progress(p Progress) {
+// reportProgress reports p. p.Moved counts messages that are not in the report yet.
+func (m *run) reportProgress(p Progress) {
 	if m.Progress != nil {
 		p.Step = m.step
-		p.Moved += *m.counter()
+		p.Moved += *m.movedCounter()
 		m.Progress(p)
 	}
 }
 
-// counter returns the report's count for the current direction.
-func (m *run) counter() *int {
+// movedCounter returns the report's count for the current direction.
+func (m *run) movedCounter() *int {
 	if m.From == "" && (m.step == StepReturn || m.step == StepRestore) {
 		return &m.report.Back
 	}

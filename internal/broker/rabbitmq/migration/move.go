@@ -17,19 +17,20 @@ import (
 )
 
 const (
-	// few is how many messages may be left when the switch changes. New messages can overtake only those.
-	few = 100
+	// maxLeftAtSwitch is how many messages may be left to move when new messages are switched to the target queue. New
+	// messages can overtake only that remainder.
+	maxLeftAtSwitch = 100
 	// moveTries is how often in a row a move may fail without progress, with movePause in between.
 	moveTries = 5
 	movePause = time.Second
 )
 
-// watch is called before a move and a few times a second during it. It may be nil.
-type watch func(context.Context) error
+// watchFunc is called before a move and a few times a second during it. It may be nil.
+type watchFunc func(context.Context) error
 
 // moveMost moves messages while new ones arrive, until few are left or the queue stops shrinking.
-func (m *run) moveMost(ctx context.Context, queue string, watch watch) error {
-	for before := -1; !m.Hurry; {
+func (m *run) moveMost(ctx context.Context, queue string, watch watchFunc) error {
+	for previousLeft := -1; !m.Hurry; {
 		if watch != nil {
 			if err := watch(ctx); err != nil {
 				return err
@@ -39,42 +40,45 @@ func (m *run) moveMost(ctx context.Context, queue string, watch watch) error {
 		if err != nil || r.Left <= 0 {
 			return err
 		}
-		if r.Left <= few || before >= 0 && r.Left > before/2 {
+		if r.Left <= maxLeftAtSwitch || previousLeft >= 0 && r.Left > previousLeft/2 {
 			// After the switch, the remaining messages compete with publishers for capacity.
-			if free, err := m.freeMessages(ctx, queue); err != nil || free == 0 || r.Left <= free {
+			if freeSlots, err := m.awaitMessageCapacity(ctx, queue); err != nil || freeSlots == 0 || r.Left <= freeSlots {
 				return err
 			}
 		}
-		before = r.Left
+		previousLeft = r.Left
 	}
 	return nil
 }
 
 // move moves the messages that are ready in a queue, as the target's capacity allows.
-func (m *run) move(ctx context.Context, queue string, watch watch) (transfer.Report, error) {
-	if m.broker == nil || m.Discard && queue == m.old() {
+func (m *run) move(ctx context.Context, queue string, watch watchFunc) (transfer.Report, error) {
+	if m.broker == nil || m.Discard && queue == m.oldName() {
 		return transfer.Report{}, nil
 	}
-	r, full, err := m.moveBatch(ctx, queue, watch)
-	moved := time.Now()
-	for left := r.Found - r.Moved; err == nil && full && left > 0; left -= r.Moved {
+	r, isFull, err := m.moveBatch(ctx, queue, watch)
+	lastMoveAt := time.Now()
+	for remaining := r.Found - r.Moved; err == nil && isFull && remaining > 0; remaining -= r.Moved {
 		if r.Moved > 0 {
-			moved = time.Now()
-		} else if err := m.waitForCapacity(ctx, int64(left), moved); err != nil { // the next message is too large
+			lastMoveAt = time.Now()
+		} else if err := m.waitForCapacity(ctx, int64(remaining), lastMoveAt); err != nil { // the next message is too large
 			return r, err
 		}
-		r, full, err = m.moveBatch(ctx, queue, watch)
+		r, isFull, err = m.moveBatch(ctx, queue, watch)
 	}
 	return r, err
 }
 
-// moveBatch moves ready messages through the branch until the target is full. It retries after transient errors.
-func (m *run) moveBatch(ctx context.Context, queue string, watch watch) (_ transfer.Report, full bool, err error) {
+// moveBatch moves ready messages through the branch (the fanout exchange that routes to the target) until the target is
+// full. It retries after transient errors.
+func (m *run) moveBatch(
+	ctx context.Context, queue string, watch watchFunc,
+) (_ transfer.Report, isFull bool, err error) {
 	for tries := 1; ; tries++ {
-		o := m.transfer(queue)
-		free, err := m.freeMessages(ctx, queue)
+		o := m.transferOptions(queue)
+		freeSlots, err := m.awaitMessageCapacity(ctx, queue)
 		if err == nil {
-			o.Bytes, err = m.freeBytes(ctx, queue)
+			o.Bytes, err = m.awaitByteCapacity(ctx, queue)
 		}
 		if err == nil {
 			err = m.verifyRoutes(ctx, queue)
@@ -82,34 +86,35 @@ func (m *run) moveBatch(ctx context.Context, queue string, watch watch) (_ trans
 		if err != nil {
 			return transfer.Report{}, false, err
 		}
-		if free > 0 {
+		if freeSlots > 0 {
 			o.Target, o.Capacity = m.Queue.Name, m.capacity.Messages
 		}
-		moving, stop := context.WithCancelCause(ctx)
-		var changed *BindingsChangedError
+		moveCtx, stop := context.WithCancelCause(ctx)
+		var changedErr *BindingsChangedError
 		o.Progress = func(r transfer.Report) {
 			if watch != nil {
 				_ = watch(ctx) // the next call before a move reports a lasting error
 			}
-			if err := m.verifyBranch(moving, queue); errors.As(err, &changed) {
+			if err := m.verifyBranch(moveCtx, queue); errors.As(err, &changedErr) {
 				stop(err)
 			}
-			m.progress(Progress{Moved: r.Moved, Left: max(0, r.Found-r.Moved)})
+			m.reportProgress(Progress{Moved: r.Moved, Left: max(0, r.Found-r.Moved)})
 		}
-		r, err := rmqtransfer.Move(moving, o)
+		r, err := rmqtransfer.Move(moveCtx, o)
 		stop(nil)
-		if full = errors.Is(err, rmqtransfer.ErrFull); full {
+		isFull = errors.Is(err, rmqtransfer.ErrFull)
+		if isFull {
 			err = nil
 		}
-		m.count(r)
+		m.addToReport(r)
 		if err == nil && len(r.Failures) > 0 {
 			err = r.Failures[0].Err
 		}
 		switch {
-		case changed != nil:
-			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, changed)
+		case changedErr != nil:
+			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, changedErr)
 		case err == nil:
-			return r, full, nil
+			return r, isFull, nil
 		case ctx.Err() != nil, errors.Is(err, amqp.ErrForbidden), errors.Is(err, amqp.ErrNoExchange):
 			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, err)
 		case r.Moved > 0:
@@ -117,36 +122,36 @@ func (m *run) moveBatch(ctx context.Context, queue string, watch watch) (_ trans
 		case tries >= moveTries:
 			return r, false, fmt.Errorf("moving messages of queue %q: after %d tries: %w", queue, tries, err)
 		}
-		m.progress(Progress{Left: max(0, r.Left), Waiting: err.Error()})
+		m.reportProgress(Progress{Left: max(0, r.Left), Waiting: err.Error()})
 		if sleep.For(ctx, movePause) != nil {
 			return r, false, fmt.Errorf("moving messages of queue %q: %w", queue, err)
 		}
 	}
 }
 
-// transfer returns the options that move a queue's messages through the branch.
-func (m *run) transfer(queue string) rmqtransfer.Options {
+// transferOptions returns the options that move a queue's messages through the branch.
+func (m *run) transferOptions(queue string) rmqtransfer.Options {
 	return rmqtransfer.Options{
 		Dial: m.broker.Dial, Source: queue, Exchange: m.names.Branch,
-		Edit: func(original *amqp091.Delivery, moved *amqp091.Publishing) {
-			if sentByName(original) {
-				m.byName.Add(1)
+		Edit: func(original *amqp091.Delivery, publishing *amqp091.Publishing) {
+			if isSentByName(original) {
+				m.sentByNameCount.Add(1)
 			}
-			m.preserve(original, moved)
+			m.preserveMetadata(original, publishing)
 		},
 		Route: func(d *amqp091.Delivery) string { return d.RoutingKey },
 	}
 }
 
-func (m *run) count(r transfer.Report) {
-	*m.counter() += r.Moved
+func (m *run) addToReport(r transfer.Report) {
+	*m.movedCounter() += r.Moved
 	m.report.Unconfirmed += r.Doubtful
 }
 
-// preserve makes a copy match its original, including its dead-letter history and its TTL. CC headers route it nowhere
-// else, because the branch is a fanout. Only the broker can set the delivery count, and a publisher can set only its
-// own user id.
-func (m *run) preserve(original *amqp091.Delivery, moved *amqp091.Publishing) {
+// preserveMetadata makes a copy match its original, including its dead-letter history and its TTL. CC headers route it
+// nowhere else, because the branch is a fanout. Only the broker can set the delivery count, and a publisher can set
+// only its own user id.
+func (m *run) preserveMetadata(original *amqp091.Delivery, publishing *amqp091.Publishing) {
 	headers := maps.Clone(original.Headers)
 	if headers == nil {
 		headers = amqp091.Table{}
@@ -159,5 +164,5 @@ func (m *run) preserve(original *amqp091.Delivery, moved *amqp091.Publishing) {
 	if _, ok := (topology.Headers{}).RecordedRoute(headers); !ok && m.Queue.Role == topology.RoleWork {
 		topology.Route{Exchange: original.Exchange, RoutingKey: original.RoutingKey}.Record(headers)
 	}
-	moved.Headers, moved.Expiration = headers, original.Expiration
+	publishing.Headers, publishing.Expiration = headers, original.Expiration
 }

@@ -20,82 +20,84 @@ import (
 // Consumers get no new message while the old queue waits for its unacked ones. This file keeps that pause short.
 
 const (
-	// firstPatience is how long consumers may settle no message before a rollback. It covers a quorum queue's tick.
-	firstPatience = 8 * time.Second
-	// Between two attempts, consumers get at least minRest, and up to maxRest to catch up.
-	minRest, maxRest = 10 * time.Second, 2 * time.Minute
-	// A run makes short attempts for 1/attemptsPart of its time. The queue may never be free of waiting messages, so
-	// the last attempt uses the remaining time.
-	attemptsPart = 4
+	// initialStallTimeout is how long consumers may settle no message before a rollback. It covers the interval at which a
+	// quorum queue refreshes its counts.
+	initialStallTimeout = 8 * time.Second
+	// Between two attempts, consumers get at least minCatchUpTime, and up to maxCatchUpTime to catch up.
+	minCatchUpTime, maxCatchUpTime = 10 * time.Second, 2 * time.Minute
+	// A run makes short attempts for 1/shortAttemptsDivisor of its time. The queue may never be free of waiting
+	// messages, so the last attempt uses the remaining time.
+	shortAttemptsDivisor = 4
 )
 
-// stalledError ends an attempt. diverted counts the messages that it has held back.
+// stalledError ends an attempt. divertedCount counts the messages that wait in the temporary queue.
 type stalledError struct {
-	depth    rmqadmin.Depth
-	diverted int64
+	depth         rmqadmin.Depth
+	divertedCount int64
 }
 
 func (e *stalledError) Error() string { return e.depth.String() + ", and its consumers settle none" }
 
 // recreateInAttempts repeats a recreate that was rolled back to let consumers continue.
 func (m *run) recreateInAttempts(ctx context.Context) error {
-	deadline, limited := ctx.Deadline()
-	lastAttempt := time.Now().Add(time.Until(deadline) / attemptsPart)
-	for m.patience = firstPatience; ; {
-		if limited && time.Now().After(lastAttempt) {
-			m.patience = time.Until(deadline)
+	deadline, hasDeadline := ctx.Deadline()
+	lastAttempt := time.Now().Add(time.Until(deadline) / shortAttemptsDivisor)
+	for m.stallTimeout = initialStallTimeout; ; {
+		if hasDeadline && time.Now().After(lastAttempt) {
+			m.stallTimeout = time.Until(deadline)
 		}
 		err := m.recreate(ctx)
-		undone, rolledBack := errors.AsType[*UndoneError](err)
-		stall, stalled := errors.AsType[*stalledError](err)
-		if !rolledBack || !stalled {
+		undoneErr, rolledBack := errors.AsType[*UndoneError](err)
+		stall, isStalled := errors.AsType[*stalledError](err)
+		if !rolledBack || !isStalled {
 			return err
 		}
 		m.step = StepRest
-		m.progress(Progress{Waiting: stall.Error()})
-		if err := m.rest(ctx, stall); err != nil {
-			undone.Err = fmt.Errorf("%w: %w", stall, err)
-			return undone
+		m.reportProgress(Progress{Waiting: stall.Error()})
+		if err := m.waitForCatchUp(ctx, stall); err != nil {
+			undoneErr.Err = fmt.Errorf("%w: %w", stall, err)
+			return undoneErr
 		}
 	}
 }
 
-// rest lets consumers handle the messages that an attempt has held back. If they finish hardly any, their handlers are
-// slow, and the next attempt waits longer for them.
-func (m *run) rest(ctx context.Context, stall *stalledError) error {
-	for end := time.Now().Add(maxRest); time.Now().Before(end); {
-		if err := sleep.For(ctx, minRest); err != nil {
+// waitForCatchUp lets consumers handle the messages that an attempt has held back. If they finish hardly any, their
+// handlers are slow, and the next attempt waits longer for them.
+func (m *run) waitForCatchUp(ctx context.Context, stall *stalledError) error {
+	for end := time.Now().Add(maxCatchUpTime); time.Now().Before(end); {
+		if err := sleep.For(ctx, minCatchUpTime); err != nil {
 			return err
 		}
 		depth, err := m.Client.LastCount(ctx, m.VHost, m.Queue.Name)
-		slow := depth.Total >= stall.depth.Total+stall.diverted-stall.diverted/10
-		if slow {
-			m.patience *= 2
+		isSlow := depth.Total >= stall.depth.Total+stall.divertedCount-stall.divertedCount/10
+		if isSlow {
+			m.stallTimeout *= 2
 		}
-		if slow || depth.Ready == 0 {
+		if isSlow || depth.Ready == 0 {
 			return err
 		}
 	}
 	return nil
 }
 
-// stallDetector tells consumers that work off their prefetched messages from those that only wait.
+// stallDetector distinguishes consumers that process their prefetched messages from consumers that only keep them
+// unacked.
 type stallDetector struct {
-	// total is the queue's last count, and followed the number of messages that were moved by then.
-	total, followed int64
-	since           time.Time
+	// total is the queue's last count, and forwardedCount the number of messages that were moved by then.
+	total, forwardedCount int64
+	lastProgressAt        time.Time
 }
 
 // observe returns for how long no message was settled. A requeue does not count: retries that end one after
 // another would prolong the pause.
-func (s *stallDetector) observe(total, followed int64, now time.Time) time.Duration {
-	if s.since.IsZero() || total > s.total || s.total-total > followed-s.followed {
-		s.since = now
+func (s *stallDetector) observe(total, forwardedCount int64, now time.Time) time.Duration {
+	if s.lastProgressAt.IsZero() || total > s.total || s.total-total > forwardedCount-s.forwardedCount {
+		s.lastProgressAt = now
 	}
 	if total != s.total {
-		s.total, s.followed = total, followed
+		s.total, s.forwardedCount = total, forwardedCount
 	}
-	return now.Sub(s.since)
+	return now.Sub(s.lastProgressAt)
 }
 
 // checkWait reports the unacked messages. It returns an error if the diverted messages should not wait for them.
@@ -106,43 +108,46 @@ func (d *drain) checkWait(ctx context.Context) error {
 	}
 	d.hasUnacked.Store(depth.Unacknowledged > 0)
 	if depth.Unacknowledged > 0 {
-		d.waitFor(depth)
+		d.reportWaiting(depth)
 	}
-	requeued := d.followed.Load()
-	stalled := d.stall.observe(depth.Total, requeued, time.Now()) >= d.patience
-	if d.From != "" || depth.Total == 0 { // a successor's consumers already get the new messages
+	requeuedCount := d.forwardedCount.Load()
+	isStalled := d.stall.observe(depth.Total, requeuedCount, time.Now()) >= d.stallTimeout
+	if d.From != "" || depth.Total == 0 { // a renamed queue's consumers already get the new messages
 		return nil
 	}
-	temp, err := d.Client.ExactDepths(ctx, d.VHost, []string{d.names.Queue.Name})
-	if err != nil || temp[0].Ready == 0 {
+	tempDepths, err := d.Client.ExactDepths(ctx, d.VHost, []string{d.names.Queue.Name})
+	if err != nil || tempDepths[0].Ready == 0 {
 		return err
 	}
-	diverted := temp[0].Ready
-	used := demand{diverted, diverted * d.averageSize(ctx, temp[0].Queue), time.Since(d.begun)}
-	if why, err := d.tempHazard(ctx, used); why != "" || err != nil {
-		return cmp.Or(err, fmt.Errorf("%s, and %s. Apply again when its consumers have settled them", depth, why))
+	divertedCount := tempDepths[0].Ready
+	currentDemand := demand{
+		divertedCount, divertedCount * d.averageSize(ctx, tempDepths[0].Queue), time.Since(d.attemptStart),
 	}
-	if !stalled || diverted <= requeued {
+	if reason, err := d.tempQueueRisk(ctx, currentDemand); reason != "" || err != nil {
+		return cmp.Or(err, fmt.Errorf("%s, and %s. Apply again when its consumers have settled them", depth, reason))
+	}
+	if !isStalled || divertedCount <= requeuedCount {
 		return nil
 	}
 	live, err := d.Client.Queue(ctx, d.VHost, d.queue)
 	delayedByBroker := depth.Total > depth.Ready+depth.Unacknowledged
-	if err == nil && (delayedByBroker || d.pulseEnded.Load() || !ConsumersRelease(live)) {
-		err = &stalledError{depth, diverted}
+	if err == nil && (delayedByBroker || d.hasSignalEnded.Load() || !ConsumersRelease(live)) {
+		err = &stalledError{depth, divertedCount}
 	}
 	return err
 }
 
 // ConsumersRelease reports whether every consumer of a queue is known to requeue its waiting messages for a migration.
 func ConsumersRelease(live rmqadmin.LiveQueue) bool {
-	keeps := func(c rmqadmin.Consumer) bool { return !c.Releases }
-	return live.Subscribed != nil && !slices.ContainsFunc(live.Subscribed, keeps)
+	keepsMessages := func(c rmqadmin.Consumer) bool { return !c.Releases }
+	return live.Subscribed != nil && !slices.ContainsFunc(live.Subscribed, keepsMessages)
 }
 
-// pulse asks a queue's consumers to requeue their waiting messages, until ctx ends: see [rmqtopology.PulseDetector].
-// Its own consumers have the lowest priority, so [drain.follow] gets the messages.
-func (d *drain) pulse(ctx context.Context) {
-	defer d.pulseEnded.Store(true)
+// signalRequeue asks a queue's consumers to requeue their waiting messages, until ctx ends. The signal is a consumer
+// count that rises and falls: see [rmqtopology.PulseDetector]. Its own consumers have the lowest priority, so
+// [drain.startForwarding] gets the messages.
+func (d *drain) signalRequeue(ctx context.Context) {
+	defer d.hasSignalEnded.Store(true)
 	conn, err := d.broker.Dial(ctx, " (migration of "+d.queue+", signal)")
 	if err != nil {
 		return

@@ -62,7 +62,7 @@ func TestStallDetector(t *testing.T) {
 		var d stallDetector
 		var got bool
 		for i, n := range tc.counts {
-			got = d.observe(n[0], n[1], time.Unix(int64(5*i), 0)) >= firstPatience
+			got = d.observe(n[0], n[1], time.Unix(int64(5*i), 0)) >= initialStallTimeout
 		}
 		if got != tc.want {
 			t.Errorf("%s: got %v, want %v", name, got, tc.want)
@@ -83,7 +83,7 @@ func TestSlowHandlersOfAnotherClientAreAwaited(t *testing.T) {
 	var acked atomic.Int64
 	go func() {
 		for d := range deliveries {
-			if sleep.For(t.Context(), firstPatience*3/2) == nil && d.Ack(false) == nil {
+			if sleep.For(t.Context(), initialStallTimeout*3/2) == nil && d.Ack(false) == nil {
 				acked.Add(1)
 			}
 		}

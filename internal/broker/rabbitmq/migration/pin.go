@@ -10,8 +10,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// pinSources consumes the hold queues that dead-letter to the queue by name, and keeps their messages unacked until
-// m.unpin. An unacked message does not expire, and it keeps its expiry time when it is requeued.
+// pinSources consumes the hold queues (in which retries wait for their TTL) that dead-letter to the queue through the
+// default exchange, and keeps their messages unacked until m.unpin. An unacked message does not expire, and it keeps
+// its expiry time when it is requeued.
 //
 // Without a pin, a message that expires while the queue is missing waits three more minutes. If its hold queue
 // dead-letters at most once, it is lost, and the checks require the user's consent. So a failed pin is no error.
@@ -37,9 +38,9 @@ func (m *run) pinSources(ctx context.Context) error {
 		for _, release := range releases {
 			release()
 		}
-		detached := context.WithoutCancel(ctx)
-		_ = sleep.For(detached, amqp.SettleGrace)
-		_ = conn.Close(detached) // this requeues whatever a nack did not
+		cleanupCtx := context.WithoutCancel(ctx)
+		_ = sleep.For(cleanupCtx, amqp.SettleGrace)
+		_ = conn.Close(cleanupCtx) // this requeues any messages that are still unacked
 	}
 	return nil
 }
@@ -57,19 +58,19 @@ func pin(conn *amqp.Conn, queue string) (release func()) {
 	if err != nil {
 		return func() {}
 	}
-	last := make(chan uint64, 1)
+	lastTag := make(chan uint64, 1)
 	go func() {
 		var tag uint64
 		for d := deliveries.Next(); d != nil; d = deliveries.Next() {
 			tag = d.DeliveryTag
 		}
-		last <- tag
+		lastTag <- tag
 	}()
 	return func() {
 		if ch.Cancel(queue, false) != nil {
 			return
 		}
-		if tag := <-last; tag > 0 {
+		if tag := <-lastTag; tag > 0 {
 			_ = ch.Nack(tag, true, true)
 		}
 	}

@@ -33,20 +33,21 @@ func (e *UndoneError) Error() string {
 // Unwrap returns the cause.
 func (e *UndoneError) Unwrap() error { return e.Err }
 
-// recreate gives a queue new arguments.
+// recreate gives a queue new arguments. It moves the messages to a temporary queue, replaces the queue, and moves them
+// back. Meanwhile two fanout exchanges, the switch and the branch, route new messages: see the package comment.
 func (m *run) recreate(ctx context.Context) error {
 	s, err := m.readState(ctx)
 	if err != nil {
 		return err
 	}
-	m.report.Resumed = m.report.Resumed || s.begun
-	if s.begun {
-		m.keepIgnored(s.replacing)
+	m.report.Resumed = m.report.Resumed || s.hasBegun
+	if s.hasBegun {
+		m.keepIgnored(s.oldArgs)
 		if s, err = m.resume(ctx, s); err != nil {
 			return err
 		}
 	}
-	if !s.begun {
+	if !s.hasBegun {
 		switch {
 		case s.queue == nil && m.Keep, s.queue != nil && m.isWanted(*s.queue):
 			return nil
@@ -63,7 +64,7 @@ func (m *run) recreate(ctx context.Context) error {
 			return err
 		}
 	}
-	replacing := s.replacing
+	oldArgs := s.oldArgs
 	if s, err = m.readState(ctx); err == nil {
 		err = m.moveBack(ctx, s)
 	}
@@ -73,7 +74,7 @@ func (m *run) recreate(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("%w; the rollback also failed, and the next apply retries it: %w", cause, err)
 	default:
-		return m.undone(ctx, replacing, cause)
+		return m.rollbackError(ctx, oldArgs, cause)
 	}
 }
 
@@ -81,11 +82,11 @@ func (m *run) recreate(ctx context.Context) error {
 // queue being migrated is never deleted this way: it can get messages by name, and if it has no leader it may be
 // recovering.
 func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
-	if !s.temp || s.returning() || s.branchToTemp || s.queue == nil || differs(m.oldQueue(s.replacing), *s.queue) {
+	if !s.hasTemp || s.isMovingBack() || s.branchToTemp || s.queue == nil || differs(m.oldQueue(s.oldArgs), *s.queue) {
 		return nil
 	}
 	deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.names.Queue.Name)
-	s.temp = !deleted
+	s.hasTemp = !deleted
 	return err
 }
 
@@ -97,9 +98,9 @@ func (m *run) resume(ctx context.Context, s state) (state, error) {
 	}
 	switch {
 	case err != nil:
-	case s.returning(): // the queue was replaced, perhaps with other arguments than are wanted now
+	case s.isMovingBack(): // the queue was replaced, perhaps with other arguments than are wanted now
 		err = m.moveBack(ctx, s)
-	case !s.temp && s.queue != nil: // the run had barely begun or almost ended, so the switch's record may be stale
+	case !s.hasTemp && s.queue != nil: // the run had barely begun or almost ended, so the switch's record may be stale
 		err = m.restore(ctx)
 	default:
 		return s, nil
@@ -112,8 +113,8 @@ func (m *run) resume(ctx context.Context, s state) (state, error) {
 
 // begin checks the migration and declares the switch, which tells later runs to resume.
 func (m *run) begin(ctx context.Context, s *state) error {
-	s.replacing = argumentsOf(*s.queue)
-	m.keepIgnored(s.replacing)
+	s.oldArgs = argumentsOf(*s.queue)
+	m.keepIgnored(s.oldArgs)
 	if err := m.checkStart(ctx, *s.queue); err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func (m *run) begin(ctx context.Context, s *state) error {
 	if temp != nil {
 		return fmt.Errorf("queue %q already exists, and the migration needs that name: delete the queue", temp.Name)
 	}
-	if err := m.declareSwitch(ctx, s.replacing); err != nil {
+	if err := m.declareSwitch(ctx, s.oldArgs); err != nil {
 		return err
 	}
 	return m.probe(ctx)
@@ -147,7 +148,7 @@ func (m *run) probe(ctx context.Context) error {
 
 // dropProbe deletes a probe that an interrupted run left. An unbound temporary queue with messages is not a probe.
 func (m *run) dropProbe(ctx context.Context, s *state) error {
-	if !s.temp || s.branchToTemp || s.returning() {
+	if !s.hasTemp || s.branchToTemp || s.isMovingBack() {
 		return nil
 	}
 	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, Queues: []string{m.names.Queue.Name}})
@@ -155,22 +156,22 @@ func (m *run) dropProbe(ctx context.Context, s *state) error {
 	if errors.As(err, &notEmpty) {
 		return nil
 	}
-	s.temp = err != nil
+	s.hasTemp = err != nil
 	return err
 }
 
-// replaceUnlessRefused is replace after a new check, because a resumed run may have a new target.
+// replaceUnlessRefused repeats the checks and then calls replace, because a resumed run may have a new target.
 func (m *run) replaceUnlessRefused(ctx context.Context, s state) (cause, err error) {
-	if s.temp && !m.Keep {
-		live := rmqadmin.LiveQueue{Name: m.Queue.Name, Type: m.oldQueue(s.replacing).Type, Arguments: s.replacing}
+	if s.hasTemp && !m.Keep {
+		live := rmqadmin.LiveQueue{Name: m.Queue.Name, Type: m.oldQueue(s.oldArgs).Type, Arguments: s.oldArgs}
 		if s.queue != nil {
 			live = *s.queue
 		}
-		var refused refusal
+		var refusalErr refusal
 		switch err := m.check(ctx, live); {
-		case errors.As(err, &refused) && s.queue == nil:
-			return err, m.declareOld(ctx, s.replacing, err)
-		case errors.As(err, &refused):
+		case errors.As(err, &refusalErr) && s.queue == nil:
+			return err, m.declareOld(ctx, s.oldArgs, err)
+		case errors.As(err, &refusalErr):
 			return err, nil
 		case err != nil:
 			return nil, err
@@ -182,33 +183,36 @@ func (m *run) replaceUnlessRefused(ctx context.Context, s state) (cause, err err
 // replaceTries is how often a queue is deleted again if another client redeclares it.
 const replaceTries = 3
 
-// replace empties the queue, deletes it and declares the new one. If cause is set, the old queue exists instead.
+// replace empties the queue, deletes it and declares the new one. A non-nil cause is the reason for a rollback: the old
+// queue then exists instead.
 func (m *run) replace(ctx context.Context, s state) (cause, err error) {
 	defer func() { m.unpin() }()
 	exists := s.queue != nil
 	for range replaceTries {
 		if exists {
 			if err := m.moveOut(ctx, s); err != nil {
-				var changed *BindingsChangedError
-				if ctx.Err() != nil || errors.As(err, &changed) {
+				var changedErr *BindingsChangedError
+				if ctx.Err() != nil || errors.As(err, &changedErr) {
 					return nil, err
 				}
 				return err, nil
 			}
 		}
-		m.enter(StepReplace)
-		switch m.created, err = m.declare(ctx, m.targetQueue(s.replacing)); {
-		case m.created:
-			return nil, m.rebindLate(ctx)
+		m.enterStep(StepReplace)
+		m.hasCreatedQueue, err = m.declare(ctx, m.targetQueue(s.oldArgs))
+		switch {
+		case m.hasCreatedQueue:
+			return nil, m.restoreLateBindings(ctx)
 		case refusesArguments(err):
-			return err, m.declareOld(ctx, s.replacing, err)
+			return err, m.declareOld(ctx, s.oldArgs, err)
 		case err != nil:
 			return nil, err
 		}
-		exists, s.temp = true, true // an application declared the queue first
+		exists, s.hasTemp = true, true // an application declared the queue first
 	}
 	return fmt.Errorf("another client redeclared the queue with other arguments each time it was deleted: "+
-		"stop the applications that declare queue %q, or make them declare the new arguments", m.Queue.Name), m.rebindLate(ctx)
+			"stop the applications that declare queue %q, or make them declare the new arguments", m.Queue.Name),
+		m.restoreLateBindings(ctx)
 }
 
 // moveOut routes new messages to the temporary queue, empties the queue and deletes it. It uses at most half of the
@@ -218,7 +222,7 @@ func (m *run) moveOut(ctx context.Context, s state) error {
 	if err := m.declareBranch(ctx); err != nil {
 		return err
 	}
-	if !s.temp { // an earlier run's queue stays, even if its type differs
+	if !s.hasTemp { // an earlier run's queue stays, even if its type differs
 		if err := m.Client.CreateQueue(ctx, m.VHost, temp); err != nil {
 			return err
 		}
@@ -231,12 +235,12 @@ func (m *run) moveOut(ctx context.Context, s state) error {
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
 	}
-	m.enter(StepDivert)
-	m.begun = time.Now()
+	m.enterStep(StepDivert)
+	m.attemptStart = time.Now()
 	if err := m.divert(ctx, m.Queue.Name); err != nil {
 		return err
 	}
-	m.enter(StepEmpty)
+	m.enterStep(StepEmpty)
 	if err := m.moveMost(ctx, m.Queue.Name, nil); err != nil {
 		return err
 	}
@@ -251,16 +255,16 @@ func (m *run) moveBack(ctx context.Context, s state) error {
 	if err := m.prepareReturn(ctx, s); err != nil {
 		return err
 	}
-	if !s.temp {
+	if !s.hasTemp {
 		return m.restore(ctx)
 	}
-	m.enter(StepReturn)
+	m.enterStep(StepReturn)
 	temp := m.names.Queue.Name
-	if switched := s.branchToQueue && !s.branchToTemp && !s.switchToTemp; !switched {
-		if err := m.reverse(ctx, s); err != nil {
+	if hasSwitched := s.branchToQueue && !s.branchToTemp && !s.switchToTemp; !hasSwitched {
+		if err := m.reverseRoutes(ctx, s); err != nil {
 			return err
 		}
-		if err := m.moveMost(ctx, temp, m.divertLate); err != nil {
+		if err := m.moveMost(ctx, temp, m.divertLateBindings); err != nil {
 			return err
 		}
 	}
@@ -272,14 +276,14 @@ func (m *run) moveBack(ctx context.Context, s state) error {
 
 // prepareReturn makes sure that the queue exists and has its policy.
 func (m *run) prepareReturn(ctx context.Context, s state) error {
-	q := m.targetQueue(s.replacing)
+	q := m.targetQueue(s.oldArgs)
 	if s.queue != nil {
 		q = m.oldQueue(argumentsOf(*s.queue))
 	} else if created, err := m.declare(ctx, q); err != nil || !created {
 		return errors.Join(err, errors.New("the queue was deleted and could not be recreated"))
 	}
 	if m.Replaced != nil && (s.queue == nil || m.isWanted(*s.queue)) {
-		if err := m.Replaced(ctx, m.created); err != nil {
+		if err := m.Replaced(ctx, m.hasCreatedQueue); err != nil {
 			return err
 		}
 	}
@@ -289,9 +293,9 @@ func (m *run) prepareReturn(ctx context.Context, s state) error {
 // declare declares the queue. created is false if another client has declared a different one.
 func (m *run) declare(ctx context.Context, q rmqtopology.Queue) (created bool, err error) {
 	outcome, err := m.Client.DeclareQueue(ctx, m.VHost, q)
-	var other *rmqadmin.InequivalentError
+	var inequivalentErr *rmqadmin.InequivalentError
 	switch {
-	case errors.As(err, &other):
+	case errors.As(err, &inequivalentErr):
 		return false, nil
 	case err != nil || outcome == rmqadmin.Created:
 		return err == nil, err
@@ -301,16 +305,16 @@ func (m *run) declare(ctx context.Context, q rmqtopology.Queue) (created bool, e
 }
 
 // declareOld declares the queue with its old arguments, after a refusal of the new ones.
-func (m *run) declareOld(ctx context.Context, replacing topology.Arguments, refusal error) error {
-	if err := m.Client.CreateQueue(ctx, m.VHost, m.oldQueue(replacing)); err != nil {
+func (m *run) declareOld(ctx context.Context, oldArgs topology.Arguments, refusal error) error {
+	if err := m.Client.CreateQueue(ctx, m.VHost, m.oldQueue(oldArgs)); err != nil {
 		return fmt.Errorf("the broker refused the new arguments (%w), and recreating the old queue also failed: %w. "+
 			"Its messages, and newly published ones, are in queue %q", refusal, err, m.names.Queue.Name)
 	}
-	return m.rebindLate(ctx)
+	return m.restoreLateBindings(ctx)
 }
 
-// undone returns the error for a rollback.
-func (m *run) undone(ctx context.Context, replacing topology.Arguments, cause error) error {
+// rollbackError returns the error for a rollback.
+func (m *run) rollbackError(ctx context.Context, oldArgs topology.Arguments, cause error) error {
 	undone := &UndoneError{VHost: m.VHost, Queue: m.Queue.Name, Err: cause}
 	live, err := m.Client.Queue(ctx, m.VHost, m.Queue.Name)
 	switch {
@@ -319,7 +323,7 @@ func (m *run) undone(ctx context.Context, replacing topology.Arguments, cause er
 	case !m.Keep && m.isWanted(live):
 		return nil // the delete succeeded, but its response was lost
 	}
-	undone.Other = differs(m.oldQueue(replacing), live)
+	undone.Other = differs(m.oldQueue(oldArgs), live)
 	return undone
 }
 
@@ -359,21 +363,21 @@ func (m *run) keepIgnored(old topology.Arguments) {
 }
 
 // oldQueue returns the queue's definition from before the migration.
-func (m *run) oldQueue(replacing topology.Arguments) rmqtopology.Queue {
-	kind, _ := replacing[rmqtopology.ArgQueueType].(string)
-	return rmqtopology.Queue{Name: m.old(), Type: topology.QueueType(kind), Arguments: replacing}
+func (m *run) oldQueue(oldArgs topology.Arguments) rmqtopology.Queue {
+	kind, _ := oldArgs[rmqtopology.ArgQueueType].(string)
+	return rmqtopology.Queue{Name: m.oldName(), Type: topology.QueueType(kind), Arguments: oldArgs}
 }
 
 // targetQueue returns the new definition, or the old one during a rollback.
-func (m *run) targetQueue(replacing topology.Arguments) rmqtopology.Queue {
+func (m *run) targetQueue(oldArgs topology.Arguments) rmqtopology.Queue {
 	if m.Keep {
-		return m.oldQueue(replacing)
+		return m.oldQueue(oldArgs)
 	}
 	return m.Queue
 }
 
 // refusesArguments reports whether the broker answered 400. Other errors, such as an expired token, are no refusal.
 func refusesArguments(err error) bool {
-	var answer *rmqadmin.Error
-	return errors.As(err, &answer) && answer.Status == http.StatusBadRequest
+	var apiErr *rmqadmin.Error
+	return errors.As(err, &apiErr) && apiErr.Status == http.StatusBadRequest
 }

@@ -10,25 +10,26 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// redirect moves the bindings and messages of From to its successor, and deletes From unless KeepOld is set.
+// redirect moves the bindings and messages of the old queue, m.From, to its successor, m.Queue. It then deletes the old
+// queue, unless KeepOld is set.
 func (m *run) redirect(ctx context.Context) error {
 	s, err := m.readState(ctx)
 	if err != nil {
 		return err
 	}
-	m.report.Resumed = s.begun
+	m.report.Resumed = s.hasBegun
 	old, err := m.findQueue(ctx, m.From)
 	switch {
 	case err != nil:
 		return err
 	case s.queue == nil:
-		return m.abandon(ctx, s)
-	case old == nil && s.begun:
+		return m.abortRedirect(ctx, s)
+	case old == nil && s.hasBegun:
 		return m.restore(ctx)
 	case old == nil:
 		return nil
 	}
-	if idle, err := m.nothingToRedirect(ctx, s); idle || err != nil {
+	if isDone, err := m.nothingToRedirect(ctx, s); isDone || err != nil {
 		return err
 	}
 	if err := m.Client.RequireLeaders(ctx, m.VHost, m.Queue.Name); err != nil {
@@ -38,8 +39,8 @@ func (m *run) redirect(ctx context.Context) error {
 	if err := m.readCapacity(ctx, successor); err != nil {
 		return err
 	}
-	m.enter(StepForward)
-	if !s.begun {
+	m.enterStep(StepForward)
+	if !s.hasBegun {
 		if err := m.declareSwitch(ctx, argumentsOf(*old)); err != nil {
 			return err
 		}
@@ -53,14 +54,14 @@ func (m *run) redirect(ctx context.Context) error {
 
 // nothingToRedirect reports whether a queue that stays has neither bindings nor ready messages.
 func (m *run) nothingToRedirect(ctx context.Context, s state) (bool, error) {
-	if s.begun || !m.KeepOld {
+	if s.hasBegun || !m.KeepOld {
 		return false, nil
 	}
 	bindings, err := m.directBindings(ctx, m.From)
 	if err != nil || len(bindings) > 0 || m.broker == nil {
 		return len(bindings) == 0, err
 	}
-	ready, err := m.ready(ctx, m.From)
+	ready, err := m.countReady(ctx, m.From)
 	return ready == 0, err
 }
 
@@ -91,12 +92,12 @@ func (m *run) forward(ctx context.Context) error {
 		}
 		return m.Drain(ctx, false)
 	})
-	return errors.Join(err, m.rebindLate(ctx))
+	return errors.Join(err, m.restoreLateBindings(ctx))
 }
 
-// deleteReturning deletes the hold queues that keep From from being deleted, as soon as From is empty. Until then its
-// consumers may publish retries to them.
-func (m *run) deleteReturning(ctx context.Context) error {
+// deleteReturningQueues deletes the hold queues (Options.Returning) that dead-letter to the old queue and so block its
+// deletion. It does nothing until the old queue is empty, because its consumers may still publish retries to them.
+func (m *run) deleteReturningQueues(ctx context.Context) error {
 	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, AlsoEmpty: []string{m.From}})
 	var notEmpty *rmqadmin.NotEmptyError
 	switch {
@@ -109,9 +110,9 @@ func (m *run) deleteReturning(ctx context.Context) error {
 	}
 }
 
-// abandon gives From its bindings back, because its successor is gone.
-func (m *run) abandon(ctx context.Context, s state) error {
-	if s.begun {
+// abortRedirect restores the old queue's bindings, because its successor is gone.
+func (m *run) abortRedirect(ctx context.Context, s state) error {
+	if s.hasBegun {
 		if err := m.restoreTo(ctx, m.From); err != nil {
 			return err
 		}

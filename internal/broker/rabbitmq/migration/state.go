@@ -10,21 +10,24 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// state is a migration's progress, as the broker shows it.
+// state is a migration's progress, as the broker shows it. The switch and the branch are the two fanout exchanges
+// through which a migration reroutes messages.
 type state struct {
-	// begun is true if the switch exists. replacing and successor are what it records.
-	begun     bool
-	replacing topology.Arguments
+	// hasBegun is true if the switch exists. The switch's arguments record oldArgs, the queue's old arguments, and
+	// successor, its new name in a rename.
+	hasBegun  bool
+	oldArgs   topology.Arguments
 	successor string
-	// queue is nil if Options.Queue does not exist. temp is true if the queue on the other side of the switch does.
-	queue *rmqadmin.LiveQueue
-	temp  bool
+	// queue is nil if Options.Queue does not exist. hasTemp is true if the temporary queue (in a rename, the old queue)
+	// exists.
+	queue   *rmqadmin.LiveQueue
+	hasTemp bool
 	// These are the bindings of the switch and the branch.
 	switchToQueue, switchToTemp, branchToQueue, branchToTemp bool
 }
 
-// returning reports whether messages are moving back, after the replacement or a rollback.
-func (s state) returning() bool { return s.switchToTemp || s.branchToQueue }
+// isMovingBack reports whether messages are moving back, after the replacement or a rollback.
+func (s state) isMovingBack() bool { return s.switchToTemp || s.branchToQueue }
 
 func (m *run) readSwitch(ctx context.Context) (s state, err error) {
 	exchange, err := m.Client.Exchange(ctx, m.VHost, m.names.Switch)
@@ -35,7 +38,8 @@ func (m *run) readSwitch(ctx context.Context) (s state, err error) {
 		return s, err
 	}
 	s.successor = rmqtopology.Successor(exchange.Arguments)
-	if s.replacing, s.begun = rmqtopology.Replacing(exchange.Arguments); !s.begun {
+	s.oldArgs, s.hasBegun = rmqtopology.Replacing(exchange.Arguments)
+	if !s.hasBegun {
 		return s, fmt.Errorf("exchange %q already exists, and the migration needs that name: delete the exchange",
 			m.names.Switch)
 	}
@@ -46,14 +50,14 @@ func (m *run) readState(ctx context.Context) (s state, err error) {
 	if s, err = m.readSwitch(ctx); err != nil {
 		return s, err
 	}
-	if s.queue, err = m.findQueue(ctx, m.Queue.Name); err != nil || !s.begun {
+	if s.queue, err = m.findQueue(ctx, m.Queue.Name); err != nil || !s.hasBegun {
 		return s, err
 	}
 	temp, err := m.findQueue(ctx, m.names.Queue.Name)
 	if err != nil {
 		return s, err
 	}
-	s.temp = temp != nil
+	s.hasTemp = temp != nil
 	if s.switchToQueue, s.switchToTemp, err = m.routesTo(ctx, m.names.Switch); err == nil {
 		s.branchToQueue, s.branchToTemp, err = m.routesTo(ctx, m.names.Branch)
 	}

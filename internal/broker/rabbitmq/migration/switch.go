@@ -12,12 +12,15 @@ import (
 
 const fanout = "fanout"
 
-func (m *run) declareSwitch(ctx context.Context, replacing topology.Arguments) error {
+// declareSwitch declares the switch: the fanout exchange that takes over the queue's bindings during a migration.
+func (m *run) declareSwitch(ctx context.Context, oldArgs topology.Arguments) error {
 	return m.Client.CreateExchange(ctx, m.VHost, rmqadmin.LiveExchange{
-		Name: m.names.Switch, Type: fanout, Durable: true, Arguments: m.names.SwitchArguments(replacing, m.successor()),
+		Name: m.names.Switch, Type: fanout, Durable: true, Arguments: m.names.SwitchArguments(oldArgs, m.successor()),
 	})
 }
 
+// declareBranch declares the branch: the switch's alternate exchange, which gets the messages while no queue is bound
+// to the switch.
 func (m *run) declareBranch(ctx context.Context) error {
 	return m.Client.CreateExchange(ctx, m.VHost, rmqadmin.LiveExchange{Name: m.names.Branch, Type: fanout, Durable: true})
 }
@@ -71,11 +74,11 @@ func (m *run) detach(ctx context.Context, queue string) error {
 // rebind gives bindings another destination. Each new binding is created before the old one is removed.
 func (m *run) rebind(ctx context.Context, bindings []rmqtopology.Binding, to, kind string) error {
 	for _, b := range bindings {
-		moved := b
-		moved.Destination, moved.DestinationType = to, kind
-		err := m.Client.Bind(ctx, m.VHost, moved)
+		newBinding := b
+		newBinding.Destination, newBinding.DestinationType = to, kind
+		err := m.Client.Bind(ctx, m.VHost, newBinding)
 		if rmqadmin.IsMissingExchange(err) {
-			if _, gone := m.Client.Exchange(ctx, m.VHost, b.Source); errors.Is(gone, rmqadmin.ErrNotFound) {
+			if _, lookupErr := m.Client.Exchange(ctx, m.VHost, b.Source); errors.Is(lookupErr, rmqadmin.ErrNotFound) {
 				continue // the binding was deleted with its exchange
 			}
 		}
@@ -89,11 +92,11 @@ func (m *run) rebind(ctx context.Context, bindings []rmqtopology.Binding, to, ki
 	return nil
 }
 
-// reverse binds the switch to the temporary queue and the branch to the queue. New messages still reach the temporary
-// queue, until one request unbinds it.
-func (m *run) reverse(ctx context.Context, s state) error {
+// reverseRoutes binds the switch to the temporary queue and the branch to the queue. New messages still reach the
+// temporary queue, until one request unbinds it.
+func (m *run) reverseRoutes(ctx context.Context, s state) error {
 	temp := m.names.Queue.Name
-	if !s.returning() {
+	if !s.isMovingBack() {
 		if err := m.declareBranch(ctx); err != nil { // a killed run may not have declared it
 			return err
 		}
@@ -117,9 +120,9 @@ func (m *run) reverse(ctx context.Context, s state) error {
 	return m.bind(ctx, m.names.Branch, m.Queue.Name)
 }
 
-// divertLate diverts bindings that are added while messages move back, such as by a consumer that resubscribes. They
-// would duplicate messages, because the switch routes to the temporary queue.
-func (m *run) divertLate(ctx context.Context) error {
+// divertLateBindings diverts bindings that are added while messages move back, such as by a consumer that resubscribes.
+// They would duplicate messages, because the switch routes to the temporary queue.
+func (m *run) divertLateBindings(ctx context.Context) error {
 	bindings, err := m.directBindings(ctx, m.Queue.Name)
 	if err != nil || len(bindings) == 0 {
 		return err
@@ -133,15 +136,15 @@ func (m *run) divertLate(ctx context.Context) error {
 	return m.bind(ctx, m.names.Switch, m.names.Queue.Name)
 }
 
-// rebindLate recreates, at the switch, the bindings that were deleted with the old queue.
-func (m *run) rebindLate(ctx context.Context) error {
-	for _, b := range m.late {
+// restoreLateBindings recreates, at the switch, the bindings that were deleted with the old queue.
+func (m *run) restoreLateBindings(ctx context.Context) error {
+	for _, b := range m.lateBindings {
 		b.Destination, b.DestinationType = m.names.Switch, rmqtopology.BindingToExchange
 		if err := m.Client.Bind(ctx, m.VHost, b); err != nil && !rmqadmin.IsMissingExchange(err) {
 			return err
 		}
 	}
-	m.late = nil
+	m.lateBindings = nil
 	return nil
 }
 
@@ -149,7 +152,7 @@ func (m *run) rebindLate(ctx context.Context) error {
 func (m *run) restore(ctx context.Context) error { return m.restoreTo(ctx, m.Queue.Name) }
 
 func (m *run) restoreTo(ctx context.Context, queue string) error {
-	m.enter(StepRestore)
+	m.enterStep(StepRestore)
 	for {
 		_, inbound, err := m.Client.ExchangeBindings(ctx, m.VHost, m.names.Switch)
 		if err != nil {
