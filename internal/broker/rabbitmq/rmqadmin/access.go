@@ -9,25 +9,30 @@ import (
 	"slices"
 )
 
-// Vhosts, users and permissions are read from lists. A 404 for a single one proves nothing: a wrong path gets the same answer.
+// Vhosts, users and permissions are read from lists. A 404 for a single object proves nothing: a wrong path gets the
+// same answer.
 
 // opWrite is the [Error.Op] of a request that creates or updates.
 const opWrite = "write"
 
-// accessView is the part of a [View] that needs the user tag "administrator". Writes do not update it.
+// accessView is the part of a [View], the client's read cache, that needs the user tag "administrator". Writes do not
+// update it.
 type accessView struct {
-	self        *readCache[User]
+	currentUser *readCache[User]
 	vhosts      *readCache[map[string]LiveVHost]
 	users       *readCache[map[string]User]
 	permissions *readCache[map[UserInVHost]Permissions]
 }
 
 func newAccessView(c *Client) accessView {
-	return accessView{self: readOnce(c.whoami), vhosts: readOnce(c.LiveVHosts), users: readOnce(c.Users), permissions: readOnce(c.Permissions)}
+	return accessView{
+		currentUser: readOnce(c.whoami), vhosts: readOnce(c.LiveVHosts), users: readOnce(c.Users),
+		permissions: readOnce(c.Permissions),
+	}
 }
 
 func readOnce[T any](read func(context.Context) (T, error)) *readCache[T] {
-	return newReadCache(never, func(ctx context.Context, _ string) (T, error) { return read(ctx) }, nil)
+	return newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (T, error) { return read(ctx) }, nil)
 }
 
 func (c *Client) whoami(ctx context.Context) (User, error) {
@@ -37,15 +42,15 @@ func (c *Client) whoami(ctx context.Context) (User, error) {
 // Administrator returns the name of the client's own user. It fails with [ErrPermission] if that user is not an administrator.
 // The broker is asked once.
 func (c *Client) Administrator(ctx context.Context) (string, error) {
-	self, _, err := c.view.access.self.get(ctx, onlyKey)
-	if err == nil && !self.IsAdministrator() {
+	currentUser, _, err := c.view.access.currentUser.get(ctx, onlyKey)
+	if err == nil && !currentUser.IsAdministrator() {
 		err = &Error{
 			Op: "manage", Object: "vhosts, users and permissions", kinds: []error{ErrUnauthorized, ErrPermission},
 			Reason: fmt.Sprintf("%s is not an administrator", c.cfg.identity()),
-			Advice: fmt.Sprintf("give it the tag %q%s", tagAdministrator, c.cfg.scope("tag:"+tagAdministrator)),
+			Advice: fmt.Sprintf("give it the tag %q%s", tagAdministrator, c.cfg.scopeHint("tag:"+tagAdministrator)),
 		}
 	}
-	return self.Name, err
+	return currentUser.Name, err
 }
 
 // IsAdministrator reports whether the user may manage vhosts, users and permissions.
@@ -72,7 +77,7 @@ func (c *Client) remove(ctx context.Context, object string, path ...string) erro
 	x := c.newCall(ctx, opDelete, object, "")
 	err := x.send(http.MethodDelete, nil, nil, path...)
 	if hasStatus(err, http.StatusNotFound) {
-		if _, own := parseBrokerError(x.answer.body); own {
+		if _, isBrokerError := parseBrokerError(x.response.body); isBrokerError {
 			return nil
 		}
 	}

@@ -13,11 +13,11 @@ type UserInVHost struct {
 	VHost string `json:"vhost"`
 }
 
-func (at UserInVHost) object() string {
-	return fmt.Sprintf("the permissions of user %q in vhost %q", at.User, at.VHost)
+func (id UserInVHost) describe() string {
+	return fmt.Sprintf("the permissions of user %q in vhost %q", id.User, id.VHost)
 }
 
-// Permissions are a user's three patterns in a vhost.
+// Permissions are a user's regular expressions for the names that it may configure, write and read in a vhost.
 type Permissions struct {
 	Configure string `json:"configure"`
 	Write     string `json:"write"`
@@ -38,18 +38,18 @@ func (c *Client) Permissions(ctx context.Context) (map[UserInVHost]Permissions, 
 	return out, err
 }
 
-// Permissions is [Client.Permissions].
+// Permissions returns the cached result of [Client.Permissions].
 func (v *View) Permissions(ctx context.Context) (map[UserInVHost]Permissions, error) {
 	all, _, err := v.access.permissions.get(ctx, onlyKey)
 	return all, err
 }
 
 // PutPermissions sets a user's permissions in a vhost. If either is missing, the error is [ErrNotFound].
-func (c *Client) PutPermissions(ctx context.Context, at UserInVHost, p Permissions) error {
-	err := put(ctx, c, at.object(), p, "permissions", at.VHost, at.User)
+func (c *Client) PutPermissions(ctx context.Context, id UserInVHost, p Permissions) error {
+	err := put(ctx, c, id.describe(), p, "permissions", id.VHost, id.User)
 	if hasStatus(err, http.StatusBadRequest) && strings.Contains(err.Error(), "vhost_or_user_not_found") {
 		return &Error{
-			Op: opWrite, Object: at.object(), kinds: []error{ErrNotFound},
+			Op: opWrite, Object: id.describe(), kinds: []error{ErrNotFound},
 			Reason: "the user or the vhost does not exist", Advice: "correct the name, or take it from the resource that creates it",
 		}
 	}
@@ -57,6 +57,6 @@ func (c *Client) PutPermissions(ctx context.Context, at UserInVHost, p Permissio
 }
 
 // DeletePermissions removes a user's access to a vhost. It may be gone already.
-func (c *Client) DeletePermissions(ctx context.Context, at UserInVHost) error {
-	return c.remove(ctx, at.object(), "permissions", at.VHost, at.User)
+func (c *Client) DeletePermissions(ctx context.Context, id UserInVHost) error {
+	return c.remove(ctx, id.describe(), "permissions", id.VHost, id.User)
 }

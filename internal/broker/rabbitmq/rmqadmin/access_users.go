@@ -18,15 +18,15 @@ type User struct {
 // HasPassword is false if the user is known to have no password.
 func (u User) HasPassword() bool { return u.PasswordHash == nil || *u.PasswordHash != "" }
 
-func userObject(name string) string { return fmt.Sprintf("user %q", name) }
+func describeUser(name string) string { return fmt.Sprintf("user %q", name) }
 
 // Users lists all users, by name.
 func (c *Client) Users(ctx context.Context) (map[string]User, error) {
 	all, err := listAll[User](ctx, c, "users", "name,tags,password_hash,hashing_algorithm")
-	return indexed(all, func(u User) string { return u.Name }), err
+	return indexByName(all, func(u User) string { return u.Name }), err
 }
 
-// Users is [Client.Users].
+// Users returns the cached result of [Client.Users].
 func (v *View) Users(ctx context.Context) (map[string]User, error) {
 	all, _, err := v.access.users.get(ctx, onlyKey)
 	return all, err
@@ -40,14 +40,16 @@ func (c *Client) PutUser(ctx context.Context, u User, password string) error {
 	case password != "":
 		body["password"] = password
 	case u.PasswordHash == nil:
-		return fmt.Errorf("cannot update %s and keep its password: RabbitMQ does not show the hash; set the password in the same update", userObject(u.Name))
+		return fmt.Errorf(
+			"cannot update %s and keep its password: RabbitMQ does not show the hash; set the password in the same update",
+			describeUser(u.Name))
 	default:
 		body["password_hash"] = *u.PasswordHash
 		if u.HashingAlgorithm != "" {
 			body["hashing_algorithm"] = u.HashingAlgorithm
 		}
 	}
-	return put(ctx, c, userObject(u.Name), body, "users", u.Name)
+	return put(ctx, c, describeUser(u.Name), body, "users", u.Name)
 }
 
 // UserConnections counts a user's open connections, by vhost.
@@ -55,16 +57,16 @@ func (c *Client) UserConnections(ctx context.Context, name string) (map[string]i
 	type connection struct {
 		VHost string `json:"vhost"`
 	}
-	x := c.newCall(ctx, opList, "the connections of "+userObject(name), "")
+	x := c.newCall(ctx, opList, "the connections of "+describeUser(name), "")
 	all, err := getExisting[connection](x, nil, "connections", "username", name)
 	counts := map[string]int{}
-	for _, one := range all {
-		counts[one.VHost]++
+	for _, conn := range all {
+		counts[conn.VHost]++
 	}
 	return counts, err
 }
 
 // DeleteUser deletes a user and its permissions, and closes its connections. The user may be gone already.
 func (c *Client) DeleteUser(ctx context.Context, name string) error {
-	return c.remove(ctx, userObject(name), "users", name)
+	return c.remove(ctx, describeUser(name), "users", name)
 }

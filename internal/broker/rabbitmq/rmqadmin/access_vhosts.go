@@ -33,10 +33,10 @@ func (c *Client) LiveVHosts(ctx context.Context) (map[string]LiveVHost, error) {
 			all[i].DefaultQueueType = ""
 		}
 	}
-	return indexed(all, func(v LiveVHost) string { return v.Name }), err
+	return indexByName(all, func(v LiveVHost) string { return v.Name }), err
 }
 
-// LiveVHosts is [Client.LiveVHosts].
+// LiveVHosts returns the cached result of [Client.LiveVHosts].
 func (v *View) LiveVHosts(ctx context.Context) (map[string]LiveVHost, error) {
 	all, _, err := v.access.vhosts.get(ctx, onlyKey)
 	return all, err
@@ -65,7 +65,7 @@ func (c *Client) ProtectVHost(ctx context.Context, name string, protected bool) 
 
 // CreateVHost creates a vhost in which the client's user has all permissions.
 func (c *Client) CreateVHost(ctx context.Context, v LiveVHost) error {
-	self, err := c.Administrator(ctx)
+	username, err := c.Administrator(ctx)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (c *Client) CreateVHost(ctx context.Context, v LiveVHost) error {
 		return err
 	}
 	// RabbitMQ grants these permissions itself, unless the first try timed out. A user from OAuth or LDAP is not found.
-	return ignoreNotFound(c.PutPermissions(ctx, UserInVHost{User: self, VHost: v.Name},
+	return ignoreNotFound(c.PutPermissions(ctx, UserInVHost{User: username, VHost: v.Name},
 		Permissions{Configure: ".*", Write: ".*", Read: ".*"}))
 }
 
@@ -94,15 +94,15 @@ func (c *Client) DeleteVHostIfIdle(ctx context.Context, name string) ([]LiveQueu
 	if err != nil {
 		return nil, err
 	}
-	if used, err := c.FreshView().InUse(ctx, name, queues); err != nil || len(used) > 0 {
-		return used, err
+	if busyQueues, err := c.FreshView().InUse(ctx, name, queues); err != nil || len(busyQueues) > 0 {
+		return busyQueues, err
 	}
-	proof := SafeDelete{VHost: name}
+	emptinessCheck := SafeDelete{VHost: name}
 	for _, q := range queues {
-		proof.AlsoEmpty = append(proof.AlsoEmpty, q.Name)
+		emptinessCheck.AlsoEmpty = append(emptinessCheck.AlsoEmpty, q.Name)
 	}
 	if len(queues) > 0 {
-		if _, err := c.SafeDelete(ctx, proof); err != nil {
+		if _, err := c.SafeDelete(ctx, emptinessCheck); err != nil {
 			return nil, err
 		}
 	}
@@ -117,28 +117,29 @@ func (c *Client) DeleteVHost(ctx context.Context, name string) error {
 
 // InUse returns the queues that have consumers or messages. Exclusive queues and streams cannot be counted, so they are
 // always in use.
-func (v *View) InUse(ctx context.Context, vhost string, queues []LiveQueue) (used []LiveQueue, err error) {
+func (v *View) InUse(ctx context.Context, vhost string, queues []LiveQueue) (busyQueues []LiveQueue, err error) {
 	for _, q := range queues {
 		if q.Exclusive || q.Type != rmqtopology.Classic && q.Type != rmqtopology.Quorum {
-			used = append(used, q)
+			busyQueues = append(busyQueues, q)
 			continue
 		}
-		var held []Depth
+		var depths []Depth
 		consumers, err := v.c.ConsumerCount(ctx, vhost, q.Name)
 		if err == nil && consumers == 0 {
-			held, err = v.Held(ctx, vhost, []string{q.Name})
+			depths, err = v.Held(ctx, vhost, []string{q.Name})
 		}
 		if err != nil {
 			return nil, err
 		}
-		if consumers > 0 || len(held) > 0 && held[0].Known {
-			used = append(used, q)
+		if consumers > 0 || len(depths) > 0 && depths[0].Known {
+			busyQueues = append(busyQueues, q)
 		}
 	}
-	return used, nil
+	return busyQueues, nil
 }
 
-// requireRunning fails unless the vhost runs on every node. The list of queues may omit those of a node that is down.
+// requireRunning fails unless the vhost runs on every node. The list of queues may omit the queues of a node that is
+// down.
 func (c *Client) requireRunning(ctx context.Context, v LiveVHost) error {
 	type node struct {
 		Name string `json:"name"`
@@ -152,14 +153,14 @@ func (c *Client) requireRunning(ctx context.Context, v LiveVHost) error {
 	return err
 }
 
-// forgetVHost drops what the client has cached about a vhost that it created or deleted.
+// forgetVHost drops the cached data of a vhost, such as after the vhost was created or deleted.
 func (c *Client) forgetVHost(name string) {
 	c.mu.Lock()
-	delete(c.gone, name)
-	maps.DeleteFunc(c.readable, func(at vhostAt, _ bool) bool { return at.vhost == name })
+	delete(c.missingVHosts, name)
+	maps.DeleteFunc(c.readableVHosts, func(key endpointVHost, _ bool) bool { return key.vhost == name })
 	c.mu.Unlock()
 	c.view.vhosts.forget(name)
 	c.view.vhostList.invalidate(onlyKey)
-	c.queues.outdated(name)
-	c.exchangeList.outdated(name)
+	c.queueList.invalidate(name)
+	c.exchangeList.invalidate(name)
 }

@@ -15,15 +15,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// amqpDepths asks for exact depths by passive declares. A passive declare counts what is ready at this moment, and
-// neither what is unacknowledged nor what waits to be dead-lettered. It opens one connection per vhost when it is first
-// needed and keeps it.
-type amqpDepths struct {
+// amqpCounter reads current queue depths with passive declares. A passive declare counts only ready messages: it omits
+// unacked messages and messages that wait to be dead-lettered. The counter opens one connection per vhost when it is
+// first needed and keeps it.
+type amqpCounter struct {
 	cfg         Config
 	endpoints   []*url.URL
 	dialTimeout time.Duration
-	// found is set if the endpoints were discovered instead of configured.
-	found *discoveredAMQP
+	// discovery is set if the endpoints were discovered instead of configured.
+	discovery *discoveredAMQP
 
 	mu     sync.Mutex
 	vhosts map[string]*amqpVHost
@@ -32,9 +32,9 @@ type amqpDepths struct {
 // amqpVHost is the connection to one vhost. A request can only be cancelled by closing the connection, so a caller
 // holds lock while it uses the connection. Closing it then disturbs no other caller.
 type amqpVHost struct {
-	lock chan struct{}
-	conn *amqp091.Connection
-	raw  net.Conn
+	lock   chan struct{}
+	conn   *amqp091.Connection
+	socket net.Conn
 }
 
 // amqpDepth is the result of a passive declare.
@@ -49,44 +49,44 @@ const (
 	getTimeout = 2 * time.Second
 )
 
-func newAMQPDepths(cfg Config, endpoints []*url.URL) *amqpDepths {
-	return &amqpDepths{cfg: cfg, endpoints: endpoints, dialTimeout: dialTimeout, vhosts: map[string]*amqpVHost{}}
+func newAMQPCounter(cfg Config, endpoints []*url.URL) *amqpCounter {
+	return &amqpCounter{cfg: cfg, endpoints: endpoints, dialTimeout: dialTimeout, vhosts: map[string]*amqpVHost{}}
 }
 
-// depths asks for the depth of each queue. Any permission on a queue is enough on most versions; 4.2 and 4.3.0 want
-// configure.
-func (a *amqpDepths) depths(ctx context.Context, vhost string, queues []string) (map[string]amqpDepth, error) {
+// depths asks for the depth of each queue. Any permission on a queue is enough on most versions; 4.2 and 4.3.0 require
+// the configure permission.
+func (a *amqpCounter) depths(ctx context.Context, vhost string, queues []string) (map[string]amqpDepth, error) {
 	if len(queues) == 0 {
 		return map[string]amqpDepth{}, nil
 	}
 	v := a.vhost(vhost)
-	if err := take(ctx, v.lock); err != nil {
+	if err := acquire(ctx, v.lock); err != nil {
 		return nil, ctx.Err()
 	}
 	defer release(v.lock, 1)
-	if a.found != nil && a.found.failed.Load() { // while this call waited
+	if a.discovery != nil && a.discovery.hasFailed.Load() { // while this call waited
 		return nil, errDiscoveryFailed
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.RequestTimeout)
 	defer cancel()
 	for round := 0; ; round++ {
-		reused := v.conn != nil
-		out, err := a.ask(ctx, v, vhost, queues)
+		isReused := v.conn != nil
+		out, err := a.declarePassively(ctx, v, vhost, queues)
 		switch {
 		case err == nil:
 			return out, nil
 		case ctx.Err() != nil:
-			v.drop()
+			v.disconnect()
 			return nil, fmt.Errorf("%w (%w)", ctx.Err(), err)
-		case round >= a.cfg.MaxRetries && !reused,
-			!isTransient(err) && (!reused || a.cfg.Token == nil): // a new connection uses the current token
-			if a.found != nil {
-				a.found.failed.Store(true)
+		case round >= a.cfg.MaxRetries && !isReused,
+			!isTransient(err) && (!isReused || a.cfg.Token == nil): // a new connection uses the current token
+			if a.discovery != nil {
+				a.discovery.hasFailed.Store(true)
 			}
 			return nil, err
 		}
-		v.drop()
-		if reused {
+		v.disconnect()
+		if isReused {
 			// The reused connection may have died while it was idle, so reconnect without a pause.
 			continue
 		}
@@ -107,10 +107,10 @@ func isTransient(err error) bool {
 		}
 		return false
 	}
-	return !permanentFailure(err)
+	return !isPermanentFailure(err)
 }
 
-func (a *amqpDepths) vhost(name string) *amqpVHost {
+func (a *amqpCounter) vhost(name string) *amqpVHost {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	v := a.vhosts[name]
@@ -121,15 +121,17 @@ func (a *amqpDepths) vhost(name string) *amqpVHost {
 	return v
 }
 
-func (a *amqpDepths) ask(ctx context.Context, v *amqpVHost, vhost string, queues []string) (map[string]amqpDepth, error) {
+func (a *amqpCounter) declarePassively(
+	ctx context.Context, v *amqpVHost, vhost string, queues []string,
+) (map[string]amqpDepth, error) {
 	if v.conn == nil || v.conn.IsClosed() {
 		if err := a.connect(ctx, v, vhost, queues[0]); err != nil {
 			return nil, err
 		}
 	}
 	// amqp091's requests take no context. Closing the socket ends them at once.
-	raw := v.raw
-	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	socket := v.socket
+	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
 	defer stop()
 
 	out := make(map[string]amqpDepth, len(queues))
@@ -163,11 +165,11 @@ func (a *amqpDepths) ask(ctx context.Context, v *amqpVHost, vhost string, queues
 	return out, nil
 }
 
-// get sends a basic.get if the vhost's connection is open, and requeues any message that it gets. If the broker
+// basicGet sends a basic.get if the vhost's connection is open, and requeues any message that it gets. If the broker
 // refuses, answered is false.
-func (a *amqpDepths) get(ctx context.Context, vhost, queue string) (answered, empty bool) {
+func (a *amqpCounter) basicGet(ctx context.Context, vhost, queue string) (answered, isEmpty bool) {
 	v := a.vhost(vhost)
-	if take(ctx, v.lock) != nil {
+	if acquire(ctx, v.lock) != nil {
 		return false, false
 	}
 	defer release(v.lock, 1)
@@ -176,8 +178,8 @@ func (a *amqpDepths) get(ctx context.Context, vhost, queue string) (answered, em
 	}
 	ctx, cancel := context.WithTimeout(ctx, getTimeout)
 	defer cancel()
-	raw := v.raw
-	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	socket := v.socket
+	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
 	defer stop()
 	channel, err := v.conn.Channel()
 	if err != nil {
@@ -204,22 +206,22 @@ func amqpAdvice(refusal *amqp091.Error) string {
 }
 
 // connect tries the endpoints in turn.
-func (a *amqpDepths) connect(ctx context.Context, v *amqpVHost, vhost, queue string) error {
+func (a *amqpCounter) connect(ctx context.Context, v *amqpVHost, vhost, queue string) error {
 	e := &UnreachableError{Op: "connect to", Object: "RabbitMQ over AMQP", VHost: vhost, Tries: 1}
 	for _, endpoint := range a.endpoints {
 		dial := a.dial
-		if a.found != nil {
+		if a.discovery != nil {
 			dial = func(ctx context.Context, endpoint *url.URL, vhost string) (*amqp091.Connection, net.Conn, error) {
-				return a.found.dial(ctx, a, endpoint, vhost, queue)
+				return a.discovery.dial(ctx, a, endpoint, vhost, queue)
 			}
 		}
-		conn, raw, err := dial(ctx, endpoint, vhost)
+		conn, socket, err := dial(ctx, endpoint, vhost)
 		if err == nil {
-			v.conn, v.raw = conn, raw
+			v.conn, v.socket = conn, socket
 			return nil
 		}
-		if why := a.cfg.amqpLoginAdvice(err); why != "" {
-			err = fmt.Errorf("%w (%s)", err, why)
+		if advice := a.cfg.amqpLoginAdvice(err); advice != "" {
+			err = fmt.Errorf("%w (%s)", err, advice)
 		}
 		e.Endpoints = append(e.Endpoints, endpoint.String())
 		e.Causes = append(e.Causes, err)
@@ -227,7 +229,9 @@ func (a *amqpDepths) connect(ctx context.Context, v *amqpVHost, vhost, queue str
 	return e
 }
 
-func (a *amqpDepths) dial(ctx context.Context, endpoint *url.URL, vhost string) (*amqp091.Connection, net.Conn, error) {
+func (a *amqpCounter) dial(
+	ctx context.Context, endpoint *url.URL, vhost string,
+) (*amqp091.Connection, net.Conn, error) {
 	sasl, err := a.cfg.SASL()
 	if err != nil {
 		return nil, nil, err
@@ -235,8 +239,10 @@ func (a *amqpDepths) dial(ctx context.Context, endpoint *url.URL, vhost string) 
 	return a.dialAs(ctx, endpoint, vhost, sasl)
 }
 
-func (a *amqpDepths) dialAs(ctx context.Context, endpoint *url.URL, vhost string, sasl amqp091.Authentication) (*amqp091.Connection, net.Conn, error) {
-	var raw net.Conn
+func (a *amqpCounter) dialAs(
+	ctx context.Context, endpoint *url.URL, vhost string, sasl amqp091.Authentication,
+) (*amqp091.Connection, net.Conn, error) {
+	var socket net.Conn
 	stop := func() bool { return false }
 	cfg := amqp091.Config{
 		Vhost:      vhost,
@@ -247,7 +253,7 @@ func (a *amqpDepths) dialAs(ctx context.Context, endpoint *url.URL, vhost string
 			if err != nil {
 				return nil, err
 			}
-			raw = conn
+			socket = conn
 			// The handshakes take no context either.
 			stop = context.AfterFunc(ctx, func() { _ = conn.Close() })
 			return conn, nil
@@ -265,21 +271,21 @@ func (a *amqpDepths) dialAs(ctx context.Context, endpoint *url.URL, vhost string
 	}
 	conn, err := amqp091.DialConfig(endpoint.String(), cfg)
 	stop()
-	return conn, raw, err
+	return conn, socket, err
 }
 
-// drop closes the connection. The caller holds v.lock.
-func (v *amqpVHost) drop() {
-	if v.raw != nil {
-		_ = v.raw.Close()
+// disconnect closes the connection. The caller holds v.lock.
+func (v *amqpVHost) disconnect() {
+	if v.socket != nil {
+		_ = v.socket.Close()
 	}
 	if v.conn != nil {
 		_ = v.conn.Close()
 	}
-	v.conn, v.raw = nil, nil
+	v.conn, v.socket = nil, nil
 }
 
-func (a *amqpDepths) close() {
+func (a *amqpCounter) close() {
 	a.mu.Lock()
 	vhosts := a.vhosts
 	a.vhosts = map[string]*amqpVHost{}
@@ -289,7 +295,7 @@ func (a *amqpDepths) close() {
 		if v.conn != nil {
 			_ = v.conn.CloseDeadline(time.Now().Add(closeTimeout))
 		}
-		v.drop()
+		v.disconnect()
 		<-v.lock
 	}
 }

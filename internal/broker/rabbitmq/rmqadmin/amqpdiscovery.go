@@ -24,27 +24,27 @@ const (
 	// whole connection setup, up to the first depth request.
 	discoveryDialTimeout = 2 * time.Second
 	discoveryTimeout     = 10 * time.Second
-	// sameBrokerWithin is how long a cluster node may take to see a queue that was declared on another node.
-	sameBrokerWithin = 2 * time.Second
-	sameBrokerPoll   = 50 * time.Millisecond
+	// sameBrokerTimeout is how long a cluster node may take to see a queue that was declared on another node.
+	sameBrokerTimeout = 2 * time.Second
+	sameBrokerPoll    = 50 * time.Millisecond
 )
 
 // amqpDiscovery finds the broker's AMQP listener on the management API's host, if no AMQP endpoint is configured.
 // Discovery runs once. After a failure the listener is not used again.
 type amqpDiscovery struct {
-	lock     chan struct{}
-	searched bool
-	depths   *amqpDepths // nil if no listener was found
-	// why is the reason that AMQP is unavailable.
-	why string
+	lock        chan struct{}
+	hasSearched bool
+	counter     *amqpCounter // nil if no listener was found
+	// unavailableReason is the reason that AMQP is unavailable.
+	unavailableReason string
 }
 
-// usable returns the source of exact depths, or nil. The caller holds b.lock.
-func (b *amqpDiscovery) usable() *amqpDepths {
-	if b.depths == nil || b.depths.found.failed.Load() {
+// usableCounter returns the source of exact depths, or nil. The caller holds b.lock.
+func (b *amqpDiscovery) usableCounter() *amqpCounter {
+	if b.counter == nil || b.counter.discovery.hasFailed.Load() {
 		return nil
 	}
-	return b.depths
+	return b.counter
 }
 
 // discoveredAMQP is the extra state of AMQP endpoints that were discovered instead of configured.
@@ -54,47 +54,47 @@ type discoveredAMQP struct {
 	cluster string
 	// verify checks a new connection. queue is the queue whose depth is needed.
 	verify func(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error
-	// failed is set after a failure. The endpoints are then no longer used.
-	failed atomic.Bool
-	// verified is the last endpoint that passed verify.
-	verified atomic.Pointer[url.URL]
+	// hasFailed is set after a failure. The endpoints are then no longer used.
+	hasFailed atomic.Bool
+	// verifiedEndpoint is the last endpoint that passed verify.
+	verifiedEndpoint atomic.Pointer[url.URL]
 }
 
 var errDiscoveryFailed = errors.New("the last attempt failed")
 
 // dial connects within the timeout, and returns a connection that was verified.
 func (f *discoveredAMQP) dial(
-	ctx context.Context, a *amqpDepths, endpoint *url.URL, vhost, queue string,
+	ctx context.Context, a *amqpCounter, endpoint *url.URL, vhost, queue string,
 ) (*amqp091.Connection, net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	if err := f.identify(ctx, a, endpoint); err != nil {
+	if err := f.checkClusterName(ctx, a, endpoint); err != nil {
 		return nil, nil, err
 	}
-	conn, raw, err := a.dial(ctx, endpoint, vhost)
+	conn, socket, err := a.dial(ctx, endpoint, vhost)
 	if err != nil {
 		return nil, nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
 	defer stop()
 	if err := f.verify(ctx, conn, vhost, queue); err != nil {
 		_ = conn.CloseDeadline(time.Now().Add(closeTimeout))
 		return nil, nil, err
 	}
-	f.verified.Store(endpoint)
-	return conn, raw, nil
+	f.verifiedEndpoint.Store(endpoint)
+	return conn, socket, nil
 }
 
 // AMQPEndpoints returns the configured AMQP endpoints, or else the verified listener on the management API's host. It
-// returns none if AMQP is not available. The verification needs the permissions of queue.
+// returns none if AMQP is not available. The verification declares a temporary queue whose name starts with queue.
 func (c *Client) AMQPEndpoints(ctx context.Context, vhost, queue string) ([]*url.URL, error) {
 	if c.amqp != nil {
 		return c.amqp.endpoints, nil
 	}
-	if exact, err := c.exactDepths(ctx, vhost, []string{queue}); exact == nil {
+	if amqpCounts, err := c.exactDepths(ctx, vhost, []string{queue}); amqpCounts == nil {
 		return nil, err
 	}
-	return []*url.URL{c.discovery.depths.found.verified.Load()}, nil
+	return []*url.URL{c.discovery.counter.discovery.verifiedEndpoint.Load()}, nil
 }
 
 // noLogin is a SASL mechanism that no broker offers, so the handshake ends after connection.start.
@@ -103,12 +103,12 @@ type noLogin struct{}
 func (noLogin) Mechanism() string { return "X-NO-LOGIN" }
 func (noLogin) Response() string  { return "" }
 
-// identify checks the cluster name of a listener without sending credentials. The port may belong to another broker, for
-// example if the management API is reached through a tunnel.
-func (f *discoveredAMQP) identify(ctx context.Context, a *amqpDepths, endpoint *url.URL) error {
-	conn, raw, err := a.dialAs(ctx, endpoint, "", noLogin{})
-	if raw != nil {
-		_ = raw.Close()
+// checkClusterName checks the cluster name of a listener without sending credentials. The port may belong to another
+// broker, for example if the management API is reached through a tunnel.
+func (f *discoveredAMQP) checkClusterName(ctx context.Context, a *amqpCounter, endpoint *url.URL) error {
+	conn, socket, err := a.dialAs(ctx, endpoint, "", noLogin{})
+	if socket != nil {
+		_ = socket.Close()
 	}
 	if !errors.Is(err, amqp091.ErrSASL) {
 		return cmp.Or(err, errors.New("the listener requires no login"))
@@ -125,37 +125,37 @@ func (c *Client) exactDepths(ctx context.Context, vhost string, queues []string)
 	if c.amqp != nil {
 		return c.amqp.depths(ctx, vhost, queues)
 	}
-	discovery, err := c.findAMQP(ctx)
-	if discovery == nil || err != nil {
+	counter, err := c.findAMQP(ctx)
+	if counter == nil || err != nil {
 		return nil, err
 	}
-	exact, err := discovery.depths(ctx, vhost, queues)
+	amqpCounts, err := counter.depths(ctx, vhost, queues)
 	var refusal *amqp091.Error
 	switch {
 	case err == nil:
-		return exact, nil
+		return amqpCounts, nil
 	case ctx.Err() != nil, errors.As(err, &refusal) && refusal.Code == amqp091.ResourceLocked:
 		return nil, err
 	}
-	c.disableAMQP(ctx, discovery, err)
+	c.disableAMQP(ctx, counter, err)
 	return nil, nil
 }
 
 // findAMQP returns the source of exact depths on the management API's host, or nil if there is none.
-func (c *Client) findAMQP(ctx context.Context) (*amqpDepths, error) {
+func (c *Client) findAMQP(ctx context.Context) (*amqpCounter, error) {
 	b := &c.discovery
-	if err := take(ctx, b.lock); err != nil {
+	if err := acquire(ctx, b.lock); err != nil {
 		return nil, err
 	}
 	defer release(b.lock, 1)
-	if b.searched {
-		return b.usable(), nil
+	if b.hasSearched {
+		return b.usableCounter(), nil
 	}
-	endpoints, why := c.discoverEndpoints(ctx)
+	endpoints, unavailableReason := c.discoverEndpoints(ctx)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	b.searched, b.why = true, why
+	b.hasSearched, b.unavailableReason = true, unavailableReason
 	if len(endpoints) > 0 {
 		broker, err := c.Ping(ctx)
 		if err != nil {
@@ -163,29 +163,29 @@ func (c *Client) findAMQP(ctx context.Context) (*amqpDepths, error) {
 		}
 		cfg := c.cfg
 		cfg.MaxRetries = 0
-		b.depths = newAMQPDepths(cfg, endpoints)
-		b.depths.dialTimeout, b.depths.found = discoveryDialTimeout, &discoveredAMQP{
-			timeout: discoveryTimeout, cluster: broker.ClusterName, verify: c.sameBroker,
+		b.counter = newAMQPCounter(cfg, endpoints)
+		b.counter.dialTimeout, b.counter.discovery = discoveryDialTimeout, &discoveredAMQP{
+			timeout: discoveryTimeout, cluster: broker.ClusterName, verify: c.verifySameBroker,
 		}
 	}
-	return b.depths, nil
+	return b.counter, nil
 }
 
 // disableAMQP records that the discovered listener does not work.
-func (c *Client) disableAMQP(ctx context.Context, failed *amqpDepths, cause error) {
+func (c *Client) disableAMQP(ctx context.Context, counter *amqpCounter, cause error) {
 	c.cfg.Logf(ctx, "AMQP is not available on the management API's host: using statistics for queue depths", map[string]any{"error": cause.Error()})
 	b := &c.discovery
 	b.lock <- struct{}{}
 	defer release(b.lock, 1)
 	if !errors.Is(cause, errDiscoveryFailed) {
-		b.why = cause.Error()
+		b.unavailableReason = cause.Error()
 	}
-	failed.found.failed.Store(true)
+	counter.discovery.hasFailed.Store(true)
 }
 
 // discoverEndpoints returns the AMQP listeners on the hosts of the management endpoints, or why there are none.
 // Credentials go to no other host. If the management API uses TLS, AMQP must use it too.
-func (c *Client) discoverEndpoints(ctx context.Context) (found []*url.URL, why string) {
+func (c *Client) discoverEndpoints(ctx context.Context) (endpoints []*url.URL, unavailableReason string) {
 	if c.cfg.Username == "" && c.cfg.Token == nil {
 		return nil, "there are no credentials for AMQP"
 	}
@@ -195,45 +195,45 @@ func (c *Client) discoverEndpoints(ctx context.Context) (found []*url.URL, why s
 		if err != nil {
 			continue
 		}
-		if through, err := proxy(&http.Request{URL: u}); through != nil || err != nil {
-			why = fmt.Sprintf("%s is behind an HTTP proxy", u.Host)
+		if proxyURL, err := proxy(&http.Request{URL: u}); proxyURL != nil || err != nil {
+			unavailableReason = fmt.Sprintf("%s is behind an HTTP proxy", u.Host)
 			continue
 		}
 		schemes := []string{"amqp", "amqps"}
 		if u.Scheme == "https" || c.cfg.External {
 			schemes = schemes[1:]
 		}
-		before := len(found)
+		previousCount := len(endpoints)
 		for _, scheme := range schemes {
 			for _, port := range c.amqpPorts(ctx, scheme) {
-				found = append(found, &url.URL{Scheme: scheme, Host: net.JoinHostPort(u.Hostname(), strconv.Itoa(port))})
+				endpoints = append(endpoints, &url.URL{Scheme: scheme, Host: net.JoinHostPort(u.Hostname(), strconv.Itoa(port))})
 			}
-			if len(found) > before {
+			if len(endpoints) > previousCount {
 				break
 			}
 		}
-		if len(found) == before {
-			why = fmt.Sprintf("the broker reports no %s listener", strings.Join(schemes, " or "))
+		if len(endpoints) == previousCount {
+			unavailableReason = fmt.Sprintf("the broker reports no %s listener", strings.Join(schemes, " or "))
 		}
 	}
-	return found, why
+	return endpoints, unavailableReason
 }
 
 // amqpPorts returns the ports on which the broker listens for this scheme. The broker lists its listeners only if it
 // keeps statistics and the user has the tag "monitoring". Otherwise it can only be asked about a given port, so
 // amqpPorts asks about the default port.
 func (c *Client) amqpPorts(ctx context.Context, scheme string) []int {
-	protocol, usual := "amqp", 5672
+	protocol, defaultPort := "amqp", 5672
 	if scheme == "amqps" {
-		protocol, usual = "amqp/ssl", 5671
+		protocol, defaultPort = "amqp/ssl", 5671
 	}
 	broker, err := c.Ping(ctx)
 	if err != nil {
 		return nil
 	}
 	if len(broker.listeners) == 0 {
-		if c.listensAt(ctx, usual) {
-			return []int{usual}
+		if c.listensAt(ctx, defaultPort) {
+			return []int{defaultPort}
 		}
 		return nil
 	}
@@ -248,10 +248,12 @@ func (c *Client) amqpPorts(ctx context.Context, scheme string) []int {
 	return ports
 }
 
-// listensAt reports whether the broker listens on a port. It bypasses the usual retries, because "no" is a 503.
+// listensAt reports whether the broker listens on a port. It bypasses the usual retries, because the health check
+// answers 503 if there is no such listener.
 func (c *Client) listensAt(ctx context.Context, port int) bool {
 	x := c.newCall(ctx, opRead, "the broker's listeners", "")
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/api/health/checks/port-listener/"+strconv.Itoa(port), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
+		placeholderURL+"/api/health/checks/port-listener/"+strconv.Itoa(port), nil)
 	if err != nil {
 		return false
 	}
@@ -259,14 +261,14 @@ func (c *Client) listensAt(ctx context.Context, port int) bool {
 	if err := c.cfg.authorize(req.Header); err != nil {
 		return false
 	}
-	out, _ := x.round(req)
-	return out.answer != nil && out.answer.status == http.StatusOK
+	out, _ := x.tryEndpoints(req)
+	return out.response != nil && out.response.status == http.StatusOK
 }
 
-// sameBroker proves that a connection leads to the broker of the management API: two brokers may have the same cluster
-// name and queues. An exclusive queue that is declared over the connection has to show in the API. Its name
+// verifySameBroker proves that a connection leads to the broker of the management API: two brokers may have the same
+// cluster name and queues. An exclusive queue that is declared over the connection has to show in the API. Its name
 // begins with that of a queue which is to be deleted, so that the user's permissions are likely to cover it.
-func (c *Client) sameBroker(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error {
+func (c *Client) verifySameBroker(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error {
 	ch, err := conn.Channel()
 	if err != nil {
 		return err
@@ -277,12 +279,12 @@ func (c *Client) sameBroker(ctx context.Context, conn *amqp091.Connection, vhost
 		return fmt.Errorf("declaring a queue to check that AMQP and the management API reach the same broker: %w", err)
 	}
 	defer func() { _, _ = ch.QueueDelete(name, false, false, false) }()
-	for begun := time.Now(); ; {
+	for start := time.Now(); ; {
 		_, err := c.queue(ctx, vhost, name)
 		if !errors.Is(err, ErrNotFound) {
 			return err
 		}
-		if time.Since(begun) > sameBrokerWithin {
+		if time.Since(start) > sameBrokerTimeout {
 			return errors.New("AMQP and the management API reach different brokers")
 		}
 		if err := sleep.For(ctx, sameBrokerPoll); err != nil {

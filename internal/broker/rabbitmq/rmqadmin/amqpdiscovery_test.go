@@ -58,7 +58,7 @@ func TestPasswordGoesOnlyToTheSameCluster(t *testing.T) {
 			}
 			must(t, port.Close())
 			if sent := bytes.Contains(<-received, []byte(testPassword)); sent != test.sent {
-				t.Errorf("password sent: %t, want %t (%s)", sent, test.sent, c.discovery.why)
+				t.Errorf("password sent: %t, want %t (%s)", sent, test.sent, c.discovery.unavailableReason)
 			}
 		})
 	}

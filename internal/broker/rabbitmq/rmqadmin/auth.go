@@ -14,8 +14,8 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// authorize replaces the basic authentication that rabbit-hole has set with the token, or removes it if there is no
-// user.
+// authorize replaces the basic authentication that rabbit-hole, the management API library, has set with the token, or
+// removes it if there is no user.
 func (cfg Config) authorize(headers http.Header) error {
 	switch {
 	case cfg.Token != nil:
@@ -62,7 +62,7 @@ func (cfg Config) SASL() (amqp091.Authentication, error) {
 
 // AMQP returns the settings for reaching the same broker as the same user over AMQP: the configured endpoints, if any,
 // the TLS configuration, and the authentication for each connection.
-func (c *Client) AMQP() (endpoints []*url.URL, secure *tls.Config, sasl func() (amqp091.Authentication, error)) {
+func (c *Client) AMQP() (endpoints []*url.URL, tlsConfig *tls.Config, sasl func() (amqp091.Authentication, error)) {
 	if c.amqp != nil {
 		endpoints = c.amqp.endpoints
 	}
@@ -80,12 +80,12 @@ func (cfg Config) identity() string {
 	return fmt.Sprintf("user %q", cfg.Username)
 }
 
-// scope returns a hint that names the scope which the token lacks, or "" if no token is used.
-func (cfg Config) scope(missing string) string {
+// scopeHint returns a hint that names the scope which the token lacks, or "" if no token is used.
+func (cfg Config) scopeHint(missingScope string) string {
 	if cfg.Token == nil {
 		return ""
 	}
-	return " (a token needs a scope like rabbitmq." + missing + ", where rabbitmq is the broker's resource_server_id)"
+	return " (a token needs a scope like rabbitmq." + missingScope + ", where rabbitmq is the broker's resource_server_id)"
 }
 
 // amqpIdentity describes the AMQP user, for error messages.
@@ -101,8 +101,9 @@ func (cfg Config) loginAdvice() string {
 	switch {
 	case cfg.Token != nil:
 		if token, err := cfg.token(); err == nil {
-			if expired := expiry(token); !expired.IsZero() && expired.Before(time.Now()) {
-				return "the access token expired at " + expired.UTC().Format(time.RFC3339) + ": get a new one. To renew a token during a run, use token_file"
+			if expiresAt := expiry(token); !expiresAt.IsZero() && expiresAt.Before(time.Now()) {
+				return "the access token expired at " + expiresAt.UTC().Format(time.RFC3339) +
+					": get a new one. To renew a token during a run, use token_file"
 			}
 		}
 		return "RabbitMQ does not accept the access token: check that rabbitmq_auth_backend_oauth2 trusts its issuer, " +

@@ -43,8 +43,9 @@ func (w wireBinding) binding() rmqtopology.Binding {
 	}
 }
 
-func bindingObject(b rmqtopology.Binding) string {
-	text := fmt.Sprintf("binding from %s to %s %q with routing key %q", exchangeObject(b.Source), destinationType(b), b.Destination, b.RoutingKey)
+func describeBinding(b rmqtopology.Binding) string {
+	text := fmt.Sprintf("binding from %s to %s %q with routing key %q",
+		describeExchange(b.Source), destinationType(b), b.Destination, b.RoutingKey)
 	if len(b.Arguments) > 0 {
 		text += " and arguments " + topology.CanonicalJSON(b.Arguments)
 	}
@@ -86,7 +87,7 @@ func bindingsOf(wire []wireBinding) []rmqtopology.Binding {
 // QueueBindings lists the bindings to a queue, without the binding to the default exchange that every queue has. A
 // queue that does not exist has none: RabbitMQ does not say that it is missing.
 func (c *Client) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error) {
-	return c.readBindings(ctx, opRead, "the bindings of "+queueObject(queue), vhost, "queues", vhost, queue, "bindings")
+	return c.readBindings(ctx, opRead, "the bindings of "+describeQueue(queue), vhost, "queues", vhost, queue, "bindings")
 }
 
 // ExchangeBindings lists the bindings that start at an exchange and those that lead to it. An exchange that does not
@@ -110,7 +111,8 @@ func (c *Client) exchangeBindings(ctx context.Context, vhost, exchange, end stri
 	if end == fromExchange {
 		side = rabbithole.BindingSource
 	}
-	return c.readBindings(ctx, opRead, "the bindings of "+exchangeObject(exchange), vhost, "exchanges", vhost, exchange, "bindings", side.String())
+	return c.readBindings(ctx, opRead, "the bindings of "+describeExchange(exchange), vhost, "exchanges", vhost,
+		exchange, "bindings", side.String())
 }
 
 // listBindings lists the bindings of a vhost, without those to the default exchange.
@@ -118,18 +120,20 @@ func (c *Client) listBindings(ctx context.Context, vhost string) ([]rmqtopology.
 	return c.readBindings(ctx, opList, "the bindings", vhost, "bindings", vhost)
 }
 
-func (c *Client) readBindings(ctx context.Context, op, what, vhost string, path ...string) ([]rmqtopology.Binding, error) {
-	got, err := get[[]wireBinding](c.newCall(ctx, op, what, vhost), nil, path...)
-	return bindingsOf(got), err
+func (c *Client) readBindings(
+	ctx context.Context, op, object, vhost string, path ...string,
+) ([]rmqtopology.Binding, error) {
+	response, err := get[[]wireBinding](c.newCall(ctx, op, object, vhost), nil, path...)
+	return bindingsOf(response), err
 }
 
-// Bind creates a binding; one that exists with the same key and arguments is fine (RabbitMQ answers 201 both times). A
-// missing exchange or queue is [ErrNotFound]: [Error.MissingExchange] tells which.
+// Bind creates a binding. It also succeeds if a binding with the same key and arguments exists (RabbitMQ answers 201
+// both times). A missing exchange or queue is [ErrNotFound]: [Error.MissingExchange] tells which.
 func (c *Client) Bind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
 	if err := checkBinding(vhost, b); err != nil {
 		return err
 	}
-	unlock, err := c.exchanges.bind(ctx, vhost, bindingExchanges(b)...)
+	unlock, err := c.exchangeLocks.lockShared(ctx, vhost, bindingExchanges(b)...)
 	if err != nil {
 		return err
 	}
@@ -138,10 +142,10 @@ func (c *Client) Bind(ctx context.Context, vhost string, b rmqtopology.Binding) 
 }
 
 func (c *Client) bind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
-	x := c.newCall(ctx, opBind, bindingObject(b), vhost)
-	defer c.view.bound(vhost, b)
-	defer c.bindingList.outdated(vhost)
-	err := x.done(x.api().DeclareBinding(vhost, bindingInfo(b)))
+	x := c.newCall(ctx, opBind, describeBinding(b), vhost)
+	defer c.view.onBindingChanged(vhost, b)
+	defer c.bindingList.invalidate(vhost)
+	err := x.finish(x.api().DeclareBinding(vhost, bindingInfo(b)))
 	if errors.Is(err, ErrNotFound) {
 		return fmt.Errorf("%w. Check the names in the binding. If Terraform manages the exchange, refer to its name attribute", err)
 	}
@@ -179,7 +183,7 @@ func checkBinding(vhost string, b rmqtopology.Binding) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("cannot create %s in vhost %q: %s", bindingObject(b), vhost, problem)
+	return fmt.Errorf("cannot create %s in vhost %q: %s", describeBinding(b), vhost, problem)
 }
 
 // Unbind removes the binding that has the same source, destination, routing key and arguments. It succeeds if the
@@ -194,32 +198,34 @@ var plainKey = regexp.MustCompile(`^\w[\w.-]*$`)
 
 // unbind is Unbind that also reports whether it may have removed the binding. If the binding is likely to exist, unbind
 // tries to delete it without reading it first.
-func (c *Client) unbind(ctx context.Context, vhost string, b rmqtopology.Binding, likely bool) (was bool, err error) {
-	unlock, err := c.exchanges.bind(ctx, vhost, bindingExchanges(b)...)
+func (c *Client) unbind(
+	ctx context.Context, vhost string, b rmqtopology.Binding, likelyExists bool,
+) (mayHaveRemoved bool, err error) {
+	unlock, err := c.exchangeLocks.lockShared(ctx, vhost, bindingExchanges(b)...)
 	if err != nil {
 		return false, err
 	}
 	defer unlock()
-	defer c.view.bound(vhost, b)
-	x, info := c.newCall(ctx, opUnbind, bindingObject(b), vhost), bindingInfo(b)
-	if likely && len(b.Arguments) == 0 && plainKey.MatchString(b.RoutingKey) {
+	defer c.view.onBindingChanged(vhost, b)
+	x, info := c.newCall(ctx, opUnbind, describeBinding(b), vhost), bindingInfo(b)
+	if likelyExists && len(b.Arguments) == 0 && plainKey.MatchString(b.RoutingKey) {
 		info.PropertiesKey = b.RoutingKey
-		if x.done(x.api().DeleteBinding(vhost, info)) == nil {
+		if x.finish(x.api().DeleteBinding(vhost, info)) == nil {
 			return true, nil
 		}
 	}
 	live, found, err := c.findBinding(ctx, vhost, b)
 	if err != nil || !found {
-		return x.unconfirmed, err
+		return x.mayHaveReachedBroker, err
 	}
 	info.PropertiesKey = live.PropertiesKey
-	return true, ignoreNotFound(x.done(x.api().DeleteBinding(vhost, info)))
+	return true, ignoreNotFound(x.finish(x.api().DeleteBinding(vhost, info)))
 }
 
 func (c *Client) findBinding(ctx context.Context, vhost string, b rmqtopology.Binding) (wireBinding, bool, error) {
-	got, err := get[[]wireBinding](c.newCall(ctx, opRead, bindingObject(b), vhost), nil,
+	response, err := get[[]wireBinding](c.newCall(ctx, opRead, describeBinding(b), vhost), nil,
 		"bindings", vhost, "e", b.Source, destinationType(b)[:1], b.Destination)
-	for _, w := range got {
+	for _, w := range response {
 		if sameBinding(w.binding(), b) {
 			return w, true, nil
 		}

@@ -5,9 +5,9 @@ import (
 	"errors"
 )
 
-// Broker is what a broker says about itself.
+// Broker describes a broker, from the management API's overview.
 type Broker struct {
-	// Version is RabbitMQ's, such as "3.10.8".
+	// Version is the RabbitMQ version, such as "3.10.8".
 	Version string
 	// ClusterName is the same on all nodes of a cluster.
 	ClusterName string
@@ -50,16 +50,16 @@ type wireOverview struct {
 // is cached.
 func (c *Client) Ping(ctx context.Context) (Broker, error) {
 	c.mu.Lock()
-	known := c.broker
+	cachedBroker := c.broker
 	c.mu.Unlock()
-	if known != nil {
-		return *known, nil
+	if cachedBroker != nil {
+		return *cachedBroker, nil
 	}
 	x := c.newCall(ctx, opRead, "the broker's overview", "")
 	// Send no parameters: the response would report a disable_stats parameter as the broker's own setting.
-	got, err := get[wireOverview](x, nil, "overview")
-	if err == nil && got.RabbitMQVersion == "" {
-		e := x.failure(nil, x.answer.status, errors.New("no version in it"))
+	overview, err := get[wireOverview](x, nil, "overview")
+	if err == nil && overview.RabbitMQVersion == "" {
+		e := x.newError(nil, x.response.status, errors.New("no version in it"))
 		e.Reason = "the overview names no RabbitMQ version"
 		e.Advice = "is the endpoint RabbitMQ's management API?"
 		err = e
@@ -68,10 +68,12 @@ func (c *Client) Ping(ctx context.Context) (Broker, error) {
 		return Broker{}, err
 	}
 	b := Broker{
-		Version: got.RabbitMQVersion, ClusterName: got.ClusterName, Node: got.Node, StatisticsDisabled: got.DisableStats,
-		Queues: got.ObjectTotals.Queues, Exchanges: got.ObjectTotals.Exchanges, listeners: got.Listeners,
+		Version: overview.RabbitMQVersion, ClusterName: overview.ClusterName, Node: overview.Node,
+		StatisticsDisabled: overview.DisableStats,
+		Queues:             overview.ObjectTotals.Queues, Exchanges: overview.ObjectTotals.Exchanges,
+		listeners: overview.Listeners,
 	}
-	for _, t := range got.ExchangeTypes {
+	for _, t := range overview.ExchangeTypes {
 		if t.Enabled {
 			b.ExchangeTypes = append(b.ExchangeTypes, t.Name)
 		}

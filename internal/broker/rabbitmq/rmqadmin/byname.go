@@ -21,62 +21,63 @@ type NameSource struct {
 // DeadLetteringByName returns the queues that dead-letter to a queue by its name, sorted. RabbitMQ does not report
 // clients that publish that way.
 func (c *Client) DeadLetteringByName(ctx context.Context, vhost, queue string) ([]NameSource, error) {
-	return deadLetteringByName(ctx, fresh{c}, vhost, queue)
+	return deadLetteringByName(ctx, freshReader{c}, vhost, queue)
 }
 
-// DeadLetteringByName is [Client.DeadLetteringByName] from the view.
+// DeadLetteringByName is [Client.DeadLetteringByName] with cached reads.
 func (v *View) DeadLetteringByName(ctx context.Context, vhost, queue string) ([]NameSource, error) {
 	return deadLetteringByName(ctx, v, vhost, queue)
 }
 
-func deadLetteringByName(ctx context.Context, at reader, vhost, queue string) ([]NameSource, error) {
-	all, err := at.Queues(ctx, vhost)
+func deadLetteringByName(ctx context.Context, src reader, vhost, queue string) ([]NameSource, error) {
+	all, err := src.Queues(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
-	routes, err := deadLetterRoutes(ctx, at, vhost, all)
+	routes, err := deadLetterRoutes(ctx, src, vhost, all)
 	if err != nil {
 		return nil, err
 	}
-	policies, err := at.Policies(ctx, vhost)
+	policies, err := src.Policies(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
 	var out []NameSource
 	for _, q := range all {
-		route, routed := routes[q.Name]
-		points := routed && route.Exchange == "" && q.Name != queue && (route.KeepsKey || route.Key == queue)
-		if points && route.KeepsKey {
-			points, err = boundWithKey(ctx, at, vhost, q.Name, queue)
+		route, hasRoute := routes[q.Name]
+		reachesQueue := hasRoute && route.Exchange == "" && q.Name != queue && (route.KeepsKey || route.Key == queue)
+		if reachesQueue && route.KeepsKey {
+			reachesQueue, err = isBoundWithKey(ctx, src, vhost, q.Name, queue)
 			if err != nil {
 				return nil, err
 			}
 		}
-		if points {
-			_, expires := effective(q, policies)[rmqtopology.ArgMessageTTL]
-			out = append(out, NameSource{Queue: q.Name, AtLeastOnce: keepsUntilRouted(q, policies), Expires: expires})
+		if reachesQueue {
+			_, expires := effectiveSettings(q, policies)[rmqtopology.ArgMessageTTL]
+			out = append(out, NameSource{Queue: q.Name, AtLeastOnce: deadLettersAtLeastOnce(q, policies), Expires: expires})
 		}
 	}
 	slices.SortFunc(out, func(a, b NameSource) int { return strings.Compare(a.Queue, b.Queue) })
 	return out, nil
 }
 
-// keepsUntilRouted reports whether a queue dead-letters at least once. Such a queue keeps an unroutable dead letter,
-// and tries again after some minutes. Without overflow = reject-publish the broker accepts that strategy, but
+// deadLettersAtLeastOnce reports whether a queue dead-letters at least once. Such a queue keeps an unroutable dead
+// letter, and tries again after some minutes. Without overflow = reject-publish the broker accepts that strategy, but
 // dead-letters at most once.
-func keepsUntilRouted(q LiveQueue, policies []rmqtopology.Policy) bool {
-	applies := effective(q, policies)
-	return q.Type == rmqtopology.Quorum && applies[rmqtopology.ArgDeadLetterStrategy] == topology.CanonicalJSON("at-least-once") &&
-		applies[rmqtopology.ArgOverflow] == topology.CanonicalJSON("reject-publish")
+func deadLettersAtLeastOnce(q LiveQueue, policies []rmqtopology.Policy) bool {
+	settings := effectiveSettings(q, policies)
+	return q.Type == rmqtopology.Quorum &&
+		settings[rmqtopology.ArgDeadLetterStrategy] == topology.CanonicalJSON("at-least-once") &&
+		settings[rmqtopology.ArgOverflow] == topology.CanonicalJSON("reject-publish")
 }
 
-// effective returns a queue's arguments with its policies applied.
-func effective(q LiveQueue, policies []rmqtopology.Policy) map[string]string {
-	applies := q.Arguments.Canonical()
+// effectiveSettings returns a queue's arguments with its policies applied.
+func effectiveSettings(q LiveQueue, policies []rmqtopology.Policy) map[string]string {
+	settings := q.Arguments.Canonical()
 	for _, e := range (rmqtopology.Queue{Name: q.Name, Type: q.Type, Arguments: q.Arguments}).Effects(policies, q.Policy) {
-		applies[e.Key] = e.Effective
+		settings[e.Key] = e.Effective
 	}
-	return applies
+	return settings
 }
 
 // PublishedByName counts the messages that clients have published to a vhost's default exchange in the last ten
@@ -88,6 +89,7 @@ func (c *Client) PublishedByName(ctx context.Context, vhost string) (int64, erro
 		} `json:"message_stats"`
 	}
 	x := c.newCall(ctx, opRead, "the statistics of the default exchange", vhost)
-	got, err := get[exchange](x, query("msg_rates_age", "600", "msg_rates_incr", "5"), "exchanges", vhost, "amq.default")
-	return got.Stats.In.Samples.Increase(), err
+	response, err := get[exchange](x, query("msg_rates_age", "600", "msg_rates_incr", "5"), "exchanges", vhost,
+		"amq.default")
+	return response.Stats.In.Samples.Increase(), err
 }

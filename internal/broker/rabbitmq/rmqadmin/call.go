@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	// base is a placeholder for the endpoint, which is chosen for each try.
-	base = "http://rabbitmq.invalid"
+	// placeholderURL is a placeholder for the endpoint, which is chosen for each try.
+	placeholderURL = "http://rabbitmq.invalid"
 	// maxErrorBody and maxBody limit how many bytes of a response are read.
 	maxErrorBody = 64 << 10
 	maxBody      = 1 << 30
 	anyEndpoint  = -1
 )
 
-// call is one request, with a description of the operation for its errors. It is the http.RoundTripper under
-// rabbit-hole ([call.api]) and under plain requests ([call.send]): it adds the context, endpoint failover, retries and
-// typed errors.
+// call is one request, with a description of the operation for its errors. It is the http.RoundTripper under the
+// library rabbit-hole ([call.api]) and under plain requests ([call.send]): it adds the context, endpoint failover,
+// retries and typed errors.
 type call struct {
 	client            *Client
 	ctx               context.Context //nolint:containedctx // rabbit-hole's methods take no context
@@ -37,59 +37,59 @@ type call struct {
 	// accept is the media type to accept, if it is not JSON.
 	accept string
 
-	// answer is the response, or nil until it arrives.
-	answer *answer
-	// unconfirmed is set if an earlier try may have reached the broker although no answer came back.
-	unconfirmed bool
+	// response is the response, or nil until it arrives.
+	response *response
+	// mayHaveReachedBroker is set if an earlier try may have reached the broker although no answer came back.
+	mayHaveReachedBroker bool
 }
 
 func (c *Client) newCall(ctx context.Context, op, object, vhost string) *call {
 	return &call{client: c, ctx: ctx, op: op, object: object, vhost: vhost, endpoint: anyEndpoint}
 }
 
-// api is rabbit-hole's client for this call. Its errors go through [call.failed].
+// api is rabbit-hole's client for this call. Its errors go through [call.convertError].
 func (x *call) api() *rabbithole.Client {
-	rh := &rabbithole.Client{Endpoint: base, Username: x.client.cfg.Username, Password: x.client.cfg.Password}
+	rh := &rabbithole.Client{Endpoint: placeholderURL, Username: x.client.cfg.Username, Password: x.client.cfg.Password}
 	rh.SetTransport(x)
 	return rh
 }
 
-// done closes the response of a rabbit-hole method, or converts its error.
-func (x *call) done(res *http.Response, err error) error {
+// finish closes the response of a rabbit-hole method, or converts its error.
+func (x *call) finish(res *http.Response, err error) error {
 	if err != nil {
-		return x.failed(err)
+		return x.convertError(err)
 	}
 	return res.Body.Close()
 }
 
-// failed converts an error from rabbit-hole. It unwraps this package's own error if net/http has wrapped it. Any other
-// error, such as a decoding failure, becomes an [*Error].
-func (x *call) failed(err error) error {
-	var wrapped *url.Error
+// convertError converts an error from rabbit-hole. It unwraps this package's own error if net/http has wrapped it. Any
+// other error, such as a decoding failure, becomes an [*Error].
+func (x *call) convertError(err error) error {
+	var urlErr *url.Error
 	switch {
-	case errors.As(err, &wrapped):
-		return wrapped.Err
-	case x.answer != nil:
-		return x.foreignResponse(x.answer, err)
+	case errors.As(err, &urlErr):
+		return urlErr.Err
+	case x.response != nil:
+		return x.foreignResponseError(x.response, err)
 	default:
-		return x.failure(nil, 0, err)
+		return x.newError(nil, 0, err)
 	}
 }
 
 // get decodes a response into a type of this package. rabbit-hole's types round large integers and lack fields.
-func get[T any](x *call, params url.Values, path ...string) (got T, err error) {
+func get[T any](x *call, params url.Values, path ...string) (result T, err error) {
 	err = x.send(http.MethodGet, params, nil, path...)
 	if err != nil {
 		if x.op == opList && errors.Is(err, ErrVHostGone) {
-			return got, nil // a missing vhost has no objects
+			return result, nil // a missing vhost has no objects
 		}
-		return got, err
+		return result, err
 	}
-	err = json.Unmarshal(x.answer.body, &got)
+	err = json.Unmarshal(x.response.body, &result)
 	if err != nil {
-		return got, x.foreignResponse(x.answer, err)
+		return result, x.foreignResponseError(x.response, err)
 	}
-	return got, nil
+	return result, nil
 }
 
 // getExisting is get for a list in which RabbitMQ writes [] for an object that was deleted meanwhile, as it does for vhosts.
@@ -100,24 +100,24 @@ func getExisting[T any](x *call, params url.Values, path ...string) ([]T, error)
 		if string(item) == "[]" {
 			continue
 		}
-		var one T
-		if err := json.Unmarshal(item, &one); err != nil {
-			return nil, x.foreignResponse(x.answer, err)
+		var object T
+		if err := json.Unmarshal(item, &object); err != nil {
+			return nil, x.foreignResponseError(x.response, err)
 		}
-		all = append(all, one)
+		all = append(all, object)
 	}
 	return all, err
 }
 
 // send makes a request that rabbit-hole has no method or no field for.
 func (x *call) send(method string, params url.Values, body []byte, path ...string) error {
-	target := base + "/api"
+	target := placeholderURL + "/api"
 	for _, part := range path {
 		target += "/" + url.PathEscape(part)
 	}
 	req, err := http.NewRequestWithContext(x.ctx, method, target+"?"+params.Encode(), bytes.NewReader(body))
 	if err != nil {
-		return x.failure(nil, 0, err)
+		return x.newError(nil, 0, err)
 	}
 	req.SetBasicAuth(x.client.cfg.Username, x.client.cfg.Password)
 	req.Header.Set("Content-Type", "application/json")
@@ -132,33 +132,34 @@ func (x *call) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	return &http.Response{
-		StatusCode: x.answer.status, Header: x.answer.header, Body: io.NopCloser(bytes.NewReader(x.answer.body)), Request: req,
+		StatusCode: x.response.status, Header: x.response.header, Body: io.NopCloser(bytes.NewReader(x.response.body)),
+		Request: req,
 	}, nil
 }
 
 // roundTripChecked sends the request with retries, and turns an unsuccessful response into an error.
 func (x *call) roundTripChecked(req *http.Request) error {
-	a, err := x.retry(req)
+	resp, err := x.retry(req)
 	if err != nil {
 		return err
 	}
-	x.answer = a
+	x.response = resp
 	switch {
-	case a.status >= http.StatusMultipleChoices:
-		return x.refused(a)
-	case x.writes(req) && a.status != http.StatusCreated && a.status != http.StatusNoContent:
-		return x.foreignResponse(a, nil)
+	case resp.status >= http.StatusMultipleChoices:
+		return x.classifyResponse(resp)
+	case x.isWrite(req) && resp.status != http.StatusCreated && resp.status != http.StatusNoContent:
+		return x.foreignResponseError(resp, nil)
 	}
 	return nil
 }
 
-// writes reports whether a request changes the broker. A basic.get is a POST, but reads.
-func (x *call) writes(req *http.Request) bool {
+// isWrite reports whether a request changes the broker. A basic.get is a POST, but reads.
+func (x *call) isWrite(req *http.Request) bool {
 	return req.Method != http.MethodGet && req.Method != http.MethodHead && x.op != opRead
 }
 
-// answer is one endpoint's HTTP response.
-type answer struct {
+// response is one endpoint's HTTP response.
+type response struct {
 	endpoint    int
 	method, url string
 	status      int
@@ -169,27 +170,27 @@ type answer struct {
 // try sends the request to one endpoint and reads the whole answer, within the request timeout. A write that is under
 // way is not cut off when x.ctx ends: RabbitMQ 3.10 stops in the middle of a declaration, and leaves a quorum queue
 // without a leader, which accepts no messages and cannot be counted.
-func (x *call) try(req *http.Request, at int) (*answer, error) {
+func (x *call) try(req *http.Request, endpointIndex int) (*response, error) {
 	c := x.client
 	if err := x.ctx.Err(); err != nil {
 		return nil, err
 	}
-	whole := x.ctx
-	if x.writes(req) {
-		whole = context.WithoutCancel(x.ctx)
+	parentCtx := x.ctx
+	if x.isWrite(req) {
+		parentCtx = context.WithoutCancel(x.ctx)
 	}
-	ctx, cancel := context.WithTimeout(whole, c.cfg.RequestTimeout)
+	ctx, cancel := context.WithTimeout(parentCtx, c.cfg.RequestTimeout)
 	defer cancel()
-	out, err := c.request(ctx, req, at)
+	out, err := c.request(ctx, req, endpointIndex)
 	if err != nil {
 		return nil, err
 	}
 	start := time.Now()
 	c.requests.Add(1)
-	got, err := c.send(out)
+	result, err := c.send(out)
 	fields := map[string]any{"method": out.Method, "url": out.URL.Redacted(), "duration_ms": time.Since(start).Milliseconds()}
 	if err != nil {
-		x.unconfirmed = x.unconfirmed || !notDelivered(err)
+		x.mayHaveReachedBroker = x.mayHaveReachedBroker || !failedBeforeSending(err)
 		if x.ctx.Err() == nil && ctx.Err() != nil {
 			err = fmt.Errorf("no answer within %s: %w", c.cfg.RequestTimeout, ctx.Err())
 		}
@@ -197,17 +198,17 @@ func (x *call) try(req *http.Request, at int) (*answer, error) {
 		c.cfg.Logf(x.ctx, "RabbitMQ did not answer", fields)
 		return nil, err
 	}
-	x.unconfirmed = x.unconfirmed || got.status >= http.StatusInternalServerError
-	got.endpoint = at
-	fields["status"] = got.status
+	x.mayHaveReachedBroker = x.mayHaveReachedBroker || result.status >= http.StatusInternalServerError
+	result.endpoint = endpointIndex
+	fields["status"] = result.status
 	c.cfg.Logf(x.ctx, "RabbitMQ answered", fields)
-	return got, nil
+	return result, nil
 }
 
 // request copies req, addresses it to an endpoint and adds the configured headers. Unlike rabbit-hole's requests, it
 // keeps the connection alive.
-func (c *Client) request(ctx context.Context, req *http.Request, at int) (*http.Request, error) {
-	target, err := url.Parse(string(c.endpoints[at]) + req.URL.EscapedPath())
+func (c *Client) request(ctx context.Context, req *http.Request, endpointIndex int) (*http.Request, error) {
+	target, err := url.Parse(string(c.endpoints[endpointIndex]) + req.URL.EscapedPath())
 	if err != nil {
 		return nil, err
 	}
@@ -232,7 +233,7 @@ func (c *Client) request(ctx context.Context, req *http.Request, at int) (*http.
 }
 
 // send sends one request and reads the answer. Redirects are not followed, so that no other host gets the credentials.
-func (c *Client) send(req *http.Request) (*answer, error) {
+func (c *Client) send(req *http.Request) (*response, error) {
 	res, err := c.http.RoundTrip(req)
 	if err != nil {
 		return nil, err
@@ -247,16 +248,18 @@ func (c *Client) send(req *http.Request) (*answer, error) {
 		return nil, fmt.Errorf("reading the answer: %w", err)
 	}
 	// The query string would only clutter error messages.
-	shown := *req.URL
-	shown.RawQuery = ""
-	return &answer{method: req.Method, url: shown.Redacted(), status: res.StatusCode, header: res.Header, body: body}, nil
+	displayURL := *req.URL
+	displayURL.RawQuery = ""
+	return &response{
+		method: req.Method, url: displayURL.Redacted(), status: res.StatusCode, header: res.Header, body: body,
+	}, nil
 }
 
-// failure builds the error of a request that got no usable response.
-func (x *call) failure(req *http.Request, status int, cause error) *Error {
+// newError builds the error of a request that got no usable response.
+func (x *call) newError(req *http.Request, status int, cause error) *Error {
 	e := &Error{Op: x.op, Object: x.object, VHost: x.vhost, Status: status, cause: cause}
 	if req != nil {
-		e.Method, e.URL = req.Method, strings.TrimPrefix(req.URL.Redacted(), base)
+		e.Method, e.URL = req.Method, strings.TrimPrefix(req.URL.Redacted(), placeholderURL)
 	}
 	switch {
 	case errors.Is(cause, context.Canceled):

@@ -15,55 +15,55 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Client talks to one RabbitMQ cluster. It is safe for concurrent use. Call [New] once per run: a client caches facts
-// about the broker, such as which vhosts are readable, and does not refresh them.
+// Client talks to one RabbitMQ cluster. It is safe for concurrent use. Call [New] once per Terraform run or command: a
+// client caches facts about the broker, such as which vhosts are readable, and does not refresh them.
 type Client struct {
-	cfg       Config
-	endpoints []endpoint
-	http      *http.Transport
-	amqp      *amqpDepths   // nil without AMQP endpoints
-	discovery amqpDiscovery // used if amqp is nil
-	current   atomic.Int64  // the endpoint that answered last
-	requests  atomic.Int64
+	cfg             Config
+	endpoints       []endpoint
+	http            *http.Transport
+	amqp            *amqpCounter  // nil without AMQP endpoints
+	discovery       amqpDiscovery // used if amqp is nil
+	currentEndpoint atomic.Int64  // the endpoint that answered last
+	requests        atomic.Int64
 
 	bindingListFails atomic.Bool
 
-	exchanges    exchangeLocks
-	deleted      deletions
-	emptied      emptied
-	policyWrites chan struct{} // a semaphore
-	counts       *sharedRead[map[string]counts]
-	queues       *sharedRead[[]LiveQueue]
-	exchangeList *sharedRead[[]LiveExchange]
-	bindingList  *sharedRead[map[string][]rmqtopology.Binding]
-	absent       absences
-	view         *View
-	vhostChecks  singleflight.Group
-	anyName      sync.Map // by vhost, a func() bool: whether the user may use any name
+	exchangeLocks   exchangeLocks
+	deletionTimes   deletions
+	provenEmpty     emptyQueueSet
+	policyWrites    chan struct{} // a semaphore
+	countList       *sharedRead[map[string]queueCounts]
+	queueList       *sharedRead[[]LiveQueue]
+	exchangeList    *sharedRead[[]LiveExchange]
+	bindingList     *sharedRead[map[string][]rmqtopology.Binding]
+	recentDeletions recentDeletions
+	view            *View
+	vhostChecks     singleflight.Group
+	anyNameChecks   sync.Map // by vhost, a func() bool: whether the user may use any name
 
-	mu       sync.Mutex
-	broker   *Broker
-	readable map[vhostAt]bool // vhosts that were readable, by endpoint
-	gone     map[string]bool  // vhosts that do not exist
-	large    map[string]bool  // lists that are longer than a page, by kind and vhost
+	mu             sync.Mutex
+	broker         *Broker
+	readableVHosts map[endpointVHost]bool // vhosts that were readable, by endpoint
+	missingVHosts  map[string]bool        // vhosts that do not exist
+	multiPageLists map[string]bool        // lists that are longer than a page, by kind and vhost
 
-	// Tests shorten these.
-	pause       func(context.Context, time.Duration) error
-	unknownWait time.Duration
-	unknownPoll time.Duration
-	countWait   time.Duration
-	countPoll   time.Duration
-	leaderWait  time.Duration
-	pageAbove   int
+	// Tests override these waits and limits.
+	pause              func(context.Context, time.Duration) error
+	firstCountTimeout  time.Duration
+	firstCountInterval time.Duration
+	newCountTimeout    time.Duration
+	newCountInterval   time.Duration
+	leaderTimeout      time.Duration
+	pagingThreshold    int
 }
 
 const (
-	// unknownWait is how long to wait for a queue that has no counts yet.
-	unknownWait = 15 * time.Second
-	unknownPoll = time.Second
-	// countWait is how long new counts are waited for. At RabbitMQ's defaults they take 5 to 10 s.
-	countWait = time.Minute
-	countPoll = 500 * time.Millisecond
+	// firstCountTimeout is how long to wait for a queue that has no counts yet.
+	firstCountTimeout  = 15 * time.Second
+	firstCountInterval = time.Second
+	// newCountTimeout is how long to wait for a queue to refresh its counts. At RabbitMQ's defaults that takes 5 to 10 s.
+	newCountTimeout  = time.Minute
+	newCountInterval = 500 * time.Millisecond
 
 	dialTimeout         = 10 * time.Second
 	idleTimeout         = 90 * time.Second
@@ -97,31 +97,31 @@ func New(cfg Config) (*Client, error) {
 			MaxIdleConnsPerHost: idleConnsPerHost,
 			IdleConnTimeout:     idleTimeout,
 		},
-		policyWrites: make(chan struct{}, policyWritesAtOnce),
-		readable:     map[vhostAt]bool{},
-		gone:         map[string]bool{},
-		large:        map[string]bool{},
-		pause:        sleep.For,
-		unknownWait:  unknownWait,
-		unknownPoll:  unknownPoll,
-		countWait:    countWait,
-		countPoll:    countPoll,
-		leaderWait:   leaderWait,
-		discovery:    amqpDiscovery{lock: make(chan struct{}, 1)},
-		pageAbove:    pageAbove,
+		policyWrites:       make(chan struct{}, maxConcurrentPolicyWrites),
+		readableVHosts:     map[endpointVHost]bool{},
+		missingVHosts:      map[string]bool{},
+		multiPageLists:     map[string]bool{},
+		pause:              sleep.For,
+		firstCountTimeout:  firstCountTimeout,
+		firstCountInterval: firstCountInterval,
+		newCountTimeout:    newCountTimeout,
+		newCountInterval:   newCountInterval,
+		leaderTimeout:      leaderTimeout,
+		discovery:          amqpDiscovery{lock: make(chan struct{}, 1)},
+		pagingThreshold:    pagingThreshold,
 	}
 	if len(amqpEndpoints) > 0 {
-		c.amqp = newAMQPDepths(cfg, amqpEndpoints)
+		c.amqp = newAMQPCounter(cfg, amqpEndpoints)
 	}
-	c.counts = newSharedRead(c.readCounts)
-	c.queues = newSharedRead(c.Queues)
+	c.countList = newSharedRead(c.readCounts)
+	c.queueList = newSharedRead(c.Queues)
 	c.exchangeList = newSharedRead(c.listExchanges)
 	c.bindingList = newSharedRead(c.bindingsByEnd)
 	c.view = newView(c)
 	return c, nil
 }
 
-// Requests is how many requests were sent to the management API so far, those that got no answer included.
+// Requests is how many requests were sent to the management API so far, including requests that got no response.
 func (c *Client) Requests() int64 { return c.requests.Load() }
 
 // Close closes the client's connections. Calls that are running fail or finish. It may be called more than once.
@@ -129,7 +129,7 @@ func (c *Client) Close() {
 	c.http.CloseIdleConnections()
 	c.discovery.lock <- struct{}{}
 	defer release(c.discovery.lock, 1)
-	for _, depths := range []*amqpDepths{c.amqp, c.discovery.depths} {
+	for _, depths := range []*amqpCounter{c.amqp, c.discovery.counter} {
 		if depths != nil {
 			depths.close()
 		}

@@ -50,17 +50,17 @@ type Config struct {
 	// RequestTimeout bounds every try of every request, its body included; 0 is [DefaultRequestTimeout].
 	RequestTimeout time.Duration
 	// MaxRetries is how often a request that failed on every endpoint is tried again: after a broken or refused
-	// connection, a timeout, a 429 and a 5xx. 0 is [DefaultMaxRetries]; negative is none (other endpoints are still
-	// tried).
+	// connection, a timeout, a 429 and a 5xx. 0 means [DefaultMaxRetries], and a negative value disables retries (other
+	// endpoints are still tried).
 	MaxRetries int
-	// UserAgent is sent with every request; "" is the provider's name.
+	// UserAgent is sent with every request. It defaults to the provider's name.
 	UserAgent string
 	// Logf logs requests, retries and waits. It never gets credentials, header values or bodies. Optional. It is called
 	// from several goroutines.
 	Logf func(ctx context.Context, msg string, fields map[string]any)
 }
 
-// withDefaults fills in what is left out.
+// withDefaults sets the defaults of unset fields.
 func (cfg Config) withDefaults() Config {
 	if cfg.RequestTimeout == 0 {
 		cfg.RequestTimeout = DefaultRequestTimeout
@@ -92,7 +92,7 @@ func (e *SettingError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *SettingError) Unwrap() error { return e.Err }
 
-func invalid(setting, format string, args ...any) error {
+func invalidSetting(setting, format string, args ...any) error {
 	return &SettingError{Setting: setting, Err: fmt.Errorf(format, args...)}
 }
 
@@ -105,31 +105,35 @@ func (cfg Config) Anonymous() bool {
 func (cfg Config) validate() error {
 	switch {
 	case len(cfg.Endpoints) == 0:
-		return invalid("endpoints", "no management API endpoint is set: set at least one, such as \"http://localhost:15672\"")
+		return invalidSetting("endpoints",
+			"no management API endpoint is set: set at least one, such as \"http://localhost:15672\"")
 	case cfg.RequestTimeout < 0:
-		return invalid("request_timeout", "the request timeout is %s: it has to be positive, or 0 for %s", cfg.RequestTimeout, DefaultRequestTimeout)
+		return invalidSetting("request_timeout", "the request timeout is %s: it has to be positive, or 0 for %s",
+			cfg.RequestTimeout, DefaultRequestTimeout)
 	case strings.Contains(cfg.Username, ":"):
-		return invalid("username", "the user name contains a colon, which basic authentication does not allow: use another user")
+		return invalidSetting("username",
+			"the user name contains a colon, which basic authentication does not allow: use another user")
 	case cfg.Username == "" && cfg.Password != "":
-		return invalid("username", "a password is given without a user name: set both, or neither")
+		return invalidSetting("username", "a password is given without a user name: set both, or neither")
 	case cfg.Token != nil && cfg.Username != "":
-		return invalid("token", "both a token and a user name are set: set only one of them")
+		return invalidSetting("token", "both a token and a user name are set: set only one of them")
 	case cfg.External && len(cfg.AMQPEndpoints) > 0 && (cfg.TLS == nil || len(cfg.TLS.Certificates) == 0):
-		return invalid("auth_mechanism", "EXTERNAL needs a client certificate: set one, with its key")
+		return invalidSetting("auth_mechanism", "EXTERNAL needs a client certificate: set one, with its key")
 	case cfg.External && slices.ContainsFunc(cfg.AMQPEndpoints, func(a string) bool { return !strings.HasPrefix(a, "amqps://") }):
-		return invalid("auth_mechanism", "EXTERNAL needs TLS: every AMQP endpoint must begin with amqps://")
+		return invalidSetting("auth_mechanism", "EXTERNAL needs TLS: every AMQP endpoint must begin with amqps://")
 	case cfg.Proxy != nil && (cfg.Proxy.Host == "" || cfg.Proxy.Scheme != "http" && cfg.Proxy.Scheme != "https"):
-		return invalid("http_proxy", "the HTTP proxy has to be an address like http://HOST:PORT or https://HOST:PORT")
+		return invalidSetting("http_proxy", "the HTTP proxy has to be an address like http://HOST:PORT or https://HOST:PORT")
 	case !validHeaderValue(cfg.UserAgent):
 		return errors.New("the user agent has a line break or another control character in it: remove it")
 	}
 	for name, values := range cfg.Headers {
 		if !validHeaderName(name) {
-			return invalid("headers", "header %q: this is not a valid HTTP header name; use letters, digits and hyphens", name)
+			return invalidSetting("headers",
+				"header %q: this is not a valid HTTP header name; use letters, digits and hyphens", name)
 		}
 		for _, value := range values {
 			if !validHeaderValue(value) {
-				return invalid("headers", "header %q: its value contains a line break or another control character; "+
+				return invalidSetting("headers", "header %q: its value contains a line break or another control character; "+
 					"remove it (if it comes from a file, check for a trailing newline)", name)
 			}
 		}
@@ -137,7 +141,7 @@ func (cfg Config) validate() error {
 	return nil
 }
 
-// validHeaderName reports whether name is a token as RFC 9110 has it.
+// validHeaderName reports whether name is a token as defined in RFC 9110.
 func validHeaderName(name string) bool {
 	for _, r := range name {
 		switch {
@@ -149,7 +153,7 @@ func validHeaderName(name string) bool {
 	return name != ""
 }
 
-// validHeaderValue keeps a value from ending its header and starting another.
+// validHeaderValue reports whether value is free of control characters other than tab. They could inject a header.
 func validHeaderValue(value string) bool {
 	for i := range len(value) {
 		if c := value[i]; c < ' ' && c != '\t' || c == 0x7f {

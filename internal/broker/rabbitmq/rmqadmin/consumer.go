@@ -14,7 +14,8 @@ type Consumer struct {
 	Queue string
 	// Tag is the consumer tag, and Connection is the connection's name. Both are "" if the user may not see them.
 	Tag, Connection string
-	// Releases is true if the consumer requeues its waiting messages for a migration.
+	// Releases is true if the consumer has announced that it requeues messages that wait for a retry when its queue is
+	// migrated.
 	Releases bool
 }
 
@@ -39,17 +40,17 @@ type wireConsumer struct {
 	Arguments json.RawMessage `json:"arguments"`
 }
 
-func (w wireConsumer) live() Consumer {
+func (w wireConsumer) toConsumer() Consumer {
 	var arguments map[string]json.RawMessage
 	_ = json.Unmarshal(w.Arguments, &arguments) // some brokers send an empty table as a list
 	releases := string(arguments[rmqtopology.ArgReleases]) == "true"
 	return Consumer{Queue: w.Queue.Name, Tag: w.Tag, Connection: w.Channel.Connection, Releases: releases}
 }
 
-// subscribed returns the consumers in the response for a single queue. Unlike the list of consumers, that response
+// consumerList returns the consumers in the response for a single queue. Unlike the list of consumers, that response
 // shows all of them to every user (3.10 and 4.3). If it has only a count, the consumers have no details. nil means
 // unknown.
-func (w wireQueue) subscribed() []Consumer {
+func (w wireQueue) consumerList() []Consumer {
 	switch {
 	case w.Subscribed == nil && w.Consumers > 0:
 		return slices.Repeat([]Consumer{{Queue: w.Name}}, w.Consumers)
@@ -58,7 +59,7 @@ func (w wireQueue) subscribed() []Consumer {
 	}
 	out := make([]Consumer, len(w.Subscribed))
 	for i, c := range w.Subscribed {
-		out[i] = c.live()
+		out[i] = c.toConsumer()
 	}
 	return out
 }
@@ -66,17 +67,17 @@ func (w wireQueue) subscribed() []Consumer {
 // listConsumers lists the consumers of a vhost by queue. A user without the tag "monitoring" can list only their own
 // consumers (3.10 and 4.3). For such a user it takes the counts from the queue statistics, which are up to 10 s old.
 func (c *Client) listConsumers(ctx context.Context, vhost string) (map[string][]Consumer, error) {
-	all, err := c.seesAll(ctx)
+	canSeeAll, err := c.canSeeAllObjects(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if !all {
+	if !canSeeAll {
 		return c.countConsumers(ctx, vhost)
 	}
-	got, err := get[[]wireConsumer](c.newCall(ctx, opList, "the consumers", vhost), nil, "consumers", vhost)
+	response, err := get[[]wireConsumer](c.newCall(ctx, opList, "the consumers", vhost), nil, "consumers", vhost)
 	out := map[string][]Consumer{}
-	for _, w := range got {
-		out[w.Queue.Name] = append(out[w.Queue.Name], w.live())
+	for _, w := range response {
+		out[w.Queue.Name] = append(out[w.Queue.Name], w.toConsumer())
 	}
 	return out, err
 }
@@ -92,9 +93,9 @@ func (c *Client) countConsumers(ctx context.Context, vhost string) (map[string][
 	return out, err
 }
 
-// seesAll reports whether the user may see other users' objects.
-func (c *Client) seesAll(ctx context.Context) (bool, error) {
-	tags, _, err := c.view.user.get(ctx, onlyKey)
+// canSeeAllObjects reports whether the user may see other users' objects.
+func (c *Client) canSeeAllObjects(ctx context.Context) (bool, error) {
+	tags, _, err := c.view.userTags.get(ctx, onlyKey)
 	return slices.Contains(tags, tagMonitoring) || slices.Contains(tags, tagAdministrator), err
 }
 
@@ -103,7 +104,7 @@ func (c *Client) userTags(ctx context.Context) ([]string, error) {
 	x := c.newCall(ctx, opRead, "the tags of the user", "")
 	user, err := x.api().Whoami()
 	if err != nil {
-		return nil, x.failed(err)
+		return nil, x.convertError(err)
 	}
 	return user.Tags, nil
 }
@@ -112,14 +113,14 @@ func (c *Client) userTags(ctx context.Context) ([]string, error) {
 type channelDetails struct{ Connection string }
 
 func (d *channelDetails) UnmarshalJSON(text []byte) error {
-	var known struct {
+	var details struct {
 		Connection string `json:"connection_name"`
 	}
 	if len(text) > 0 && text[0] == '{' {
-		if err := json.Unmarshal(text, &known); err != nil {
+		if err := json.Unmarshal(text, &details); err != nil {
 			return err
 		}
 	}
-	d.Connection = known.Connection
+	d.Connection = details.Connection
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Outcome is what a declaration did.
+// Outcome is the result of declaring a queue or an exchange.
 type Outcome int
 
 const (
@@ -49,16 +49,18 @@ func (c *Client) CreateQueue(ctx context.Context, vhost string, q rmqtopology.Qu
 //
 // If this client deleted the queue, DeclareQueue waits until a second has passed since: see recreate.go.
 func (c *Client) DeclareQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (Outcome, error) {
-	x := c.newCall(ctx, opCreate, queueObject(q.Name), vhost)
+	x := c.newCall(ctx, opCreate, describeQueue(q.Name), vhost)
 	if err := checkName(x.object, vhost, q.Name); err != nil {
 		return Unknown, err
 	}
 	if err := c.awaitConsumersGone(ctx, vhost, q.Name); err != nil {
-		return Unknown, x.failure(nil, 0, err)
+		return Unknown, x.newError(nil, 0, err)
 	}
-	defer c.view.declaredQueue(vhost, q.Name)
-	err := x.done(x.api().DeclareQueue(vhost, q.Name, rabbithole.QueueSettings{Durable: true, Arguments: maps.Clone(q.Arguments)}))
-	if reason, ok := inequivalent(err); ok {
+	defer c.view.onQueueDeclared(vhost, q.Name)
+	err := x.finish(x.api().DeclareQueue(vhost, q.Name, rabbithole.QueueSettings{
+		Durable: true, Arguments: maps.Clone(q.Arguments),
+	}))
+	if reason, ok := inequivalenceReason(err); ok {
 		return Existed, &InequivalentError{VHost: vhost, Queue: q.Name, Reason: reason}
 	}
 	outcome := x.outcome(err)
@@ -72,9 +74,9 @@ func (c *Client) DeclareQueue(ctx context.Context, vhost string, q rmqtopology.Q
 // retry proves neither if the first response was lost.
 func (x *call) outcome(err error) Outcome {
 	switch {
-	case err == nil && x.answer.status == http.StatusCreated:
+	case err == nil && x.response.status == http.StatusCreated:
 		return Created
-	case err == nil && !x.unconfirmed:
+	case err == nil && !x.mayHaveReachedBroker:
 		return Existed
 	default:
 		return Unknown
@@ -90,9 +92,9 @@ func checkName(object, vhost, name string) error {
 	return nil
 }
 
-// inequivalent reports whether a declaration was refused because a different object has the name. RabbitMQ has no code
-// for it, only a 400 and a reason. The reason is the AMQP error text, which has not changed since 2.x.
-func inequivalent(err error) (reason string, ok bool) {
+// inequivalenceReason reports whether a declaration was refused because a different object has the name. RabbitMQ has
+// no code for it, only a 400 and a reason. The reason is the AMQP error text, which has not changed since 2.x.
+func inequivalenceReason(err error) (reason string, ok bool) {
 	var e *Error
 	if errors.As(err, &e) && e.Status == http.StatusBadRequest && strings.HasPrefix(e.Reason, "inequivalent arg ") {
 		return e.Reason, true
@@ -115,8 +117,8 @@ func (c *Client) DeleteQueue(ctx context.Context, vhost, name string) error {
 }
 
 func (c *Client) deleteQueue(ctx context.Context, vhost, name string, ifEmpty bool) error {
-	defer c.deleted.note(vhost, name)
-	defer c.view.deletedQueue(vhost, name)
-	x := c.newCall(ctx, opDelete, queueObject(name), vhost)
-	return x.done(x.api().DeleteQueue(vhost, name, rabbithole.QueueDeleteOptions{IfEmpty: ifEmpty}))
+	defer c.deletionTimes.record(vhost, name)
+	defer c.view.onQueueDeleted(vhost, name)
+	x := c.newCall(ctx, opDelete, describeQueue(name), vhost)
+	return x.finish(x.api().DeleteQueue(vhost, name, rabbithole.QueueDeleteOptions{IfEmpty: ifEmpty}))
 }

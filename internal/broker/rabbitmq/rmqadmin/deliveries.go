@@ -7,8 +7,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Deliveries returns the live settings that decide how often a queue delivers a message. On an error it returns the
-// manifest's settings too.
+// Deliveries returns the live settings that decide how often a queue delivers a message. On an error it also returns
+// the settings that q, the queue's entry in the manifest, specifies.
 func (v *View) Deliveries(ctx context.Context, vhost string, q topology.ManifestQueue) (rmqtopology.Deliveries, error) {
 	live, err := v.Queue(ctx, vhost, q.Name)
 	if err != nil {
@@ -36,7 +36,7 @@ func (v *View) Unacked(ctx context.Context, vhost, queue string) *int64 {
 	return &depths[0].Unacknowledged
 }
 
-// Version is RabbitMQ's, such as "3.10.8". The broker is asked once.
+// Version returns the RabbitMQ version, such as "3.10.8". The broker is asked once.
 func (v *View) Version(ctx context.Context) (string, error) {
 	broker, err := v.c.Ping(ctx)
 	return broker.Version, err

@@ -2,12 +2,12 @@
 // found" for the broker's, its writes are idempotent, and its deletions lose no message.
 //
 // It knows brokers, not Terraform: it has no schema, no state and no diagnostics, and it computes no name and no
-// argument (that is package rmqtopology). Writes go through rabbit-hole, over an http.RoundTripper that adds the
-// context, endpoint failover, retries and typed errors. Most reads are plain requests over the same transport:
+// argument (that is package rmqtopology). Writes go through the library rabbit-hole, over an http.RoundTripper that
+// adds the context, endpoint failover, retries and typed errors. Most reads are plain requests over the same transport:
 // rabbit-hole's types round large integers in arguments, and lack columns, pages and some fields.
 //
-// Start reading at [Client] in client.go, then call.go (one request), retry.go, refusal.go (what an answer means) and
-// safedelete.go.
+// Start reading at [Client] in client.go, then call.go (one request), retry.go, refusal.go (classifying error
+// responses) and safedelete.go.
 //
 // # Requests
 //
@@ -18,10 +18,10 @@
 //
 // # Views
 //
-// [Client.View] is the read cache of a run. It reads the first few objects of a kind individually, and then the vhost's
-// list, once and without statistics. The client's own writes update it. It serves refreshes and plans; creates and
-// deletes ask the broker directly. A list omits queues whose leader's node is down, so it does not prove that a queue
-// is gone. An unlisted queue is therefore read individually.
+// [Client.View] is the read cache of a Terraform run or a command. It reads the first few objects of a kind
+// individually, and then the vhost's list, once and without statistics. The client's own writes update it. It serves
+// refreshes and plans; creates and deletes ask the broker directly. A list omits queues whose leader's node is down, so
+// it does not prove that a queue is gone. An unlisted queue is therefore read individually.
 //
 // # Not found
 //
@@ -39,7 +39,7 @@
 //     with an unacked message as a consumer (3.10, 4.0 and 4.3). If both counts are 0, the queue is empty, unless it
 //     may hold delayed redeliveries or unroutable dead letters: see [Client.mayHideMessages]. A queue without a leader
 //     also reports 0, so it must answer a basic.get too.
-//   - Otherwise a quorum queue must report a new count: see [Client.countedSince]. That takes 5 to 10 s at RabbitMQ's
+//   - Otherwise a quorum queue must report a new count: see [Client.awaitNewCounts]. That takes 5 to 10 s at RabbitMQ's
 //     defaults, and twice the broker's quorum_tick_interval if that is more.
 //
 // AMQP uses the configured endpoints, or else the management API's host, if the broker listens there: see
@@ -50,9 +50,9 @@
 // RabbitMQ has no if-empty delete for quorum queues, so a message that arrives between the count and the deletion is
 // lost. It can come through a binding that the resource does not own, or through the default exchange. With AMQP the
 // gap is the few milliseconds between two requests; without AMQP it is the time since the queue's last count. A message
-// that arrives at a hold queue is lost too, if it expires after this run has deleted its work queue. Classic queues are
-// deleted with if-empty, which the broker checks itself, so only unacked messages are at risk. Stopping the publishers
-// first closes the gap.
+// that arrives at a hold queue, in which retries wait, is lost too, if it expires after this run has deleted its work
+// queue. Classic queues are deleted with if-empty, which the broker checks itself, so only unacked messages are at
+// risk. Stopping the publishers first closes the gap.
 //
 // The check for queues that dead-letter to the deleted queue comes before the count, and misses a queue that another
 // client creates afterwards. If listing the vhost takes longer than 250 ms, it can also miss a queue that was created

@@ -16,7 +16,7 @@ func parseEndpoints(raw []string) ([]endpoint, error) {
 	for _, text := range raw {
 		u, err := parseAddress(text, "http", "https")
 		if err != nil {
-			return nil, invalid("endpoints", "endpoint %w", err)
+			return nil, invalidSetting("endpoints", "endpoint %w", err)
 		}
 		out = append(out, endpoint(strings.TrimRight(u.Scheme+"://"+u.Host+u.EscapedPath(), "/")))
 	}
@@ -28,10 +28,12 @@ func parseAMQPEndpoints(raw []string) ([]*url.URL, error) {
 	for _, text := range raw {
 		u, err := parseAddress(text, "amqp", "amqps")
 		if err != nil {
-			return nil, invalid("amqp_endpoints", "AMQP endpoint %w", err)
+			return nil, invalidSetting("amqp_endpoints", "AMQP endpoint %w", err)
 		}
 		if strings.Trim(u.Path, "/") != "" {
-			return nil, invalid("amqp_endpoints", "AMQP endpoint %q: it must not include a vhost, because each resource sets its own; write %s://%s", text, u.Scheme, u.Host)
+			return nil, invalidSetting("amqp_endpoints",
+				"AMQP endpoint %q: it must not include a vhost, because each resource sets its own; write %s://%s",
+				text, u.Scheme, u.Host)
 		}
 		if u.Port() == "" {
 			port := "5672"
@@ -46,26 +48,27 @@ func parseAMQPEndpoints(raw []string) ([]*url.URL, error) {
 }
 
 // parseAddress reads scheme://host[:port][/path]. Its errors never quote credentials.
-func parseAddress(text, plain, secure string) (*url.URL, error) {
+func parseAddress(text, plainScheme, tlsScheme string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil {
 		// The parser's own error quotes the text, and a password that breaks parsing would be in it.
-		return nil, fmt.Errorf("is not a URL: write %s://HOST:PORT, with the user and the password in their own settings", plain)
+		return nil, fmt.Errorf("is not a URL: write %s://HOST:PORT, with the user and the password in their own settings",
+			plainScheme)
 	}
 	if u.User != nil {
 		return nil, fmt.Errorf("%q contains credentials: move them to username and password, which are kept out of state and logs", u.Scheme+"://"+u.Host)
 	}
-	shown := fmt.Sprintf("%q", text)
+	displayText := fmt.Sprintf("%q", text)
 	if strings.ContainsAny(text, "@?") {
-		shown = "(not shown, because it may contain credentials)"
+		displayText = "(not shown, because it may contain credentials)"
 	}
 	switch {
-	case u.Scheme != plain && u.Scheme != secure:
-		return nil, fmt.Errorf("%s: it has to begin with %s:// or %s://", shown, plain, secure)
+	case u.Scheme != plainScheme && u.Scheme != tlsScheme:
+		return nil, fmt.Errorf("%s: it has to begin with %s:// or %s://", displayText, plainScheme, tlsScheme)
 	case u.Hostname() == "":
-		return nil, fmt.Errorf("%s: the host is missing; write %s://HOST:PORT", shown, plain)
+		return nil, fmt.Errorf("%s: the host is missing; write %s://HOST:PORT", displayText, plainScheme)
 	case u.RawQuery != "" || u.Fragment != "" || u.ForceQuery:
-		return nil, fmt.Errorf("%s: it must not have a query or a fragment; remove that part", shown)
+		return nil, fmt.Errorf("%s: it must not have a query or a fragment; remove that part", displayText)
 	}
 	return u, nil
 }

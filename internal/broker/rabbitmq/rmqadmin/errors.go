@@ -9,8 +9,8 @@ import (
 
 // The kinds of [*Error], for errors.Is.
 var (
-	// ErrNotFound: RabbitMQ itself said that the object is not there, in a vhost that this client can read. A 404 of a
-	// proxy, of a wrong path or for a vhost that is hidden from the user is never this error.
+	// ErrNotFound: RabbitMQ itself said that the object does not exist, in a vhost that this client can read. A 404 of
+	// a proxy, of a wrong path or for a vhost that is hidden from the user is never this error.
 	ErrNotFound = errors.New("not found")
 	// ErrVHostGone: the list of all vhosts shows that the vhost, and so the object, does not exist. The error also
 	// matches ErrNotFound.
@@ -56,7 +56,7 @@ type Error struct {
 // Error names the operation, the object, the broker's reason and the fix.
 func (e *Error) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "cannot %s", describe(e.Op, e.Object, e.VHost))
+	fmt.Fprintf(&b, "cannot %s", describeOperation(e.Op, e.Object, e.VHost))
 	switch {
 	case e.Status != 0:
 		fmt.Fprintf(&b, ": %s %s was answered %d %s", e.Method, e.URL, e.Status, http.StatusText(e.Status))
@@ -84,21 +84,21 @@ func (e *Error) Is(target error) bool {
 	return false
 }
 
-// Unwrap returns the cause: the context's error, or one of encoding/json.
+// Unwrap returns the cause: the context's error, or an error from encoding/json.
 func (e *Error) Unwrap() error { return e.cause }
 
-// MissingExchange reports whether a binding was refused because its exchange is not there, in contrast to its queue.
+// MissingExchange reports whether a binding was refused because its exchange does not exist, as opposed to its queue.
 func (e *Error) MissingExchange() bool {
 	return e.Is(ErrNotFound) && strings.HasPrefix(e.Reason, "no exchange ")
 }
 
 // IsMissingExchange reports whether err is an [*Error] about a binding's missing exchange.
 func IsMissingExchange(err error) bool {
-	var answer *Error
-	return errors.As(err, &answer) && answer.MissingExchange()
+	var apiErr *Error
+	return errors.As(err, &apiErr) && apiErr.MissingExchange()
 }
 
-func describe(op, object, vhost string) string {
+func describeOperation(op, object, vhost string) string {
 	if vhost == "" {
 		return op + " " + object
 	}
@@ -110,7 +110,7 @@ type InequivalentError struct {
 	VHost string
 	// Queue or Exchange is its name; the other is empty.
 	Queue, Exchange string
-	// Reason is the broker's: it names the argument, what was received and what is current.
+	// Reason is the broker's error text. It names the argument, the received value and the current value.
 	Reason string
 }
 
@@ -122,15 +122,15 @@ func (e *InequivalentError) Error() string {
 
 func (e *InequivalentError) object() string {
 	if e.Exchange != "" {
-		return exchangeObject(e.Exchange)
+		return describeExchange(e.Exchange)
 	}
-	return queueObject(e.Queue)
+	return describeQueue(e.Queue)
 }
 
 // UnreachableError says that no endpoint gave an answer.
 type UnreachableError struct {
 	Op, Object, VHost string
-	// Endpoints and Causes are parallel slices, in the order of the last round.
+	// Endpoints and Causes are parallel slices, in the order in which the endpoints were last tried.
 	Endpoints []string
 	Causes    []error
 	// Tries is how often each endpoint was tried.
@@ -139,7 +139,7 @@ type UnreachableError struct {
 
 func (e *UnreachableError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "cannot %s: ", describe(e.Op, e.Object, e.VHost))
+	fmt.Fprintf(&b, "cannot %s: ", describeOperation(e.Op, e.Object, e.VHost))
 	if e.Tries > 1 {
 		fmt.Fprintf(&b, "after %d tries ", e.Tries)
 	}
@@ -156,5 +156,5 @@ func (e *UnreachableError) Error() string {
 // Unwrap returns the causes.
 func (e *UnreachableError) Unwrap() []error { return e.Causes }
 
-func queueObject(name string) string    { return fmt.Sprintf("queue %q", name) }
-func exchangeObject(name string) string { return fmt.Sprintf("exchange %q", name) }
+func describeQueue(name string) string    { return fmt.Sprintf("queue %q", name) }
+func describeExchange(name string) string { return fmt.Sprintf("exchange %q", name) }

@@ -12,20 +12,22 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// newCounts is how often a queue's reductions must change before its counts are known to be new. The first change shows
-// only that the broker has collected statistics, whose counts may be older. The second shows that the queue has counted
-// again.
-const newCounts = 2
+// requiredChanges is how often a queue's reductions (Erlang's measure of a process's work) must change before its
+// counts are known to be new. The first change shows only that the broker has collected statistics, whose counts may be
+// older. The second shows that the queue has counted again.
+const requiredChanges = 2
 
-// countedSince returns depths that quorum queues counted after this call began. Operators set the counting interval,
+// awaitNewCounts returns depths that quorum queues counted after this call began. Operators set the counting interval,
 // and no API reports it. But each count comes with the reductions of the queue's process, which is Erlang's measure of
 // work done. Counting adds reductions, so a change shows a new count. A queue that shows no change in time is unknown.
-func (c *Client) countedSince(ctx context.Context, vhost string, names []string) ([]depth, error) {
+func (c *Client) awaitNewCounts(ctx context.Context, vhost string, names []string) ([]depthInfo, error) {
 	return c.watchCounts(ctx, vhost, names, nil)
 }
 
-// watchCounts is countedSince with a [SafeDelete.Watch].
-func (c *Client) watchCounts(ctx context.Context, vhost string, names []string, watch func() error) ([]depth, error) {
+// watchCounts is awaitNewCounts with a [SafeDelete.Watch].
+func (c *Client) watchCounts(
+	ctx context.Context, vhost string, names []string, watch func() error,
+) ([]depthInfo, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -33,10 +35,10 @@ func (c *Client) watchCounts(ctx context.Context, vhost string, names []string, 
 	if err != nil {
 		return nil, err
 	}
-	out := make([]depth, len(names))
+	out := make([]depthInfo, len(names))
 	reductions, changes := make([]int64, len(names)), make([]int, len(names))
-	for begun := time.Now(); ; {
-		waiting := false
+	for start := time.Now(); ; {
+		mustWait := false
 		for i, name := range names {
 			if out[i].Known && watch == nil {
 				continue
@@ -49,29 +51,32 @@ func (c *Client) watchCounts(ctx context.Context, vhost string, names []string, 
 			if err != nil {
 				return nil, err
 			}
-			if out[i].Exists && value(q.Reductions) != reductions[i] {
+			if out[i].Exists && valueOrZero(q.Reductions) != reductions[i] {
 				changes[i]++
-				if changes[i] == newCounts { // this response's counts may predate the change
+				if changes[i] == requiredChanges { // this response's counts may predate the change
 					q, err = c.queue(ctx, vhost, name)
 					if ignoreNotFound(err) != nil {
 						return nil, err
 					}
 				}
 			}
-			reductions[i] = value(q.Reductions)
-			out[i] = depth{
-				Depth: Depth{Queue: name, Total: value(q.Messages), Ready: value(q.Ready), Unacknowledged: value(q.Unacknowledged), Exists: true},
-				kind:  q.Type, readyBytes: value(q.ReadyBytes),
+			reductions[i] = valueOrZero(q.Reductions)
+			out[i] = depthInfo{
+				Depth: Depth{
+					Queue: name, Total: valueOrZero(q.Messages), Ready: valueOrZero(q.Ready),
+					Unacknowledged: valueOrZero(q.Unacknowledged), Exists: true,
+				},
+				kind: q.Type, readyBytes: valueOrZero(q.ReadyBytes),
 			}
-			out[i].Known = changes[i] >= newCounts && q.Messages != nil && running(q.State)
-			waiting = waiting || !out[i].Known || watch != nil && out[i].Unacknowledged > 0
+			out[i].Known = changes[i] >= requiredChanges && q.Messages != nil && isRunning(q.State)
+			mustWait = mustWait || !out[i].Known || watch != nil && out[i].Unacknowledged > 0
 			if q.Type == rmqtopology.Classic && !out[i].Known { // an idle classic queue does not report; reading totals wakes it
-				if _, err := c.counts.notBefore(ctx, vhost, time.Now()); err != nil {
+				if _, err := c.countList.readNotBefore(ctx, vhost, time.Now()); err != nil {
 					return nil, err
 				}
 			}
 		}
-		if !waiting || broker.StatisticsDisabled || time.Since(begun) > c.countWait {
+		if !mustWait || broker.StatisticsDisabled || time.Since(start) > c.newCountTimeout {
 			return out, nil
 		}
 		if watch != nil {
@@ -79,7 +84,7 @@ func (c *Client) watchCounts(ctx context.Context, vhost string, names []string, 
 				return nil, err
 			}
 		}
-		if err := c.pause(ctx, c.countPoll); err != nil {
+		if err := c.pause(ctx, c.newCountInterval); err != nil {
 			return nil, err
 		}
 	}
@@ -88,78 +93,81 @@ func (c *Client) watchCounts(ctx context.Context, vhost string, names []string, 
 // ReadyBytes returns the size of a queue's ready messages, counted after the call began. It takes 5 to 10 s, and needs
 // a broker that keeps statistics.
 func (c *Client) ReadyBytes(ctx context.Context, vhost, queue string) (int64, error) {
-	counted, err := c.countedSince(ctx, vhost, []string{queue})
-	if err == nil && !counted[0].Known {
-		err = fmt.Errorf("the size in bytes of queue %q is unknown. %s", queue, c.missingEvidence(ctx))
+	depths, err := c.awaitNewCounts(ctx, vhost, []string{queue})
+	if err == nil && !depths[0].Known {
+		err = fmt.Errorf("the size in bytes of queue %q is unknown. %s", queue, c.explainMissingCount(ctx))
 	}
 	if err != nil {
 		return 0, err
 	}
-	return counted[0].readyBytes, nil
+	return depths[0].readyBytes, nil
 }
 
-// missingEvidence explains why a queue cannot be proven empty, and how to fix that.
-func (c *Client) missingEvidence(ctx context.Context) string {
+// explainMissingCount explains why a queue cannot be proven empty, and how to fix that.
+func (c *Client) explainMissingCount(ctx context.Context) string {
 	var text strings.Builder
 	if broker, err := c.Ping(ctx); err == nil && broker.StatisticsDisabled {
 		text.WriteString("This broker keeps no statistics, so the management API has no current count")
 	} else {
-		fmt.Fprintf(&text, "RabbitMQ reported no new count within %s. Check that the queue has a leader, and check the broker's quorum_tick_interval", c.countWait)
+		fmt.Fprintf(&text, "RabbitMQ reported no new count within %s. "+
+			"Check that the queue has a leader, and check the broker's quorum_tick_interval", c.newCountTimeout)
 	}
 	if c.amqp == nil {
 		c.discovery.lock <- struct{}{}
 		defer release(c.discovery.lock, 1)
 	}
-	if c.amqp == nil && c.discovery.usable() == nil {
+	if c.amqp == nil && c.discovery.usableCounter() == nil {
 		fmt.Fprintf(&text, ". An exact count needs AMQP, which is not available on the management API's host (%s): "+
-			"set the provider's rabbitmq.amqp_endpoints", c.discovery.why)
+			"set the provider's rabbitmq.amqp_endpoints", c.discovery.unavailableReason)
 	} else {
 		text.WriteString(". AMQP counts only ready messages: stop the queue's consumers, which may have unacknowledged ones")
 	}
 	return text.String()
 }
 
-// emptied records the queues that this client proved empty while it deleted other queues.
-type emptied struct {
+// emptyQueueSet records the queues that this client proved empty while it deleted other queues.
+type emptyQueueSet struct {
 	mu     sync.Mutex
-	queues map[queueAt]bool
+	queues map[queueKey]bool
 }
 
-func (e *emptied) note(vhost string, names []string) {
+func (e *emptyQueueSet) add(vhost string, names []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.queues == nil {
-		e.queues = map[queueAt]bool{}
+		e.queues = map[queueKey]bool{}
 	}
 	for _, name := range names {
-		e.queues[queueAt{vhost, name}] = true
+		e.queues[queueKey{vhost, name}] = true
 	}
 }
 
-func (e *emptied) has(vhost, name string) bool {
+func (e *emptyQueueSet) has(vhost, name string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.queues[queueAt{vhost, name}]
+	return e.queues[queueKey{vhost, name}]
 }
 
-// provenWithoutCount reports whether a queue without ready messages is known to be empty, so that no new count is needed.
-// read has the queues that the same proof has just read.
-func (c *Client) provenWithoutCount(
-	ctx context.Context, vhost string, d depth, own amqpDepth, read map[string]depth,
+// isEmptyWithoutNewCount reports whether a queue without ready messages is known to be empty, so that no new count is
+// needed. knownDepths has the queues that the caller has just read.
+func (c *Client) isEmptyWithoutNewCount(
+	ctx context.Context, vhost string, d depthInfo, amqpCount amqpDepth, knownDepths map[string]depthInfo,
 ) (bool, error) {
-	if !d.Exists || d.exact {
+	if !d.Exists || d.isCurrent {
 		return true, nil
 	}
-	if !own.exists || own.consumers > 0 {
+	if !amqpCount.exists || amqpCount.consumers > 0 {
 		return false, nil
 	}
-	hides, err := c.mayHideMessages(ctx, vhost, d, read)
-	return !hides, err
+	mayHide, err := c.mayHideMessages(ctx, vhost, d, knownDepths)
+	return !mayHide, err
 }
 
 // Unprovable returns the queues that [Client.SafeDelete] would refuse even if they are empty, and why: they need a new count,
 // and the broker keeps no statistics.
-func (v *View) Unprovable(ctx context.Context, vhost string, queues []string) (names []string, why string, err error) {
+func (v *View) Unprovable(
+	ctx context.Context, vhost string, queues []string,
+) (names []string, reason string, err error) {
 	if broker, err := v.c.Ping(ctx); err != nil || !broker.StatisticsDisabled {
 		return nil, "", err
 	}
@@ -171,28 +179,30 @@ func (v *View) Unprovable(ctx context.Context, vhost string, queues []string) (n
 		if !found || live.Type == rmqtopology.Classic {
 			continue
 		}
-		exact, err := v.c.exactDepths(ctx, vhost, []string{name})
+		amqpCounts, err := v.c.exactDepths(ctx, vhost, []string{name})
 		if err != nil {
 			return nil, "", err
 		}
-		own, asked := exact[name]
-		d := depth{Depth: Depth{Queue: name, Exists: own.exists || !asked}, live: live}
-		proven, err := v.c.provenWithoutCount(ctx, vhost, d, own, nil)
+		amqpCount, hasAMQPCount := amqpCounts[name]
+		d := depthInfo{Depth: Depth{Queue: name, Exists: amqpCount.exists || !hasAMQPCount}, live: live}
+		isProvenEmpty, err := v.c.isEmptyWithoutNewCount(ctx, vhost, d, amqpCount, nil)
 		if err != nil {
 			return nil, "", err
 		}
-		if !proven {
-			names, why = append(names, name), v.c.missingEvidence(ctx)
+		if !isProvenEmpty {
+			names, reason = append(names, name), v.c.explainMissingCount(ctx)
 		}
 	}
-	return names, why, nil
+	return names, reason, nil
 }
 
 // mayHideMessages reports whether a quorum queue may hold messages that are neither ready nor unacked: delayed
 // redeliveries (4.3), and unroutable at-least-once dead letters. Only the total counts them. A queue that was empty
 // when this run deleted its dead-letter target has no earlier dead letters.
-func (c *Client) mayHideMessages(ctx context.Context, vhost string, d depth, read map[string]depth) (bool, error) {
-	live, err := c.queueUnlessRead(ctx, vhost, d.Queue, d.live)
+func (c *Client) mayHideMessages(
+	ctx context.Context, vhost string, d depthInfo, knownDepths map[string]depthInfo,
+) (bool, error) {
+	live, err := c.readQueueIfUnknown(ctx, vhost, d.Queue, d.live)
 	if err != nil {
 		return false, ignoreNotFound(err)
 	}
@@ -203,36 +213,36 @@ func (c *Client) mayHideMessages(ctx context.Context, vhost string, d depth, rea
 	if hasDelayedRetry(live, policies) {
 		return true, nil
 	}
-	if !keepsUntilRouted(live, policies) {
+	if !deadLettersAtLeastOnce(live, policies) {
 		return false, nil
 	}
 	if d.Total > 0 {
 		return true, nil
 	}
-	if c.emptied.has(vhost, d.Queue) {
+	if c.provenEmpty.has(vhost, d.Queue) {
 		return false, nil
 	}
-	arrive, err := c.deadLettersArrive(ctx, vhost, live, policies, read)
-	return !arrive, err
+	willArrive, err := c.deadLettersArrive(ctx, vhost, live, policies, knownDepths)
+	return !willArrive, err
 }
 
-func (c *Client) queueUnlessRead(ctx context.Context, vhost, name string, read LiveQueue) (LiveQueue, error) {
-	if read.Name != "" {
-		return read, nil
+func (c *Client) readQueueIfUnknown(ctx context.Context, vhost, name string, knownQueue LiveQueue) (LiveQueue, error) {
+	if knownQueue.Name != "" {
+		return knownQueue, nil
 	}
 	return c.Queue(ctx, vhost, name)
 }
 
 // deadLettersArrive reports whether a queue's dead letters are certain to reach a queue that accepts them.
 func (c *Client) deadLettersArrive(
-	ctx context.Context, vhost string, q LiveQueue, policies []rmqtopology.Policy, read map[string]depth,
+	ctx context.Context, vhost string, q LiveQueue, policies []rmqtopology.Policy, knownDepths map[string]depthInfo,
 ) (bool, error) {
-	ways, err := deadLetterRoutes(ctx, fresh{c}, vhost, []LiveQueue{q})
-	route, dead := ways[q.Name]
+	routesByQueue, err := deadLetterRoutes(ctx, freshReader{c}, vhost, []LiveQueue{q})
+	route, hasRoute := routesByQueue[q.Name]
 	switch {
 	case err != nil:
 		return false, err
-	case !dead:
+	case !hasRoute:
 		return true, nil // the queue drops its dead letters
 	case route.KeepsKey:
 		return false, nil
@@ -245,12 +255,13 @@ func (c *Client) deadLettersArrive(
 		}
 	}
 	for _, name := range targets {
-		target, err := c.queueUnlessRead(ctx, vhost, name, read[name].live)
+		target, err := c.readQueueIfUnknown(ctx, vhost, name, knownDepths[name].live)
 		if ignoreNotFound(err) != nil {
 			return false, err
 		}
 		capacity := (rmqtopology.Queue{Name: name, Type: target.Type, Arguments: target.Arguments}).Capacity(policies)
-		if err == nil && running(target.State) && (!capacity.Refuses || capacity.Messages == rmqtopology.Unlimited && capacity.Bytes == rmqtopology.Unlimited) {
+		if err == nil && isRunning(target.State) &&
+			(!capacity.Refuses || capacity.Messages == rmqtopology.Unlimited && capacity.Bytes == rmqtopology.Unlimited) {
 			return true, nil
 		}
 	}
@@ -264,6 +275,6 @@ func (c *Client) boundQueues(ctx context.Context, vhost string, route routes.Rou
 		return nil, ignoreNotFound(err)
 	}
 	bindings, err := c.BindingsFrom(ctx, vhost, route.Exchange)
-	one := routes.VHost{Exchanges: []routes.Exchange{{Name: exchange.Name, Type: exchange.Type}}, Bindings: bindings}
-	return routes.New(one).Publish(route.Exchange, routes.Message{Key: route.Key, AnyHeaders: true}).Certain, err
+	subgraph := routes.VHost{Exchanges: []routes.Exchange{{Name: exchange.Name, Type: exchange.Type}}, Bindings: bindings}
+	return routes.New(subgraph).Publish(route.Exchange, routes.Message{Key: route.Key, AnyHeaders: true}).Certain, err
 }

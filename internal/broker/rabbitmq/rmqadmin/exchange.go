@@ -25,15 +25,15 @@ type wireExchange struct {
 	Name       string             `json:"name"`
 	VHost      string             `json:"vhost"`
 	Type       string             `json:"type"`
-	Durable    boolean            `json:"durable"`
-	AutoDelete boolean            `json:"auto_delete"`
-	Internal   boolean            `json:"internal"`
+	Durable    lenientBool        `json:"durable"`
+	AutoDelete lenientBool        `json:"auto_delete"`
+	Internal   lenientBool        `json:"internal"`
 	Arguments  topology.Arguments `json:"arguments"`
 }
 
 const columnsExchange = "name,vhost,type,durable,auto_delete,internal,arguments"
 
-func (w wireExchange) live() LiveExchange {
+func (w wireExchange) toLiveExchange() LiveExchange {
 	if w.Arguments == nil {
 		w.Arguments = topology.Arguments{}
 	}
@@ -45,30 +45,30 @@ func (w wireExchange) live() LiveExchange {
 
 // Exchange reads one exchange. A missing exchange is [ErrNotFound].
 func (c *Client) Exchange(ctx context.Context, vhost, name string) (LiveExchange, error) {
-	x := c.newCall(ctx, opRead, exchangeObject(name), vhost)
-	got, err := get[wireExchange](x, query("columns", columnsExchange), "exchanges", vhost, name)
+	x := c.newCall(ctx, opRead, describeExchange(name), vhost)
+	response, err := get[wireExchange](x, query("columns", columnsExchange), "exchanges", vhost, name)
 	if err != nil {
 		return LiveExchange{}, err
 	}
-	if got.Name != name || got.VHost != vhost {
-		return LiveExchange{}, x.wrongObject(got.Name, got.VHost)
+	if response.Name != name || response.VHost != vhost {
+		return LiveExchange{}, x.wrongObjectError(response.Name, response.VHost)
 	}
-	c.sawVHost(x.answer.endpoint, vhost)
-	return got.live(), nil
+	c.markVHostReadable(x.response.endpoint, vhost)
+	return response.toLiveExchange(), nil
 }
 
 // listExchanges lists the exchanges of a vhost, the built-in ones included.
 func (c *Client) listExchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
-	got, err := listing[wireExchange]{
+	response, err := listRequest[wireExchange]{
 		c: c, kind: "exchanges", vhost: vhost, params: query("columns", columnsExchange, "disable_stats", "true"),
 		total: func(b Broker) int { return b.Exchanges },
 	}.read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]LiveExchange, len(got))
-	for i, w := range got {
-		out[i] = w.live()
+	out := make([]LiveExchange, len(response))
+	for i, w := range response {
+		out[i] = w.toLiveExchange()
 	}
 	return out, nil
 }
@@ -85,26 +85,26 @@ func (c *Client) DeclareExchange(ctx context.Context, vhost string, e LiveExchan
 	if e.Name == "" {
 		return Unknown, fmt.Errorf("cannot create the default exchange in vhost %q: it always exists", vhost)
 	}
-	if err := checkName(exchangeObject(e.Name), vhost, e.Name); err != nil {
+	if err := checkName(describeExchange(e.Name), vhost, e.Name); err != nil {
 		return Unknown, err
 	}
-	unlock, err := c.exchanges.write(ctx, vhost, e.Name)
+	unlock, err := c.exchangeLocks.lockExclusive(ctx, vhost, e.Name)
 	if err != nil {
 		return Unknown, err
 	}
 	defer unlock()
-	x := c.newCall(ctx, opCreate, exchangeObject(e.Name), vhost)
+	x := c.newCall(ctx, opCreate, describeExchange(e.Name), vhost)
 	// rabbit-hole's settings have no field for internal.
 	body, err := json.Marshal(struct {
 		rabbithole.ExchangeSettings
 		Internal bool `json:"internal,omitempty"`
 	}{rabbithole.ExchangeSettings{Type: e.Type, Durable: e.Durable, AutoDelete: e.AutoDelete, Arguments: e.Arguments}, e.Internal})
 	if err != nil {
-		return Unknown, x.failure(nil, 0, err)
+		return Unknown, x.newError(nil, 0, err)
 	}
-	defer c.view.declaredExchange(vhost, e.Name)
+	defer c.view.onExchangeDeclared(vhost, e.Name)
 	err = x.send(http.MethodPut, nil, body, "exchanges", vhost, e.Name)
-	if reason, ok := inequivalent(err); ok {
+	if reason, ok := inequivalenceReason(err); ok {
 		return Existed, &InequivalentError{VHost: vhost, Exchange: e.Name, Reason: reason}
 	}
 	return x.outcome(err), err
@@ -112,7 +112,7 @@ func (c *Client) DeclareExchange(ctx context.Context, vhost string, e LiveExchan
 
 // DeleteExchange deletes an exchange even if it is in use. The exchange may be gone already.
 func (c *Client) DeleteExchange(ctx context.Context, vhost, name string) error {
-	unlock, err := c.exchanges.write(ctx, vhost, name)
+	unlock, err := c.exchangeLocks.lockExclusive(ctx, vhost, name)
 	if err != nil {
 		return err
 	}
@@ -121,13 +121,13 @@ func (c *Client) DeleteExchange(ctx context.Context, vhost, name string) error {
 }
 
 func (c *Client) deleteExchange(ctx context.Context, vhost, name string, ifUnused bool) error {
-	x := c.newCall(ctx, opDelete, exchangeObject(name), vhost)
+	x := c.newCall(ctx, opDelete, describeExchange(name), vhost)
 	if name == "" || strings.HasPrefix(name, "amq.") {
 		return fmt.Errorf("cannot delete %s in vhost %q: it is built into RabbitMQ", x.object, vhost)
 	}
-	defer c.view.deletedExchange(vhost, name)
+	defer c.view.onExchangeDeleted(vhost, name)
 	if ifUnused { // rabbit-hole has no option for it
 		return x.send(http.MethodDelete, query("if-unused", "true"), nil, "exchanges", vhost, name)
 	}
-	return x.done(x.api().DeleteExchange(vhost, name))
+	return x.finish(x.api().DeleteExchange(vhost, name))
 }

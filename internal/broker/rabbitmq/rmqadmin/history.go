@@ -2,7 +2,7 @@ package rmqadmin
 
 // History is the last minute of a queue's statistics.
 type History struct {
-	// Messages and Ready are depths.
+	// Messages and Ready are the queue's total and ready message counts.
 	Messages, Ready Series
 	// Published and Delivered are counters. Delivered counts deliveries that need an ack. A broker with rates_mode
 	// "none" has neither.

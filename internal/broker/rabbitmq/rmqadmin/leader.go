@@ -14,8 +14,8 @@ import (
 // A quorum queue without a leader looks healthy: RabbitMQ lists it as running, and a passive declare counts 0 messages.
 // It may be recovering, with all its messages. Or its declaration was cut off, and it will never accept a message.
 
-// leaderWait is how long a quorum queue may take to answer.
-const leaderWait = 10 * time.Second
+// leaderTimeout is how long a quorum queue may take to answer.
+const leaderTimeout = 10 * time.Second
 
 // NoLeaderError says that a quorum queue does not answer.
 type NoLeaderError struct{ VHost, Queue string }
@@ -26,19 +26,20 @@ func (e *NoLeaderError) Error() string {
 		e.Queue, e.VHost)
 }
 
-// RequireLeaders returns a [*NoLeaderError] for a quorum queue that neither reports statistics nor answers. Missing
-// queues pass.
+// RequireLeaders returns a [*NoLeaderError] for a quorum queue that neither reports statistics nor answers. A missing
+// queue is not an error.
 func (c *Client) RequireLeaders(ctx context.Context, vhost string, queues ...string) error {
 	for _, name := range queues {
 		q, err := c.queue(ctx, vhost, name)
 		if ignoreNotFound(err) != nil {
 			return err
 		}
-		// Only a leader reports reductions. Counts of 0 may be left from a deleted queue of the same name.
-		if err != nil || q.Type != rmqtopology.Quorum || value(q.Reductions) > 0 {
+		// Only a leader reports reductions (Erlang's measure of a process's work). Counts of 0 may be left from a
+		// deleted queue of the same name.
+		if err != nil || q.Type != rmqtopology.Quorum || valueOrZero(q.Reductions) > 0 {
 			continue
 		}
-		list, err := c.counts.notBefore(ctx, vhost, time.Now())
+		list, err := c.countList.readNotBefore(ctx, vhost, time.Now())
 		if err != nil {
 			return err
 		}
@@ -57,8 +58,8 @@ func (c *Client) RequireLeaders(ctx context.Context, vhost string, queues ...str
 // DeleteHalfDeclared deletes a queue that has no leader. The caller must know that a killed run was declaring it, so
 // that it never had a message.
 func (c *Client) DeleteHalfDeclared(ctx context.Context, vhost, queue string) (deleted bool, err error) {
-	var leaderless *NoLeaderError
-	if err := c.RequireLeaders(ctx, vhost, queue); !errors.As(err, &leaderless) {
+	var noLeaderErr *NoLeaderError
+	if err := c.RequireLeaders(ctx, vhost, queue); !errors.As(err, &noLeaderErr) {
 		return false, err
 	}
 	return true, c.DeleteQueue(ctx, vhost, queue)
@@ -67,36 +68,37 @@ func (c *Client) DeleteHalfDeclared(ctx context.Context, vhost, queue string) (d
 // leaderConfirmsEmpty reports whether a quorum queue's leader confirms that no message is ready. It prefers the open
 // AMQP connection, because the management API opens a connection for each basic.get.
 func (c *Client) leaderConfirmsEmpty(ctx context.Context, vhost, queue string) (bool, error) {
-	link := c.amqp
-	if link == nil {
-		link, _ = c.findAMQP(ctx) // the management API can answer too
+	counter := c.amqp
+	if counter == nil {
+		counter, _ = c.findAMQP(ctx) // the management API can answer too
 	}
-	if link != nil {
-		if answered, empty := link.get(ctx, vhost, queue); answered {
-			return empty, nil
+	if counter != nil {
+		if answered, isEmpty := counter.basicGet(ctx, vhost, queue); answered {
+			return isEmpty, nil
 		}
 	}
-	_, empty, err := c.askLeader(ctx, vhost, queue)
-	return empty, err
+	_, isEmpty, err := c.askLeader(ctx, vhost, queue)
+	return isEmpty, err
 }
 
 // askLeader sends a basic.get to a quorum queue that seems empty. No other request fails without a leader. A message
-// that has just arrived is requeued. A refusal counts as an answer, but only the leader's own, such as for a single
-// active consumer, confirms that the queue is empty. RabbitMQ checks permissions without the leader.
-func (c *Client) askLeader(ctx context.Context, vhost, queue string) (answered, empty bool, err error) {
-	limited, cancel := context.WithTimeout(ctx, c.leaderWait)
+// that has just arrived is requeued. A refusal counts as an answer, but only the leader's own refusal, such as for a
+// single active consumer, confirms that the queue is empty. RabbitMQ checks permissions without the leader.
+func (c *Client) askLeader(ctx context.Context, vhost, queue string) (answered, isEmpty bool, err error) {
+	timeoutCtx, cancel := context.WithTimeout(ctx, c.leaderTimeout)
 	defer cancel()
-	x := c.newCall(limited, opRead, queueObject(queue), vhost)
+	x := c.newCall(timeoutCtx, opRead, describeQueue(queue), vhost)
 	const request = `{"count": 1, "ackmode": "ack_requeue_true", "encoding": "base64", "truncate": 1}`
 	err = x.send(http.MethodPost, nil, []byte(request), "queues", vhost, queue, "get")
 	var refusal *Error
 	switch {
 	case err == nil:
-		return true, strings.TrimSpace(string(x.answer.body)) == "[]", nil
+		return true, strings.TrimSpace(string(x.response.body)) == "[]", nil
 	case errors.As(err, &refusal) && refusal.Status >= http.StatusBadRequest && refusal.Status < http.StatusInternalServerError:
 		answered = !strings.HasPrefix(refusal.Reason, "541 ") // AMQP's code for an internal error
 		return answered, answered && refusal.Status == http.StatusBadRequest, nil
-	case ctx.Err() == nil && (limited.Err() != nil || refusal != nil && refusal.Status == http.StatusInternalServerError):
+	case ctx.Err() == nil &&
+		(timeoutCtx.Err() != nil || refusal != nil && refusal.Status == http.StatusInternalServerError):
 		return false, false, nil
 	default:
 		return false, false, err

@@ -10,28 +10,28 @@ import (
 )
 
 const (
-	// pageSize is the largest that RabbitMQ allows.
+	// pageSize is the largest page size that RabbitMQ allows.
 	pageSize = 500
-	// pageAbove is the largest number of objects that are read without paging. The broker sorts the whole list for
+	// pagingThreshold is the largest number of objects that are read without paging. The broker sorts the whole list for
 	// every page, so that paging is slower; it keeps the answers of very large vhosts under time and size limits.
-	pageAbove = 50_000
+	pagingThreshold = 50_000
 	// pageTries is how often paging is tried while the number of objects keeps changing. After that, the list is read
 	// without paging.
 	pageTries = 3
 )
 
-// listing reads all objects of a kind in a vhost. It takes one request if the broker has few objects, or if an earlier
-// read showed the list's size. Otherwise the first page shows the size: a long list then takes one more request, and a
-// very long list is paged.
+// listRequest reads all objects of a kind in a vhost. It takes one request if the broker has few objects, or if an
+// earlier read showed the list's size. Otherwise the first page shows the size: a long list then takes one more
+// request, and a very long list is paged.
 //
 // RabbitMQ pages queues and exchanges. It ignores page and page_size for bindings, consumers and policies (3.10, 4.0
 // and 4.3), so those lists come in one response of any size.
-type listing[T any] struct {
+type listRequest[T any] struct {
 	c *Client
 	// kind is "queues" or "exchanges".
 	kind, vhost string
 	params      url.Values
-	// total is how many of the kind the user can see in all vhosts; 0 if the broker did not say.
+	// total returns how many objects of this kind the user can see in all vhosts; 0 if the broker did not say.
 	total func(Broker) int
 }
 
@@ -43,14 +43,14 @@ type page[T any] struct {
 	TotalCount int `json:"total_count"`
 }
 
-func (l listing[T]) read(ctx context.Context) ([]T, error) {
+func (l listRequest[T]) read(ctx context.Context) ([]T, error) {
 	c := l.c
 	c.mu.Lock()
-	large := c.large[l.kind+l.vhost]
-	few := c.broker != nil && l.total(*c.broker) > 0 && l.total(*c.broker) <= c.pageAbove
+	isMultiPage := c.multiPageLists[l.kind+l.vhost]
+	isBelowThreshold := c.broker != nil && l.total(*c.broker) > 0 && l.total(*c.broker) <= c.pagingThreshold
 	c.mu.Unlock()
-	if large || few {
-		return l.atOnce(ctx)
+	if isMultiPage || isBelowThreshold {
+		return l.readUnpaged(ctx)
 	}
 	first, err := l.page(ctx, 1)
 	switch {
@@ -58,43 +58,43 @@ func (l listing[T]) read(ctx context.Context) ([]T, error) {
 		return nil, err
 	case first.PageCount <= 1:
 		return first.Items, nil
-	case first.TotalCount > c.pageAbove:
-		return l.byPage(ctx, first)
+	case first.TotalCount > c.pagingThreshold:
+		return l.readPages(ctx, first)
 	}
 	c.mu.Lock()
-	c.large[l.kind+l.vhost] = true
+	c.multiPageLists[l.kind+l.vhost] = true
 	c.mu.Unlock()
-	return l.atOnce(ctx)
+	return l.readUnpaged(ctx)
 }
 
-func (l listing[T]) atOnce(ctx context.Context) ([]T, error) {
+func (l listRequest[T]) readUnpaged(ctx context.Context) ([]T, error) {
 	return get[[]T](l.call(ctx), l.params, l.kind, l.vhost)
 }
 
-// byPage reads page after page. An object that is deleted meanwhile moves its successors to an earlier page, so that
-// one of them may be missed. So byPage starts again if the total changes or a page no longer exists (400).
-func (l listing[T]) byPage(ctx context.Context, first page[T]) ([]T, error) {
+// readPages reads page after page. An object that is deleted meanwhile moves its successors to an earlier page, so that
+// one of them may be missed. So readPages starts again if the total changes or a page no longer exists (400).
+func (l listRequest[T]) readPages(ctx context.Context, first page[T]) ([]T, error) {
 	for range pageTries {
 		all := make([]T, 0, first.TotalCount)
-		at, steady := first, true
+		current, isStable := first, true
 		for {
-			all = append(all, at.Items...)
-			if at.Page >= at.PageCount {
+			all = append(all, current.Items...)
+			if current.Page >= current.PageCount {
 				break
 			}
 			var err error
-			var refused *Error
-			at, err = l.page(ctx, at.Page+1)
-			outOfRange := errors.As(err, &refused) && refused.Status == http.StatusBadRequest
+			var apiErr *Error
+			current, err = l.page(ctx, current.Page+1)
+			outOfRange := errors.As(err, &apiErr) && apiErr.Status == http.StatusBadRequest
 			if err != nil && !outOfRange {
 				return nil, err
 			}
-			steady = !outOfRange && at.TotalCount == first.TotalCount
-			if !steady {
+			isStable = !outOfRange && current.TotalCount == first.TotalCount
+			if !isStable {
 				break
 			}
 		}
-		if steady && len(all) == first.TotalCount {
+		if isStable && len(all) == first.TotalCount {
 			return all, nil
 		}
 		var err error
@@ -103,15 +103,15 @@ func (l listing[T]) byPage(ctx context.Context, first page[T]) ([]T, error) {
 			return nil, err
 		}
 	}
-	return l.atOnce(ctx)
+	return l.readUnpaged(ctx)
 }
 
-func (l listing[T]) page(ctx context.Context, number int) (page[T], error) {
+func (l listRequest[T]) page(ctx context.Context, number int) (page[T], error) {
 	params := query("page", strconv.Itoa(number), "page_size", strconv.Itoa(pageSize))
 	maps.Copy(params, l.params)
 	return get[page[T]](l.call(ctx), params, l.kind, l.vhost)
 }
 
-func (l listing[T]) call(ctx context.Context) *call {
+func (l listRequest[T]) call(ctx context.Context) *call {
 	return l.c.newCall(ctx, opList, "the "+l.kind, l.vhost)
 }

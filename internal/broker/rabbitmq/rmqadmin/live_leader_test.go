@@ -30,7 +30,7 @@ func TestLiveSafeDeleteKeepsAQueueWithoutALeader(t *testing.T) {
 			vhost := rmqtest.VHost(t, b)
 			user, password := rmqtest.User(t, b, vhost, ".*", ".*", tc.read, "administrator")
 			c := liveClient(t, b, func(cfg *Config) { cfg.Username, cfg.Password = user, password })
-			c.countWait = 2 * time.Second
+			c.newCountTimeout = 2 * time.Second
 			makeQueue(t, c, vhost, "recovering", rmqtopology.Quorum, tc.arguments)
 			rmqtest.Publish(t, b, vhost, "", "recovering", amqp091.Publishing{}, amqp091.Publishing{})
 			restart := rmqtest.StopQueue(t, b, vhost, "recovering")
@@ -49,7 +49,7 @@ func TestLiveSafeDeleteKeepsAQueueWithoutALeader(t *testing.T) {
 func TestLiveHalfDeclared(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
-	c.leaderWait = 3 * time.Second
+	c.leaderTimeout = 3 * time.Second
 	makeQueue(t, c, vhost, "new", rmqtopology.Quorum, nil)
 	makeQueue(t, c, vhost, "single", rmqtopology.Quorum, topology.Arguments{"x-single-active-consumer": true})
 	for _, name := range []string{"new", "single", "missing"} {

@@ -129,16 +129,16 @@ func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	makeQueue(t, liveClient(t, other, as), vhost, "q", rmqtopology.Quorum, nil)
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 
-	wrong := newAMQPDepths(c.cfg, []*url.URL{{Scheme: "amqp", Host: other.Address()}})
+	wrong := newAMQPCounter(c.cfg, []*url.URL{{Scheme: "amqp", Host: other.Address()}})
 	vhostList, err := liveClient(t, other, as).Ping(t.Context())
 	must(t, err)
-	wrong.found = &discoveredAMQP{timeout: time.Minute, cluster: vhostList.ClusterName, verify: c.sameBroker}
-	c.discovery.searched, c.discovery.depths = true, wrong
+	wrong.discovery = &discoveredAMQP{timeout: time.Minute, cluster: vhostList.ClusterName, verify: c.verifySameBroker}
+	c.discovery.hasSearched, c.discovery.counter = true, wrong
 	if exact, err := c.exactDepths(t.Context(), vhost, []string{"q"}); exact != nil || err != nil {
 		t.Errorf("the wrong broker was believed: %+v, %v", exact, err)
 	}
-	if !strings.Contains(c.discovery.why, "reach different brokers") {
-		t.Error(c.discovery.why)
+	if !strings.Contains(c.discovery.unavailableReason, "reach different brokers") {
+		t.Error(c.discovery.unavailableReason)
 	}
 	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
 	_ = wantRefused(t, result, err, "q")
@@ -153,9 +153,9 @@ func TestSilentPortIsGivenUpOnce(t *testing.T) {
 	defer silent.Close()
 	c, _ := newClient(t, nil, "http://"+silent.Addr().String())
 	const timeout = time.Second
-	depths := newAMQPDepths(c.cfg, []*url.URL{{Scheme: "amqp", Host: silent.Addr().String()}})
-	depths.cfg.MaxRetries, depths.found = 0, &discoveredAMQP{timeout: timeout}
-	c.discovery.searched, c.discovery.depths = true, depths
+	depths := newAMQPCounter(c.cfg, []*url.URL{{Scheme: "amqp", Host: silent.Addr().String()}})
+	depths.cfg.MaxRetries, depths.discovery = 0, &discoveredAMQP{timeout: timeout}
+	c.discovery.hasSearched, c.discovery.counter = true, depths
 	begun := time.Now()
 	var wg sync.WaitGroup
 	for range 10 {

@@ -69,7 +69,7 @@ func TestLiveQueue(t *testing.T) {
 	}
 }
 
-// TestLiveListsThatAreNotPaged shows why [listing] is used only for queues and exchanges.
+// TestLiveListsThatAreNotPaged shows why [listRequest] is used only for queues and exchanges.
 func TestLiveListsThatAreNotPaged(t *testing.T) {
 	t.Parallel()
 	c, b, vhost := live(t, nil)
@@ -120,7 +120,7 @@ func TestLiveManyExchanges(t *testing.T) {
 	check("the first time", c, 2)
 	check("again", c, 1)
 	paged := liveClient(t, b, nil)
-	paged.pageAbove = 400
+	paged.pagingThreshold = 400
 	check("by page", paged, 2)
 	told := liveClient(t, b, nil)
 	_, err := told.Ping(t.Context())
@@ -156,7 +156,7 @@ func TestPagesThatChangeAreReadAgain(t *testing.T) {
 				}
 			})
 			c, _ := newClient(t, nil, f.URL)
-			c.pageAbove = 1
+			c.pagingThreshold = 1
 			got, err := c.listExchanges(t.Context(), "v")
 			if err != nil || len(got) != 2 || got[0].Name != "a" || got[1].Name != "c" {
 				t.Errorf("%+v, %v, after\n%s", got, err, strings.Join(f.requests(), "\n"))
@@ -212,7 +212,7 @@ func TestLiveManyQueues(t *testing.T) {
 	check("the first time", c, 2)
 	check("again", c, 1)
 	paged := liveClient(t, b, func(cfg *Config) { cfg.Logf = c.cfg.Logf })
-	paged.pageAbove = 1000
+	paged.pagingThreshold = 1000
 	check("by page", paged, 3)
 	depths, err := paged.DepthsNow(t.Context(), vhost, []string{"q-0000", "q-1102", "q-9999"})
 	must(t, err)

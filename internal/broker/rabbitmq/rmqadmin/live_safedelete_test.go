@@ -31,7 +31,7 @@ func withAMQP(t *testing.T, b *rmqtest.Broker) func(*Config) {
 
 // withoutAMQP restricts a client to the management API.
 func withoutAMQP(c *Client) {
-	c.discovery.searched, c.discovery.why = true, "there is none in this test"
+	c.discovery.hasSearched, c.discovery.unavailableReason = true, "there is none in this test"
 }
 
 // keepsDeadLetters returns the arguments of a queue that keeps unroutable dead letters.
@@ -317,7 +317,7 @@ func TestLiveFreshQueue(t *testing.T) {
 		t.Fatalf("after waiting: %+v, %v", waited, err)
 	}
 	withoutAMQP(c)
-	c.unknownWait, c.countWait = 0, 0
+	c.firstCountTimeout, c.newCountTimeout = 0, 0
 	rmqtest.WaitFor(t, func() (bool, string) {
 		queue = fresh()
 		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}})
@@ -408,7 +408,7 @@ func TestLiveClassicQueuesAreDeletedIfEmpty(t *testing.T) {
 	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 	d := &deletion{c: c, req: SafeDelete{VHost: vhost, Queues: []string{"q"}}}
-	err := d.delete(t.Context(), map[string]depth{"q": {kind: rmqtopology.Classic}})
+	err := d.delete(t.Context(), map[string]depthInfo{"q": {kind: rmqtopology.Classic}})
 	if e := wantRefused(t, d.result, err, "q"); e.Depths[0].Ready != 1 {
 		t.Error(err)
 	}

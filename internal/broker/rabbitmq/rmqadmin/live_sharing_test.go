@@ -126,7 +126,7 @@ func TestLiveReusedListsShowOwnWrites(t *testing.T) {
 	c, _, vhost := live(t, nil)
 	want := func(sources int) {
 		t.Helper()
-		for range 3 * bulkAfter {
+		for range 3 * bulkCallThreshold {
 			if by, err := c.PointingAt(t.Context(), vhost, "dlq"); len(by) != sources || err != nil {
 				t.Fatalf("%q, %v; want %d queues", by, err, sources)
 			}

@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// bindsAtOnce is how many bindings of one exchange are written at the same time.
-const bindsAtOnce = 8
+// maxConcurrentBinds is how many bindings of one exchange are written at the same time.
+const maxConcurrentBinds = 8
 
 // exchangeLocks serialises this client's writes to each exchange. Declarations and deletions are exclusive, so that no
 // binding is added between the check that an exchange is unused and its deletion. Bindings may be written concurrently.
@@ -33,53 +33,53 @@ func (l *exchangeLocks) get(vhost, name string) *exchangeLock {
 		if l.byID == nil {
 			l.byID = map[[2]string]*exchangeLock{}
 		}
-		lock = &exchangeLock{writer: make(chan struct{}, 1), slots: make(chan struct{}, bindsAtOnce)}
+		lock = &exchangeLock{writer: make(chan struct{}, 1), slots: make(chan struct{}, maxConcurrentBinds)}
 		l.byID[id] = lock
 	}
 	return lock
 }
 
-// write locks an exchange against all other writes to it or its bindings.
-func (l *exchangeLocks) write(ctx context.Context, vhost, name string) (unlock func(), err error) {
+// lockExclusive locks an exchange against all other writes to it or its bindings.
+func (l *exchangeLocks) lockExclusive(ctx context.Context, vhost, name string) (unlock func(), err error) {
 	lock := l.get(vhost, name)
-	if err := take(ctx, lock.writer); err != nil {
+	if err := acquire(ctx, lock.writer); err != nil {
 		return nil, err
 	}
-	for taken := range bindsAtOnce {
-		if err := take(ctx, lock.slots); err != nil {
-			release(lock.slots, taken)
+	for acquiredSlots := range maxConcurrentBinds {
+		if err := acquire(ctx, lock.slots); err != nil {
+			release(lock.slots, acquiredSlots)
 			release(lock.writer, 1)
 			return nil, err
 		}
 	}
 	return func() {
-		release(lock.slots, bindsAtOnce)
+		release(lock.slots, maxConcurrentBinds)
 		release(lock.writer, 1)
 	}, nil
 }
 
-// bind waits until none of the exchanges is being declared or deleted. They are locked in one order, whichever way a
-// binding goes, so that two bindings never wait for each other.
-func (l *exchangeLocks) bind(ctx context.Context, vhost string, names ...string) (unlock func(), err error) {
+// lockShared waits until none of the exchanges is being declared or deleted. They are locked in one order, whichever
+// way a binding goes, so that two bindings never wait for each other.
+func (l *exchangeLocks) lockShared(ctx context.Context, vhost string, names ...string) (unlock func(), err error) {
 	slices.Sort(names)
-	var held []*exchangeLock
+	var heldLocks []*exchangeLock
 	unlock = func() {
-		for _, lock := range held {
+		for _, lock := range heldLocks {
 			release(lock.slots, 1)
 		}
 	}
 	for _, name := range slices.Compact(names) {
 		lock := l.get(vhost, name)
-		if err := take(ctx, lock.slots); err != nil {
+		if err := acquire(ctx, lock.slots); err != nil {
 			unlock()
 			return nil, err
 		}
-		held = append(held, lock)
+		heldLocks = append(heldLocks, lock)
 	}
 	return unlock, nil
 }
 
-func take(ctx context.Context, slots chan<- struct{}) error {
+func acquire(ctx context.Context, slots chan<- struct{}) error {
 	select {
 	case slots <- struct{}{}:
 		return nil

@@ -23,7 +23,7 @@ func TestExchangeLocks(t *testing.T) {
 				time.Sleep(rand.N(50 * time.Millisecond))
 				i, j := rand.IntN(3), rand.IntN(3)
 				if rand.IntN(3) == 0 {
-					unlock, err := locks.write(t.Context(), "v", names[i])
+					unlock, err := locks.lockExclusive(t.Context(), "v", names[i])
 					must(t, err)
 					defer unlock()
 					if writers[i].Add(1) != 1 || binders[i].Load() != 0 {
@@ -34,7 +34,7 @@ func TestExchangeLocks(t *testing.T) {
 					return
 				}
 				// Either direction, and an exchange bound to itself.
-				unlock, err := locks.bind(t.Context(), "v", names[i], names[j])
+				unlock, err := locks.lockShared(t.Context(), "v", names[i], names[j])
 				must(t, err)
 				defer unlock()
 				binders[i].Add(1)
@@ -53,29 +53,29 @@ func TestExchangeLocksEndWithTheContext(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var locks exchangeLocks
-		unlock, err := locks.bind(t.Context(), "v", "a")
+		unlock, err := locks.lockShared(t.Context(), "v", "a")
 		must(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := locks.write(ctx, "v", "a"); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := locks.lockExclusive(ctx, "v", "a"); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
 		unlock()
 		// The cancelled caller holds no part of the lock.
-		unlock, err = locks.write(t.Context(), "v", "a")
+		unlock, err = locks.lockExclusive(t.Context(), "v", "a")
 		must(t, err)
 		ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := locks.bind(ctx, "v", "b", "a"); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := locks.lockShared(ctx, "v", "b", "a"); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
 		unlock()
 		for _, name := range []string{"a", "b"} {
-			unlock, err := locks.write(t.Context(), "v", name)
+			unlock, err := locks.lockExclusive(t.Context(), "v", name)
 			must(t, err)
 			unlock()
 		}
-		other, err := locks.write(t.Context(), "another vhost", "a")
+		other, err := locks.lockExclusive(t.Context(), "another vhost", "a")
 		must(t, err)
 		other()
 	})

@@ -13,10 +13,11 @@ type ExchangeReader interface {
 	Exchange(ctx context.Context, vhost, name string) (LiveExchange, error)
 }
 
-// IsMigrating reports whether a queue has an unfinished migration. After an error, the caller must conclude nothing
-// from a missing queue: its messages may be in another queue.
-func IsMigrating(ctx context.Context, at ExchangeReader, vhost, queue string) (bool, error) {
-	hub, err := at.Exchange(ctx, vhost, rmqtopology.Queue{Name: queue}.Migrating().Switch)
+// IsMigrating reports whether a queue has an unfinished migration: the exchange through which a migration reroutes the
+// queue's messages still exists. After an error, the caller must conclude nothing from a missing queue: its messages
+// may be in another queue.
+func IsMigrating(ctx context.Context, src ExchangeReader, vhost, queue string) (bool, error) {
+	switchExchange, err := src.Exchange(ctx, vhost, rmqtopology.Queue{Name: queue}.Migrating().Switch)
 	switch {
 	case errors.Is(err, ErrNotFound):
 		return false, nil
@@ -24,6 +25,6 @@ func IsMigrating(ctx context.Context, at ExchangeReader, vhost, queue string) (b
 		return false, fmt.Errorf("cannot check whether a migration of queue %q was interrupted: %w. Nothing was changed. "+
 			"Try again when the broker is reachable", queue, err)
 	}
-	_, begun := rmqtopology.Replacing(hub.Arguments)
-	return begun, nil
+	_, hasBegun := rmqtopology.Replacing(switchExchange.Arguments)
+	return hasBegun, nil
 }

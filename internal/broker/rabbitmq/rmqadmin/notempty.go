@@ -10,7 +10,7 @@ import (
 // NotEmptyError says that [Client.SafeDelete] deleted nothing because queues hold messages, or may hold some.
 type NotEmptyError struct {
 	VHost string
-	// Depths are those of the queues that are not known to be empty.
+	// Depths has the counts of the queues that are not known to be empty.
 	Depths []Depth
 	// Evidence explains why a count is missing and how to get it. It is "" if no count is missing.
 	Evidence string
@@ -33,14 +33,14 @@ func (e *NotEmptyError) Error() string {
 func (d Depth) String() string {
 	switch {
 	case !d.Exists:
-		return queueObject(d.Queue) + " does not exist"
+		return describeQueue(d.Queue) + " does not exist"
 	case !d.Known:
-		return queueObject(d.Queue) + " may hold messages (no count)"
+		return describeQueue(d.Queue) + " may hold messages (no count)"
 	}
-	text := fmt.Sprintf("%s holds %d %s (%d ready, %d unacknowledged", queueObject(d.Queue), d.Total,
+	text := fmt.Sprintf("%s holds %d %s (%d ready, %d unacknowledged", describeQueue(d.Queue), d.Total,
 		plural(int(d.Total), "message", "messages"), d.Ready, d.Unacknowledged)
-	if waiting := d.Total - d.Ready - d.Unacknowledged; waiting > 0 {
-		text += fmt.Sprintf(", %d waiting to be dead-lettered or redelivered", waiting)
+	if waitingCount := d.Total - d.Ready - d.Unacknowledged; waitingCount > 0 {
+		text += fmt.Sprintf(", %d waiting to be dead-lettered or redelivered", waitingCount)
 	}
 	return text + ")"
 }
@@ -65,7 +65,7 @@ func (e *PointedAtError) Error() string {
 		quoted[i] = fmt.Sprintf("%q", name)
 	}
 	return fmt.Sprintf("refusing to delete %s from vhost %q: %s %s %s to it, and those dead letters would be lost; delete or change %s first",
-		queueObject(e.Queue), e.VHost, plural(len(e.By), "queue", "queues"), strings.Join(quoted, ", "),
+		describeQueue(e.Queue), e.VHost, plural(len(e.By), "queue", "queues"), strings.Join(quoted, ", "),
 		plural(len(e.By), "dead-letters", "dead-letter"), plural(len(e.By), "that queue", "those queues"))
 }
 
@@ -80,7 +80,7 @@ type RestoreError struct {
 func (e *RestoreError) Error() string {
 	missing := make([]string, len(e.Missing))
 	for i, b := range e.Missing {
-		missing[i] = bindingObject(b)
+		missing[i] = describeBinding(b)
 	}
 	return fmt.Sprintf("%v. Bindings that were removed for the emptiness check could not be restored, "+
 		"so messages are not routed until you apply again: %s in vhost %q: %v",

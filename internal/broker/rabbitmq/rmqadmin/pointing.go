@@ -18,43 +18,43 @@ const (
 	policyDeadLetterKey      = "dead-letter-routing-key"
 )
 
-// PointingAt names the queues whose dead letters can get to queue, in alphabetical order. A queue's own arguments count,
-// else its policy. It errs on the safe side: a message that keeps its key may have any key, and an alternate exchange
-// may always be taken.
+// PointingAt names the queues whose dead letters can get to queue, in alphabetical order. A queue's arguments take
+// precedence over its policy. The result errs on the safe side: a message that keeps its key may have any key, and an
+// alternate exchange may always be taken.
 //
-// Lists that are slow or often needed may be some seconds old: see [sharedRead.recent].
+// Lists that are slow or often needed may be some seconds old: see [sharedRead.readRecent].
 func (c *Client) PointingAt(ctx context.Context, vhost, queue string) ([]string, error) {
-	at := &recent{Client: c}
-	by, err := pointingAt(ctx, at, vhost, queue)
-	if err != nil || !at.cached {
-		return by, err
+	src := &recentReader{Client: c}
+	sources, err := deadLetterSources(ctx, src, vhost, queue)
+	if err != nil || !src.usedCache {
+		return sources, err
 	}
-	if left, err := c.stillExisting(ctx, vhost, by); err != nil || len(left) == 0 {
+	if existingQueues, err := c.filterExisting(ctx, vhost, sources); err != nil || len(existingQueues) == 0 {
 		return nil, err
 	}
-	return pointingAt(ctx, fresh{c}, vhost, queue)
+	return deadLetterSources(ctx, freshReader{c}, vhost, queue)
 }
 
-// stillExisting returns the queues that still exist. A cached list may include queues that have since been deleted.
-func (c *Client) stillExisting(ctx context.Context, vhost string, queues []string) ([]string, error) {
-	var left []string
+// filterExisting returns the queues that still exist. A cached list may include queues that have since been deleted.
+func (c *Client) filterExisting(ctx context.Context, vhost string, queues []string) ([]string, error) {
+	var existingQueues []string
 	for _, name := range queues {
-		if c.absent.has(vhost, queueObject(name)) {
+		if c.recentDeletions.has(vhost, describeQueue(name)) {
 			continue
 		}
 		switch _, err := c.Queue(ctx, vhost, name); {
 		case err == nil:
-			left = append(left, name)
+			existingQueues = append(existingQueues, name)
 		case ignoreNotFound(err) != nil:
 			return nil, err
 		}
 	}
-	return left, nil
+	return existingQueues, nil
 }
 
-// PointingAt is [Client.PointingAt] as the view knows it.
+// PointingAt is [Client.PointingAt] with cached reads.
 func (v *View) PointingAt(ctx context.Context, vhost, queue string) ([]string, error) {
-	return pointingAt(ctx, v, vhost, queue)
+	return deadLetterSources(ctx, v, vhost, queue)
 }
 
 // reader reads the objects of a vhost: from the broker, for deletions, or from a view.
@@ -74,28 +74,28 @@ func (v *View) cachedPolicies(ctx context.Context, vhost string) ([]rmqtopology.
 	return v.Policies(ctx, vhost)
 }
 
-// recent is a reader whose lists may be some seconds old. cached is set once it has returned such a list.
-type recent struct {
+// recentReader is a reader whose lists may be some seconds old. usedCache is set once it has returned such a list.
+type recentReader struct {
 	*Client
-	cached bool
+	usedCache bool
 }
 
-func (r *recent) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
-	all, cached, err := r.queues.recent(ctx, vhost)
-	r.cached = r.cached || cached
+func (r *recentReader) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
+	all, usedCache, err := r.queueList.readRecent(ctx, vhost)
+	r.usedCache = r.usedCache || usedCache
 	return all, err
 }
 
-func (r *recent) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
-	all, cached, err := r.exchangeList.recent(ctx, vhost)
-	r.cached = r.cached || cached
+func (r *recentReader) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
+	all, usedCache, err := r.exchangeList.readRecent(ctx, vhost)
+	r.usedCache = r.usedCache || usedCache
 	return all, err
 }
 
 // bindingsAt uses the vhost's list only if other lists are being reused. That list can fail: see [checkBinding].
-func (r *recent) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
-	if r.cached && !r.bindingListFails.Load() {
-		all, _, err := r.bindingList.recent(ctx, vhost)
+func (r *recentReader) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
+	if r.usedCache && !r.bindingListFails.Load() {
+		all, _, err := r.bindingList.readRecent(ctx, vhost)
 		if err == nil {
 			return all[bindingEnd(end, name)], nil
 		}
@@ -104,15 +104,15 @@ func (r *recent) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmq
 	return r.Client.bindingsAt(ctx, vhost, end, name)
 }
 
-// fresh is a reader that asks the broker each time.
-type fresh struct{ *Client }
+// freshReader is a reader that asks the broker each time.
+type freshReader struct{ *Client }
 
-func (f fresh) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
-	return f.queues.notBefore(ctx, vhost, time.Now())
+func (f freshReader) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
+	return f.queueList.readNotBefore(ctx, vhost, time.Now())
 }
 
-func (f fresh) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
-	return f.exchangeList.notBefore(ctx, vhost, time.Now())
+func (f freshReader) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
+	return f.exchangeList.readNotBefore(ctx, vhost, time.Now())
 }
 
 func (v *View) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
@@ -130,37 +130,39 @@ func definitionsOf(policies []rmqtopology.Policy) map[string]topology.Arguments 
 	return out
 }
 
-func pointingAt(ctx context.Context, at reader, vhost, queue string) ([]string, error) {
-	all, err := at.Queues(ctx, vhost)
+func deadLetterSources(ctx context.Context, src reader, vhost, queue string) ([]string, error) {
+	all, err := src.Queues(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
-	ways, err := deadLetterRoutes(ctx, at, vhost, all)
-	if err != nil || len(ways) == 0 {
+	routesByQueue, err := deadLetterRoutes(ctx, src, vhost, all)
+	if err != nil || len(routesByQueue) == 0 {
 		return nil, err
 	}
-	inbound, err := inboundRouting(ctx, at, vhost, queue)
+	inbound, err := inboundRouting(ctx, src, vhost, queue)
 	if err != nil {
 		return nil, err
 	}
 	var out []string
-	for name, route := range ways {
-		var points bool
+	for name, route := range routesByQueue {
+		var reachesQueue bool
 		switch {
 		case name == queue:
 		case route.Exchange != "":
-			points = !inbound.Publish(route.Exchange, routes.Message{Key: route.Key, AnyKey: route.KeepsKey, AnyHeaders: true}).Nowhere()
+			reachesQueue = !inbound.Publish(route.Exchange, routes.Message{
+				Key: route.Key, AnyKey: route.KeepsKey, AnyHeaders: true,
+			}).Nowhere()
 		case !route.KeepsKey:
-			points = route.Key == queue
+			reachesQueue = route.Key == queue
 		default:
 			// Dead letters keep their keys and go to the default exchange. They reach queue if their source queue is
 			// bound with that name as the key.
-			points, err = boundWithKey(ctx, at, vhost, name, queue)
+			reachesQueue, err = isBoundWithKey(ctx, src, vhost, name, queue)
 			if err != nil {
 				return nil, err
 			}
 		}
-		if points {
+		if reachesQueue {
 			out = append(out, name)
 		}
 	}
@@ -168,13 +170,15 @@ func pointingAt(ctx context.Context, at reader, vhost, queue string) ([]string, 
 	return out, nil
 }
 
-func boundWithKey(ctx context.Context, at reader, vhost, queue, key string) (bool, error) {
-	bindings, err := at.bindingsAt(ctx, vhost, toQueue, queue)
+func isBoundWithKey(ctx context.Context, src reader, vhost, queue, key string) (bool, error) {
+	bindings, err := src.bindingsAt(ctx, vhost, toQueue, queue)
 	return slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return b.RoutingKey == key }), err
 }
 
 // deadLetterRoutes returns the dead-letter route of each queue that has such a route, by queue name.
-func deadLetterRoutes(ctx context.Context, at reader, vhost string, queues []LiveQueue) (map[string]routes.Route, error) {
+func deadLetterRoutes(
+	ctx context.Context, src reader, vhost string, queues []LiveQueue,
+) (map[string]routes.Route, error) {
 	var policies map[string]topology.Arguments
 	out := map[string]routes.Route{}
 	for _, q := range queues {
@@ -182,7 +186,7 @@ func deadLetterRoutes(ctx context.Context, at reader, vhost string, queues []Liv
 		key, hasKey := q.Arguments[rmqtopology.ArgDeadLetterKey].(string)
 		if q.Policy != "" && (!hasExchange || !hasKey) {
 			if policies == nil {
-				all, err := at.Policies(ctx, vhost)
+				all, err := src.Policies(ctx, vhost)
 				if err != nil {
 					return nil, err
 				}
@@ -204,53 +208,54 @@ func deadLetterRoutes(ctx context.Context, at reader, vhost string, queues []Liv
 }
 
 // inboundRouting reads the part of a vhost that leads to one queue, walking back from it.
-func inboundRouting(ctx context.Context, at reader, vhost, queue string) (*routes.Map, error) {
-	bindings, err := at.bindingsAt(ctx, vhost, toQueue, queue)
+func inboundRouting(ctx context.Context, src reader, vhost, queue string) (*routes.Map, error) {
+	bindings, err := src.bindingsAt(ctx, vhost, toQueue, queue)
 	if err != nil || len(bindings) == 0 {
 		return routes.New(routes.VHost{}), err
 	}
-	exchanges, err := at.exchanges(ctx, vhost)
+	exchanges, err := src.exchanges(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
-	policies, err := at.cachedPolicies(ctx, vhost)
+	policies, err := src.cachedPolicies(ctx, vhost)
 	if err != nil && !errors.Is(err, ErrUnauthorized) {
 		return nil, err
 	}
 	policies = slices.DeleteFunc(slices.Clone(policies), func(p rmqtopology.Policy) bool { return p.Definition[argAlternateExchange] == nil })
-	part := routes.VHost{Bindings: slices.Clone(bindings), Policies: policies}
+	subgraph := routes.VHost{Bindings: slices.Clone(bindings), Policies: policies}
 	byName, alternateOf := map[string]LiveExchange{}, map[string][]string{}
 	for _, e := range exchanges {
 		byName[e.Name] = e
-		if to, ok := e.Arguments[argAlternateExchange].(string); ok {
-			alternateOf[to] = append(alternateOf[to], e.Name)
+		if alternate, ok := e.Arguments[argAlternateExchange].(string); ok {
+			alternateOf[alternate] = append(alternateOf[alternate], e.Name)
 		}
 		for _, p := range policies {
-			to, _ := p.Definition[argAlternateExchange].(string)
+			alternate, _ := p.Definition[argAlternateExchange].(string)
 			if matches, known := p.MatchesName(e.Name); matches || !known {
-				alternateOf[to] = append(alternateOf[to], e.Name)
+				alternateOf[alternate] = append(alternateOf[alternate], e.Name)
 			}
 		}
 	}
-	var next []string
+	var exchangesToVisit []string
 	for _, b := range bindings {
-		next = append(next, b.Source)
+		exchangesToVisit = append(exchangesToVisit, b.Source)
 	}
-	for i := 0; i < len(next); i++ {
-		e, unseen := byName[next[i]]
-		if !unseen || e.Name == "" {
+	for i := 0; i < len(exchangesToVisit); i++ {
+		e, isUnvisited := byName[exchangesToVisit[i]]
+		if !isUnvisited || e.Name == "" {
 			continue
 		}
 		delete(byName, e.Name)
-		incoming, err := at.bindingsAt(ctx, vhost, toExchange, e.Name)
+		incoming, err := src.bindingsAt(ctx, vhost, toExchange, e.Name)
 		if err != nil {
 			return nil, err
 		}
-		part.Exchanges = append(part.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type, Arguments: e.Arguments})
-		part.Bindings, next = append(part.Bindings, incoming...), append(next, alternateOf[e.Name]...)
+		subgraph.Exchanges = append(subgraph.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type, Arguments: e.Arguments})
+		subgraph.Bindings = append(subgraph.Bindings, incoming...)
+		exchangesToVisit = append(exchangesToVisit, alternateOf[e.Name]...)
 		for _, b := range incoming {
-			next = append(next, b.Source)
+			exchangesToVisit = append(exchangesToVisit, b.Source)
 		}
 	}
-	return routes.New(part), nil
+	return routes.New(subgraph), nil
 }

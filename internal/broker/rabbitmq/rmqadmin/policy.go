@@ -24,43 +24,43 @@ type wirePolicy struct {
 	Definition topology.Arguments `json:"definition"`
 }
 
-// policyWritesAtOnce is how many policies are written at the same time. For each write the broker compares every queue
-// of the vhost with every policy. It handles writes serially, so concurrent requests would time out.
-const policyWritesAtOnce = 1
+// maxConcurrentPolicyWrites is how many policies are written at the same time. For each write the broker compares every
+// queue of the vhost with every policy. It handles writes serially, so concurrent requests would time out.
+const maxConcurrentPolicyWrites = 1
 
-func policyObject(name string) string { return fmt.Sprintf("policy %q", name) }
+func describePolicy(name string) string { return fmt.Sprintf("policy %q", name) }
 
 // PutPolicy creates or updates a policy, but not an operator policy. When it returns, the matching queues have the new
 // settings. It needs the user tag "policymaker".
 func (c *Client) PutPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) (err error) {
-	x := c.newCall(ctx, opCreate, policyObject(p.Name), vhost)
+	x := c.newCall(ctx, opCreate, describePolicy(p.Name), vhost)
 	if p.Operator {
 		return fmt.Errorf("cannot create operator policy %q in vhost %q as a policy", p.Name, vhost)
 	}
-	if err := take(ctx, c.policyWrites); err != nil {
-		return x.failure(nil, 0, err)
+	if err := acquire(ctx, c.policyWrites); err != nil {
+		return x.newError(nil, 0, err)
 	}
 	defer release(c.policyWrites, 1)
-	defer func() { c.view.wrotePolicy(vhost, p.Name, &p, err) }()
-	return x.done(x.api().PutPolicy(vhost, p.Name, rabbithole.Policy{
+	defer func() { c.view.onPolicyWritten(vhost, p.Name, &p, err) }()
+	return x.finish(x.api().PutPolicy(vhost, p.Name, rabbithole.Policy{
 		Vhost: vhost, Name: p.Name, Pattern: p.Pattern, ApplyTo: p.ApplyTo, Priority: p.Priority, Definition: rabbithole.PolicyDefinition(p.Definition),
 	}))
 }
 
 // DeletePolicy deletes a policy, which may be gone already. It needs the user tag "policymaker".
 func (c *Client) DeletePolicy(ctx context.Context, vhost, name string) (err error) {
-	x := c.newCall(ctx, opDelete, policyObject(name), vhost)
-	if err := take(ctx, c.policyWrites); err != nil {
-		return x.failure(nil, 0, err)
+	x := c.newCall(ctx, opDelete, describePolicy(name), vhost)
+	if err := acquire(ctx, c.policyWrites); err != nil {
+		return x.newError(nil, 0, err)
 	}
 	defer release(c.policyWrites, 1)
-	defer func() { c.view.wrotePolicy(vhost, name, nil, err) }()
-	return ignoreNotFound(x.done(x.api().DeletePolicy(vhost, name)))
+	defer func() { c.view.onPolicyWritten(vhost, name, nil, err) }()
+	return ignoreNotFound(x.finish(x.api().DeletePolicy(vhost, name)))
 }
 
 // MayWritePolicies reports whether the user has a tag that allows writing policies. The broker is asked once.
 func (c *Client) MayWritePolicies(ctx context.Context) (bool, error) {
-	tags, _, err := c.view.user.get(ctx, onlyKey)
+	tags, _, err := c.view.userTags.get(ctx, onlyKey)
 	return slices.Contains(tags, "policymaker") || slices.Contains(tags, "administrator"), err
 }
 
@@ -69,18 +69,19 @@ func (c *Client) MayWritePolicies(ctx context.Context) (bool, error) {
 // policies" would hide dead-letter routes.
 func (c *Client) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
 	var out []rmqtopology.Policy
-	for _, operator := range []bool{false, true} {
-		what, path := "the policies", "policies"
-		if operator {
-			what, path = "the operator policies", "operator-policies"
+	for _, isOperator := range []bool{false, true} {
+		object, path := "the policies", "policies"
+		if isOperator {
+			object, path = "the operator policies", "operator-policies"
 		}
-		got, err := get[[]wirePolicy](c.newCall(ctx, opList, what, vhost), nil, path, vhost)
+		response, err := get[[]wirePolicy](c.newCall(ctx, opList, object, vhost), nil, path, vhost)
 		if err != nil {
 			return nil, err
 		}
-		for _, w := range got {
+		for _, w := range response {
 			out = append(out, rmqtopology.Policy{
-				Name: w.Name, Pattern: w.Pattern, ApplyTo: w.ApplyTo, Priority: w.Priority, Definition: w.Definition, Operator: operator,
+				Name: w.Name, Pattern: w.Pattern, ApplyTo: w.ApplyTo, Priority: w.Priority, Definition: w.Definition,
+				Operator: isOperator,
 			}.Compiled(definitions.ReadPattern))
 		}
 	}
@@ -94,13 +95,13 @@ func (c *Client) ValidatePolicy(ctx context.Context, vhost string, p rmqtopology
 		wirePolicy
 		Priority string `json:"priority"`
 	}{wirePolicy{Name: p.Name, Pattern: p.Pattern, ApplyTo: p.ApplyTo, Definition: p.Definition}, "invalid"}
-	err = put(ctx, c, policyObject(p.Name), body, "policies", vhost, p.Name)
-	var answer *Error
-	if !errors.As(err, &answer) || answer.Status != http.StatusBadRequest {
+	err = put(ctx, c, describePolicy(p.Name), body, "policies", vhost, p.Name)
+	var apiErr *Error
+	if !errors.As(err, &apiErr) || apiErr.Status != http.StatusBadRequest {
 		return "", err
 	}
 	var reasons []string
-	for line := range strings.Lines(strings.ReplaceAll(html.UnescapeString(answer.Reason), "\n ", " ")) {
+	for line := range strings.Lines(strings.ReplaceAll(html.UnescapeString(apiErr.Reason), "\n ", " ")) {
 		line = strings.Join(strings.Fields(line), " ")
 		if line != "" && line != "Validation failed" && !strings.HasPrefix(line, "priority ") {
 			reasons = append(reasons, line)

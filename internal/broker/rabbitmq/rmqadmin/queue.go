@@ -17,22 +17,23 @@ type LiveQueue struct {
 	// Owner is the connection that an exclusive queue belongs to, as the broker names it: "10.0.0.7:51234 -> 10.0.0.1:5672". ""
 	// for any other queue, and in lists.
 	Owner string
-	// Arguments are those it was declared with. 4.x adds x-queue-type if it was left out.
+	// Arguments are the arguments of the queue's declaration. RabbitMQ 4.x adds x-queue-type if it was left out.
 	Arguments topology.Arguments
-	// Policy is the name of the policy that applies; "" without one. [Client.Queue] has it from the statistics, up to 10 s late.
+	// Policy is the name of the policy that applies, or "" if none does. [Client.Queue] has it from the statistics, up
+	// to 10 s old.
 	Policy string
 	// State is the state of the queue's process: "running" if it is healthy, "down" or "minority" if its messages are
 	// unavailable, and "" if the broker does not report it.
 	State string
-	// Consumers is from the statistics: up to 10 s late, and 0 in lists.
+	// Consumers is from the statistics: up to 10 s old, and 0 in lists.
 	Consumers int
 	// Subscribed are the consumers, as far as the broker knows and shows them. It is nil if they are unknown, as in
 	// lists.
 	Subscribed []Consumer
-	// Messages (all of them, those that wait to be dead-lettered included), Ready and Unacknowledged are from the
-	// statistics: up to 10 s late. They are nil if unknown, as on a new queue and in lists.
+	// Messages (the total, including messages that wait to be dead-lettered), Ready and Unacknowledged are from the
+	// statistics: up to 10 s old. They are nil if unknown, as on a new queue and in lists.
 	Messages, Ready, Unacknowledged *int64
-	// Bytes is the size of their bodies, or 0.
+	// Bytes is the size of all message bodies, or 0.
 	Bytes int64
 }
 
@@ -41,9 +42,9 @@ type wireQueue struct {
 	Name           string             `json:"name"`
 	VHost          string             `json:"vhost"`
 	Type           topology.QueueType `json:"type"`
-	Durable        boolean            `json:"durable"`
-	AutoDelete     boolean            `json:"auto_delete"`
-	Exclusive      boolean            `json:"exclusive"`
+	Durable        lenientBool        `json:"durable"`
+	AutoDelete     lenientBool        `json:"auto_delete"`
+	Exclusive      lenientBool        `json:"exclusive"`
 	Owner          connectionName     `json:"owner_pid_details"`
 	Arguments      topology.Arguments `json:"arguments"`
 	Policy         string             `json:"policy"`
@@ -60,10 +61,10 @@ type wireQueue struct {
 	Reductions *int64 `json:"reductions"`
 }
 
-// boolean reads a boolean that some versions write as null or "undefined".
-type boolean bool
+// lenientBool reads a boolean that some versions write as null or "undefined".
+type lenientBool bool
 
-func (f *boolean) UnmarshalJSON(text []byte) error {
+func (f *lenientBool) UnmarshalJSON(text []byte) error {
 	*f = string(text) == "true"
 	return nil
 }
@@ -81,7 +82,7 @@ func (n *connectionName) UnmarshalJSON(text []byte) error {
 }
 
 var (
-	_ json.Unmarshaler = (*boolean)(nil)
+	_ json.Unmarshaler = (*lenientBool)(nil)
 	_ json.Unmarshaler = (*connectionName)(nil)
 )
 
@@ -91,44 +92,44 @@ const (
 		"messages_unacknowledged,message_bytes,message_bytes_ready,reductions"
 )
 
-func (w wireQueue) live() LiveQueue {
+func (w wireQueue) toLiveQueue() LiveQueue {
 	return LiveQueue{
 		Name: w.Name, VHost: w.VHost, Type: w.Type,
 		Durable: bool(w.Durable), AutoDelete: bool(w.AutoDelete), Exclusive: bool(w.Exclusive), Owner: string(w.Owner),
 		Arguments: w.Arguments, Policy: w.Policy, State: w.State, Consumers: w.Consumers,
-		Messages: w.Messages, Ready: w.Ready, Unacknowledged: w.Unacknowledged, Bytes: value(w.Bytes),
+		Messages: w.Messages, Ready: w.Ready, Unacknowledged: w.Unacknowledged, Bytes: valueOrZero(w.Bytes),
 	}
 }
 
-// Queue reads one queue. A queue that is not there is [ErrNotFound].
+// Queue reads one queue. The error for a missing queue is [ErrNotFound].
 func (c *Client) Queue(ctx context.Context, vhost, name string) (LiveQueue, error) {
-	got, err := c.queue(ctx, vhost, name)
-	live := got.live()
+	response, err := c.queue(ctx, vhost, name)
+	live := response.toLiveQueue()
 	if err == nil {
-		live.Subscribed = got.subscribed()
+		live.Subscribed = response.consumerList()
 	}
 	return live, err
 }
 
 func (c *Client) queue(ctx context.Context, vhost, name string) (wireQueue, error) {
-	x := c.newCall(ctx, opRead, queueObject(name), vhost)
-	got, err := get[wireQueue](x, query("columns", columnsSingle), "queues", vhost, name)
+	x := c.newCall(ctx, opRead, describeQueue(name), vhost)
+	response, err := get[wireQueue](x, query("columns", columnsSingle), "queues", vhost, name)
 	if err != nil {
 		return wireQueue{}, err
 	}
-	if got.Name != name || got.VHost != vhost {
-		return wireQueue{}, x.wrongObject(got.Name, got.VHost)
+	if response.Name != name || response.VHost != vhost {
+		return wireQueue{}, x.wrongObjectError(response.Name, response.VHost)
 	}
-	c.sawVHost(x.answer.endpoint, vhost)
-	if got.Arguments == nil {
-		got.Arguments = topology.Arguments{}
+	c.markVHostReadable(x.response.endpoint, vhost)
+	if response.Arguments == nil {
+		response.Arguments = topology.Arguments{}
 	}
-	return got, nil
+	return response, nil
 }
 
-// wrongObject returns the error for a response about a different object than was requested.
-func (x *call) wrongObject(name, vhost string) error {
-	e := x.failure(nil, 0, fmt.Errorf("the answer is about %q in vhost %q", name, vhost))
+// wrongObjectError returns the error for a response about a different object than was requested.
+func (x *call) wrongObjectError(name, vhost string) error {
+	e := x.newError(nil, 0, fmt.Errorf("the answer is about %q in vhost %q", name, vhost))
 	e.Advice = "check that the endpoint is RabbitMQ's management API, and that no proxy rewrites paths"
 	return e
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Queues lists the queues of a vhost with their arguments, without counts and consumers. It reads no statistics, so
-// that it is cheap (a second for 10,000 queues) and never late.
+// that it is cheap (a second for 10,000 queues) and never stale.
 func (c *Client) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
 	wire, err := c.listQueues(ctx, vhost, query("disable_stats", "true", "columns", columnsList))
 	if err != nil {
@@ -22,13 +22,13 @@ func (c *Client) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) 
 		if w.Arguments == nil {
 			w.Arguments = topology.Arguments{}
 		}
-		out[i] = w.live()
+		out[i] = w.toLiveQueue()
 	}
 	return out, nil
 }
 
 func (c *Client) listQueues(ctx context.Context, vhost string, params url.Values) ([]wireQueue, error) {
-	return listing[wireQueue]{
+	return listRequest[wireQueue]{
 		c: c, kind: "queues", vhost: vhost, params: params, total: func(b Broker) int { return b.Queues },
 	}.read(ctx)
 }

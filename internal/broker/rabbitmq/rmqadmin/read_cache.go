@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// never is the single-read limit of a cache that has no list to switch to.
-const never = math.MaxInt
+// unlimitedSingleReads is the single-read limit of a cache that has no list to switch to.
+const unlimitedSingleReads = math.MaxInt
 
 // readCache caches one kind of object. It reads the first few objects individually, and then all in one list. If the
 // list fails, it continues with single reads. Concurrent callers share a read and also its error, because the read has
@@ -18,32 +18,32 @@ const never = math.MaxInt
 //
 // A write invalidates earlier and overlapping reads of its object, which is then read again individually.
 type readCache[T any] struct {
-	one func(ctx context.Context, name string) (T, error)
-	all func(ctx context.Context) (map[string]T, error)
+	fetchOne func(ctx context.Context, name string) (T, error)
+	fetchAll func(ctx context.Context) (map[string]T, error)
 	// dependsOn returns the other names whose writes invalidate a value. It is nil if there are none.
 	dependsOn func(T) []string
 
 	mu sync.Mutex
 	// singleReads is how many more objects are read individually before the list is.
 	singleReads int
-	known       map[string]*reading[T]
-	// listing is the read of the list, running or done. It is nil until that read starts.
-	listing *reading[map[string]T]
-	// writes counts all writes. written has the number of each object's last write.
-	writes  int
-	written map[string]int
+	entries     map[string]*cacheEntry[T]
+	// listRead is the read of the list, running or done. It is nil until that read starts.
+	listRead *cacheEntry[map[string]T]
+	// writeCount counts all writes. lastWrite has the number of each object's last write.
+	writeCount int
+	lastWrite  map[string]int
 }
 
-// reading is a running read, or its result once done is closed.
-type reading[T any] struct {
-	// began is the cache's write count when the read started.
-	began int
-	done  chan struct{}
-	value T
-	err   error
+// cacheEntry is a running read, or its result once done is closed.
+type cacheEntry[T any] struct {
+	// writeCountAtStart is the cache's write count when the read started.
+	writeCountAtStart int
+	done              chan struct{}
+	value             T
+	err               error
 }
 
-func (r *reading[T]) isDone() bool {
+func (r *cacheEntry[T]) isDone() bool {
 	select {
 	case <-r.done:
 		return true
@@ -52,16 +52,18 @@ func (r *reading[T]) isDone() bool {
 	}
 }
 
-// failed reports whether the read ended without showing whether the object exists.
-func (r *reading[T]) failed() bool {
+// hasFailed reports whether the read ended without showing whether the object exists.
+func (r *cacheEntry[T]) hasFailed() bool {
 	return r.isDone() && r.err != nil && !errors.Is(r.err, ErrNotFound)
 }
 
 func newReadCache[T any](
-	singleReads int, one func(context.Context, string) (T, error), all func(context.Context) (map[string]T, error),
+	singleReads int, fetchOne func(context.Context, string) (T, error),
+	fetchAll func(context.Context) (map[string]T, error),
 ) *readCache[T] {
 	return &readCache[T]{
-		one: one, all: all, singleReads: singleReads, known: map[string]*reading[T]{}, written: map[string]int{},
+		fetchOne: fetchOne, fetchAll: fetchAll, singleReads: singleReads, entries: map[string]*cacheEntry[T]{},
+		lastWrite: map[string]int{},
 	}
 }
 
@@ -80,17 +82,17 @@ func (s *readCache[T]) getUnlisted(ctx context.Context, name string) (T, error) 
 func (s *readCache[T]) find(ctx context.Context, name string, trustList bool) (value T, found bool, err error) {
 	for {
 		s.mu.Lock()
-		r, mine, list := s.plan(name, trustList)
+		r, mustRun, needsList := s.chooseRead(name, trustList)
 		s.mu.Unlock()
 		switch {
-		case list:
-			if err := s.load(ctx); err != nil && (ctx.Err() != nil || isRefusal(err)) {
+		case needsList:
+			if err := s.loadList(ctx); err != nil && (ctx.Err() != nil || isRefusal(err)) {
 				return value, false, err
 			}
 			continue // use the list, or single reads if it failed
 		case r == nil:
 			return value, false, nil
-		case mine:
+		case mustRun:
 			s.read(ctx, name, r)
 		}
 		select {
@@ -98,29 +100,30 @@ func (s *readCache[T]) find(ctx context.Context, name string, trustList bool) (v
 		case <-ctx.Done():
 			return value, false, ctx.Err()
 		}
-		if ctx.Err() != nil || !r.failed() || s.isCached(name, r) {
+		if ctx.Err() != nil || !r.hasFailed() || s.isCached(name, r) {
 			return r.value, r.err == nil, r.err
 		}
 		// The read was cancelled by its caller, or replaced by the list's entry. Try again.
 	}
 }
 
-// plan decides how to get an object. It returns a read, which the caller must run if mine is set. Or it sets list if
-// the list must be loaded first. It returns neither if the list lacks the object.
-func (s *readCache[T]) plan(name string, trustList bool) (r *reading[T], mine, list bool) {
-	if r := s.known[name]; r != nil && !s.isStale(name, r) {
+// chooseRead decides how to get an object. It returns a read, which the caller must run if mustRun is set. Or it sets
+// needsList if the list must be loaded first. It returns neither if the list lacks the object.
+func (s *readCache[T]) chooseRead(name string, trustList bool) (r *cacheEntry[T], mustRun, needsList bool) {
+	if r := s.entries[name]; r != nil && !s.isStale(name, r) {
 		return r, false, false
 	}
-	listed := s.listing != nil && s.listing.isDone()
+	isListDone := s.listRead != nil && s.listRead.isDone()
 	switch {
-	case trustList && listed && s.listing.err == nil && s.written[name] <= s.listing.began && s.known[name] == nil:
+	case trustList && isListDone && s.listRead.err == nil && s.lastWrite[name] <= s.listRead.writeCountAtStart &&
+		s.entries[name] == nil:
 		return nil, false, false
-	case s.singleReads <= 0 && (!listed || isRefusal(s.listing.err)):
+	case s.singleReads <= 0 && (!isListDone || isRefusal(s.listRead.err)):
 		return nil, false, true
 	}
 	s.singleReads--
-	r = &reading[T]{began: s.writes, done: make(chan struct{})}
-	s.known[name] = r
+	r = &cacheEntry[T]{writeCountAtStart: s.writeCount, done: make(chan struct{})}
+	s.entries[name] = r
 	return r, true, false
 }
 
@@ -130,46 +133,46 @@ func isRefusal(err error) bool {
 }
 
 // isStale reports whether a write since the read began may have changed its result.
-func (s *readCache[T]) isStale(name string, r *reading[T]) bool {
-	since := func(name string) bool { return s.written[name] > r.began }
+func (s *readCache[T]) isStale(name string, r *cacheEntry[T]) bool {
+	wasWrittenSince := func(name string) bool { return s.lastWrite[name] > r.writeCountAtStart }
 	switch {
-	case r.began == s.writes:
+	case r.writeCountAtStart == s.writeCount:
 		return false
-	case since(name):
+	case wasWrittenSince(name):
 		return true
 	default:
-		return s.dependsOn != nil && (!r.isDone() || slices.ContainsFunc(s.dependsOn(r.value), since))
+		return s.dependsOn != nil && (!r.isDone() || slices.ContainsFunc(s.dependsOn(r.value), wasWrittenSince))
 	}
 }
 
 // isCached reports whether r is still the object's cache entry.
-func (s *readCache[T]) isCached(name string, r *reading[T]) bool {
+func (s *readCache[T]) isCached(name string, r *cacheEntry[T]) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.known[name] == r
+	return s.entries[name] == r
 }
 
-func (s *readCache[T]) read(ctx context.Context, name string, r *reading[T]) {
+func (s *readCache[T]) read(ctx context.Context, name string, r *cacheEntry[T]) {
 	defer close(r.done)
-	r.value, r.err = s.one(ctx, name)
+	r.value, r.err = s.fetchOne(ctx, name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r.err != nil && ctx.Err() != nil && s.known[name] == r {
-		delete(s.known, name)
+	if r.err != nil && ctx.Err() != nil && s.entries[name] == r {
+		delete(s.entries, name)
 	}
 }
 
-// load reads the list, once.
-func (s *readCache[T]) load(ctx context.Context) error {
+// loadList reads the list, once.
+func (s *readCache[T]) loadList(ctx context.Context) error {
 	for {
 		s.mu.Lock()
-		r, mine := s.listing, s.listing == nil
-		if mine {
-			r = &reading[map[string]T]{began: s.writes, done: make(chan struct{})}
-			s.listing = r
+		r, mustRun := s.listRead, s.listRead == nil
+		if mustRun {
+			r = &cacheEntry[map[string]T]{writeCountAtStart: s.writeCount, done: make(chan struct{})}
+			s.listRead = r
 		}
 		s.mu.Unlock()
-		if mine {
+		if mustRun {
 			s.readAll(ctx, r)
 		}
 		select {
@@ -178,9 +181,9 @@ func (s *readCache[T]) load(ctx context.Context) error {
 			return ctx.Err()
 		}
 		s.mu.Lock()
-		kept := s.listing == r
+		isCurrent := s.listRead == r
 		s.mu.Unlock()
-		if kept || ctx.Err() != nil {
+		if isCurrent || ctx.Err() != nil {
 			return r.err
 		}
 	}
@@ -188,33 +191,33 @@ func (s *readCache[T]) load(ctx context.Context) error {
 
 // readAll reads the list. Its entries replace single reads that are still running. Such a read may yet fail, and the
 // object would then seem to be missing.
-func (s *readCache[T]) readAll(ctx context.Context, r *reading[map[string]T]) {
+func (s *readCache[T]) readAll(ctx context.Context, r *cacheEntry[map[string]T]) {
 	defer close(r.done)
-	all, err := s.all(ctx)
+	all, err := s.fetchAll(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.err = err
 	if err != nil {
 		if ctx.Err() != nil {
-			s.listing = nil
+			s.listRead = nil
 		}
 		return
 	}
 	for name, value := range all {
-		if have := s.known[name]; have == nil || !have.isDone() || have.failed() {
-			s.known[name] = &reading[T]{began: r.began, done: r.done, value: value}
+		if entry := s.entries[name]; entry == nil || !entry.isDone() || entry.hasFailed() {
+			s.entries[name] = &cacheEntry[T]{writeCountAtStart: r.writeCountAtStart, done: r.done, value: value}
 		}
 	}
 }
 
 // list returns all objects, by name.
 func (s *readCache[T]) list(ctx context.Context) ([]T, error) {
-	if err := s.load(ctx); err != nil {
+	if err := s.loadList(ctx); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
-	names := maps.Clone(s.written)
-	for name := range s.known {
+	names := maps.Clone(s.lastWrite)
+	for name := range s.entries {
 		names[name] = 0
 	}
 	s.mu.Unlock()
@@ -235,9 +238,9 @@ func (s *readCache[T]) list(ctx context.Context) ([]T, error) {
 func (s *readCache[T]) invalidate(names ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.writes++
+	s.writeCount++
 	for _, name := range names {
-		s.written[name] = s.writes
+		s.lastWrite[name] = s.writeCount
 	}
 }
 
@@ -246,28 +249,28 @@ func (s *readCache[T]) invalidate(names ...string) {
 func (s *readCache[T]) patch(name string, change func(T) T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	have := s.known[name]
-	current := have != nil && have.isDone() && have.err == nil && !s.isStale(name, have)
-	s.writes++
-	if !current {
-		s.written[name] = s.writes
+	entry := s.entries[name]
+	isCurrent := entry != nil && entry.isDone() && entry.err == nil && !s.isStale(name, entry)
+	s.writeCount++
+	if !isCurrent {
+		s.lastWrite[name] = s.writeCount
 		return
 	}
-	s.known[name] = &reading[T]{began: s.writes, done: have.done, value: change(have.value)}
+	s.entries[name] = &cacheEntry[T]{writeCountAtStart: s.writeCount, done: entry.done, value: change(entry.value)}
 }
 
-// keyed is a map that builds each value on first use.
-type keyed[T any] struct {
+// lazyMap is a map that builds each value on first use.
+type lazyMap[T any] struct {
 	build func(key string) T
 	mu    sync.Mutex
 	byKey map[string]T
 }
 
-func newKeyed[T any](build func(key string) T) *keyed[T] {
-	return &keyed[T]{build: build, byKey: map[string]T{}}
+func newLazyMap[T any](build func(key string) T) *lazyMap[T] {
+	return &lazyMap[T]{build: build, byKey: map[string]T{}}
 }
 
-func (k *keyed[T]) get(key string) T {
+func (k *lazyMap[T]) get(key string) T {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	value, ok := k.byKey[key]
@@ -278,26 +281,26 @@ func (k *keyed[T]) get(key string) T {
 	return value
 }
 
-func (k *keyed[T]) forget(key string) {
+func (k *lazyMap[T]) forget(key string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.byKey, key)
 }
 
-// allowance is a counter that concurrent callers use up.
-type allowance struct {
-	mu   sync.Mutex
-	left int
+// quota is a counter that concurrent callers use up.
+type quota struct {
+	mu        sync.Mutex
+	remaining int
 }
 
 // take subtracts n and reports whether that much was left.
-func (a *allowance) take(n int) bool {
+func (a *quota) take(n int) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.left < n {
-		a.left = 0
+	if a.remaining < n {
+		a.remaining = 0
 		return false
 	}
-	a.left -= n
+	a.remaining -= n
 	return true
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// quotedBody is how many characters an error quotes from a response that is not RabbitMQ's.
-const quotedBody = 160
+// maxQuotedRunes is how many characters an error quotes from a response that is not RabbitMQ's.
+const maxQuotedRunes = 160
 
 // brokerError is the body of RabbitMQ's own refusals.
 type brokerError struct {
@@ -24,12 +24,12 @@ func parseBrokerError(body []byte) (brokerError, bool) {
 	return e, err == nil && e.Error != "" && e.Reason != ""
 }
 
-// answerError builds an error from a response, without classifying it.
-func (x *call) answerError(a *answer) *Error {
-	e := &Error{Op: x.op, Object: x.object, VHost: x.vhost, Method: a.method, URL: a.url, Status: a.status}
-	if own, ok := parseBrokerError(a.body); ok {
-		e.Reason = strings.TrimRight(own.Reason, ".")
-	} else if text := quote(a.body); text != "" {
+// responseError builds an error from a response, without classifying it.
+func (x *call) responseError(resp *response) *Error {
+	e := &Error{Op: x.op, Object: x.object, VHost: x.vhost, Method: resp.method, URL: resp.url, Status: resp.status}
+	if brokerErr, ok := parseBrokerError(resp.body); ok {
+		e.Reason = strings.TrimRight(brokerErr.Reason, ".")
+	} else if text := quote(resp.body); text != "" {
 		e.Reason = "non-RabbitMQ response: " + text
 	}
 	return e
@@ -41,73 +41,76 @@ func quote(body []byte) string {
 	if text == "" {
 		return ""
 	}
-	if runes := []rune(text); len(runes) > quotedBody {
-		text = string(runes[:quotedBody]) + "..."
+	if runes := []rune(text); len(runes) > maxQuotedRunes {
+		text = string(runes[:maxQuotedRunes]) + "..."
 	}
 	return fmt.Sprintf("%q", text)
 }
 
-// foreignResponse returns the error for a successful response that did not come from RabbitMQ.
-func (x *call) foreignResponse(a *answer, cause error) *Error {
-	e := x.answerError(a)
+// foreignResponseError returns the error for a successful response that did not come from RabbitMQ.
+func (x *call) foreignResponseError(resp *response, cause error) *Error {
+	e := x.responseError(resp)
 	e.cause = cause
 	e.Reason = "the response is not from RabbitMQ's management API"
-	if text := quote(a.body); text != "" {
+	if text := quote(resp.body); text != "" {
 		e.Reason += ": " + text
 	}
 	e.Advice = "check the endpoint, and whether a proxy or a login page answered"
 	return e
 }
 
-// refused classifies a response with a status of 300 or more.
-func (x *call) refused(a *answer) error {
-	e := x.answerError(a)
-	own, isOwn := parseBrokerError(a.body)
+// classifyResponse classifies a response with a status of 300 or more.
+func (x *call) classifyResponse(resp *response) error {
+	e := x.responseError(resp)
+	brokerErr, isFromBroker := parseBrokerError(resp.body)
 	switch {
-	case a.status < http.StatusBadRequest:
-		e.Reason = fmt.Sprintf("a redirect to %q", a.header.Get("Location"))
+	case resp.status < http.StatusBadRequest:
+		e.Reason = fmt.Sprintf("a redirect to %q", resp.header.Get("Location"))
 		e.Advice = "redirects are not followed, to protect the credentials: set the endpoint to RabbitMQ's own URL"
-	case a.status == http.StatusProxyAuthRequired:
+	case resp.status == http.StatusProxyAuthRequired:
 		e.Advice = "the HTTP proxy requires credentials: add them to the URL in http_proxy"
-	case a.status == http.StatusUnauthorized || a.status == http.StatusForbidden:
-		x.unauthorized(e, own, isOwn)
-	case a.status == http.StatusBadRequest && strings.Contains(own.Reason, "exclusive access to locked queue"):
+	case resp.status == http.StatusUnauthorized || resp.status == http.StatusForbidden:
+		x.classifyUnauthorized(e, brokerErr, isFromBroker)
+	case resp.status == http.StatusBadRequest && strings.Contains(brokerErr.Reason, "exclusive access to locked queue"):
 		e.Advice = "the queue is exclusive to another connection and is deleted when that closes"
-	case a.status == http.StatusNotFound:
-		return x.notFound(e, own, isOwn)
-	case (a.status == http.StatusMethodNotAllowed || a.status == http.StatusNotAcceptable) && !isOwn:
+	case resp.status == http.StatusNotFound:
+		return x.classifyNotFound(e, brokerErr, isFromBroker)
+	case (resp.status == http.StatusMethodNotAllowed || resp.status == http.StatusNotAcceptable) && !isFromBroker:
 		// RabbitMQ's web interface answers this way to a path outside the API.
 		e.Advice = "RabbitMQ's management API is not at this path: check the endpoint's path prefix (without \"/api\")"
 	}
 	return e
 }
 
-// unauthorized classifies a 401 or 403. RabbitMQ answers 401 to wrong credentials and to missing permissions alike, and
-// says which only in the text, which changed: "Login failed" on 3.10, "Not_Authorized" on 4.3.
-func (x *call) unauthorized(e *Error, own brokerError, isOwn bool) {
+// classifyUnauthorized classifies a 401 or 403. RabbitMQ answers 401 to wrong credentials and to missing permissions
+// alike, and says which only in the text, which changed: "Login failed" on 3.10, "Not_Authorized" on 4.3.
+func (x *call) classifyUnauthorized(e *Error, brokerErr brokerError, isFromBroker bool) {
 	user := x.client.cfg.identity()
 	e.kinds = []error{ErrUnauthorized}
 	switch {
 	case x.client.cfg.Username == "" && x.client.cfg.Token == nil:
 		e.kinds = append(e.kinds, ErrCredentials)
 		e.Advice = x.client.cfg.loginAdvice()
-	case !isOwn:
+	case !isFromBroker:
 		e.Advice = "this did not come from RabbitMQ: check the endpoint, and set headers if a proxy requires its own credentials"
-	case own.Error == "not_authorized":
+	case brokerErr.Error == "not_authorized":
 		e.kinds = append(e.kinds, ErrCredentials)
 		e.Advice = x.client.cfg.loginAdvice()
-	case own.Reason == "Not management user":
+	case brokerErr.Reason == "Not management user":
 		e.kinds = append(e.kinds, ErrPermission)
-		e.Advice = fmt.Sprintf("give %s the tag \"management\", which the management API requires%s", user, x.client.cfg.scope("tag:management"))
-	case strings.HasPrefix(own.Reason, "Not ") && strings.HasSuffix(own.Reason, " user"):
+		e.Advice = fmt.Sprintf("give %s the tag \"management\", which the management API requires%s",
+			user, x.client.cfg.scopeHint("tag:management"))
+	case strings.HasPrefix(brokerErr.Reason, "Not ") && strings.HasSuffix(brokerErr.Reason, " user"):
 		e.kinds = append(e.kinds, ErrPermission)
 		e.Advice = fmt.Sprintf("give %s the tag that the reason names", user)
-	case own.Reason == "User not authorised to access virtual host":
+	case brokerErr.Reason == "User not authorised to access virtual host":
 		e.kinds = append(e.kinds, ErrPermission, ErrVHostUnreadable)
-		e.Advice = fmt.Sprintf("%s has no permissions in vhost %q: grant it some%s", user, x.vhost, x.client.cfg.scope("read:VHOST/*"))
+		e.Advice = fmt.Sprintf("%s has no permissions in vhost %q: grant it some%s",
+			user, x.vhost, x.client.cfg.scopeHint("read:VHOST/*"))
 	default:
 		e.kinds = append(e.kinds, ErrPermission)
-		e.Advice = fmt.Sprintf("%s lacks a permission in vhost %q: %s%s", user, x.vhost, x.needs(), x.client.cfg.scope(x.missingScope()))
+		e.Advice = fmt.Sprintf("%s lacks a permission in vhost %q: %s%s",
+			user, x.vhost, x.requiredPermissions(), x.client.cfg.scopeHint(x.missingScope()))
 	}
 }
 
@@ -119,8 +122,8 @@ func (x *call) missingScope() string {
 	return "configure:VHOST/NAME"
 }
 
-// needs describes the permissions that a refused operation needs. The broker says only "Access refused."
-func (x *call) needs() string {
+// requiredPermissions describes the permissions that a refused operation needs. The broker says only "Access refused."
+func (x *call) requiredPermissions() string {
 	switch {
 	case strings.HasPrefix(x.object, "queue") && x.op == opCreate:
 		return "creating a queue needs configure permission on it; with a dead-letter exchange, " +
@@ -138,24 +141,25 @@ func (x *call) needs() string {
 	return "check its configure, write and read expressions"
 }
 
-// notFound classifies a 404. It is ErrNotFound only if RabbitMQ itself sent it, about an object in a vhost that is
-// known to be readable at this endpoint. No other 404 proves that the object is gone.
-func (x *call) notFound(e *Error, own brokerError, isOwn bool) error {
+// classifyNotFound classifies a 404. It is ErrNotFound only if RabbitMQ itself sent it, about an object in a vhost that
+// is known to be readable at this endpoint. No other 404 proves that the object is gone.
+func (x *call) classifyNotFound(e *Error, brokerErr brokerError, isFromBroker bool) error {
 	switch {
-	case !isOwn, x.vhost == "", own.Error != "Object Not Found" && own.Error != "not_found":
+	case !isFromBroker, x.vhost == "", brokerErr.Error != "Object Not Found" && brokerErr.Error != "not_found":
 		e.Advice = "this response is not about a RabbitMQ object: check the endpoint and its path prefix (without \"/api\")"
 		return e
-	case own.Reason == "vhost_not_found", x.object == vhostObject, x.op == opList:
-		x.vhostUnreadable(e)
+	case brokerErr.Reason == "vhost_not_found", x.object == vhostObject, x.op == opList:
+		x.classifyUnreadableVHost(e)
 		return e
-	case own.Error == "not_found" && !strings.HasPrefix(own.Reason, "no queue ") && !strings.HasPrefix(own.Reason, "no exchange "):
+	case brokerErr.Error == "not_found" && !strings.HasPrefix(brokerErr.Reason, "no queue ") &&
+		!strings.HasPrefix(brokerErr.Reason, "no exchange "):
 		// 4.3 answers this way if the vhost is hidden from the user.
-		x.vhostUnreadable(e)
+		x.classifyUnreadableVHost(e)
 		return e
 	}
-	switch err := x.client.vhostReadable(x.ctx, x.answer.endpoint, x.vhost); {
+	switch err := x.client.requireReadableVHost(x.ctx, x.response.endpoint, x.vhost); {
 	case errors.Is(err, ErrVHostUnreadable), errors.Is(err, ErrVHostGone):
-		x.vhostUnreadable(e)
+		x.classifyUnreadableVHost(e)
 		return e
 	case err != nil:
 		e.cause = err
@@ -166,13 +170,14 @@ func (x *call) notFound(e *Error, own brokerError, isOwn bool) error {
 	return e
 }
 
-func (x *call) vhostUnreadable(e *Error) {
-	if x.client.isGone(x.ctx, x.vhost) {
+func (x *call) classifyUnreadableVHost(e *Error) {
+	if x.client.isVHostMissing(x.ctx, x.vhost) {
 		e.kinds = append(e.kinds, ErrNotFound, ErrVHostGone)
 		e.Advice = fmt.Sprintf("vhost %q does not exist", x.vhost)
 		return
 	}
 	e.kinds = append(e.kinds, ErrVHostUnreadable)
 	e.Advice = fmt.Sprintf("vhost %q does not exist, or %s has no permissions in it, or the endpoint's path is wrong. Its objects may still exist. "+
-		"A user with the tag %q or %q can see whether the vhost exists%s", x.vhost, x.client.cfg.identity(), tagMonitoring, tagAdministrator, x.client.cfg.scope("tag:"+tagMonitoring))
+		"A user with the tag %q or %q can see whether the vhost exists%s", x.vhost, x.client.cfg.identity(),
+		tagMonitoring, tagAdministrator, x.client.cfg.scopeHint("tag:"+tagMonitoring))
 }

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	firstBackoff = 250 * time.Millisecond
-	maxBackoff   = 5 * time.Second
+	initialBackoff = 250 * time.Millisecond
+	maxBackoff     = 5 * time.Second
 	// maxRetryAfter is the longest Retry-After that is obeyed. A longer delay fails the call, so that the run does not
 	// seem to hang.
 	maxRetryAfter = 30 * time.Second
@@ -20,20 +20,20 @@ const (
 
 // retry sends the request until an endpoint gives a final response. It works in rounds over all endpoints, starting
 // with the one that answered last, with a pause between rounds.
-func (x *call) retry(req *http.Request) (*answer, error) {
+func (x *call) retry(req *http.Request) (*response, error) {
 	c := x.client
 	for round := 0; ; round++ {
 		// Authorize in every round, because a token may expire between retries.
 		if err := c.cfg.authorize(req.Header); err != nil {
-			return nil, x.failure(req, 0, err)
+			return nil, x.newError(req, 0, err)
 		}
-		outcome, wait := x.round(req)
+		outcome, wait := x.tryEndpoints(req)
 		switch {
-		case outcome.answer != nil && !retryStatus(outcome.answer.status):
-			return outcome.answer, nil
+		case outcome.response != nil && !isRetryableStatus(outcome.response.status):
+			return outcome.response, nil
 		case x.ctx.Err() != nil:
-			return nil, x.failure(req, 0, x.ctx.Err())
-		case round >= c.cfg.MaxRetries, outcome.permanent, wait > maxRetryAfter:
+			return nil, x.newError(req, 0, x.ctx.Err())
+		case round >= c.cfg.MaxRetries, outcome.isPermanent, wait > maxRetryAfter:
 			return nil, x.finalError(outcome, round+1, wait)
 		}
 		wait = max(wait, backoff(round))
@@ -44,48 +44,48 @@ func (x *call) retry(req *http.Request) (*answer, error) {
 			"object": x.object, "retry": round + 1, "wait_ms": wait.Milliseconds(),
 		})
 		if err := c.pause(x.ctx, wait); err != nil {
-			return nil, x.failure(req, 0, err)
+			return nil, x.newError(req, 0, err)
 		}
 	}
 }
 
-// roundOutcome is what a round over the endpoints gave: an answer, or the reasons for none.
+// roundOutcome is the result of trying the endpoints once: a response, or each endpoint's connection error.
 type roundOutcome struct {
-	answer    *answer
+	response  *response
 	endpoints []string
 	causes    []error
-	// permanent is true if every connection failed in a way that a retry cannot fix.
-	permanent bool
+	// isPermanent is true if every connection failed in a way that a retry cannot fix.
+	isPermanent bool
 }
 
-// round tries the endpoints in turn until one gives an answer that is not to be retried. wait is the server's
+// tryEndpoints tries the endpoints in turn until one gives an answer that is not to be retried. wait is the server's
 // Retry-After.
-func (x *call) round(req *http.Request) (out roundOutcome, wait time.Duration) {
+func (x *call) tryEndpoints(req *http.Request) (out roundOutcome, wait time.Duration) {
 	c := x.client
-	first, n := int(c.current.Load()), len(c.endpoints)
+	first, n := int(c.currentEndpoint.Load()), len(c.endpoints)
 	if x.endpoint != anyEndpoint {
 		first, n = x.endpoint, 1
 	}
-	out.permanent = true
+	out.isPermanent = true
 	for i := range n {
-		at := (first + i) % len(c.endpoints)
-		got, err := x.try(req, at)
+		endpointIndex := (first + i) % len(c.endpoints)
+		resp, err := x.try(req, endpointIndex)
 		if err != nil {
-			out.endpoints = append(out.endpoints, string(c.endpoints[at]))
+			out.endpoints = append(out.endpoints, string(c.endpoints[endpointIndex]))
 			out.causes = append(out.causes, err)
-			out.permanent = out.permanent && permanentFailure(err)
+			out.isPermanent = out.isPermanent && isPermanentFailure(err)
 			if x.ctx.Err() != nil {
 				return out, 0
 			}
 			continue
 		}
-		out.answer, out.permanent = got, false
-		if !retryStatus(got.status) {
-			c.current.Store(int64(at))
+		out.response, out.isPermanent = resp, false
+		if !isRetryableStatus(resp.status) {
+			c.currentEndpoint.Store(int64(endpointIndex))
 			return out, 0
 		}
-		wait = max(wait, retryAfter(got.header, time.Now()))
-		if got.status == http.StatusTooManyRequests {
+		wait = max(wait, retryAfter(resp.header, time.Now()))
+		if resp.status == http.StatusTooManyRequests {
 			// Trying the other endpoints at once would evade the rate limit.
 			return out, wait
 		}
@@ -95,12 +95,12 @@ func (x *call) round(req *http.Request) (out roundOutcome, wait time.Duration) {
 
 // finalError is the error after the last round.
 func (x *call) finalError(out roundOutcome, tries int, wait time.Duration) error {
-	if out.answer == nil {
+	if out.response == nil {
 		return &UnreachableError{Op: x.op, Object: x.object, VHost: x.vhost, Endpoints: out.endpoints, Causes: out.causes, Tries: tries}
 	}
-	e := x.answerError(out.answer)
+	e := x.responseError(out.response)
 	e.Advice = fmt.Sprintf("server error on attempt %d: check the server's log, and try again", tries)
-	if out.answer.status == http.StatusTooManyRequests {
+	if out.response.status == http.StatusTooManyRequests {
 		e.Advice = fmt.Sprintf("rate limited on attempt %d: lower the parallelism, or try again later", tries)
 	}
 	if wait > maxRetryAfter {
@@ -114,31 +114,32 @@ func (x *call) finalError(out roundOutcome, tries int, wait time.Duration) error
 func backoff(n int) time.Duration {
 	d := maxBackoff
 	if n < 10 {
-		d = min(maxBackoff, firstBackoff<<n)
+		d = min(maxBackoff, initialBackoff<<n)
 	}
 	return d/2 + rand.N(d/2+1)
 }
 
-// retryStatus reports whether a status is worth a retry. A 4xx other than 429 is not, because the request is at fault.
-func retryStatus(status int) bool {
+// isRetryableStatus reports whether a status is worth a retry. A 4xx other than 429 is not, because the request is at
+// fault.
+func isRetryableStatus(status int) bool {
 	return status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
 }
 
-// retryAfter reads a Retry-After header, in either of its forms; 0 without one.
+// retryAfter reads a Retry-After header, which has either seconds or a date. It returns 0 if there is no valid header.
 func retryAfter(header http.Header, now time.Time) time.Duration {
 	text := header.Get("Retry-After")
 	if seconds, err := strconv.Atoi(text); err == nil && seconds > 0 {
 		return time.Duration(seconds) * time.Second
 	}
-	if at, err := http.ParseTime(text); err == nil {
-		return max(0, at.Sub(now))
+	if retryAt, err := http.ParseTime(text); err == nil {
+		return max(0, retryAt.Sub(now))
 	}
 	return 0
 }
 
-// notDelivered reports whether a request that failed with err cannot have reached the broker. Everything but a failed
-// dial may have: the connection can break between the broker's work and its answer.
-func notDelivered(err error) bool {
+// failedBeforeSending reports whether a request that failed with err cannot have reached the broker. Everything but a
+// failed dial may have: the connection can break between the broker's work and its answer.
+func failedBeforeSending(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && (op.Op == "dial" || op.Op == "proxyconnect")
 }

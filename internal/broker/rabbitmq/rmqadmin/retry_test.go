@@ -60,7 +60,7 @@ func TestRetries(t *testing.T) {
 				t.Errorf("error: %#v", err)
 			}
 			for i, wait := range *waits {
-				if limit := min(maxBackoff, firstBackoff<<i); wait < limit/2 || wait > limit {
+				if limit := min(maxBackoff, initialBackoff<<i); wait < limit/2 || wait > limit {
 					t.Errorf("wait %d is %s, want %s to %s", i, wait, limit/2, limit)
 				}
 			}
@@ -77,10 +77,10 @@ func TestRetryAfter(t *testing.T) {
 		"7":     {7 * time.Second, 7 * time.Second, false},
 		"30":    {30 * time.Second, 30 * time.Second, false},
 		"31":    {0, 0, true},
-		"0":     {firstBackoff / 2, firstBackoff, false},
-		"-5":    {firstBackoff / 2, firstBackoff, false},
-		"later": {firstBackoff / 2, firstBackoff, false},
-		time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat): {firstBackoff / 2, firstBackoff, false},
+		"0":     {initialBackoff / 2, initialBackoff, false},
+		"-5":    {initialBackoff / 2, initialBackoff, false},
+		"later": {initialBackoff / 2, initialBackoff, false},
+		time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat): {initialBackoff / 2, initialBackoff, false},
 		time.Now().Add(time.Hour).UTC().Format(http.TimeFormat):  {0, 0, true},
 	} {
 		t.Run(header, func(t *testing.T) {

@@ -17,11 +17,11 @@ func (v *View) Routes(ctx context.Context, vhost string) (routes.VHost, error) {
 	}
 	for _, e := range exchanges {
 		out.Exchanges = append(out.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type, Arguments: e.Arguments})
-		from, err := v.bindingsAt(ctx, vhost, fromExchange, e.Name)
+		bindings, err := v.bindingsAt(ctx, vhost, fromExchange, e.Name)
 		if err != nil {
 			return out, err
 		}
-		out.Bindings = append(out.Bindings, from...)
+		out.Bindings = append(out.Bindings, bindings...)
 	}
 	queues, err := v.Queues(ctx, vhost)
 	if err != nil {
@@ -34,27 +34,28 @@ func (v *View) Routes(ctx context.Context, vhost string) (routes.VHost, error) {
 	return out, err
 }
 
-// Follow returns the vhost's routes, and its queues' settings for following them.
+// Follow returns the vhost's routing map, and a function that returns a queue's arguments with its policies applied.
 func (v *View) Follow(ctx context.Context, vhost string) (*routes.Map, routes.SettingsOf, error) {
 	all, err := v.Routes(ctx, vhost)
 	if err != nil {
 		return nil, nil, err
 	}
-	m := routes.New(all)
-	return m, func(queue string) topology.Arguments {
+	routing := routes.New(all)
+	return routing, func(queue string) topology.Arguments {
 		live, found, _ := v.FindQueue(ctx, vhost, queue) // Routes has read the list
 		if !found {
 			return nil
 		}
-		return m.Settings(rmqtopology.Queue{Name: queue, Type: live.Type, Arguments: live.Arguments}, live.Policy)
+		return routing.Settings(rmqtopology.Queue{Name: queue, Type: live.Type, Arguments: live.Arguments}, live.Policy)
 	}, nil
 }
 
-// ReplaysSafely reports whether a message that is published by the work queue's name is known to survive a reject.
+// ReplaysSafely reports whether a replayed message is known to reach a queue if it is rejected again. A replay
+// publishes through the default exchange, so the message's routing key becomes the work queue's name.
 func (v *View) ReplaysSafely(ctx context.Context, topic topology.Manifest) bool {
 	if !rmqtopology.RejectsByKey(topic) {
 		return true
 	}
-	m, settings, err := v.Follow(ctx, topic.VHost)
-	return err == nil && len(m.ReplayBreaks(topic, settings)) == 0
+	routing, settings, err := v.Follow(ctx, topic.VHost)
+	return err == nil && len(routing.ReplayBreaks(topic, settings)) == 0
 }

@@ -17,17 +17,17 @@ const restoreTimeout = 30 * time.Second
 // SafeDelete is a request to delete queues unless that loses messages.
 type SafeDelete struct {
 	VHost string
-	// Queues are deleted, in this order, and only if all of them and all of AlsoEmpty pass.
+	// Queues are deleted, in this order, and only if all of them and all of AlsoEmpty pass the checks.
 	Queues []string
-	// AlsoEmpty must be empty too, and are not deleted: the hold queues of a work queue, whose messages would have no
-	// queue to return to.
+	// AlsoEmpty lists queues that must be empty too, but are not deleted. An example is a work queue's hold queues, in
+	// which retries wait: their messages would have no queue to return to.
 	AlsoEmpty []string
 	// NotPointedAt refuses while a queue that is not among Queues dead-letters to one of them.
 	NotPointedAt bool
 	// OwnBindings are removed before messages are counted, so that none come in any more, and restored on a refusal and
-	// on every error. Those that do not exist are left out.
+	// on every error. Bindings that do not exist are ignored.
 	OwnBindings []rmqtopology.Binding
-	// DeleteNonEmpty skips all checks: the queues are deleted with what they hold.
+	// DeleteNonEmpty skips all checks: the queues are deleted with their messages.
 	DeleteNonEmpty bool
 	// Watch, if set, is called while new counts are awaited, and once more before the delete. Its error is a refusal.
 	// With it, a quorum queue that counts unacked messages is counted again for up to a minute.
@@ -36,7 +36,7 @@ type SafeDelete struct {
 
 // SafeDeleteResult says what was deleted. After an error it has the partial result.
 type SafeDeleteResult struct {
-	// Deleted are the queues that are gone now, those that were gone before included, in the order of the request.
+	// Deleted are the queues that are gone now, including queues that were already gone, in the order of the request.
 	Deleted []string
 	// Bindings are all bindings that the deleted queues had, including those outside OwnBindings. RabbitMQ deletes them
 	// with the queue, so a caller that recreates the queue must restore them.
@@ -65,7 +65,7 @@ func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResu
 	if err != nil {
 		err = d.restore(ctx, err)
 	} else {
-		c.emptied.note(req.VHost, req.AlsoEmpty)
+		c.provenEmpty.add(req.VHost, req.AlsoEmpty)
 	}
 	return d.result, err
 }
@@ -74,13 +74,13 @@ func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResu
 type deletion struct {
 	c   *Client
 	req SafeDelete
-	// removed are the OwnBindings that existed and that this deletion removed.
-	removed []rmqtopology.Binding
-	result  SafeDeleteResult
+	// removedBindings are the OwnBindings that existed and that this deletion removed.
+	removedBindings []rmqtopology.Binding
+	result          SafeDeleteResult
 }
 
-// involved are all queues that have to be empty.
-func (d *deletion) involved() []string {
+// queuesToCheck returns all queues that have to be empty.
+func (d *deletion) queuesToCheck() []string {
 	var names []string
 	for _, name := range slices.Concat(d.req.Queues, d.req.AlsoEmpty) {
 		if !slices.Contains(names, name) {
@@ -91,128 +91,132 @@ func (d *deletion) involved() []string {
 }
 
 // check runs the checks that need no change to the broker. It returns depths if they prove that all queues are empty.
-func (d *deletion) check(ctx context.Context) (map[string]depth, error) {
+func (d *deletion) check(ctx context.Context) (map[string]depthInfo, error) {
 	if d.req.NotPointedAt {
 		for _, queue := range d.req.Queues {
-			by, err := d.c.PointingAt(ctx, d.req.VHost, queue)
+			sources, err := d.c.PointingAt(ctx, d.req.VHost, queue)
 			if err != nil {
 				return nil, err
 			}
-			by = slices.DeleteFunc(by, func(name string) bool { return slices.Contains(d.req.Queues, name) })
-			if len(by) > 0 {
-				return nil, &PointedAtError{VHost: d.req.VHost, Queue: queue, By: by}
+			sources = slices.DeleteFunc(sources, func(name string) bool { return slices.Contains(d.req.Queues, name) })
+			if len(sources) > 0 {
+				return nil, &PointedAtError{VHost: d.req.VHost, Queue: queue, By: sources}
 			}
 		}
 	}
 	if len(d.req.OwnBindings) == 0 {
-		return d.prove(ctx)
+		return d.proveEmpty(ctx)
 	}
-	exact, err := d.exactDepths(ctx)
+	amqpCounts, err := d.exactDepths(ctx)
 	if err != nil {
 		return nil, err
 	}
-	// These counts only avoid unbinding a queue whose deletion will be refused anyway. prove reads its own counts.
-	var list map[string]counts
-	if exact == nil || slices.ContainsFunc(d.involved(), func(name string) bool { return exact[name].consumers > 0 }) {
-		list, err = d.c.counts.notBefore(ctx, d.req.VHost, time.Now())
+	// These counts only avoid unbinding a queue whose deletion will be refused anyway. proveEmpty reads its own counts.
+	var list map[string]queueCounts
+	if amqpCounts == nil ||
+		slices.ContainsFunc(d.queuesToCheck(), func(name string) bool { return amqpCounts[name].consumers > 0 }) {
+		list, err = d.c.countList.readNotBefore(ctx, d.req.VHost, time.Now())
 	} else {
-		list, _, err = d.c.counts.recent(ctx, d.req.VHost)
+		list, _, err = d.c.countList.readRecent(ctx, d.req.VHost)
 	}
 	if err != nil {
 		return nil, err
 	}
-	// The counts may be stale, so refuse only if prove confirms them. Unknown counts are checked after unbinding.
-	if slices.ContainsFunc(d.involved(), func(name string) bool { return list[name].total > 0 }) {
-		return d.prove(ctx)
+	// The counts may be stale, so refuse only if proveEmpty confirms them. Unknown counts are checked after unbinding.
+	if slices.ContainsFunc(d.queuesToCheck(), func(name string) bool { return list[name].total > 0 }) {
+		return d.proveEmpty(ctx)
 	}
 	return nil, nil
 }
 
 // detach removes OwnBindings, and then proves that all queues are empty.
-func (d *deletion) detach(ctx context.Context) (map[string]depth, error) {
+func (d *deletion) detach(ctx context.Context) (map[string]depthInfo, error) {
 	for _, b := range d.req.OwnBindings {
-		was, err := d.c.unbind(ctx, d.req.VHost, b, true)
-		if was {
+		mayHaveRemoved, err := d.c.unbind(ctx, d.req.VHost, b, true)
+		if mayHaveRemoved {
 			// The binding may be gone even after an error.
-			d.removed = append(d.removed, b)
+			d.removedBindings = append(d.removedBindings, b)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	return d.prove(ctx)
+	return d.proveEmpty(ctx)
 }
 
-// prove returns a refusal unless it can show that all queues are empty. It uses each queue's exact count. If that count
-// may omit messages, it waits for the queue to report a new total.
-func (d *deletion) prove(ctx context.Context) (map[string]depth, error) {
-	exact, err := d.exactDepths(ctx)
+// proveEmpty returns a refusal unless it can show that all queues are empty. It uses each queue's exact count. If that
+// count may omit messages, it waits for the queue to report a new total.
+func (d *deletion) proveEmpty(ctx context.Context) (map[string]depthInfo, error) {
+	amqpCounts, err := d.exactDepths(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if names := d.involved(); len(names) == 1 && d.req.NotPointedAt { // usually a dead-letter or parked queue
-		if proof, err := d.proveWithoutList(ctx, names[0], exact[names[0]]); proof != nil || err != nil {
+	if names := d.queuesToCheck(); len(names) == 1 && d.req.NotPointedAt { // usually a dead-letter or parked queue
+		if proof, err := d.proveWithoutList(ctx, names[0], amqpCounts[names[0]]); proof != nil || err != nil {
 			return proof, err
 		}
 	}
-	depths, err := d.c.depths(ctx, d.req.VHost, d.involved(), time.Now(), 0)
+	depths, err := d.c.depths(ctx, d.req.VHost, d.queuesToCheck(), time.Now(), 0)
 	if err != nil {
 		return nil, err
 	}
-	holds := func(depth depth) bool { return depth.exact && depth.Total > 0 }
-	if err := d.notEmpty(ctx, depths, holds); err != nil {
+	hasMessages := func(depth depthInfo) bool { return depth.isCurrent && depth.Total > 0 }
+	if err := d.notEmptyError(ctx, depths, hasMessages); err != nil {
 		return nil, err
 	}
-	read := byName(depths)
-	var needCount []string
+	depthsByName := indexDepths(depths)
+	var queuesToRecount []string
 	for _, depth := range depths {
-		proven, err := d.c.provenWithoutCount(ctx, d.req.VHost, depth, exact[depth.Queue], read)
-		if err == nil && proven && depth.Exists && depth.kind == rmqtopology.Quorum {
-			proven, err = d.c.leaderConfirmsEmpty(ctx, d.req.VHost, depth.Queue) // without a leader, AMQP counts 0
+		isProvenEmpty, err := d.c.isEmptyWithoutNewCount(ctx, d.req.VHost, depth, amqpCounts[depth.Queue], depthsByName)
+		if err == nil && isProvenEmpty && depth.Exists && depth.kind == rmqtopology.Quorum {
+			isProvenEmpty, err = d.c.leaderConfirmsEmpty(ctx, d.req.VHost, depth.Queue) // without a leader, AMQP counts 0
 		}
 		if err != nil {
 			return nil, err
 		}
-		if !proven {
-			needCount = append(needCount, depth.Queue)
+		if !isProvenEmpty {
+			queuesToRecount = append(queuesToRecount, depth.Queue)
 		}
 	}
-	if len(needCount) == 0 {
-		return read, nil
+	if len(queuesToRecount) == 0 {
+		return depthsByName, nil
 	}
-	counted, err := d.c.watchCounts(ctx, d.req.VHost, needCount, d.req.Watch)
+	newDepths, err := d.c.watchCounts(ctx, d.req.VHost, queuesToRecount, d.req.Watch)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.notEmpty(ctx, counted, func(depth depth) bool { return !depth.empty() }); err != nil {
+	if err := d.notEmptyError(ctx, newDepths, func(depth depthInfo) bool { return !depth.isEmpty() }); err != nil {
 		return nil, err
 	}
 	// Messages may have arrived during the wait.
 	if _, err := d.exactDepths(ctx); err != nil {
 		return nil, err
 	}
-	return byName(slices.Concat(depths, counted)), nil
+	return indexDepths(slices.Concat(depths, newDepths)), nil
 }
 
-// proveWithoutList proves that a quorum queue is empty if no total could change that result. Otherwise it returns nil.
-func (d *deletion) proveWithoutList(ctx context.Context, name string, own amqpDepth) (map[string]depth, error) {
+// proveWithoutList proves that a quorum queue is empty without reading the vhost's list of queue totals. It returns nil
+// if it cannot, such as if the queue's total could change the result.
+func (d *deletion) proveWithoutList(
+	ctx context.Context, name string, amqpCount amqpDepth,
+) (map[string]depthInfo, error) {
 	live, err := d.c.Queue(ctx, d.req.VHost, name)
 	if err != nil || live.Type != rmqtopology.Quorum {
 		return nil, ignoreNotFound(err)
 	}
-	worst := depth{Depth: Depth{Queue: name, Exists: true, Total: 1}, live: live}
-	proven, err := d.c.provenWithoutCount(ctx, d.req.VHost, worst, own, nil)
-	if err == nil && proven {
-		proven, err = d.c.leaderConfirmsEmpty(ctx, d.req.VHost, name)
+	worstCase := depthInfo{Depth: Depth{Queue: name, Exists: true, Total: 1}, live: live}
+	isProvenEmpty, err := d.c.isEmptyWithoutNewCount(ctx, d.req.VHost, worstCase, amqpCount, nil)
+	if err == nil && isProvenEmpty {
+		isProvenEmpty, err = d.c.leaderConfirmsEmpty(ctx, d.req.VHost, name)
 	}
-	if err != nil || !proven {
+	if err != nil || !isProvenEmpty {
 		return nil, err
 	}
-	return map[string]depth{name: {kind: live.Type}}, nil
+	return map[string]depthInfo{name: {kind: live.Type}}, nil
 }
 
-func byName(depths []depth) map[string]depth {
-	out := make(map[string]depth, len(depths))
+func indexDepths(depths []depthInfo) map[string]depthInfo {
+	out := make(map[string]depthInfo, len(depths))
 	for _, d := range depths {
 		out[d.Queue] = d
 	}
@@ -221,38 +225,38 @@ func byName(depths []depth) map[string]depth {
 
 // exactDepths counts over AMQP, if it is available, and refuses if a queue has ready messages.
 func (d *deletion) exactDepths(ctx context.Context) (map[string]amqpDepth, error) {
-	exact, err := d.c.exactDepths(ctx, d.req.VHost, d.involved())
+	amqpCounts, err := d.c.exactDepths(ctx, d.req.VHost, d.queuesToCheck())
 	if err != nil {
 		return nil, err
 	}
-	var full []string
-	for _, name := range d.involved() {
-		if exact[name].messages > 0 {
-			full = append(full, name)
+	var nonEmptyQueues []string
+	for _, name := range d.queuesToCheck() {
+		if amqpCounts[name].messages > 0 {
+			nonEmptyQueues = append(nonEmptyQueues, name)
 		}
 	}
-	if len(full) == 0 {
-		return exact, nil
+	if len(nonEmptyQueues) == 0 {
+		return amqpCounts, nil
 	}
 	// The deletion is refused. Read the other counts to complete the error message.
-	depths, err := d.c.depths(ctx, d.req.VHost, full, time.Now(), 0)
+	depths, err := d.c.depths(ctx, d.req.VHost, nonEmptyQueues, time.Now(), 0)
 	if err != nil {
 		return nil, err
 	}
-	for i, name := range full {
-		depths[i].setReady(exact[name].messages)
+	for i, name := range nonEmptyQueues {
+		depths[i].setReady(amqpCounts[name].messages)
 	}
-	return nil, d.notEmpty(ctx, depths, func(depth) bool { return true })
+	return nil, d.notEmptyError(ctx, depths, func(depthInfo) bool { return true })
 }
 
-// notEmpty returns a [*NotEmptyError] for the depths that refused selects, or nil if it selects none.
-func (d *deletion) notEmpty(ctx context.Context, depths []depth, refused func(depth) bool) error {
+// notEmptyError returns a [*NotEmptyError] for the depths that blocksDeletion selects, or nil if it selects none.
+func (d *deletion) notEmptyError(ctx context.Context, depths []depthInfo, blocksDeletion func(depthInfo) bool) error {
 	e := &NotEmptyError{VHost: d.req.VHost}
 	for _, depth := range depths {
-		if refused(depth) {
+		if blocksDeletion(depth) {
 			e.Depths = append(e.Depths, depth.Depth)
 			if !depth.Known {
-				e.Evidence = d.c.missingEvidence(ctx)
+				e.Evidence = d.c.explainMissingCount(ctx)
 			}
 		}
 	}
@@ -262,14 +266,14 @@ func (d *deletion) notEmpty(ctx context.Context, depths []depth, refused func(de
 	return e
 }
 
-// delete deletes the queues in order. depths is nil when it does not matter what they hold.
-func (d *deletion) delete(ctx context.Context, depths map[string]depth) error {
+// delete deletes the queues in order. depths is nil if the queues were not checked for messages.
+func (d *deletion) delete(ctx context.Context, depths map[string]depthInfo) error {
 	for _, name := range d.req.Queues {
 		bindings, err := d.c.QueueBindings(ctx, d.req.VHost, name)
 		if err != nil {
 			return err
 		}
-		for _, b := range d.removed {
+		for _, b := range d.removedBindings {
 			if destinationType(b) == toQueue && b.Destination == name {
 				bindings = append(bindings, b)
 			}
@@ -280,7 +284,7 @@ func (d *deletion) delete(ctx context.Context, depths map[string]depth) error {
 		if err := ignoreNotFound(d.c.deleteQueue(ctx, d.req.VHost, name, ifEmpty)); err != nil {
 			return d.deleteError(ctx, name, ifEmpty, err)
 		}
-		d.c.absent.note(d.req.VHost, queueObject(name))
+		d.c.recentDeletions.record(d.req.VHost, describeQueue(name))
 		d.result.Deleted = append(d.result.Deleted, name)
 		d.result.Bindings = append(d.result.Bindings, bindings...)
 	}
@@ -297,32 +301,34 @@ func (d *deletion) deleteError(ctx context.Context, name string, ifEmpty bool, e
 	if depthErr != nil {
 		return err
 	}
-	return d.notEmpty(ctx, depths, func(depth) bool { return true })
+	return d.notEmptyError(ctx, depths, func(depthInfo) bool { return true })
 }
 
 // restore recreates the removed bindings of queues that were not deleted. It returns refusal, wrapped in a
 // [*RestoreError] if a binding could not be restored.
 func (d *deletion) restore(ctx context.Context, refusal error) error {
-	if len(d.removed) == 0 {
+	if len(d.removedBindings) == 0 {
 		return refusal
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
 	defer cancel()
-	failed := &RestoreError{VHost: d.req.VHost, Refusal: refusal}
-	for _, b := range d.removed {
+	restoreErr := &RestoreError{VHost: d.req.VHost, Refusal: refusal}
+	for _, b := range d.removedBindings {
 		if destinationType(b) == toQueue && slices.Contains(d.result.Deleted, b.Destination) {
 			continue
 		}
 		if err := d.c.Bind(ctx, d.req.VHost, b); err != nil {
-			failed.Missing = append(failed.Missing, b)
-			if failed.Cause == nil {
-				failed.Cause = err
+			restoreErr.Missing = append(restoreErr.Missing, b)
+			if restoreErr.Cause == nil {
+				restoreErr.Cause = err
 			}
 		}
 	}
-	if len(failed.Missing) > 0 {
-		return failed
+	if len(restoreErr.Missing) > 0 {
+		return restoreErr
 	}
-	d.c.cfg.Logf(ctx, "restoring bindings that were removed before a deletion", map[string]any{"vhost": d.req.VHost, "bindings": len(d.removed)})
+	d.c.cfg.Logf(ctx, "restoring bindings that were removed before a deletion", map[string]any{
+		"vhost": d.req.VHost, "bindings": len(d.removedBindings),
+	})
 	return refusal
 }

@@ -8,105 +8,109 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// joinWithin is how long a read may be delayed so that other callers can share it.
-const joinWithin = 500 * time.Millisecond
+// maxShareDelay is how long a read may be delayed so that other callers can share it.
+const maxShareDelay = 500 * time.Millisecond
 
 const (
-	// If a read took at least slowRead, [sharedRead.recent] reuses its result for cacheFactor times its duration, up to
-	// maxCacheAge. Otherwise a run that deletes thousands of queues would spend all its time listing them. Objects that
-	// were created since the read are missed: see the race in the package documentation.
-	slowRead    = 250 * time.Millisecond
-	cacheFactor = 5
-	maxCacheAge = 5 * time.Second
-	// After bulkAfter calls of [sharedRead.recent] the run deletes in bulk, and even a quick read is kept for bulkAge.
-	bulkAfter = 10
-	bulkAge   = time.Second
+	// If a read took at least slowReadThreshold, [sharedRead.readRecent] reuses its result for cacheFactor times its
+	// duration, up to maxCacheAge. Otherwise a run that deletes thousands of queues would spend all its time listing
+	// them. Objects that were created since the read are missed: see the race in the package documentation.
+	slowReadThreshold = 250 * time.Millisecond
+	cacheFactor       = 5
+	maxCacheAge       = 5 * time.Second
+	// After bulkCallThreshold calls of [sharedRead.readRecent] the run deletes in bulk, and even a quick read is kept for
+	// bulkCacheAge.
+	bulkCallThreshold = 10
+	bulkCacheAge      = time.Second
 )
 
 // sharedRead lets the callers of one run share costly reads. Each caller names the earliest start time that it accepts,
-// and one read serves all callers that accept it. At most one read runs per vhost. Only [sharedRead.recent] returns the
-// result of a read that ended before the call.
+// and one read serves all callers that accept it. At most one read runs per vhost. Only [sharedRead.readRecent] returns
+// the result of a read that ended before the call.
 type sharedRead[T any] struct {
 	read func(ctx context.Context, vhost string) (T, error)
 
-	mu      sync.Mutex
-	planned map[string][]*plannedRead[T]
-	busy    map[string]chan struct{}
-	last    map[string]cachedRead[T]
-	// asked counts the calls of recent.
-	asked int
+	mu           sync.Mutex
+	plannedReads map[string][]*plannedRead[T]
+	semaphores   map[string]chan struct{}
+	cache        map[string]cachedRead[T]
+	// recentCalls counts the calls of readRecent.
+	recentCalls int
 }
 
-// cachedRead is a result that is kept for [sharedRead.recent].
+// cachedRead is a result that is kept for [sharedRead.readRecent].
 type cachedRead[T any] struct {
-	value T
-	until time.Time // when it is too old
+	value     T
+	expiresAt time.Time // when it is too old
 }
 
 // plannedRead is a read that has not started yet, or is running. done is closed when value and err are set, or when the
 // caller that runs the read is cancelled. Another caller then reads.
 type plannedRead[T any] struct {
-	at        time.Time // when it is to start
-	started   time.Time // when it did; zero before
-	done      chan struct{}
-	value     T
-	err       error
-	abandoned bool
-	// outdated is set if this client wrote something after the read started.
-	outdated bool
+	scheduledAt time.Time // when it is to start
+	startedAt   time.Time // zero until the read starts
+	done        chan struct{}
+	value       T
+	err         error
+	isAbandoned bool
+	// isOutdated is set if this client wrote something after the read started.
+	isOutdated bool
 }
 
 func newSharedRead[T any](read func(ctx context.Context, vhost string) (T, error)) *sharedRead[T] {
 	return &sharedRead[T]{
-		read: read, planned: map[string][]*plannedRead[T]{}, busy: map[string]chan struct{}{},
-		last: map[string]cachedRead[T]{},
+		read: read, plannedReads: map[string][]*plannedRead[T]{}, semaphores: map[string]chan struct{}{},
+		cache: map[string]cachedRead[T]{},
 	}
 }
 
-// recent returns a cached result if reads are slow or frequent, and then sets cached. Otherwise it starts a read.
-func (s *sharedRead[T]) recent(ctx context.Context, vhost string) (value T, cached bool, err error) {
+// readRecent returns a cached result if reads are slow or frequent, and then sets isCached. Otherwise it starts a read.
+func (s *sharedRead[T]) readRecent(ctx context.Context, vhost string) (value T, isCached bool, err error) {
 	s.mu.Lock()
-	s.asked++
-	last, ok := s.last[vhost]
+	s.recentCalls++
+	entry, ok := s.cache[vhost]
 	s.mu.Unlock()
 	now := time.Now()
-	if ok && now.Before(last.until) {
-		return last.value, true, nil
+	if ok && now.Before(entry.expiresAt) {
+		return entry.value, true, nil
 	}
-	value, err = s.notBefore(ctx, vhost, now)
+	value, err = s.readNotBefore(ctx, vhost, now)
 	return value, false, err
 }
 
-// outdated discards the cached result after a write of this client, and keeps running reads out of the cache.
-func (s *sharedRead[T]) outdated(vhost string) {
+// invalidate discards the cached result after a write of this client, and keeps running reads out of the cache.
+func (s *sharedRead[T]) invalidate(vhost string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.last, vhost)
-	for _, r := range s.planned[vhost] {
-		r.outdated = r.outdated || !r.started.IsZero()
+	delete(s.cache, vhost)
+	for _, r := range s.plannedReads[vhost] {
+		r.isOutdated = r.isOutdated || !r.startedAt.IsZero()
 	}
 }
 
-// keep caches a read's result for recent. The caller holds s.mu.
-func (s *sharedRead[T]) keep(vhost string, r *plannedRead[T], now time.Time) {
-	if took := now.Sub(r.started); r.err == nil && !r.outdated && (took >= slowRead || s.asked > bulkAfter) {
-		s.last[vhost] = cachedRead[T]{value: r.value, until: r.started.Add(min(max(cacheFactor*took, bulkAge), maxCacheAge))}
+// cacheResult caches a read's result for readRecent. The caller holds s.mu.
+func (s *sharedRead[T]) cacheResult(vhost string, r *plannedRead[T], now time.Time) {
+	if elapsed := now.Sub(r.startedAt); r.err == nil && !r.isOutdated &&
+		(elapsed >= slowReadThreshold || s.recentCalls > bulkCallThreshold) {
+		s.cache[vhost] = cachedRead[T]{
+			value: r.value, expiresAt: r.startedAt.Add(min(max(cacheFactor*elapsed, bulkCacheAge), maxCacheAge)),
+		}
 	}
 }
 
-// notBefore returns the result of a read that starts no earlier than due.
-func (s *sharedRead[T]) notBefore(ctx context.Context, vhost string, due time.Time) (T, error) {
+// readNotBefore returns the result of a read that starts no earlier than earliestStart.
+func (s *sharedRead[T]) readNotBefore(ctx context.Context, vhost string, earliestStart time.Time) (T, error) {
 	for {
-		r, mine := s.join(vhost, due)
-		if mine {
+		r, mustRun := s.join(vhost, earliestStart)
+		if mustRun {
 			return s.run(ctx, vhost, r)
 		}
 		select {
 		case <-ctx.Done():
-			var none T
-			return none, ctx.Err()
+			var zero T
+			return zero, ctx.Err()
 		case <-r.done:
-			if !r.abandoned {
+			if !r.isAbandoned {
 				return r.value, r.err
 			}
 		}
@@ -114,85 +118,86 @@ func (s *sharedRead[T]) notBefore(ctx context.Context, vhost string, due time.Ti
 }
 
 // join finds a read that starts late enough and soon enough, or plans a new read that the caller must run.
-func (s *sharedRead[T]) join(vhost string, due time.Time) (r *plannedRead[T], mine bool) {
+func (s *sharedRead[T]) join(vhost string, earliestStart time.Time) (r *plannedRead[T], mustRun bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	for _, r := range s.planned[vhost] {
-		if !r.started.IsZero() {
-			if !r.started.Before(due) {
+	for _, r := range s.plannedReads[vhost] {
+		if !r.startedAt.IsZero() {
+			if !r.startedAt.Before(earliestStart) {
 				return r, false
 			}
 			continue
 		}
-		if at := later(r.at, now); !at.Before(due) && at.Sub(later(due, now)) <= joinWithin {
+		if scheduledAt := laterOf(r.scheduledAt, now); !scheduledAt.Before(earliestStart) &&
+			scheduledAt.Sub(laterOf(earliestStart, now)) <= maxShareDelay {
 			return r, false
 		}
 	}
-	r = &plannedRead[T]{at: later(due, now), done: make(chan struct{})}
-	if due.After(now) {
+	r = &plannedRead[T]{scheduledAt: laterOf(earliestStart, now), done: make(chan struct{})}
+	if earliestStart.After(now) {
 		// Delay the read so that slightly later callers can share it.
-		r.at = due.Add(joinWithin)
+		r.scheduledAt = earliestStart.Add(maxShareDelay)
 	}
-	s.planned[vhost] = append(s.planned[vhost], r)
+	s.plannedReads[vhost] = append(s.plannedReads[vhost], r)
 	return r, true
 }
 
 func (s *sharedRead[T]) run(ctx context.Context, vhost string, r *plannedRead[T]) (T, error) {
 	defer close(r.done)
 	defer s.forget(vhost, r)
-	busy, err := s.begin(ctx, vhost, r)
+	semaphore, err := s.begin(ctx, vhost, r)
 	if err != nil {
-		r.abandoned = true
+		r.isAbandoned = true
 		return r.value, err
 	}
-	defer release(busy, 1)
+	defer release(semaphore, 1)
 	r.value, r.err = s.read(ctx, vhost)
 	// This caller's cancellation must not fail the other callers.
-	r.abandoned = r.err != nil && ctx.Err() != nil
+	r.isAbandoned = r.err != nil && ctx.Err() != nil
 	s.mu.Lock()
-	s.keep(vhost, r, time.Now())
+	s.cacheResult(vhost, r, time.Now())
 	s.mu.Unlock()
 	return r.value, r.err
 }
 
 // begin waits for the read's time, and for the vhost's running read to end. Until then other callers may join.
 func (s *sharedRead[T]) begin(ctx context.Context, vhost string, r *plannedRead[T]) (chan struct{}, error) {
-	if err := sleep.For(ctx, time.Until(r.at)); err != nil {
+	if err := sleep.For(ctx, time.Until(r.scheduledAt)); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
-	busy := s.busy[vhost]
-	if busy == nil {
-		busy = make(chan struct{}, 1)
-		s.busy[vhost] = busy
+	semaphore := s.semaphores[vhost]
+	if semaphore == nil {
+		semaphore = make(chan struct{}, 1)
+		s.semaphores[vhost] = semaphore
 	}
 	s.mu.Unlock()
 	select {
-	case busy <- struct{}{}:
+	case semaphore <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r.started = time.Now()
-	return busy, nil
+	r.startedAt = time.Now()
+	return semaphore, nil
 }
 
 // forget removes a planned read, so that no more callers join it.
 func (s *sharedRead[T]) forget(vhost string, r *plannedRead[T]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	planned := s.planned[vhost]
-	for i := range planned {
-		if planned[i] == r {
-			s.planned[vhost] = append(planned[:i:i], planned[i+1:]...)
+	plannedReads := s.plannedReads[vhost]
+	for i := range plannedReads {
+		if plannedReads[i] == r {
+			s.plannedReads[vhost] = append(plannedReads[:i:i], plannedReads[i+1:]...)
 			return
 		}
 	}
 }
 
-func later(a, b time.Time) time.Time {
+func laterOf(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a
 	}

@@ -39,11 +39,11 @@ func TestSharedReadIsNeverTooOld(t *testing.T) {
 				if i%2 == 0 {
 					due = called.Add(6 * time.Second)
 				}
-				started, err := s.notBefore(t.Context(), "v", due)
+				started, err := s.readNotBefore(t.Context(), "v", due)
 				if err != nil || started.Before(due) {
 					t.Errorf("caller %d wants %s, got %s, %v", i, due, started, err)
 				}
-				if wait := time.Since(later(due, called)); wait > 4*time.Second {
+				if wait := time.Since(laterOf(due, called)); wait > 4*time.Second {
 					t.Errorf("caller %d waited %s", i, wait)
 				}
 			})
@@ -62,12 +62,12 @@ func TestSharedReadAlone(t *testing.T) {
 		s := sharedFixture(&reads, nil)
 		start := time.Now()
 		for range 3 {
-			must(t, second(s.notBefore(t.Context(), "v", time.Now())))
+			must(t, second(s.readNotBefore(t.Context(), "v", time.Now())))
 		}
 		if reads.Load() != 3 || time.Since(start) != 3*time.Second {
 			t.Errorf("%d reads in %s", reads.Load(), time.Since(start))
 		}
-		must(t, second(s.notBefore(t.Context(), "v", time.Now().Add(6*time.Second))))
+		must(t, second(s.readNotBefore(t.Context(), "v", time.Now().Add(6*time.Second))))
 		if took := time.Since(start); took > 11*time.Second {
 			t.Errorf("took %s", took)
 		}
@@ -88,14 +88,14 @@ func TestSharedReadSurvivesItsReader(t *testing.T) {
 				defer cancel()
 				var wg sync.WaitGroup
 				wg.Go(func() {
-					if _, err := s.notBefore(ctx, "v", due); !errors.Is(err, context.DeadlineExceeded) {
+					if _, err := s.readNotBefore(ctx, "v", due); !errors.Is(err, context.DeadlineExceeded) {
 						t.Errorf("the reader: %v", err)
 					}
 				})
 				synctest.Wait()
 				for range 5 {
 					wg.Go(func() {
-						if started, err := s.notBefore(t.Context(), "v", due); err != nil || started.Before(due) {
+						if started, err := s.readNotBefore(t.Context(), "v", due); err != nil || started.Before(due) {
 							t.Errorf("another: %s, %v", started, err)
 						}
 					})
@@ -119,7 +119,7 @@ func TestSharedReadFailsForAll(t *testing.T) {
 		var wg sync.WaitGroup
 		for range 5 {
 			wg.Go(func() {
-				if _, err := s.notBefore(t.Context(), "v", due); !errors.Is(err, broken) {
+				if _, err := s.readNotBefore(t.Context(), "v", due); !errors.Is(err, broken) {
 					t.Error(err)
 				}
 			})
@@ -137,12 +137,13 @@ func TestSharedReadWaitersStop(t *testing.T) {
 		var reads atomic.Int64
 		s := sharedFixture(&reads, nil)
 		var wg sync.WaitGroup
-		wg.Go(func() { must(t, second(s.notBefore(t.Context(), "v", time.Now().Add(6*time.Second)))) })
+		wg.Go(func() { must(t, second(s.readNotBefore(t.Context(), "v", time.Now().Add(6*time.Second)))) })
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		start := time.Now()
-		if _, err := s.notBefore(ctx, "v", time.Now().Add(6*time.Second)); !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != time.Second {
+		if _, err := s.readNotBefore(ctx, "v", time.Now().Add(6*time.Second)); !errors.Is(err, context.DeadlineExceeded) ||
+			time.Since(start) != time.Second {
 			t.Errorf("after %s: %v", time.Since(start), err)
 		}
 		wg.Wait()
@@ -156,7 +157,7 @@ func TestSharedReadOfAMomentAgo(t *testing.T) {
 		s := sharedFixture(&reads, nil) // a read takes a second, so that its value is good for five
 		want := func(wantAged bool, wantReads int64) {
 			t.Helper()
-			if _, cached, err := s.recent(t.Context(), "v"); err != nil || cached != wantAged || reads.Load() != wantReads {
+			if _, cached, err := s.readRecent(t.Context(), "v"); err != nil || cached != wantAged || reads.Load() != wantReads {
 				t.Errorf("aged %t after %d reads (%v), want %t after %d", cached, reads.Load(), err, wantAged, wantReads)
 			}
 		}
@@ -166,15 +167,15 @@ func TestSharedReadOfAMomentAgo(t *testing.T) {
 		want(true, 1)
 		time.Sleep(time.Second)
 		want(false, 2)
-		s.outdated("v")
+		s.invalidate("v")
 		want(false, 3)
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
 			time.Sleep(500 * time.Millisecond)
-			s.outdated("v") // during the read: its callers get the result, but it is not cached
+			s.invalidate("v") // during the read: its callers get the result, but it is not cached
 		}()
-		if _, err := s.notBefore(t.Context(), "v", time.Now()); err != nil {
+		if _, err := s.readNotBefore(t.Context(), "v", time.Now()); err != nil {
 			t.Error(err)
 		}
 		<-done
@@ -187,7 +188,7 @@ func TestSharedReadThatIsQuickIsNotKept(t *testing.T) {
 	reads := 0
 	s := newSharedRead(func(context.Context, string) (int, error) { reads++; return reads, nil })
 	for i := range 3 {
-		if value, cached, err := s.recent(t.Context(), "v"); value != i+1 || cached || err != nil {
+		if value, cached, err := s.readRecent(t.Context(), "v"); value != i+1 || cached || err != nil {
 			t.Errorf("%d, %t, %v", value, cached, err)
 		}
 	}

@@ -42,7 +42,7 @@ func (c *Client) Snapshot(ctx context.Context, vhost string) (definitions.Snapsh
 	return s, err
 }
 
-func (c *Client) snapshotQueues(ctx context.Context, vhost string, statistics bool) ([]definitions.Queue, error) {
+func (c *Client) snapshotQueues(ctx context.Context, vhost string, hasStatistics bool) ([]definitions.Queue, error) {
 	queues, err := c.Queues(ctx, vhost)
 	if err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func (c *Client) snapshotQueues(ctx context.Context, vhost string, statistics bo
 		return nil, err
 	}
 	var consumers map[string][]Consumer
-	if statistics { // without them the broker does not list consumers
+	if hasStatistics { // without statistics the broker does not list consumers
 		consumers, err = c.listConsumers(ctx, vhost)
 		if err != nil {
 			return nil, err
@@ -64,10 +64,10 @@ func (c *Client) snapshotQueues(ctx context.Context, vhost string, statistics bo
 			Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive,
 			Arguments: live.Arguments, Policy: live.Policy,
 		}
-		if depth := depths[q.Name]; depth.present {
+		if depth := depths[q.Name]; depth.hasCounts {
 			q.Messages = &depth.total
 		}
-		if statistics {
+		if hasStatistics {
 			q.Consumers = new(len(consumers[q.Name]))
 		}
 		out = append(out, q)

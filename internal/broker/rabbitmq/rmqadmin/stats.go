@@ -11,7 +11,7 @@ import (
 
 // Stats are the broker's statistics of a queue, up to 10 s old. A value that the broker does not report is nil.
 type Stats struct {
-	// State is that of the queue's process, and "running" if it is healthy.
+	// State is the state of the queue's process, and "running" if it is healthy.
 	State string
 	// Messages includes Ready and Unacknowledged.
 	Messages, Ready, Unacknowledged *int64
@@ -38,34 +38,35 @@ type rate struct {
 	Samples Series   `json:"samples"`
 }
 
-// limits is what [Stats] needs of a queue's arguments or policy.
-type limits struct{ zero bool }
+// lengthLimits records whether a queue's arguments or policy set a length limit of 0.
+type lengthLimits struct{ hasZeroLimit bool }
 
-// UnmarshalJSON ignores anything but an object, because some brokers send an empty one as a list.
-func (l *limits) UnmarshalJSON(data []byte) error {
+// UnmarshalJSON ignores anything but an object, because some brokers send an empty object as a list.
+func (l *lengthLimits) UnmarshalJSON(data []byte) error {
 	var settings map[string]json.RawMessage
 	if json.Unmarshal(data, &settings) == nil {
 		for _, key := range []string{rmqtopology.ArgMaxLength, rmqtopology.ArgMaxLengthBytes} {
-			l.zero = l.zero || string(settings[key]) == "0" || string(settings[rmqtopology.PolicyKey(key)]) == "0"
+			l.hasZeroLimit = l.hasZeroLimit || string(settings[key]) == "0" ||
+				string(settings[rmqtopology.PolicyKey(key)]) == "0"
 		}
 	}
 	return nil
 }
 
 type wireStats struct {
-	Name           string `json:"name"`
-	VHost          string `json:"vhost"`
-	State          string `json:"state"`
-	Consumers      *int   `json:"consumers"`
-	Messages       *int64 `json:"messages"`
-	Ready          *int64 `json:"messages_ready"`
-	Unacknowledged *int64 `json:"messages_unacknowledged"`
-	Head           any    `json:"head_message_timestamp"`
-	Type           string `json:"type"`
-	Arguments      limits `json:"arguments"`
-	Policy         limits `json:"effective_policy_definition"`
-	Depths         rate   `json:"messages_details"`
-	ReadyDepths    rate   `json:"messages_ready_details"`
+	Name           string       `json:"name"`
+	VHost          string       `json:"vhost"`
+	State          string       `json:"state"`
+	Consumers      *int         `json:"consumers"`
+	Messages       *int64       `json:"messages"`
+	Ready          *int64       `json:"messages_ready"`
+	Unacknowledged *int64       `json:"messages_unacknowledged"`
+	Head           any          `json:"head_message_timestamp"`
+	Type           string       `json:"type"`
+	Arguments      lengthLimits `json:"arguments"`
+	Policy         lengthLimits `json:"effective_policy_definition"`
+	Depths         rate         `json:"messages_details"`
+	ReadyDepths    rate         `json:"messages_ready_details"`
 	Rates          struct {
 		Publish    rate `json:"publish_details"`
 		Deliver    rate `json:"deliver_get_details"`
@@ -76,7 +77,8 @@ type wireStats struct {
 	} `json:"message_stats"`
 }
 
-// statsQuery asks for a range of samples. Without one, a broker that collects statistics often reports most rates as 0.
+// statsQuery asks for a range of samples. Without a range, a broker that collects statistics often reports most rates
+// as 0.
 func statsQuery() url.Values {
 	const age, step = "60", "5" // seconds
 	return query("columns", columnsStats,
@@ -85,32 +87,33 @@ func statsQuery() url.Values {
 
 // Stats reads the statistics of one queue. A missing queue is [ErrNotFound].
 func (c *Client) Stats(ctx context.Context, vhost, name string) (Stats, error) {
-	x := c.newCall(ctx, opRead, queueObject(name), vhost)
-	got, err := get[wireStats](x, statsQuery(), "queues", vhost, name)
+	x := c.newCall(ctx, opRead, describeQueue(name), vhost)
+	wire, err := get[wireStats](x, statsQuery(), "queues", vhost, name)
 	if err != nil {
 		return Stats{}, err
 	}
-	if got.Name != name || got.VHost != vhost {
-		return Stats{}, x.wrongObject(got.Name, got.VHost)
+	if wire.Name != name || wire.VHost != vhost {
+		return Stats{}, x.wrongObjectError(wire.Name, wire.VHost)
 	}
-	c.sawVHost(x.answer.endpoint, vhost)
-	return got.stats(), nil
+	c.markVHostReadable(x.response.endpoint, vhost)
+	return wire.stats(), nil
 }
 
-func (got wireStats) stats() Stats {
+func (wire wireStats) stats() Stats {
 	s := Stats{
-		State: got.State, Messages: got.Messages, Ready: got.Ready, Unacknowledged: got.Unacknowledged, Consumers: got.Consumers,
-		In: got.Rates.Publish.Rate, Out: got.Rates.Deliver.Rate, Acked: got.Rates.Ack.Rate,
-		NoCapacity: got.Arguments.zero || got.Policy.zero,
+		State: wire.State, Messages: wire.Messages, Ready: wire.Ready, Unacknowledged: wire.Unacknowledged,
+		Consumers: wire.Consumers,
+		In:        wire.Rates.Publish.Rate, Out: wire.Rates.Deliver.Rate, Acked: wire.Rates.Ack.Rate,
+		NoCapacity: wire.Arguments.hasZeroLimit || wire.Policy.hasZeroLimit,
 	}
-	if r := got.Rates; got.Type != "stream" {
+	if r := wire.Rates; wire.Type != "stream" {
 		s.History = History{
-			Messages: got.Depths.Samples, Ready: got.ReadyDepths.Samples, Published: r.Publish.Samples,
+			Messages: wire.Depths.Samples, Ready: wire.ReadyDepths.Samples, Published: r.Publish.Samples,
 			Delivered: r.ToAck.Samples,
 			Acked:     r.Ack.Samples.Increase() + r.AutoAck.Samples.Increase() + r.GetAutoAck.Samples.Increase(),
 		}
 	}
-	if seconds, ok := got.Head.(float64); ok && seconds > 0 { // "" or null if there is none
+	if seconds, ok := wire.Head.(float64); ok && seconds > 0 { // "" or null if there is none
 		s.Oldest = time.Unix(int64(seconds), 0)
 	}
 	return s

@@ -5,21 +5,23 @@ import (
 	"slices"
 )
 
-// Forget drops what the client and its view have cached of a vhost. A process that runs for long calls it to see changes.
+// Forget drops all cached data of a vhost. A long-running process calls it to see changes.
 func (c *Client) Forget(vhost string) { c.forgetVHost(vhost) }
 
-// StatsList answers for all queues of one vhost from a few lists. It is as old as those lists.
+// StatsList is a snapshot of the queue statistics and exchanges of one vhost. It is not refreshed.
 type StatsList struct {
 	c         *Client
 	stats     map[string]wireStats
-	counts    map[string]counts
+	counts    map[string]queueCounts
 	exchanges map[string]LiveExchange
 }
 
 // ListStats reads the statistics and the exchanges of a vhost. The number of requests does not depend on the number of
 // queues, until a list is so long that it is read in pages.
 func (c *Client) ListStats(ctx context.Context, vhost string) (*StatsList, error) {
-	all, err := listing[wireStats]{c: c, kind: "queues", vhost: vhost, params: statsQuery(), total: func(b Broker) int { return b.Queues }}.read(ctx)
+	all, err := listRequest[wireStats]{
+		c: c, kind: "queues", vhost: vhost, params: statsQuery(), total: func(b Broker) int { return b.Queues },
+	}.read(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +30,8 @@ func (c *Client) ListStats(ctx context.Context, vhost string) (*StatsList, error
 		return nil, err
 	}
 	l := &StatsList{
-		c: c, stats: indexed(all, func(w wireStats) string { return w.Name }), exchanges: indexed(exchanges, func(e LiveExchange) string { return e.Name }),
+		c: c, stats: indexByName(all, func(w wireStats) string { return w.Name }),
+		exchanges: indexByName(exchanges, func(e LiveExchange) string { return e.Name }),
 	}
 	if slices.ContainsFunc(all, func(w wireStats) bool { return w.Messages == nil }) {
 		l.counts, err = c.readCounts(ctx, vhost)
@@ -36,17 +39,18 @@ func (c *Client) ListStats(ctx context.Context, vhost string) (*StatsList, error
 	return l, err
 }
 
-// Stats is [Client.Stats]. It asks the broker about a queue that is not listed: lists omit queues whose node is down.
+// Stats is [Client.Stats], served from the snapshot. It asks the broker about a queue that is not listed: lists omit
+// queues whose node is down.
 func (l *StatsList) Stats(ctx context.Context, vhost, name string) (Stats, error) {
-	if w, listed := l.stats[name]; listed {
+	if w, isListed := l.stats[name]; isListed {
 		return w.stats(), nil
 	}
 	return l.c.Stats(ctx, vhost, name)
 }
 
-// Exchange is [Client.Exchange].
+// Exchange is [Client.Exchange], served from the snapshot.
 func (l *StatsList) Exchange(_ context.Context, _, name string) (LiveExchange, error) {
-	if e, listed := l.exchanges[name]; listed {
+	if e, isListed := l.exchanges[name]; isListed {
 		return e, nil
 	}
 	return LiveExchange{}, ErrNotFound
@@ -56,8 +60,10 @@ func (l *StatsList) Exchange(_ context.Context, _, name string) (LiveExchange, e
 func (l *StatsList) DepthsNow(_ context.Context, _ string, queues []string) ([]Depth, error) {
 	out := make([]Depth, len(queues))
 	for i, name := range queues {
-		n, listed := l.counts[name]
-		out[i] = Depth{Queue: name, Total: n.total, Ready: n.ready, Unacknowledged: n.unacknowledged, Exists: listed, Known: n.present}
+		n, isListed := l.counts[name]
+		out[i] = Depth{
+			Queue: name, Total: n.total, Ready: n.ready, Unacknowledged: n.unacknowledged, Exists: isListed, Known: n.hasCounts,
+		}
 	}
 	return out, nil
 }

@@ -17,15 +17,17 @@ import (
 )
 
 const (
-	// trialTimeout bounds the removal of a trial's temporary object. The removal does not end with the caller's
-	// context. A queue whose removal failed expires after trialExpiry.
+	// trialTimeout bounds the removal of the temporary object of a trial, a declaration that only tests whether the
+	// broker accepts it. The removal does not end with the caller's context. A queue whose removal failed expires after
+	// trialExpiry.
 	trialTimeout = 30 * time.Second
 	trialExpiry  = int64(time.Minute / time.Millisecond)
-	maxName      = 255
+	maxNameBytes = 255
 )
 
 // TryQueue declares a queue like q under a temporary name, and deletes it at once. refusal is why RabbitMQ rejects its
-// arguments, in RabbitMQ's words, or "" if it accepts them. The error is [ErrUnauthorized] if this user may not try.
+// arguments, in RabbitMQ's words, or "" if it accepts them. The error is [ErrUnauthorized] if this user may not declare
+// the queue.
 func (c *Client) TryQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (refusal string, err error) {
 	trial := rmqtopology.Queue{Name: trialName(q.Name), Type: q.Type, Arguments: topology.Arguments{rmqtopology.ArgExpires: trialExpiry}}
 	maps.Copy(trial.Arguments, q.Arguments)
@@ -35,7 +37,9 @@ func (c *Client) TryQueue(ctx context.Context, vhost string, q rmqtopology.Queue
 		}
 	}
 	_, err = c.DeclareQueue(ctx, vhost, trial)
-	return outcomeOfTrial(ctx, err, trial.Name, q.Name, func(ctx context.Context) error { return c.DeleteQueue(ctx, vhost, trial.Name) })
+	return finishTrial(ctx, err, trial.Name, q.Name, func(ctx context.Context) error {
+		return c.DeleteQueue(ctx, vhost, trial.Name)
+	})
 }
 
 // TryExchange is [Client.TryQueue] for an exchange: its type may not be installed.
@@ -43,7 +47,9 @@ func (c *Client) TryExchange(ctx context.Context, vhost string, e LiveExchange) 
 	trial := e
 	trial.Name = trialName(e.Name)
 	err = c.CreateExchange(ctx, vhost, trial)
-	return outcomeOfTrial(ctx, err, trial.Name, e.Name, func(ctx context.Context) error { return c.DeleteExchange(ctx, vhost, trial.Name) })
+	return finishTrial(ctx, err, trial.Name, e.Name, func(ctx context.Context) error {
+		return c.DeleteExchange(ctx, vhost, trial.Name)
+	})
 }
 
 // CheckPermissions returns [ErrUnauthorized] unless the user has the configure, write and read permissions on a name.
@@ -56,18 +62,19 @@ func (c *Client) CheckPermissions(ctx context.Context, vhost, name string) error
 
 // CheckBind returns [ErrUnauthorized] unless the user may read a binding's source and write to its destination. It
 // creates nothing: it binds each end to a missing exchange, and RabbitMQ checks the permissions first. That exchange is
-// named like the temporary objects of a migration of own. Without permissions on such names, nothing is checked.
-func (c *Client) CheckBind(ctx context.Context, vhost, own string, b rmqtopology.Binding) error {
+// named like the temporary objects of a migration of queue. Without permissions on such names, nothing is checked.
+func (c *Client) CheckBind(ctx context.Context, vhost, queue string, b rmqtopology.Binding) error {
 	if b.Source == "" || c.allowsAnyName(ctx, vhost) {
 		return nil
 	}
-	missing := trialName(own) + topology.MigratingSuffix
-	from, to := b, b
-	from.Destination, from.DestinationType, to.Source = missing, rmqtopology.BindingToExchange, missing
-	for _, trial := range []rmqtopology.Binding{from, to} {
-		x := c.newCall(ctx, opBind, bindingObject(b), vhost)
-		err := x.done(x.api().DeclareBinding(vhost, bindingInfo(trial)))
-		if errors.Is(err, ErrUnauthorized) && c.tryPermissions(ctx, vhost, missing) == nil {
+	missingExchange := trialName(queue) + topology.MigratingSuffix
+	sourceProbe, destinationProbe := b, b
+	sourceProbe.Destination, sourceProbe.DestinationType = missingExchange, rmqtopology.BindingToExchange
+	destinationProbe.Source = missingExchange
+	for _, trial := range []rmqtopology.Binding{sourceProbe, destinationProbe} {
+		x := c.newCall(ctx, opBind, describeBinding(b), vhost)
+		err := x.finish(x.api().DeclareBinding(vhost, bindingInfo(trial)))
+		if errors.Is(err, ErrUnauthorized) && c.tryPermissions(ctx, vhost, missingExchange) == nil {
 			return fmt.Errorf("the change rebinds %q to %q, which needs the read permission on the first and the write "+
 				"permission on the second: %w", b.Source, b.Destination, err)
 		}
@@ -78,11 +85,11 @@ func (c *Client) CheckBind(ctx context.Context, vhost, own string, b rmqtopology
 // allowsAnyName reports whether the user has all permissions on a random name, as most users do. It asks once per
 // vhost.
 func (c *Client) allowsAnyName(ctx context.Context, vhost string) bool {
-	once, _ := c.anyName.LoadOrStore(vhost, sync.OnceValue(func() bool {
+	once, _ := c.anyNameChecks.LoadOrStore(vhost, sync.OnceValue(func() bool {
 		return c.tryPermissions(ctx, vhost, strings.ToLower(rand.Text())) == nil
 	}))
-	allowed, ok := once.(func() bool)
-	return ok && allowed()
+	isAllowed, ok := once.(func() bool)
+	return ok && isAllowed()
 }
 
 // tryPermissions creates nothing: it declares a queue with an invalid TTL, and RabbitMQ checks the permissions first.
@@ -97,28 +104,31 @@ func (c *Client) tryPermissions(ctx context.Context, vhost, name string) error {
 	return ctx.Err()
 }
 
-// trialName begins like the name that it stands for, so that the same permissions apply as far as possible. It is
-// ASCII: RabbitMQ 4.0 answers 500 instead of 400 if its refusal names a non-ASCII queue.
+// trialName returns a temporary name that starts with name, so that the same permissions apply as far as possible. It
+// is ASCII: RabbitMQ 4.0 answers 500 instead of 400 if its refusal names a non-ASCII queue.
 func trialName(name string) string {
 	if i := strings.IndexFunc(name, func(r rune) bool { return r > unicode.MaxASCII }); i >= 0 {
 		name = name[:i]
 	}
 	suffix := "-trial-" + strings.ToLower(rand.Text()[:12])
-	return name[:min(len(name), maxName-len(suffix))] + suffix
+	return name[:min(len(name), maxNameBytes-len(suffix))] + suffix
 }
 
-// outcomeOfTrial interprets the result of a trial declaration, and removes the temporary object.
-func outcomeOfTrial(ctx context.Context, declared error, trial, name string, remove func(context.Context) error) (refusal string, err error) {
+// finishTrial interprets the result of a trial declaration, and removes the temporary object.
+func finishTrial(
+	ctx context.Context, declareErr error, trial, name string, remove func(context.Context) error,
+) (refusal string, err error) {
 	var e *Error
 	// A vhost's object limit is not a refusal, because the real object may replace an existing object.
-	if errors.As(declared, &e) && e.Status == http.StatusBadRequest && !strings.Contains(e.Reason, "limit in vhost") {
+	if errors.As(declareErr, &e) && e.Status == http.StatusBadRequest && !strings.Contains(e.Reason, "limit in vhost") {
 		return strings.ReplaceAll(e.Reason, trial, name), nil
 	}
-	if errors.As(declared, &e) && e.Status >= http.StatusBadRequest && e.Status < http.StatusInternalServerError && !e.Is(ErrUnauthorized) {
+	if errors.As(declareErr, &e) && e.Status >= http.StatusBadRequest && e.Status < http.StatusInternalServerError &&
+		!e.Is(ErrUnauthorized) {
 		return "", nil // the vhost does not exist yet, or is full
 	}
-	if declared != nil {
-		return "", declared
+	if declareErr != nil {
+		return "", declareErr
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), trialTimeout)
 	defer cancel()

@@ -17,12 +17,12 @@ import (
 //
 // This client cannot write to the exchange between the check and the deletion, but other clients can.
 func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string) (deleted bool, usedBy []string, err error) {
-	unlock, err := c.exchanges.write(ctx, vhost, name)
+	unlock, err := c.exchangeLocks.lockExclusive(ctx, vhost, name)
 	if err != nil {
 		return false, nil, err
 	}
 	defer unlock()
-	if c.absent.has(vhost, exchangeObject(name)) { // every resource of a topic tries to delete its exchange
+	if c.recentDeletions.has(vhost, describeExchange(name)) { // every resource of a topic tries to delete its exchange
 		return true, nil, nil
 	}
 	usedBy, err = c.exchangeUsers(ctx, vhost, name)
@@ -31,10 +31,10 @@ func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string)
 	}
 	err = ignoreNotFound(c.deleteExchange(ctx, vhost, name, true))
 	if err == nil {
-		c.absent.note(vhost, exchangeObject(name))
+		c.recentDeletions.record(vhost, describeExchange(name))
 	}
-	var refused *Error
-	if errors.As(err, &refused) && refused.Status == http.StatusBadRequest {
+	var apiErr *Error
+	if errors.As(err, &apiErr) && apiErr.Status == http.StatusBadRequest {
 		// Another client has just bound to the exchange.
 		if usedBy, usersErr := c.exchangeUsers(ctx, vhost, name); usersErr == nil && len(usedBy) > 0 {
 			return false, usedBy, nil
@@ -45,45 +45,48 @@ func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string)
 
 // exchangeUsers describes the objects that use an exchange.
 func (c *Client) exchangeUsers(ctx context.Context, vhost, name string) ([]string, error) {
-	at := &recent{Client: c}
-	users, queues, err := c.usersIn(ctx, at, vhost, name)
-	if err != nil || !at.cached {
+	src := &recentReader{Client: c}
+	users, queues, err := c.findExchangeUsers(ctx, src, vhost, name)
+	if err != nil || !src.usedCache {
 		return users, err
 	}
-	if left, err := c.stillExisting(ctx, vhost, queues); err != nil || len(left) == 0 && len(users) == len(queues) {
+	if existingQueues, err := c.filterExisting(ctx, vhost, queues); err != nil ||
+		len(existingQueues) == 0 && len(users) == len(queues) {
 		return nil, err
 	}
-	users, _, err = c.usersIn(ctx, fresh{c}, vhost, name)
+	users, _, err = c.findExchangeUsers(ctx, freshReader{c}, vhost, name)
 	return users, err
 }
 
-// usersIn describes the objects that use an exchange, and names the queues among them. It checks bindings first, which
-// is cheap, and stops if it finds any.
-func (c *Client) usersIn(ctx context.Context, at reader, vhost, name string) (users, queues []string, err error) {
+// findExchangeUsers describes the objects that use an exchange, and names the queues among them. It checks bindings
+// first, which is cheap, and stops if it finds any.
+func (c *Client) findExchangeUsers(
+	ctx context.Context, src reader, vhost, name string,
+) (users, queues []string, err error) {
 	for _, end := range []string{fromExchange, toExchange} {
 		bindings, err := c.exchangeBindings(ctx, vhost, name, end)
 		for _, b := range bindings {
-			users = append(users, bindingObject(b))
+			users = append(users, describeBinding(b))
 		}
 		if err != nil || len(users) > 0 {
 			return users, nil, err
 		}
 	}
-	all, err := at.Queues(ctx, vhost)
+	all, err := src.Queues(ctx, vhost)
 	if err != nil {
 		return nil, nil, err
 	}
-	routes, err := deadLetterRoutes(ctx, at, vhost, all)
+	routes, err := deadLetterRoutes(ctx, src, vhost, all)
 	if err != nil {
 		return nil, nil, err
 	}
 	for queue, route := range routes {
 		if route.Exchange == name {
 			queues = append(queues, queue)
-			users = append(users, fmt.Sprintf("%s, as its %s", queueObject(queue), rmqtopology.ArgDeadLetterExchange))
+			users = append(users, fmt.Sprintf("%s, as its %s", describeQueue(queue), rmqtopology.ArgDeadLetterExchange))
 		}
 	}
-	alternates, err := alternateUsers(ctx, at, vhost, name)
+	alternates, err := alternateUsers(ctx, src, vhost, name)
 	if err != nil {
 		return nil, nil, err
 	}

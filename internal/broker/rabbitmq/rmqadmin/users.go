@@ -11,37 +11,37 @@ import (
 
 // ExchangeUser is one reason not to delete an exchange. One of its fields is set.
 type ExchangeUser struct {
-	// Binding is one from the exchange or to it.
+	// Binding is a binding from the exchange or to it.
 	Binding *rmqtopology.Binding
 	// Queue dead-letters to the exchange.
 	Queue string
-	// Exchange has it as its alternate.
+	// Exchange uses the exchange as its alternate exchange.
 	Exchange string
-	// Policy makes it the alternate of other exchanges.
+	// Policy makes the exchange the alternate of other exchanges.
 	Policy string
 }
 
 func (u ExchangeUser) String() string {
 	switch {
 	case u.Binding != nil:
-		return bindingObject(*u.Binding)
+		return describeBinding(*u.Binding)
 	case u.Queue != "":
-		return fmt.Sprintf("%s, as its %s", queueObject(u.Queue), rmqtopology.ArgDeadLetterExchange)
+		return fmt.Sprintf("%s, as its %s", describeQueue(u.Queue), rmqtopology.ArgDeadLetterExchange)
 	case u.Policy != "":
-		return fmt.Sprintf("%s, as its %s", policyObject(u.Policy), argAlternateExchange)
+		return fmt.Sprintf("%s, as its %s", describePolicy(u.Policy), argAlternateExchange)
 	default:
-		return fmt.Sprintf("%s, as its %s", exchangeObject(u.Exchange), argAlternateExchange)
+		return fmt.Sprintf("%s, as its %s", describeExchange(u.Exchange), argAlternateExchange)
 	}
 }
 
 // ExchangeUsers returns the objects in the view that would make [Client.DeleteExchangeIfUnused] keep an exchange.
 func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]ExchangeUser, error) {
 	var users []ExchangeUser
-	from, to, err := v.ExchangeBindings(ctx, vhost, name)
+	outgoing, incoming, err := v.ExchangeBindings(ctx, vhost, name)
 	if err != nil {
 		return nil, err
 	}
-	for _, b := range slices.Concat(from, to) {
+	for _, b := range slices.Concat(outgoing, incoming) {
 		users = append(users, ExchangeUser{Binding: &b})
 	}
 	queues, err := v.Queues(ctx, vhost)
@@ -62,8 +62,8 @@ func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]Exchang
 }
 
 // alternateUsers returns the exchanges and policies that name an exchange as their alternate.
-func alternateUsers(ctx context.Context, at reader, vhost, name string) (users []ExchangeUser, err error) {
-	exchanges, err := at.exchanges(ctx, vhost)
+func alternateUsers(ctx context.Context, src reader, vhost, name string) (users []ExchangeUser, err error) {
+	exchanges, err := src.exchanges(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func alternateUsers(ctx context.Context, at reader, vhost, name string) (users [
 			users = append(users, ExchangeUser{Exchange: e.Name})
 		}
 	}
-	policies, err := at.cachedPolicies(ctx, vhost)
+	policies, err := src.cachedPolicies(ctx, vhost)
 	for _, p := range policies {
 		if p.Definition[argAlternateExchange] == name {
 			users = append(users, ExchangeUser{Policy: p.Name})

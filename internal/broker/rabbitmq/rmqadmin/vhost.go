@@ -8,9 +8,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// vhostAt is a vhost as seen through one endpoint. They are told apart because one endpoint of several may have a
-// wrong path prefix, behind which everything is "not found".
-type vhostAt struct {
+// endpointVHost is a vhost as seen through one endpoint. Endpoints are tracked separately, because one endpoint of
+// several may have a wrong path prefix, behind which everything is "not found".
+type endpointVHost struct {
 	endpoint int
 	vhost    string
 }
@@ -22,40 +22,40 @@ const vhostObject = "its contents"
 // /api/vhosts/NAME would be simpler, but only administrators may use it.
 const probeExchange = "amq.direct"
 
-// vhostReadable succeeds when the endpoint lets the user read the vhost. A success is remembered, and concurrent callers
-// share one request.
-func (c *Client) vhostReadable(ctx context.Context, endpoint int, vhost string) error {
+// requireReadableVHost succeeds if the endpoint lets the user read the vhost. A success is remembered, and concurrent
+// callers share one request.
+func (c *Client) requireReadableVHost(ctx context.Context, endpoint int, vhost string) error {
 	_, err, _ := c.vhostChecks.Do(fmt.Sprint(endpoint, " ", vhost), func() (any, error) { return nil, c.checkVHost(ctx, endpoint, vhost) })
 	return err
 }
 
 func (c *Client) checkVHost(ctx context.Context, endpoint int, vhost string) error {
 	c.mu.Lock()
-	known := c.readable[vhostAt{endpoint, vhost}]
+	isReadable := c.readableVHosts[endpointVHost{endpoint, vhost}]
 	c.mu.Unlock()
-	if known {
+	if isReadable {
 		return nil
 	}
 	x := c.newCall(ctx, opRead, vhostObject, vhost)
 	x.endpoint = endpoint
-	got, err := get[wireExchange](x, nil, "exchanges", vhost, probeExchange)
+	response, err := get[wireExchange](x, nil, "exchanges", vhost, probeExchange)
 	if err != nil {
 		return err
 	}
-	if got.Name != probeExchange || got.VHost != vhost {
+	if response.Name != probeExchange || response.VHost != vhost {
 		return fmt.Errorf("asked for exchange %q in vhost %q, %s answered about %q in %q: is that RabbitMQ's management API?",
-			probeExchange, vhost, c.endpoints[endpoint], got.Name, got.VHost)
+			probeExchange, vhost, c.endpoints[endpoint], response.Name, response.VHost)
 	}
-	c.sawVHost(endpoint, vhost)
+	c.markVHostReadable(endpoint, vhost)
 	return nil
 }
 
-// sawVHost remembers that an endpoint showed an object of the vhost.
-func (c *Client) sawVHost(endpoint int, vhost string) {
+// markVHostReadable remembers that an endpoint showed an object of the vhost.
+func (c *Client) markVHostReadable(endpoint int, vhost string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.readable[vhostAt{endpoint, vhost}] = true
-	delete(c.gone, vhost)
+	c.readableVHosts[endpointVHost{endpoint, vhost}] = true
+	delete(c.missingVHosts, vhost)
 }
 
 // Users with these tags see all connections, and also vhosts in which they have no permission (3.10 and 4.3).
@@ -67,49 +67,49 @@ const (
 // VHostGone reports whether the vhost is known not to exist. It is false if that is unknown.
 func (c *Client) VHostGone(ctx context.Context, vhost string) bool {
 	c.mu.Lock()
-	known := c.gone[vhost]
-	for at := range c.readable {
-		if at.vhost == vhost {
+	isMissing := c.missingVHosts[vhost]
+	for key := range c.readableVHosts {
+		if key.vhost == vhost {
 			c.mu.Unlock()
 			return false
 		}
 	}
 	c.mu.Unlock()
-	if known {
+	if isMissing {
 		return true
 	}
 	_, err, _ := c.vhostChecks.Do("gone "+vhost, func() (any, error) { return c.Exchange(ctx, vhost, probeExchange) })
 	return errors.Is(err, ErrVHostGone)
 }
 
-// isGone reports whether an unreadable vhost is missing from the list of all vhosts. Like a refusal, an empty list
-// proves nothing: it may come from a proxy.
-func (c *Client) isGone(ctx context.Context, vhost string) bool {
+// isVHostMissing reports whether an unreadable vhost is missing from the list of all vhosts. Like a refusal, an empty
+// list proves nothing: it may come from a proxy.
+func (c *Client) isVHostMissing(ctx context.Context, vhost string) bool {
 	c.mu.Lock()
-	known := c.gone[vhost]
+	isMissing := c.missingVHosts[vhost]
 	c.mu.Unlock()
-	if known {
+	if isMissing {
 		return true
 	}
-	if sees, err := c.seesAll(ctx); err != nil || !sees {
+	if canSeeAll, err := c.canSeeAllObjects(ctx); err != nil || !canSeeAll {
 		return false
 	}
 	all, err := c.listVHosts(ctx)
 	delete(all, "")
-	if _, listed := all[vhost]; err != nil || listed || len(all) == 0 {
+	if _, isListed := all[vhost]; err != nil || isListed || len(all) == 0 {
 		return false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.gone[vhost] = true
+	c.missingVHosts[vhost] = true
 	return true
 }
 
-// VHost is what the broker says about a vhost.
+// VHost describes a vhost, from the management API's list.
 type VHost struct {
 	// DefaultQueueType is the type of a queue that is declared without a type. "" means classic.
 	DefaultQueueType topology.QueueType
-	// Nodes are the nodes of the cluster that run the vhost or should.
+	// Nodes counts the cluster nodes that run the vhost or should run it.
 	Nodes int
 }
 
@@ -120,9 +120,10 @@ func (c *Client) listVHosts(ctx context.Context) (map[string]VHost, error) {
 		DefaultQueueType string            `json:"default_queue_type"`
 		ClusterState     map[string]string `json:"cluster_state"`
 	}
-	got, err := getExisting[wireVHost](c.newCall(ctx, opList, "the vhosts", ""), query("columns", "name,default_queue_type,cluster_state"), "vhosts")
-	out := make(map[string]VHost, len(got))
-	for _, w := range got {
+	response, err := getExisting[wireVHost](c.newCall(ctx, opList, "the vhosts", ""),
+		query("columns", "name,default_queue_type,cluster_state"), "vhosts")
+	out := make(map[string]VHost, len(response))
+	for _, w := range response {
 		v := VHost{Nodes: len(w.ClusterState)}
 		if w.DefaultQueueType != "undefined" { // brokers before 4.0 send this for "not set"
 			v.DefaultQueueType = topology.QueueType(w.DefaultQueueType)

@@ -11,9 +11,9 @@ import (
 )
 
 // These limit how many objects of each kind are read individually before the vhost's whole list is read. They cover any
-// one resource with three tiers, and cost far less than listing 100,000 queues. A refresh of any size then takes 20
-// requests: the single reads, three lists, the overview, both kinds of policies, the vhosts, the consumers and the
-// current user.
+// one Terraform resource with three retry delays, and cost far less than listing 100,000 queues. A refresh of any size
+// then takes 20 requests: the single reads, three lists, the overview, both kinds of policies, the vhosts, the
+// consumers and the current user.
 const (
 	singleQueueReads    = 6
 	singleExchangeReads = 2
@@ -21,9 +21,9 @@ const (
 	singleDepthReads    = 6
 )
 
-// View is a run's cache of the broker's objects. Refreshes and plans read through it, so that each object is read once
-// and the number of requests does not grow with the number of resources. It reads the first few objects of a kind
-// individually, and then the vhost's whole list without statistics.
+// View is a Terraform run's cache of the broker's objects. Refreshes and plans read through it, so that each object is
+// read once and the number of requests does not grow with the number of resources. It reads the first few objects of a
+// kind individually, and then the vhost's whole list without statistics.
 //
 // Entries do not expire, so use the [Client] for anything that must be current. After the client writes an object, the
 // view reads it again individually on its next use. The view misses side effects, such as an auto-delete exchange that
@@ -32,24 +32,24 @@ const (
 // Returned values are shared. Callers must not modify them.
 type View struct {
 	c      *Client
-	vhosts *keyed[*vhostView]
+	vhosts *lazyMap[*vhostView]
 	// vhostList has all vhosts that the user may see.
 	vhostList *readCache[map[string]VHost]
-	// user has the user's tags.
-	user   *readCache[[]string]
-	access accessView
+	// userTags has the user's tags.
+	userTags *readCache[[]string]
+	access   accessView
 }
 
 // vhostView is a view of one vhost.
 type vhostView struct {
-	queues    *readCache[LiveQueue]
-	exchanges *readCache[LiveExchange]
-	bindings  *readCache[[]rmqtopology.Binding]
-	policies  *readCache[[]rmqtopology.Policy]
-	consumers *readCache[map[string][]Consumer]
-	counts    *readCache[map[string]counts]
-	depths    *allowance
-	exact     *exactCounter
+	queues         *readCache[LiveQueue]
+	exchanges      *readCache[LiveExchange]
+	bindings       *readCache[[]rmqtopology.Binding]
+	policies       *readCache[[]rmqtopology.Policy]
+	consumers      *readCache[map[string][]Consumer]
+	counts         *readCache[map[string]queueCounts]
+	depthReadQuota *quota
+	amqpCounter    *limitedAMQPCounter
 }
 
 // fromExchange names the source end of a binding. The destination end is toQueue or toExchange.
@@ -60,11 +60,13 @@ const onlyKey = ""
 
 func newView(c *Client) *View {
 	v := &View{c: c, access: newAccessView(c)}
-	v.vhostList = newReadCache(never, func(ctx context.Context, _ string) (map[string]VHost, error) {
+	v.vhostList = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string]VHost, error) {
 		return c.listVHosts(ctx)
 	}, nil)
-	v.vhosts = newKeyed(v.ofVHost)
-	v.user = newReadCache(never, func(ctx context.Context, _ string) ([]string, error) { return c.userTags(ctx) }, nil)
+	v.vhosts = newLazyMap(v.newVHostView)
+	v.userTags = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) ([]string, error) {
+		return c.userTags(ctx)
+	}, nil)
 	return v
 }
 
@@ -74,20 +76,20 @@ func (c *Client) View() *View { return c.view }
 // FreshView returns a view that has read nothing yet. The client's later writes do not update it.
 func (c *Client) FreshView() *View { return newView(c) }
 
-func (v *View) ofVHost(vhost string) *vhostView {
+func (v *View) newVHostView(vhost string) *vhostView {
 	c := v.c
-	at := &vhostView{
+	cache := &vhostView{
 		queues: newReadCache(singleQueueReads,
 			func(ctx context.Context, name string) (LiveQueue, error) { return c.Queue(ctx, vhost, name) },
 			func(ctx context.Context) (map[string]LiveQueue, error) {
 				all, err := c.Queues(ctx, vhost)
-				return indexed(all, func(q LiveQueue) string { return q.Name }), v.logListFailure(ctx, err)
+				return indexByName(all, func(q LiveQueue) string { return q.Name }), v.logListFailure(ctx, err)
 			}),
 		exchanges: newReadCache(singleExchangeReads,
 			func(ctx context.Context, name string) (LiveExchange, error) { return c.Exchange(ctx, vhost, name) },
 			func(ctx context.Context) (map[string]LiveExchange, error) {
 				all, err := c.listExchanges(ctx, vhost)
-				return indexed(all, func(e LiveExchange) string { return e.Name }), v.logListFailure(ctx, err)
+				return indexByName(all, func(e LiveExchange) string { return e.Name }), v.logListFailure(ctx, err)
 			}),
 		bindings: newReadCache(singleBindingReads,
 			func(ctx context.Context, key string) ([]rmqtopology.Binding, error) {
@@ -98,17 +100,23 @@ func (v *View) ofVHost(vhost string) *vhostView {
 				all, err := c.bindingsByEnd(ctx, vhost)
 				return all, v.logListFailure(ctx, err)
 			}),
-		policies:  newReadCache(never, func(ctx context.Context, _ string) ([]rmqtopology.Policy, error) { return c.Policies(ctx, vhost) }, nil),
-		consumers: newReadCache(never, func(ctx context.Context, _ string) (map[string][]Consumer, error) { return c.listConsumers(ctx, vhost) }, nil),
-		counts:    newReadCache(never, func(ctx context.Context, _ string) (map[string]counts, error) { return c.readCounts(ctx, vhost) }, nil),
-		depths:    &allowance{left: singleDepthReads},
-		exact:     &exactCounter{left: exactInPlans},
+		policies: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) ([]rmqtopology.Policy, error) {
+			return c.Policies(ctx, vhost)
+		}, nil),
+		consumers: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string][]Consumer, error) {
+			return c.listConsumers(ctx, vhost)
+		}, nil),
+		counts: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string]queueCounts, error) {
+			return c.readCounts(ctx, vhost)
+		}, nil),
+		depthReadQuota: &quota{remaining: singleDepthReads},
+		amqpCounter:    &limitedAMQPCounter{remainingQueues: maxAMQPCountsPerPlan},
 	}
 	// Deleting a queue or an exchange deletes its bindings, which are also cached under their other end.
-	at.bindings.dependsOn = func(bindings []rmqtopology.Binding) []string {
-		return slices.Collect(maps.Keys(byEnd(bindings)))
+	cache.bindings.dependsOn = func(bindings []rmqtopology.Binding) []string {
+		return slices.Collect(maps.Keys(indexByEnd(bindings)))
 	}
-	return at
+	return cache
 }
 
 // logListFailure logs why a list failed. RabbitMQ answers 500 to the list of the bindings if the vhost has a binding
@@ -120,23 +128,23 @@ func (v *View) logListFailure(ctx context.Context, err error) error {
 	return err
 }
 
-func indexed[T any](all []T, name func(T) string) map[string]T {
+func indexByName[T any](all []T, name func(T) string) map[string]T {
 	out := make(map[string]T, len(all))
-	for _, one := range all {
-		out[name(one)] = one
+	for _, item := range all {
+		out[name(item)] = item
 	}
 	return out
 }
 
-// Queue is [Client.Queue]. If the queue comes from a list, its counts and consumers are unknown. An unlisted queue is
-// read individually, because lists omit queues whose leader's node is down.
+// Queue is a cached [Client.Queue]. If the queue comes from a list, its counts and consumers are unknown. An unlisted
+// queue is read individually, because lists omit queues whose leader's node is down.
 func (v *View) Queue(ctx context.Context, vhost, name string) (LiveQueue, error) {
-	at := v.vhosts.get(vhost)
-	q, found, err := at.queues.get(ctx, name)
+	cache := v.vhosts.get(vhost)
+	q, found, err := cache.queues.get(ctx, name)
 	if err != nil || found {
 		return q, err
 	}
-	return at.queues.getUnlisted(ctx, name)
+	return cache.queues.getUnlisted(ctx, name)
 }
 
 // FindQueue is Queue for callers that need no proof that an unlisted queue is gone.
@@ -145,16 +153,19 @@ func (v *View) FindQueue(ctx context.Context, vhost, name string) (q LiveQueue, 
 	return q, found && err == nil, ignoreNotFound(err)
 }
 
-// Queues is [Client.Queues].
+// Queues is a cached [Client.Queues].
 func (v *View) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
 	return v.vhosts.get(vhost).queues.list(ctx)
 }
 
-// Exchange is [Client.Exchange].
+// Exchange is a cached [Client.Exchange].
 func (v *View) Exchange(ctx context.Context, vhost, name string) (LiveExchange, error) {
 	e, found, err := v.vhosts.get(vhost).exchanges.get(ctx, name)
 	if err == nil && !found {
-		err = &Error{Op: opRead, Object: exchangeObject(name), VHost: vhost, Reason: "it is not in the list of exchanges", kinds: []error{ErrNotFound}}
+		err = &Error{
+			Op: opRead, Object: describeExchange(name), VHost: vhost, Reason: "it is not in the list of exchanges",
+			kinds: []error{ErrNotFound},
+		}
 	}
 	return e, err
 }
@@ -164,12 +175,12 @@ func (v *View) Exchanges(ctx context.Context, vhost string) ([]LiveExchange, err
 	return v.vhosts.get(vhost).exchanges.list(ctx)
 }
 
-// QueueBindings is [Client.QueueBindings].
+// QueueBindings is a cached [Client.QueueBindings].
 func (v *View) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error) {
 	return v.bindingsAt(ctx, vhost, toQueue, queue)
 }
 
-// ExchangeBindings is [Client.ExchangeBindings].
+// ExchangeBindings is a cached [Client.ExchangeBindings].
 func (v *View) ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error) {
 	source, err = v.bindingsAt(ctx, vhost, fromExchange, exchange)
 	if err == nil {
@@ -179,15 +190,15 @@ func (v *View) ExchangeBindings(ctx context.Context, vhost, exchange string) (so
 }
 
 func (v *View) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
-	got, _, err := v.vhosts.get(vhost).bindings.get(ctx, bindingEnd(end, name))
-	return slices.Clone(got), err
+	result, _, err := v.vhosts.get(vhost).bindings.get(ctx, bindingEnd(end, name))
+	return slices.Clone(result), err
 }
 
 // Policies are the policies and operator policies of a vhost. Any user who may use the management API in the vhost may
 // see them: the tag "policymaker" is for writing them (3.10, 4.0 and 4.3).
 func (v *View) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
-	got, _, err := v.vhosts.get(vhost).policies.get(ctx, onlyKey)
-	return got, err
+	result, _, err := v.vhosts.get(vhost).policies.get(ctx, onlyKey)
+	return result, err
 }
 
 // Consumers returns the consumers of a queue. A queue that was read individually includes them. For other queues it
@@ -197,31 +208,33 @@ func (v *View) Consumers(ctx context.Context, vhost, queue string) ([]Consumer, 
 	if err != nil || !found || q.Subscribed != nil {
 		return q.Subscribed, err
 	}
-	got, _, err := v.vhosts.get(vhost).consumers.get(ctx, onlyKey)
-	return got[queue], err
+	result, _, err := v.vhosts.get(vhost).consumers.get(ctx, onlyKey)
+	return result[queue], err
 }
 
-// VHost is what the broker says about a vhost; the zero value if the user may not see it.
+// VHost returns a vhost's details, or the zero value if the user may not see it.
 func (v *View) VHost(ctx context.Context, vhost string) (VHost, error) {
-	got, _, err := v.vhostList.get(ctx, onlyKey)
-	return got[vhost], err
+	result, _, err := v.vhostList.get(ctx, onlyKey)
+	return result[vhost], err
 }
 
 // Depths is [Client.DepthsNow] for the first few queues. After that it uses one cached list, in which a quorum queue
 // that has not reported yet counts as empty.
 func (v *View) Depths(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
-	at := v.vhosts.get(vhost)
-	if at.depths.take(len(queues)) {
+	cache := v.vhosts.get(vhost)
+	if cache.depthReadQuota.take(len(queues)) {
 		return v.c.DepthsNow(ctx, vhost, queues)
 	}
-	list, _, err := at.counts.get(ctx, onlyKey)
+	list, _, err := cache.counts.get(ctx, onlyKey)
 	if err != nil {
 		return nil, err
 	}
 	out := make([]Depth, len(queues))
 	for i, name := range queues {
-		n, listed := list[name]
-		out[i] = Depth{Queue: name, Total: n.total, Ready: n.ready, Unacknowledged: n.unacknowledged, Exists: listed, Known: n.present}
+		n, isListed := list[name]
+		out[i] = Depth{
+			Queue: name, Total: n.total, Ready: n.ready, Unacknowledged: n.unacknowledged, Exists: isListed, Known: n.hasCounts,
+		}
 	}
 	return out, nil
 }
@@ -238,11 +251,11 @@ func (c *Client) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmq
 
 func (c *Client) bindingsByEnd(ctx context.Context, vhost string) (map[string][]rmqtopology.Binding, error) {
 	all, err := c.listBindings(ctx, vhost)
-	return byEnd(all), err
+	return indexByEnd(all), err
 }
 
-// byEnd indexes bindings by source and by destination.
-func byEnd(bindings []rmqtopology.Binding) map[string][]rmqtopology.Binding {
+// indexByEnd indexes bindings by source and by destination.
+func indexByEnd(bindings []rmqtopology.Binding) map[string][]rmqtopology.Binding {
 	out := map[string][]rmqtopology.Binding{}
 	for _, b := range bindings {
 		for _, end := range endsOf(b) {
@@ -260,55 +273,55 @@ func endsOf(b rmqtopology.Binding) []string {
 // declaration does not show the object's state: the broker adds arguments to a queue, and does not compare all
 // arguments with those of an existing queue.
 
-func (v *View) declaredQueue(vhost, name string) {
+func (v *View) onQueueDeclared(vhost, name string) {
 	v.vhosts.get(vhost).queues.invalidate(name)
-	v.c.queues.outdated(vhost)
-	v.c.absent.forget(vhost, queueObject(name))
+	v.c.queueList.invalidate(vhost)
+	v.c.recentDeletions.forget(vhost, describeQueue(name))
 }
 
-func (v *View) deletedQueue(vhost, name string) {
-	at := v.vhosts.get(vhost)
-	at.queues.invalidate(name)
-	at.bindings.invalidate(bindingEnd(toQueue, name))
+func (v *View) onQueueDeleted(vhost, name string) {
+	cache := v.vhosts.get(vhost)
+	cache.queues.invalidate(name)
+	cache.bindings.invalidate(bindingEnd(toQueue, name))
 }
 
-func (v *View) declaredExchange(vhost, name string) {
+func (v *View) onExchangeDeclared(vhost, name string) {
 	v.vhosts.get(vhost).exchanges.invalidate(name)
-	v.c.exchangeList.outdated(vhost)
-	v.c.absent.forget(vhost, exchangeObject(name))
+	v.c.exchangeList.invalidate(vhost)
+	v.c.recentDeletions.forget(vhost, describeExchange(name))
 }
 
-func (v *View) deletedExchange(vhost, name string) {
-	at := v.vhosts.get(vhost)
-	at.exchanges.invalidate(name)
-	at.bindings.invalidate(bindingEnd(toExchange, name), bindingEnd(fromExchange, name))
+func (v *View) onExchangeDeleted(vhost, name string) {
+	cache := v.vhosts.get(vhost)
+	cache.exchanges.invalidate(name)
+	cache.bindings.invalidate(bindingEnd(toExchange, name), bindingEnd(fromExchange, name))
 }
 
-// wrotePolicy records a written policy, or a deleted policy if p is nil. The broker stores a policy unchanged, so the
-// list is read again only if the write failed.
-func (v *View) wrotePolicy(vhost, name string, p *rmqtopology.Policy, err error) {
+// onPolicyWritten records a written policy, or a deleted policy if p is nil. The broker stores a policy unchanged, so
+// the list is read again only if the write failed.
+func (v *View) onPolicyWritten(vhost, name string, p *rmqtopology.Policy, err error) {
 	policies := v.vhosts.get(vhost).policies
-	v.c.queues.outdated(vhost) // the list names each queue's policy
+	v.c.queueList.invalidate(vhost) // the list names each queue's policy
 	if err != nil {
 		policies.invalidate(onlyKey)
 		return
 	}
-	policies.patch(onlyKey, func(have []rmqtopology.Policy) []rmqtopology.Policy {
-		at := slices.IndexFunc(have, func(h rmqtopology.Policy) bool { return h.Name == name && !h.Operator })
+	policies.patch(onlyKey, func(list []rmqtopology.Policy) []rmqtopology.Policy {
+		i := slices.IndexFunc(list, func(h rmqtopology.Policy) bool { return h.Name == name && !h.Operator })
 		switch {
-		case p == nil && at >= 0:
-			return slices.Delete(slices.Clone(have), at, at+1)
-		case p != nil && at >= 0:
-			have = slices.Clone(have)
-			have[at] = p.Compiled(definitions.ReadPattern)
+		case p == nil && i >= 0:
+			return slices.Delete(slices.Clone(list), i, i+1)
+		case p != nil && i >= 0:
+			list = slices.Clone(list)
+			list[i] = p.Compiled(definitions.ReadPattern)
 		case p != nil:
-			have = append(have, p.Compiled(definitions.ReadPattern)) // past the end of slices that callers hold
+			list = append(list, p.Compiled(definitions.ReadPattern)) // past the end of slices that callers hold
 		}
-		return have
+		return list
 	})
 }
 
-// bound invalidates both ends of a binding that was created or removed.
-func (v *View) bound(vhost string, b rmqtopology.Binding) {
+// onBindingChanged invalidates both ends of a binding that was created or removed.
+func (v *View) onBindingChanged(vhost string, b rmqtopology.Binding) {
 	v.vhosts.get(vhost).bindings.invalidate(endsOf(b)...)
 }
