@@ -14,16 +14,16 @@ import (
 // ErrFull ends a run whose target is full. The remaining messages stay in the source.
 var ErrFull = errors.New("the target queue is full")
 
-// countEvery is how long a count of the target stays valid. Other clients publish to the target too.
-const countEvery = 200 * time.Millisecond
+// countInterval is how long a count of the target stays valid. Other clients publish to the target too.
+const countInterval = 200 * time.Millisecond
 
 // capacity tracks how much a run may still publish to a queue with a length limit. When full, such a queue drops old
 // messages and still confirms new messages.
 type capacity struct {
-	messages int64
-	counted  time.Time
-	bytes    int64 // published so far
-	full     bool
+	messageBudget  int64
+	countedAt      time.Time
+	publishedBytes int64 // published so far
+	isFull         bool
 }
 
 // hasCapacity reports whether another copy may be published. A run uses at most half of the free capacity before it
@@ -31,34 +31,34 @@ type capacity struct {
 func (m *mover) hasCapacity() (bool, error) {
 	r := &m.capacity
 	switch {
-	case r.full, m.growth != nil && m.inFlight > 0:
+	case r.isFull, m.watch != nil && m.inFlight > 0:
 		return false, nil
-	case m.o.Target == "", r.messages > 0 && time.Since(r.counted) < countEvery:
+	case m.opts.Target == "", r.messageBudget > 0 && time.Since(r.countedAt) < countInterval:
 		return true, nil
-	case r.messages <= 0 && m.inFlight > 0: // count again once the copies have arrived
+	case r.messageBudget <= 0 && m.inFlight > 0: // count again once the copies have arrived
 		return false, nil
 	}
-	target, err := m.source.find(m.o.Target)
+	target, err := m.source.findQueue(m.opts.Target)
 	if err != nil {
-		return false, fmt.Errorf("checking queue %q: %w", m.o.Target, err)
+		return false, fmt.Errorf("checking queue %q: %w", m.opts.Target, err)
 	}
-	free := min(m.o.Capacity, math.MaxInt32) - int64(target.Messages)
-	if m.o.DryRun {
-		free -= int64(m.report.Moved)
+	freeSlots := min(m.opts.Capacity, math.MaxInt32) - int64(target.Messages)
+	if m.opts.DryRun {
+		freeSlots -= int64(m.report.Moved)
 	}
-	r.full, r.messages, r.counted = free <= 0, max(0, free-int64(m.inFlight)+1)/2, time.Now()
-	return r.messages > 0, nil
+	r.isFull, r.messageBudget, r.countedAt = freeSlots <= 0, max(0, freeSlots-int64(m.inFlight)+1)/2, time.Now()
+	return r.messageBudget > 0, nil
 }
 
-// take reserves capacity for a copy, and reports whether it fits. The first copy of a run may have twice the byte
+// reserve reserves capacity for a copy, and reports whether it fits. The first copy of a run may have twice the byte
 // limit, so that an unusually large message can be moved too.
-func (r *capacity) take(msg amqp091.Publishing, maxBytes int64) bool {
+func (r *capacity) reserve(msg amqp091.Publishing, maxBytes int64) bool {
 	size := amqp.Size(msg)
-	if maxBytes > 0 && (r.bytes > 0 && r.bytes+size > maxBytes || size > 2*maxBytes) {
-		r.full = true
+	if maxBytes > 0 && (r.publishedBytes > 0 && r.publishedBytes+size > maxBytes || size > 2*maxBytes) {
+		r.isFull = true
 		return false
 	}
-	r.bytes += size
-	r.messages--
+	r.publishedBytes += size
+	r.messageBudget--
 	return true
 }

@@ -1,5 +1,6 @@
 // Package rmqtransfer moves messages from a queue to another queue or to an exchange, on one broker. [Open] serves the
-// library, the command and the Terraform action, and runs the loss guards. A migration calls [Move] directly.
+// library, the command and the Terraform action, and runs the loss guards: checks that refuse a run (one move, scan or
+// purge) if it could lose messages. A migration calls [Move] directly.
 //
 //	queue.go         Open, and a run of a dead-letter or parked queue
 //	replay.go        the target of such a run, and the headers of its copies
@@ -41,5 +42,5 @@
 //   - A run that holds messages must be over before the broker's consumer timeout (30 minutes unless configured). After
 //     that the broker requeues them and the run ends with an error. Nothing is lost.
 //
-// A held message costs this process eight bytes of memory.
+// Each of these unacked messages costs this process eight bytes of memory.
 package rmqtransfer

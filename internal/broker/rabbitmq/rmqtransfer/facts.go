@@ -13,8 +13,9 @@ import (
 // optionalTimeout bounds a request to the management API whose answer a run can do without.
 const optionalTimeout = 5 * time.Second
 
-// facts is what one run knows about a vhost. It asks the management API, and falls back on AMQP and the manifest.
-type facts struct {
+// vhostInfo looks up a vhost's queues and routes for one run. It asks the management API, and falls back on AMQP and
+// the manifest (the topic's expected topology).
+type vhostInfo struct {
 	vhost  string
 	source *source
 	// api is nil if the management API is not configured, or if it failed with err.
@@ -22,13 +23,13 @@ type facts struct {
 	err error
 }
 
-// facts connects to the management API. It gives up early unless the API is required.
-func (q Queue) facts(ctx context.Context, s *source, required bool) facts {
-	f := facts{vhost: q.m.VHost, source: s}
+// vhostInfo connects to the management API. It gives up early unless the API is required.
+func (q Queue) vhostInfo(ctx context.Context, s *source, isRequired bool) vhostInfo {
+	f := vhostInfo{vhost: q.manifest.VHost, source: s}
 	if q.cfg.Management == nil {
 		return f
 	}
-	if !required {
+	if !isRequired {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, optionalTimeout)
 		defer cancel()
@@ -40,8 +41,11 @@ func (q Queue) facts(ctx context.Context, s *source, required bool) facts {
 	return f
 }
 
-// deliveries returns a queue's settings. Unless live is set they are the manifest's, and err may say why.
-func (f facts) deliveries(ctx context.Context, q topology.ManifestQueue) (d rmqtopology.Deliveries, live bool, err error) {
+// queueSettings returns a queue's settings. If isLive is false, they come from the manifest instead of the broker, and
+// err may say why.
+func (f vhostInfo) queueSettings(
+	ctx context.Context, q topology.ManifestQueue,
+) (d rmqtopology.Deliveries, isLive bool, err error) {
 	err = f.err
 	if f.api != nil {
 		d, err = f.api.Deliveries(ctx, f.vhost, q)
@@ -55,7 +59,7 @@ func (f facts) deliveries(ctx context.Context, q topology.ManifestQueue) (d rmqt
 }
 
 // routes returns the vhost's routes. The management API must be configured.
-func (f facts) routes(ctx context.Context) (*routes.Map, error) {
+func (f vhostInfo) routes(ctx context.Context) (*routes.Map, error) {
 	if f.api == nil {
 		return nil, f.err
 	}
@@ -63,9 +67,9 @@ func (f facts) routes(ctx context.Context) (*routes.Map, error) {
 	return vhost, err
 }
 
-// unacked counts other clients' unacked messages. A quorum queue's count is up to 10 seconds old, so without a consumer
-// it may be left over from a finished scan.
-func (f facts) unacked(ctx context.Context, q topology.ManifestQueue, consumers int) *int64 {
+// countUnacked counts other clients' unacked messages. A quorum queue's count is up to 10 seconds old, so without a
+// consumer it may be left over from a finished scan.
+func (f vhostInfo) countUnacked(ctx context.Context, q topology.ManifestQueue, consumers int) *int64 {
 	if f.api == nil {
 		return nil
 	}
@@ -75,25 +79,25 @@ func (f facts) unacked(ctx context.Context, q topology.ManifestQueue, consumers 
 	if n == nil || *n == 0 || consumers > 0 {
 		return n
 	}
-	if d, _, _ := f.deliveries(ctx, q); d.Queue.Type != rmqtopology.Classic {
+	if d, _, _ := f.queueSettings(ctx, q); d.Queue.Type != rmqtopology.Classic {
 		return nil
 	}
 	return n
 }
 
-// migration describes a queue's unfinished migration, or returns "". Over AMQP, RabbitMQ 4.3 shows a migration only to
-// a user who has a permission on its exchange.
-func (f facts) migration(ctx context.Context, queue string) string {
+// describeMigration describes a queue's unfinished migration, or returns "". Over AMQP, RabbitMQ 4.3 shows a migration
+// only to a user who has a permission on its exchange.
+func (f vhostInfo) describeMigration(ctx context.Context, queue string) string {
 	names := rmqtopology.Queue{Name: queue}.Migrating()
-	migrating, known := false, false
+	isMigrating, isKnown := false, false
 	if f.api != nil {
 		answer, err := f.api.IsMigrating(ctx, f.vhost, queue)
-		migrating, known = answer, err == nil
+		isMigrating, isKnown = answer, err == nil
 	}
-	if !known {
-		migrating = f.source.hasExchange(names.Switch)
+	if !isKnown {
+		isMigrating = f.source.hasExchange(names.Switch)
 	}
-	if !migrating {
+	if !isMigrating {
 		return ""
 	}
 	return fmt.Sprintf("the migration of queue %q is not finished, and messages may be waiting in queue %q: "+

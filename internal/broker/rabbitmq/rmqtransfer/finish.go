@@ -15,10 +15,10 @@ func (m *mover) finish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
 	s := m.source
-	m.closing = true
+	m.isClosing = true
 	var err error
-	if s.deliveries != nil && !s.cancelled && !s.ch.IsClosed() {
-		m.catchUp()
+	if s.deliveries != nil && !s.isCancelled && !s.ch.IsClosed() {
+		m.receiveOutstanding()
 		err = s.cancel()
 	}
 	if s.deliveries != nil && !s.ch.IsClosed() {
@@ -29,14 +29,14 @@ func (m *mover) finish(ctx context.Context) error {
 	m.settleAll(ctx)
 	m.endWatch()
 	m.settleAll(ctx)
-	slices.SortFunc(m.deferred, func(a, b settled) int { return cmp.Compare(a.tag, b.tag) })
-	tags := make([]uint64, len(m.deferred))
-	for i, d := range m.deferred {
+	slices.SortFunc(m.deferredAcks, func(a, b pendingAck) int { return cmp.Compare(a.tag, b.tag) })
+	tags := make([]uint64, len(m.deferredAcks))
+	for i, d := range m.deferredAcks {
 		tags[i] = d.tag
 	}
-	acked := s.ackLast(tags)
-	for i, d := range m.deferred {
-		m.count(d, i < acked)
+	ackedCount := s.ackLast(tags)
+	for i, d := range m.deferredAcks {
+		m.countResult(d, i < ackedCount)
 	}
 	if !s.ch.IsClosed() {
 		err = errors.Join(err, s.requeueHeld())
@@ -50,24 +50,24 @@ func (m *mover) finish(ctx context.Context) error {
 
 // settleAll waits for the copies in flight, and fails them when ctx ends.
 func (m *mover) settleAll(ctx context.Context) {
-	for expired := ctx.Done(); m.inFlight > 0; {
+	for done := ctx.Done(); m.inFlight > 0; {
 		select {
 		case r := <-m.results:
 			_ = m.settle(r) // the run is ending anyway
-		case <-expired:
-			expired = nil
+		case <-done:
+			done = nil
 			_ = m.publisher.Close(ctx) // this fails the remaining copies
 		}
 	}
 }
 
-// catchUp receives the deliveries in flight before their consumer is cancelled. The broker would requeue them in no
-// order, and drop those at its delivery limit.
-func (m *mover) catchUp() {
+// receiveOutstanding receives the deliveries in flight before their consumer is cancelled. The broker would requeue
+// them in any order, and drop messages that are at its delivery limit.
+func (m *mover) receiveOutstanding() {
 	s := m.source
-	s.ending = true
+	s.isDraining = true
 	maxWait := idleWait
-	if m.low != nil {
+	if m.lowLimit != nil {
 		maxWait = requeueTimeout
 	}
 	timer := time.NewTimer(maxWait)
@@ -79,7 +79,7 @@ func (m *mover) catchUp() {
 				return
 			}
 			m.keepUnread(d)
-		case <-timer.C: // the queue has no more
+		case <-timer.C: // the queue has no more messages
 			return
 		}
 	}
@@ -87,7 +87,7 @@ func (m *mover) catchUp() {
 
 // keepUnread handles a delivery that arrived while the run was ending. The message stays in the source.
 func (m *mover) keepUnread(d *amqp091.Delivery) {
-	if m.take(d) {
-		m.keep(d)
+	if m.recordDelivery(d) {
+		m.keepInSource(d)
 	}
 }

@@ -11,59 +11,61 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// ErrUnchecked is the risk of a scan that cannot read the queue's delivery limit.
+// ErrUnchecked refuses a run that cannot check for message loss, such as a scan that cannot read the delivery limit.
 var ErrUnchecked = errors.New("needs the management API, which failed")
 
-// scanAllUpTo is the depth up to which a scan reads a whole quorum queue, whatever its limit. Such a queue puts requeued
-// messages behind those that were requeued earlier, so only a complete scan keeps their order.
-const scanAllUpTo = 10_000
+// maxFullScanDepth is the depth up to which a scan reads a whole quorum queue, whatever Options.Limit is. Such a queue
+// puts requeued messages behind those that were requeued earlier, so only a complete scan keeps their order.
+const maxFullScanDepth = 10_000
 
 // guard keeps one run of a [Queue] from losing messages, and reports its side effects.
 type guard struct {
 	Queue
 	acceptLoss bool
-	// version is the broker's. deliveries are the source's settings, which are the manifest's unless live is set.
-	version    string
-	deliveries rmqtopology.Deliveries
-	live       bool
-	// counted are the queues that may drop messages before a run can stop.
-	counted []countedQueue
-	// unseen describes the target's settings that could drop messages, but cannot be checked over AMQP.
-	unseen string
+	// version is the RabbitMQ version. sourceSettings come from the broker if hasLiveSettings is set, and otherwise
+	// from the manifest (the topic's expected topology).
+	version         string
+	sourceSettings  rmqtopology.Deliveries
+	hasLiveSettings bool
+	// countedQueues are target queues that may drop messages before a run can stop. They are counted again afterwards.
+	countedQueues []countedQueue
+	// uncheckedSettings describes the target's settings that could drop messages, but cannot be checked over AMQP.
+	uncheckedSettings string
 }
 
-// check prepares a run, or refuses it with every risk.
+// check prepares a run, or refuses it with an error that lists every risk. A risk is an error that describes how
+// messages could be lost.
 func (g *guard) check(ctx context.Context, m *mover) error {
-	r, scans := &m.report, m.o.DryRun || m.o.Filter != nil
-	f := g.facts(ctx, m.source, scans && !g.acceptLoss && r.Found > 0)
-	r.Unacked = f.unacked(ctx, g.source, r.Consumers)
-	migration := f.migration(ctx, g.source.Name)
+	r, isScan := &m.report, m.opts.DryRun || m.opts.Filter != nil
+	f := g.vhostInfo(ctx, m.source, isScan && !g.acceptLoss && r.Found > 0)
+	r.Unacked = f.countUnacked(ctx, g.source, r.Consumers)
+	migration := f.describeMigration(ctx, g.source.Name)
 	if migration != "" {
 		m.warn("%s.", migration)
 	}
 	if r.Found == 0 {
 		return nil
 	}
-	var unchecked error
+	var settingsErr error
 	g.version, _ = m.source.conn.Properties["version"].(string)
-	g.deliveries, g.live, unchecked = f.deliveries(ctx, g.source)
-	if m.o.DryRun && !m.o.hasTarget() && g.quorum() && r.Found <= scanAllUpTo {
-		m.o.Limit = 0
+	g.sourceSettings, g.hasLiveSettings, settingsErr = f.queueSettings(ctx, g.source)
+	if m.opts.DryRun && !m.opts.hasTarget() && g.isQuorumSource() && r.Found <= maxFullScanDepth {
+		m.opts.Limit = 0
 	}
 	var risks []error
-	if scans && unchecked != nil {
+	if isScan && settingsErr != nil {
 		risks = append(risks, fmt.Errorf("scanning queue %q %w: a scan can count as a delivery, and a quorum queue drops "+
 			"messages at its delivery limit. Checking that limit %w: %s",
 			g.source.Name, rmqtopology.ErrMayLose, ErrUnchecked,
-			unchecked.Error())) // not wrapped: advice for the cause would mislead
+			settingsErr.Error())) // not wrapped: advice for the cause would mislead
 	}
-	if !m.o.Discard || m.o.Own != nil || m.o.Filter != nil { // otherwise every message is to be deleted
+	if !m.opts.Discard || m.opts.Own != nil || m.opts.Filter != nil { // otherwise every message is to be deleted
 		risks = append(risks, g.checkSource(ctx, m, migration != ""))
 	}
 	risks = append(risks, g.checkTarget(ctx, f, m)...)
 	switch {
 	case ctx.Err() != nil:
-		return interrupted(ctx)
+		return interruptedError(ctx)
 	case g.acceptLoss:
 		return nil
 	default:
@@ -71,34 +73,34 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 	}
 }
 
-func (g *guard) quorum() bool { return g.deliveries.Queue.Type == rmqtopology.Quorum }
+func (g *guard) isQuorumSource() bool { return g.sourceSettings.Queue.Type == rmqtopology.Quorum }
 
 // checkSource makes a run copy the messages that a requeue could drop. It returns the risk if that is impossible.
-func (g *guard) checkSource(ctx context.Context, m *mover, migrating bool) error {
-	risk := g.deliveries.Check(g.version)
+func (g *guard) checkSource(ctx context.Context, m *mover, isMigrating bool) error {
+	risk := g.sourceSettings.Check(g.version)
 	if risk == nil {
 		return nil
 	}
-	limit, _ := g.deliveries.Limit(g.version)
-	m.low = &lowLimit{limit: limit, requeueCounts: !rmqtopology.AtLeast(g.version, "4.3")}
+	limit, _ := g.sourceSettings.Limit(g.version)
+	m.lowLimit = &lowDeliveryLimit{limit: limit, requeueCounts: !rmqtopology.AtLeast(g.version, "4.3")}
 	var obstacle string
-	switch c := g.deliveries.Queue.Capacity(g.deliveries.Policies); {
+	switch c := g.sourceSettings.Queue.Capacity(g.sourceSettings.Policies); {
 	case limit == 0:
 		return risk
-	case migrating:
+	case isMigrating:
 		obstacle = "the queue is being migrated"
-	case g.deliveries.DeadLetters() && g.deliveries.Setting(rmqtopology.ArgDeadLetterKey) == nil:
+	case g.sourceSettings.DeadLetters() && g.sourceSettings.Setting(rmqtopology.ArgDeadLetterKey) == nil:
 		obstacle = "the queue dead-letters by each message's routing key, which a copy loses"
 	case c.Bytes != rmqtopology.Unlimited:
 		obstacle = "a copy could exceed its " + rmqtopology.ArgMaxLengthBytes
 	case c.Refuses && int64(m.report.Found) >= c.Messages-c.Messages/5: // a full queue rejects until it is 20% below
 		obstacle = "the queue is nearly full, and could reject a copy"
 	default:
-		limited, cancel := context.WithTimeout(ctx, probeTimeout)
+		probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		err := m.publisher.Probe(limited, "")
-		m.low.copies = err == nil
-		if m.low.copies {
+		err := m.publisher.Probe(probeCtx, "")
+		m.lowLimit.canCopy = err == nil
+		if m.lowLimit.canCopy {
 			return nil
 		}
 		obstacle = "a test message failed: " + err.Error()

@@ -16,21 +16,22 @@ import (
 // recoverer has a fixed key, it republishes with a prefix before the message's routing key, "error." by default. The
 // move changes that key, and Spring acks a message even if its copy has no route.
 func (q Queue) WithSpringCheck(ctx context.Context, o *Options) {
-	q.addSpringCheck(o, func() (*routes.Map, error) { return q.facts(ctx, nil, true).routes(ctx) })
+	q.addSpringCheck(o, func() (*routes.Map, error) { return q.vhostInfo(ctx, nil, true).routes(ctx) })
 }
 
-func (q Queue) addSpringCheck(o *Options, load func() (*routes.Map, error)) {
+func (q Queue) addSpringCheck(o *Options, loadRoutes func() (*routes.Map, error)) {
 	queue, check := o.RoutingKey, o.Check
 	if _, topic := q.targetQueue(queue); o.Exchange != "" || topic.WorkQueue.Name != queue {
 		return
 	}
-	load = sync.OnceValues(load)
+	loadRoutes = sync.OnceValues(loadRoutes)
 	o.Check = func(d *amqp091.Delivery) error {
 		key, _ := d.Headers[topology.HeaderSpringRoutingKey].(string)
-		if prefix, derived := strings.CutSuffix(d.RoutingKey, key); derived && key != "" && prefix != "" && key != queue {
-			next := routes.Message{Key: prefix + queue, AnyHeaders: true}
-			if vhost, _ := load(); vhost == nil || len(vhost.Publish(d.Exchange, next).Certain) == 0 {
-				return SpringRouteError{queue, d.Exchange, next.Key}
+		if prefix, hasOriginalKey := strings.CutSuffix(d.RoutingKey, key); hasOriginalKey && key != "" && prefix != "" &&
+			key != queue {
+			republishedMsg := routes.Message{Key: prefix + queue, AnyHeaders: true}
+			if routing, _ := loadRoutes(); routing == nil || len(routing.Publish(d.Exchange, republishedMsg).Certain) == 0 {
+				return SpringRouteError{queue, d.Exchange, republishedMsg.Key}
 			}
 		}
 		if check != nil {
@@ -40,7 +41,7 @@ func (q Queue) addSpringCheck(o *Options, load func() (*routes.Map, error)) {
 	}
 }
 
-// SpringRouteError says that a message's next failure is not known to have a route.
+// SpringRouteError says that Spring AMQP's copy of a message may be unroutable if the message fails again.
 type SpringRouteError struct{ queue, exchange, key string }
 
 func (e SpringRouteError) Error() string {

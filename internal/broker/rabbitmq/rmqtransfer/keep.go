@@ -12,7 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The keys of [topology.HeaderOriginal].
+// These are the keys of [topology.HeaderOriginal], the header in which a copy keeps its original's route and
+// properties.
 const (
 	keyRun          = "run"
 	keyExchange     = "exchange"
@@ -24,19 +25,19 @@ const (
 // lowLimitPrefetch is the largest prefetch on a queue with a low delivery limit.
 const lowLimitPrefetch = 64
 
-// lowLimit is the state of a run whose source drops a message after a few requeues. A message that has used half of the
-// limit is not requeued: it is copied to the back of the queue, and acked when the copy is confirmed. Every requeued
-// message therefore survives, also if the process is killed.
-type lowLimit struct {
+// lowDeliveryLimit is the state of a run whose source drops a message after a few requeues. A message that has used
+// half of the limit is not requeued: it is copied to the back of the queue, and acked when the copy is confirmed. Every
+// requeued message therefore survives, also if the process is killed.
+type lowDeliveryLimit struct {
 	limit int64
 	// requeueCounts says that a nack counts as a delivery, as it does before RabbitMQ 4.3.
 	requeueCounts bool
-	// copies is false if copying is impossible, and the user has accepted the loss.
-	copies bool
-	// streak counts the deliveries since the last one that was at the limit.
-	streak int
-	// copied and dropped count messages.
-	copied, dropped int
+	// canCopy is false if copying is impossible, and the user has accepted the loss.
+	canCopy bool
+	// deliveriesBelowLimit counts the deliveries since the last one that was at the limit.
+	deliveriesBelowLimit int
+	// copiedCount counts the messages copied to the back of the queue, and droppedCount the messages that a requeue drops.
+	copiedCount, droppedCount int
 }
 
 func deliveryCount(d *amqp091.Delivery) int64 {
@@ -44,99 +45,101 @@ func deliveryCount(d *amqp091.Delivery) int64 {
 	return max(0, n)
 }
 
-// drops reports whether the queue drops a message when it is requeued.
-func (l *lowLimit) drops(d *amqp091.Delivery) bool {
+// dropsOnRequeue reports whether the queue drops a message when it is requeued.
+func (l *lowDeliveryLimit) dropsOnRequeue(d *amqp091.Delivery) bool {
 	return deliveryCount(d) > l.limit || l.requeueCounts && deliveryCount(d) == l.limit
 }
 
-// prefetch is the most messages that may be in flight. A kill requeues them, which drops those at the limit. So the
-// prefetch falls to 1 at such a message, and grows with each message below the limit.
+// prefetch is the most messages that may be in flight. A kill requeues them, which drops any that are at the limit. So
+// the prefetch falls to 1 at such a message, and grows with each message below the limit.
 func (m *mover) prefetch() int {
-	most := m.o.Prefetch
-	if m.growth != nil {
-		most = min(most, growthPrefetch)
+	limit := m.opts.Prefetch
+	if m.watch != nil {
+		limit = min(limit, watchPrefetch)
 	}
-	if m.low != nil && m.low.copies {
-		most = min(most, lowLimitPrefetch, 1+m.low.streak)
+	if m.lowLimit != nil && m.lowLimit.canCopy {
+		limit = min(limit, lowLimitPrefetch, 1+m.lowLimit.deliveriesBelowLimit)
 	}
-	return most
+	return limit
 }
 
-// take counts a delivery, and restores it if it is a copy. It returns false for a copy that this run made, which comes
-// early if it has a high priority or another consumer takes messages too.
-func (m *mover) take(d *amqp091.Delivery) bool {
-	m.source.take(d)
-	run := restoreOriginal(d)
-	if m.low == nil {
+// recordDelivery counts a delivery, and restores it if it is a copy. It returns false for a copy that this run made,
+// which comes early if it has a high priority or another consumer takes messages too.
+func (m *mover) recordDelivery(d *amqp091.Delivery) bool {
+	m.source.countDelivery(d)
+	runID := restoreOriginal(d)
+	if m.lowLimit == nil {
 		return true
 	}
-	m.low.streak++
-	if deliveryCount(d) >= m.low.limit {
-		m.low.streak = 0
+	m.lowLimit.deliveriesBelowLimit++
+	if deliveryCount(d) >= m.lowLimit.limit {
+		m.lowLimit.deliveriesBelowLimit = 0
 	}
-	if run != m.source.name {
+	if runID != m.source.runID {
 		return true
 	}
 	m.scanLimit++
-	m.requeue(d)
+	m.holdForRequeue(d)
 	return false
 }
 
 // needsCopy reports whether a message is too close to the delivery limit to be requeued.
 func (m *mover) needsCopy(d *amqp091.Delivery) bool {
-	return m.low != nil && m.low.copies && deliveryCount(d) >= m.low.limit/2
+	return m.lowLimit != nil && m.lowLimit.canCopy && deliveryCount(d) >= m.lowLimit.limit/2
 }
 
-// keep leaves a message in the source.
-func (m *mover) keep(d *amqp091.Delivery) {
+// keepInSource leaves a message in the source.
+func (m *mover) keepInSource(d *amqp091.Delivery) {
 	if !m.needsCopy(d) {
-		m.requeue(d)
+		m.holdForRequeue(d)
 		return
 	}
-	msg := copyForSource(d, m.source.name)
-	if m.source.conn.CheckSendable("", m.o.Source, &msg) != nil {
-		if !m.low.drops(d) {
-			m.requeue(d)
+	msg := copyForSource(d, m.source.runID)
+	if m.source.conn.CheckSendable("", m.opts.Source, &msg) != nil {
+		if !m.lowLimit.dropsOnRequeue(d) {
+			m.holdForRequeue(d)
 			return
 		}
-		m.trim(&msg)
+		m.trimHeaders(&msg)
 	}
 	m.inFlight++
 	m.publishToSource(d, msg)
 }
 
-// requeue holds a message until the end of the run.
-func (m *mover) requeue(d *amqp091.Delivery) {
-	if m.low != nil && m.low.drops(d) {
-		m.low.dropped++
+// holdForRequeue keeps a message unacked until the end of the run, which requeues it.
+func (m *mover) holdForRequeue(d *amqp091.Delivery) {
+	if m.lowLimit != nil && m.lowLimit.dropsOnRequeue(d) {
+		m.lowLimit.droppedCount++
 	}
 	m.source.hold(d.DeliveryTag)
 }
 
 func (m *mover) publishToSource(d *amqp091.Delivery, msg amqp091.Publishing) {
-	m.publisher.Publish("", m.o.Source, msg, func(err error) { m.results <- result{of: d, kept: &msg, err: err} })
+	m.publisher.Publish("", m.opts.Source, msg, func(err error) {
+		m.results <- copyResult{original: d, sourceCopy: &msg, err: err}
+	})
 }
 
-// settleKept acts on the result of a copy to the source. A failure ends the run. If a requeue would drop the message,
-// the copy is retried until [mover.finish] closes the publisher.
-func (m *mover) settleKept(r result) error {
+// settleSourceCopy acts on the result of a copy to the source. A failure ends the run. If a requeue would drop the
+// message, the copy is retried until [mover.finish] closes the publisher.
+func (m *mover) settleSourceCopy(r copyResult) error {
 	switch {
 	case r.err == nil:
-		m.low.copied++
-		m.ack(settled{tag: r.of.DeliveryTag})
+		m.lowLimit.copiedCount++
+		m.ack(pendingAck{tag: r.original.DeliveryTag})
 		return nil
-	case m.low.drops(r.of) && !errors.Is(r.err, amqp.ErrClosed):
+	case m.lowLimit.dropsOnRequeue(r.original) && !errors.Is(r.err, amqp.ErrClosed):
 		m.inFlight++
-		time.AfterFunc(idleWait, func() { m.publishToSource(r.of, *r.kept) })
+		time.AfterFunc(idleWait, func() { m.publishToSource(r.original, *r.sourceCopy) })
 	default:
-		m.requeue(r.of)
+		m.holdForRequeue(r.original)
 	}
-	return fmt.Errorf("copying message %q to the back of queue %q: %w", r.of.MessageId, m.o.Source, r.err)
+	return fmt.Errorf("copying message %q to the back of queue %q: %w", r.original.MessageId, m.opts.Source, r.err)
 }
 
-// trim removes a copy's largest headers until it fits in a frame. The alternative is to lose the message.
-func (m *mover) trim(msg *amqp091.Publishing) {
-	for len(msg.Headers) > 0 && m.source.conn.CheckSendable("", m.o.Source, msg) != nil {
+// trimHeaders removes a copy's largest headers until it fits in a frame. The alternative is to lose the message.
+func (m *mover) trimHeaders(msg *amqp091.Publishing) {
+	for len(msg.Headers) > 0 && m.source.conn.CheckSendable("", m.opts.Source, msg) != nil {
 		largest, size := "", int64(-1)
 		for name, value := range msg.Headers {
 			if n := amqp.Size(amqp091.Publishing{Headers: amqp091.Table{name: value}}); n > size {
@@ -149,9 +152,9 @@ func (m *mover) trim(msg *amqp091.Publishing) {
 }
 
 // copyForSource returns a copy from which [restoreOriginal] recovers the delivery, except for its counts.
-func copyForSource(d *amqp091.Delivery, run string) amqp091.Publishing {
+func copyForSource(d *amqp091.Delivery, runID string) amqp091.Publishing {
 	original := amqp091.Table{
-		keyRun: run, keyExchange: d.Exchange, keyRoutingKey: d.RoutingKey, keyUserID: d.UserId,
+		keyRun: runID, keyExchange: d.Exchange, keyRoutingKey: d.RoutingKey, keyUserID: d.UserId,
 		keyDeliveryMode: int32(d.DeliveryMode),
 	}
 	msg := amqp.Copy(d, nil, nil)
@@ -171,8 +174,9 @@ func copyForSource(d *amqp091.Delivery, run string) amqp091.Publishing {
 // routingHeaders would deliver a copy to other queues too.
 var routingHeaders = []string{topology.HeaderCC, topology.HeaderBCC}
 
-// restoreOriginal undoes [copyForSource], and returns the run that made the copy. It returns "" for other deliveries.
-func restoreOriginal(d *amqp091.Delivery) (run string) {
+// restoreOriginal undoes [copyForSource], and returns the id of the run that made the copy. It returns "" for other
+// deliveries.
+func restoreOriginal(d *amqp091.Delivery) (runID string) {
 	value, isCopy := d.Headers[topology.HeaderOriginal]
 	if !isCopy {
 		return ""

@@ -9,97 +9,101 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// arrivals is what a run knows about messages that arrived after its start. They carry no mark. A run reads as many
-// messages as the queue had, so it gets a late message only if it has a priority, or if another client takes some.
-type arrivals struct {
-	// prioritized counts the deliveries that may have overtaken others.
-	prioritized int
-	// suspects are the selected messages of a purge that may be late. They are held, and count as skipped, until the
-	// queue's count shows that nothing has arrived.
-	suspects []*amqp091.Delivery
+// lateArrivals tracks late messages, which arrived after the run started. Nothing marks them as late. A run reads as
+// many messages as the queue had, so it gets a late message only if that message has a priority, or if another client
+// takes older messages.
+type lateArrivals struct {
+	// priorityDeliveries counts the deliveries that may have overtaken others.
+	priorityDeliveries int
+	// pendingDeletes are the selected messages of a purge that may be late. They stay unacked, and count as skipped, until
+	// the queue's count shows that nothing has arrived.
+	pendingDeletes []*amqp091.Delivery
 }
 
 // mayOvertake reports whether the source may have delivered a message ahead of older ones.
 func (m *mover) mayOvertake(d *amqp091.Delivery) bool {
 	g := m.guard
-	return g != nil && d.Priority > 0 && (!g.live || g.deliveries.Setting(rmqtopology.ArgMaxPriority) != nil ||
-		g.quorum() && rmqtopology.AtLeast(g.version, "4"))
+	return g != nil && d.Priority > 0 &&
+		(!g.hasLiveSettings || g.sourceSettings.Setting(rmqtopology.ArgMaxPriority) != nil ||
+			g.isQuorumSource() && rmqtopology.AtLeast(g.version, "4"))
 }
 
 // discard deletes a selected message, or postpones that if it may be late.
 func (m *mover) discard(d *amqp091.Delivery) {
-	if m.guard == nil || m.guard.acceptLoss || m.o.Counted || m.report.Consumers == 0 && !m.mayOvertake(d) {
-		m.ack(moved(d))
+	if m.guard == nil || m.guard.acceptLoss || m.opts.Counted || m.report.Consumers == 0 && !m.mayOvertake(d) {
+		m.ack(ackForMove(d))
 		return
 	}
 	if !m.needsCopy(d) {
 		d.Body = nil // a requeue does not need it
 	}
-	m.late.suspects = append(m.late.suspects, d)
+	m.lateArrivals.pendingDeletes = append(m.lateArrivals.pendingDeletes, d)
 	m.source.hold(d.DeliveryTag)
 	m.report.Skipped++
 }
 
-// checkArrivals ends a complete scan. It deletes the suspects, or reports the messages that may have been overtaken.
+// checkArrivals ends a complete scan. It carries out the pending deletes, or reports the messages that may have been
+// overtaken.
 func (m *mover) checkArrivals(ctx context.Context) error {
-	suspects := len(m.late.suspects)
-	if suspects == 0 && (m.late.prioritized == 0 || m.o.Limit > 0 && m.chosen >= m.o.Limit) {
+	pendingCount := len(m.lateArrivals.pendingDeletes)
+	if pendingCount == 0 &&
+		(m.lateArrivals.priorityDeliveries == 0 || m.opts.Limit > 0 && m.selectedCount >= m.opts.Limit) {
 		return nil
 	}
 	if err := m.settleDownTo(ctx, 0); err != nil {
 		return err
 	}
-	arrived, err := m.countArrivals()
+	arrivalCount, err := m.countArrivals()
 	switch {
 	case err != nil:
 		return err
-	case suspects > 0 && (arrived > 0 || m.source.total() < m.scanLimit):
+	case pendingCount > 0 && (arrivalCount > 0 || m.source.totalReceived() < m.scanLimit):
 		return fmt.Errorf("%s kept, because others have arrived or left during the purge, and a priority or another "+
 			"consumer hides which ones are new: run the command again, confirm the purge at its prompt (without --yes), "+
-			"or pass --accept-loss", messages(suspects, "was", "were"))
-	case arrived > 0:
-		m.report.Missed = min(arrived, m.late.prioritized)
+			"or pass --accept-loss", formatMessageCount(pendingCount, "was", "were"))
+	case arrivalCount > 0:
+		m.report.Missed = min(arrivalCount, m.lateArrivals.priorityDeliveries)
 		m.report.Advice = fmt.Sprintf("up to %s not scanned, because messages with a higher priority may have arrived "+
-			"and been taken instead; run again", messages(m.report.Missed, "was", "were"))
+			"and been taken instead; run again", formatMessageCount(m.report.Missed, "was", "were"))
 	}
-	for _, d := range m.takeSuspects() {
+	for _, d := range m.takePendingDeletes() {
 		m.report.Skipped--
-		m.deferred = append(m.deferred, moved(d))
+		m.deferredAcks = append(m.deferredAcks, ackForMove(d))
 	}
 	return nil
 }
 
 // countArrivals returns how many more messages are ready than the run accounts for.
 func (m *mover) countArrivals() (int, error) {
-	ready, err := m.source.ready()
-	if m.low != nil {
-		ready -= m.low.copied
+	ready, err := m.source.countReady()
+	if m.lowLimit != nil {
+		ready -= m.lowLimit.copiedCount
 	}
-	return ready - (m.report.Found - m.source.total()), err
+	return ready - (m.report.Found - m.source.totalReceived()), err
 }
 
-// keepSuspects leaves the suspects that were not deleted in the source.
-func (m *mover) keepSuspects(ctx context.Context) {
+// keepPendingDeletes leaves messages in the source if their deletion is still pending.
+func (m *mover) keepPendingDeletes(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
-	for _, d := range m.takeSuspects() {
-		for m.inFlight >= m.o.Prefetch && ctx.Err() == nil {
-			_ = m.settleDownTo(ctx, m.o.Prefetch-1) // the run is ending anyway
+	for _, d := range m.takePendingDeletes() {
+		for m.inFlight >= m.opts.Prefetch && ctx.Err() == nil {
+			_ = m.settleDownTo(ctx, m.opts.Prefetch-1) // the run is ending anyway
 		}
 		if ctx.Err() == nil {
-			m.keep(d)
+			m.keepInSource(d)
 		} else {
-			m.requeue(d)
+			m.holdForRequeue(d)
 		}
 	}
 }
 
-// takeSuspects returns the suspects, which are then no longer held.
-func (m *mover) takeSuspects() []*amqp091.Delivery {
-	suspects := m.late.suspects
-	m.late.suspects = nil
-	m.source.release(suspects)
-	return suspects
+// takePendingDeletes removes and returns the messages whose deletion is pending. The caller must settle them.
+func (m *mover) takePendingDeletes() []*amqp091.Delivery {
+	deliveries := m.lateArrivals.pendingDeletes
+	m.lateArrivals.pendingDeletes = nil
+	m.source.release(deliveries)
+	return deliveries
 }
 
 // settleDownTo waits until at most n copies are in flight.
@@ -107,7 +111,7 @@ func (m *mover) settleDownTo(ctx context.Context, n int) error {
 	for m.inFlight > n {
 		select {
 		case <-ctx.Done():
-			return interrupted(ctx)
+			return interruptedError(ctx)
 		case r := <-m.results:
 			if err := m.settle(r); err != nil {
 				return err

@@ -28,80 +28,84 @@ const (
 	progressInterval = 200 * time.Millisecond
 )
 
-// mover is one run.
+// mover has the state of one run: a single move, scan or purge of a queue.
 type mover struct {
-	o         Options
-	guard     *guard    // nil outside a [Queue]
-	low       *lowLimit // nil unless the source has a low delivery limit
+	opts      Options
+	guard     *guard            // nil outside a [Queue]
+	lowLimit  *lowDeliveryLimit // nil unless the source has a low delivery limit
 	report    transfer.Report
 	scanLimit int // how many messages may be scanned
 	source    *source
 	publisher *amqp.Publisher
-	results   chan result // buffered for all copies in flight
+	results   chan copyResult // buffered for all copies in flight
 
-	inFlight       int       // copies that await their confirm
-	chosen         int       // messages that the filter wanted
-	replaced       int       // messages that do not count towards the limit
-	failuresInARow int       // failures since the last success
-	deferred       []settled // copied, to be acked once an ack triggers no further delivery
-	closing        bool      // the run is ending, and every ack is deferred
+	inFlight       int          // copies that await their confirm
+	selectedCount  int          // messages that the filter wanted
+	exemptCount    int          // messages that do not count towards the limit
+	failuresInARow int          // failures since the last success
+	deferredAcks   []pendingAck // copied, to be acked once an ack triggers no further delivery
+	isClosing      bool         // the run is ending, and every ack is deferred
 	capacity       capacity
-	growth         *growth // nil unless the target is watched for drops
-	late           arrivals
-	pace           *rate.Limiter
-	next           time.Time // when the next message may be published
+	watch          *targetWatch // nil unless the target is watched for drops
+	lateArrivals   lateArrivals
+	limiter        *rate.Limiter
+	nextPublishAt  time.Time // when the next message may be published
 	lastProgress   time.Time
-	refused        error // in a dry run: why the target would reject every message
+	targetErr      error // in a dry run: why the target would reject every message
 
-	// unsettled is the delivery that the caller's callbacks are handling. It is kept here in case a callback panics.
-	unsettled *amqp091.Delivery
+	// currentDelivery is the delivery that the caller's callbacks are handling. It is kept here in case a callback panics.
+	currentDelivery *amqp091.Delivery
 }
 
 // Move moves messages and reports the results. It returns an error if it ends early, because ctx is done, the source is
 // lost, or the target accepts nothing. Failures of single messages are not errors; the report lists them.
 //
 // When ctx is done, Move waits for the copies in flight, acks their originals, and requeues all other messages.
-func Move(ctx context.Context, o Options) (transfer.Report, error) { return move(ctx, o, nil) }
+func Move(ctx context.Context, opts Options) (transfer.Report, error) { return move(ctx, opts, nil) }
 
-func move(ctx context.Context, o Options, g *guard) (transfer.Report, error) {
-	report := transfer.Report{Left: -1, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Observer: o.Observer}
-	o, err := o.withDefaults()
+func move(ctx context.Context, opts Options, g *guard) (transfer.Report, error) {
+	report := transfer.Report{Left: -1, Exchange: opts.Exchange, RoutingKey: opts.RoutingKey, Observer: opts.Observer}
+	opts, err := opts.withDefaults()
 	if err != nil {
 		return report, err
 	}
-	m := &mover{o: o, guard: g, report: report, results: make(chan result, o.Prefetch), pace: o.pace()}
-	m.source, err = openSource(ctx, o)
+	m := &mover{
+		opts: opts, guard: g, report: report, results: make(chan copyResult, opts.Prefetch), limiter: opts.newLimiter(),
+	}
+	m.source, err = openSource(ctx, opts)
 	if err != nil {
 		if ctx.Err() != nil {
-			err = interrupted(ctx)
+			err = interruptedError(ctx)
 		}
 		return m.report, err
 	}
 	m.publisher = amqp.NewPublisher(amqp.Options{
-		Dial:   func(ctx context.Context) (*amqp.Conn, error) { return o.Dial(ctx, " (transfer, publisher)") },
+		Dial:   func(ctx context.Context) (*amqp.Conn, error) { return opts.Dial(ctx, " (transfer, publisher)") },
 		Window: DefaultPrefetch, // with this many unconfirmed copies, the transfer has stalled anyway
 	})
-	err = m.attempt(ctx)
+	err = m.prepareAndRun(ctx)
 	finishErr := m.finish(context.WithoutCancel(ctx))
 	if g != nil {
-		err = g.conclude(m, err)
+		err = g.completeReport(m, err)
 	}
 	if !errors.Is(err, rmqtopology.ErrMayLose) {
-		o.Tell(m.report)
+		opts.Tell(m.report)
 	}
 	return m.report, errors.Join(err, finishErr)
 }
 
-func interrupted(ctx context.Context) error { return fmt.Errorf("interrupted: %w", context.Cause(ctx)) }
+func interruptedError(ctx context.Context) error {
+	return fmt.Errorf("interrupted: %w", context.Cause(ctx))
+}
 
-// attempt prepares and runs the scan. A panic in a callback ends the run, but its deliveries are still requeued.
-func (m *mover) attempt(ctx context.Context) (err error) {
+// prepareAndRun prepares and runs the scan. A panic in a callback ends the run, but its deliveries are still requeued.
+func (m *mover) prepareAndRun(ctx context.Context) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
 			err = fmt.Errorf("a callback in the options panicked: %v", value)
-			m.keepUnsettled()
+			m.keepCurrentDelivery()
 		}
-		m.keepSuspects(ctx)
+		m.keepPendingDeletes(ctx)
 	}()
 	if err := m.prepare(ctx); err != nil {
 		return err
@@ -122,18 +126,18 @@ func (m *mover) prepare(ctx context.Context) error {
 		}
 	}
 	m.scanLimit = m.report.Found
-	if m.o.Follow {
+	if m.opts.Follow {
 		m.scanLimit = math.MaxInt32
 	}
-	if m.o.Limit > 0 && m.o.Filter == nil { // readAnother raises it
-		m.scanLimit = min(m.scanLimit, m.o.Limit)
+	if m.opts.Limit > 0 && m.opts.Filter == nil { // exemptFromLimit raises it
+		m.scanLimit = min(m.scanLimit, m.opts.Limit)
 	}
-	if m.scanLimit == 0 || !m.o.hasTarget() {
+	if m.scanLimit == 0 || !m.opts.hasTarget() {
 		return nil
 	}
 	err = m.probe(ctx)
-	if m.o.DryRun {
-		m.refused, err = err, nil
+	if m.opts.DryRun {
+		m.targetErr, err = err, nil
 	}
 	return err
 }
@@ -144,17 +148,17 @@ func (m *mover) prepare(ctx context.Context) error {
 // A broker that blocks publishers does not answer the probe. That says nothing about the target, and later publishes
 // report the alarm.
 func (m *mover) probe(ctx context.Context) error {
-	limited, cancel := context.WithTimeout(ctx, probeTimeout)
+	probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	probe := m.publisher.Probe
-	if m.o.Exchange != "" {
+	if m.opts.Exchange != "" {
 		probe = m.publisher.ProbeAny
 	}
-	err := probe(limited, m.o.Exchange)
-	if errors.Is(err, amqp.ErrUnconfirmed) && limited.Err() != nil && ctx.Err() == nil {
+	err := probe(probeCtx, m.opts.Exchange)
+	if errors.Is(err, amqp.ErrUnconfirmed) && probeCtx.Err() != nil && ctx.Err() == nil {
 		err = nil
 	}
-	if err == nil && m.o.Exchange == "" && m.o.Route == nil && m.source.lacks(m.o.RoutingKey) {
+	if err == nil && m.opts.Exchange == "" && m.opts.Route == nil && m.source.isQueueMissing(m.opts.RoutingKey) {
 		err = fmt.Errorf("%w: the queue does not exist", amqp.ErrUnroutable)
 	}
 	if err != nil {
@@ -167,7 +171,7 @@ func (m *mover) probe(ctx context.Context) error {
 const probeTimeout = 5 * time.Second
 
 func (m *mover) targetError(err error) error {
-	return fmt.Errorf("publishing to exchange %q with routing key %q: %w", m.o.Exchange, m.o.RoutingKey, err)
+	return fmt.Errorf("publishing to exchange %q with routing key %q: %w", m.opts.Exchange, m.opts.RoutingKey, err)
 }
 
 // run takes messages until there are no more to take.
@@ -181,14 +185,14 @@ func (m *mover) run(ctx context.Context) error {
 	if err := m.checkArrivals(ctx); err != nil {
 		return err
 	}
-	return m.refused
+	return m.targetErr
 }
 
 // reportProgress calls Progress, at most once per progressInterval.
 func (m *mover) reportProgress() {
-	if m.o.Progress == nil || time.Since(m.lastProgress) < progressInterval {
+	if m.opts.Progress == nil || time.Since(m.lastProgress) < progressInterval {
 		return
 	}
 	m.lastProgress = time.Now()
-	m.o.Progress(m.report.Clone())
+	m.opts.Progress(m.report.Clone())
 }

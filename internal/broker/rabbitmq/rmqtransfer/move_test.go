@@ -249,7 +249,7 @@ func TestRate(t *testing.T) {
 func TestPaceOfHighRates(t *testing.T) {
 	t.Parallel()
 	begun := time.Now()
-	now, pace := begun, Options{Selection: Selection{Rate: 4000}}.pace()
+	now, pace := begun, Options{Selection: Selection{Rate: 4000}}.newLimiter()
 	for range 40_000 {
 		if due := pace.ReserveN(now, 1).DelayFrom(now); due > 0 {
 			now = now.Add(due.Truncate(time.Millisecond) + time.Millisecond)
@@ -416,14 +416,17 @@ func TestSomeFail(t *testing.T) {
 // TestUnconfirmed: an unconfirmed copy has an unknown result, and does not count as failed.
 func TestUnconfirmed(t *testing.T) {
 	t.Parallel()
-	m := &mover{source: &source{}, o: Options{Route: func(*amqp091.Delivery) string { return "" }}}
+	m := &mover{source: &source{}, opts: Options{Route: func(*amqp091.Delivery) string { return "" }}}
 	for i, err := range []error{fmt.Errorf("%w: the channel was closed", amqp.ErrUnconfirmed), amqp.ErrNacked, fmt.Errorf("%w within 5s", amqp.ErrUnconfirmed)} {
-		if err := m.settle(result{of: &amqp091.Delivery{DeliveryTag: uint64(i + 1), MessageId: fmt.Sprint(i)}, err: err}); err != nil {
+		if err := m.settle(copyResult{
+			original: &amqp091.Delivery{DeliveryTag: uint64(i + 1), MessageId: fmt.Sprint(i)}, err: err,
+		}); err != nil {
 			t.Error(err)
 		}
 	}
 	r := m.report
-	if r.Doubtful != 2 || r.Failed != 1 || len(r.Failures) != 2 || !r.Failures[0].Unknown || r.Failures[0].Count != 2 || r.Failures[1].Unknown || len(m.source.held) != 3 {
+	if r.Doubtful != 2 || r.Failed != 1 || len(r.Failures) != 2 || !r.Failures[0].Unknown || r.Failures[0].Count != 2 ||
+		r.Failures[1].Unknown || len(m.source.heldTags) != 3 {
 		t.Errorf("%+v", r)
 	}
 	if text := r.String(); !strings.Contains(text, "1 failed, 2 unconfirmed (possibly duplicated)") {

@@ -25,7 +25,7 @@ type Dial func(ctx context.Context, purpose string) (*amqp.Conn, error)
 // messages count as Failed, and the run's error says why.
 type Selection = transfer.Selection[*amqp091.Delivery]
 
-// Options say what is moved where.
+// Options configure a run: a single move, scan or purge of a queue.
 type Options struct {
 	Selection
 
@@ -43,7 +43,7 @@ type Options struct {
 	Check func(*amqp091.Delivery) error
 
 	// Edit, if set, changes a copy before it is published. The copy has its own header table: see amqp.Copy.
-	Edit func(of *amqp091.Delivery, made *amqp091.Publishing)
+	Edit func(original *amqp091.Delivery, publishing *amqp091.Publishing)
 
 	// Follow keeps the run going until its context ends, as the queue's consumer of highest priority. Messages that
 	// other consumers requeue are then moved instead of redelivered.
@@ -60,23 +60,23 @@ type Options struct {
 
 	// Prefetch is how many messages are in flight at a time.
 	//
-	// Defaults to DefaultPrefetch, or to what Rate publishes in a few seconds.
+	// Defaults to DefaultPrefetch, or to the number of messages that Rate allows in a few seconds.
 	Prefetch int
 }
 
 func (o Options) hasTarget() bool { return o.Exchange != "" || o.RoutingKey != "" || o.Route != nil }
 
-// pace returns the limiter for Rate. Its burst lets a run catch up by a tenth of a second, because at a high rate
+// newLimiter returns the limiter for Rate. Its burst lets a run catch up by a tenth of a second, because at a high rate
 // timers are late by more than the pause between messages.
-func (o Options) pace() *rate.Limiter {
+func (o Options) newLimiter() *rate.Limiter {
 	burst := max(1, int(o.Rate/10))
-	pace := rate.NewLimiter(rate.Limit(o.Rate), burst)
-	pace.AllowN(time.Now(), burst) // a run does not begin with a burst
-	return pace
+	limiter := rate.NewLimiter(rate.Limit(o.Rate), burst)
+	limiter.AllowN(time.Now(), burst) // a run does not begin with a burst
+	return limiter
 }
 
-// rateHorizon is how many seconds' worth of messages are prefetched if Rate is set.
-const rateHorizon = 5
+// prefetchSeconds is how many seconds' worth of messages are prefetched if Rate is set.
+const prefetchSeconds = 5
 
 // withDefaults fills in defaults, and rejects invalid options.
 func (o Options) withDefaults() (Options, error) {
@@ -96,25 +96,25 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Prefetch == 0 {
 		o.Prefetch = DefaultPrefetch
 		if o.Rate > 0 {
-			o.Prefetch = max(1, min(o.Prefetch, int(o.Rate*rateHorizon)))
+			o.Prefetch = max(1, min(o.Prefetch, int(o.Rate*prefetchSeconds)))
 		}
 	}
 	return o, nil
 }
 
-// reasons are the errors by which the report groups failures, whatever their texts.
-var reasons = []error{
+// failureReasons are the errors by which the report groups failures, whatever their texts.
+var failureReasons = []error{
 	amqp.ErrUnroutable, amqp.ErrNoExchange, amqp.ErrForbidden, amqp.ErrNacked, amqp.ErrUnconfirmed, amqp.ErrNotConnected, amqp.ErrClosed,
 }
 
-// failed counts a message that was not copied.
-func (m *mover) failed(id string, err error) {
+// recordFailure counts a message that was not copied.
+func (m *mover) recordFailure(id string, err error) {
 	m.report.Fail(id, err, errors.Is(err, amqp.ErrUnconfirmed), sameReason)
 }
 
 func sameReason(a, b error) bool {
-	if i := slices.IndexFunc(reasons, func(reason error) bool { return errors.Is(b, reason) }); i >= 0 {
-		return errors.Is(a, reasons[i])
+	if i := slices.IndexFunc(failureReasons, func(reason error) bool { return errors.Is(b, reason) }); i >= 0 {
+		return errors.Is(a, failureReasons[i])
 	}
 	return a.Error() == b.Error()
 }

@@ -17,7 +17,8 @@ import (
 type Management interface {
 	// Deliveries returns a queue's live type, arguments and policies.
 	Deliveries(ctx context.Context, vhost string, q topology.ManifestQueue) (rmqtopology.Deliveries, error)
-	// ReplaysSafely reports whether a message that is published by the work queue's name is known to survive a reject.
+	// ReplaysSafely reports whether a message that is replayed through the default exchange is known to reach a queue
+	// if it is rejected again.
 	ReplaysSafely(ctx context.Context, m topology.Manifest) bool
 	// Follow returns the vhost's routes.
 	Follow(ctx context.Context, vhost string) (*routes.Map, routes.SettingsOf, error)
@@ -30,8 +31,9 @@ type Management interface {
 // Config says how a queue is reached.
 type Config struct {
 	Dial Dial
-	// Management connects to the management API, once for each run. If it is nil, the guards use the manifest. If it
-	// fails, they do so too, but refuse a dry run, a filter or another exchange than the topic's with [ErrUnchecked].
+	// Management connects to the management API, once for each run. If it is nil, the checks for message loss use the
+	// manifest's settings. If it fails, they use the manifest too, but refuse these runs with [ErrUnchecked]: a dry
+	// run, a run with a filter, and a move to an exchange other than the topic's own.
 	Management func(context.Context) (Management, error)
 	// NeedsManagement also refuses a move if the management API cannot show the target's limits.
 	NeedsManagement bool
@@ -42,9 +44,9 @@ type Config struct {
 
 // Queue is a topic's dead-letter or parked queue.
 type Queue struct {
-	cfg    Config
-	m      topology.Manifest
-	source topology.ManifestQueue
+	cfg      Config
+	manifest topology.Manifest
+	source   topology.ManifestQueue
 }
 
 var (
@@ -88,7 +90,7 @@ func (q Queue) Purge(ctx context.Context) (transfer.Report, error) {
 	}
 	r.Found, r.Consumers = counts.Messages, counts.Consumers
 	if ctx.Err() != nil {
-		return r, interrupted(ctx)
+		return r, interruptedError(ctx)
 	}
 	err = s.withTimeout(func() (err error) {
 		r.Moved, err = s.ch.QueuePurge(s.queue, false)
@@ -97,6 +99,6 @@ func (q Queue) Purge(ctx context.Context) (transfer.Report, error) {
 	if err != nil {
 		return r, fmt.Errorf("purging queue %q: %w", s.queue, err)
 	}
-	r.Unacked = q.facts(ctx, s, false).unacked(ctx, q.source, r.Consumers)
+	r.Unacked = q.vhostInfo(ctx, s, false).countUnacked(ctx, q.source, r.Consumers)
 	return r, nil
 }

@@ -9,13 +9,13 @@ import (
 )
 
 func (m *mover) wantsMore() bool {
-	return m.source.total() < m.scanLimit && (m.o.Limit == 0 || m.chosen < m.o.Limit)
+	return m.source.totalReceived() < m.scanLimit && (m.opts.Limit == 0 || m.selectedCount < m.opts.Limit)
 }
 
 func (m *mover) scan(ctx context.Context) error {
 	timer := time.NewTimer(idleWait)
 	defer timer.Stop()
-	var silent time.Time // when the expected deliveries stopped
+	var idleSince time.Time // when the expected deliveries stopped
 	for m.wantsMore() {
 		hasCapacity, err := m.hasCapacity()
 		if err != nil {
@@ -30,7 +30,7 @@ func (m *mover) scan(ctx context.Context) error {
 			}
 		}
 		deliveries, wait := m.source.deliveries, idleWait
-		if pause := time.Until(m.next); m.inFlight >= m.o.Prefetch || !hasCapacity {
+		if pause := time.Until(m.nextPublishAt); m.inFlight >= m.opts.Prefetch || !hasCapacity {
 			deliveries = nil
 		} else if pause > 0 {
 			deliveries, wait = nil, pause
@@ -38,34 +38,34 @@ func (m *mover) scan(ctx context.Context) error {
 		timer.Reset(wait)
 		select {
 		case <-ctx.Done():
-			return interrupted(ctx)
+			return interruptedError(ctx)
 		case r := <-m.results:
 			if err := m.settle(r); err != nil {
 				return err
 			}
 		case d, ok := <-deliveries:
-			silent = time.Time{}
-			if err := m.delivered(ctx, d, ok); err != nil {
+			idleSince = time.Time{}
+			if err := m.handleDelivery(ctx, d, ok); err != nil {
 				return err
 			}
 		case now := <-timer.C:
-			if deliveries == nil || m.inFlight > 0 || m.o.Follow {
+			if deliveries == nil || m.inFlight > 0 || m.opts.Follow {
 				continue
 			}
-			if silent.IsZero() {
-				silent = now
+			if idleSince.IsZero() {
+				idleSince = now
 				continue
 			}
-			switch left, err := m.source.ready(); {
+			switch readyCount, err := m.source.countReady(); {
 			case err != nil:
 				return err
-			case left == 0:
+			case readyCount == 0:
 				return nil // another consumer took the rest
-			case now.Sub(silent) > starvationTimeout:
-				return fmt.Errorf("queue %q: %w", m.o.Source, errStarved)
+			case now.Sub(idleSince) > starvationTimeout:
+				return fmt.Errorf("queue %q: %w", m.opts.Source, errStarved)
 			}
 		}
-		if err := m.renew(); err != nil {
+		if err := m.renewConsumer(); err != nil {
 			return err
 		}
 		m.reportProgress()
@@ -76,23 +76,23 @@ func (m *mover) scan(ctx context.Context) error {
 // nextPrefetch returns the prefetch of the next consumer. The first consumer gets one message, so that no other message
 // is touched if the target accepts nothing.
 func (m *mover) nextPrefetch() int {
-	if m.o.Follow { // another consumer would get what arrives while this one is full or renewed
-		return m.o.Prefetch
+	if m.opts.Follow { // other consumers would get the messages that arrive while this consumer is full or renewed
+		return m.opts.Prefetch
 	}
-	return min(1<<min(m.source.consumers, 16), m.prefetch(), m.scanLimit-m.source.total())
+	return min(1<<min(m.source.consumerCount, 16), m.prefetch(), m.scanLimit-m.source.totalReceived())
 }
 
-// renew ends a consumer so that another can follow: because held messages fill half of its prefetch, because it will
-// get no more, or because the prefetch should change.
-func (m *mover) renew() error {
+// renewConsumer cancels the consumer so that scan starts a new consumer. It does so if messages that stay unacked fill
+// half of the prefetch, if the consumer will get no more deliveries, or if the prefetch should change.
+func (m *mover) renewConsumer() error {
 	s := m.source
-	if s.deliveries == nil || s.cancelled || !m.wantsMore() {
+	if s.deliveries == nil || s.isCancelled || !m.wantsMore() {
 		return nil
 	}
-	grow := s.acked >= s.allotted && s.allotted < min(m.prefetch(), m.scanLimit-s.before)
-	stalled := m.inFlight == 0 && s.receivedAll()
-	s.ending = s.ending || grow || stalled || s.allotted > m.prefetch() || 2*s.holding >= s.allotted
-	if !s.ending || !s.receivedAll() {
+	shouldGrow := s.ackedCount >= s.prefetch && s.prefetch < min(m.prefetch(), m.scanLimit-s.earlierCount)
+	isStalled := m.inFlight == 0 && s.receivedAll()
+	s.isDraining = s.isDraining || shouldGrow || isStalled || s.prefetch > m.prefetch() || 2*s.heldCount >= s.prefetch
+	if !s.isDraining || !s.receivedAll() {
 		return nil
 	}
 	if err := s.cancel(); err != nil {
@@ -102,44 +102,44 @@ func (m *mover) renew() error {
 	return nil
 }
 
-// delivered takes a delivery, or learns that its consumer has ended.
-func (m *mover) delivered(ctx context.Context, d *amqp091.Delivery, ok bool) (err error) {
+// handleDelivery handles a value from the deliveries channel. ok is false if the channel was closed.
+func (m *mover) handleDelivery(ctx context.Context, d *amqp091.Delivery, ok bool) (err error) {
 	s := m.source
 	if !ok {
-		if !s.cancelled || s.ch.IsClosed() {
-			return s.lost()
+		if !s.isCancelled || s.ch.IsClosed() {
+			return s.consumerLostError()
 		}
 		s.deliveries = nil
 		return nil
 	}
-	if !m.take(d) {
+	if !m.recordDelivery(d) {
 		return nil
 	}
 	if m.mayOvertake(d) {
-		m.late.prioritized++
+		m.lateArrivals.priorityDeliveries++
 	}
-	m.unsettled = d
-	if m.o.DryRun { // first, because a filter can block, and a kill could drop the message meanwhile
-		m.keepUnsettled()
+	m.currentDelivery = d
+	if m.opts.DryRun { // first, because a filter can block, and a kill could drop the message meanwhile
+		m.keepCurrentDelivery()
 	}
 	switch {
-	case m.o.Own != nil && !m.o.Own(d):
+	case m.opts.Own != nil && !m.opts.Own(d):
 		m.report.Skipped++
 		m.report.Others++
-		m.readAnother()
-	case m.o.Filter != nil && !m.o.Filter(d):
+		m.exemptFromLimit()
+	case m.opts.Filter != nil && !m.opts.Filter(d):
 		m.report.Skipped++
 	default:
-		err = m.selected(ctx, d)
+		err = m.handleSelected(ctx, d)
 	}
-	m.keepUnsettled()
+	m.keepCurrentDelivery()
 	return err
 }
 
-// readAnother replaces a message that does not count towards the limit.
-func (m *mover) readAnother() {
-	m.replaced++
-	if m.o.Limit > 0 && m.o.Filter == nil && m.o.Limit+m.replaced <= m.report.Found {
+// exemptFromLimit records that a message does not count towards Options.Limit, so the run may read another instead.
+func (m *mover) exemptFromLimit() {
+	m.exemptCount++
+	if m.opts.Limit > 0 && m.opts.Filter == nil && m.opts.Limit+m.exemptCount <= m.report.Found {
 		m.scanLimit++
 	}
 }

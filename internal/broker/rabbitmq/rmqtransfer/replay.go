@@ -13,23 +13,24 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Resolve returns the options that move the queue's messages to a target, without a selection or a guard.
+// Resolve returns the options that move the queue's messages to a target, without a filter or the checks that Run makes
+// before it starts.
 func (q Queue) Resolve(to transfer.Target) Options {
 	o := Options{Dial: q.cfg.Dial, Source: q.source.Name, Exchange: to.Exchange, RoutingKey: to.RoutingKey, Edit: keepHistory}
-	switch sequence := q.m.Sequence; {
+	switch sequence := q.manifest.Sequence; {
 	case to.Queue != "":
 		o.Exchange, o.RoutingKey = "", to.Queue
 	case o.Exchange != "" && o.RoutingKey == "" && !q.cfg.EmptyKey:
-		o = byOriginalKey(q.m.Headers, o)
+		o = routeByOriginalKey(q.manifest.Headers, o)
 	case o.hasTarget(), !to.Replay:
 	case sequence != nil && sequence.Exchange != "":
 		o.Exchange = sequence.Exchange
-		o = byOriginalKey(q.m.Headers, o)
+		o = routeByOriginalKey(q.manifest.Headers, o)
 	default:
-		o.RoutingKey = q.m.WorkQueue.Name
+		o.RoutingKey = q.manifest.WorkQueue.Name
 	}
 	if to.Replay {
-		o.Edit = replayEdit(q.m, to.KeepCount)
+		o.Edit = replayEdit(q.manifest, to.KeepCount)
 	}
 	if check := o.Check; to.Replay && !to.AcceptLoss {
 		o.Check = func(d *amqp091.Delivery) error {
@@ -49,14 +50,14 @@ func (q Queue) Resolve(to transfer.Target) Options {
 // replayEdit records a copy's original route and counts the replay. It resets the retry count and age unless keepCount
 // is set.
 func replayEdit(m topology.Manifest, keepCount bool) func(*amqp091.Delivery, *amqp091.Publishing) {
-	return func(of *amqp091.Delivery, made *amqp091.Publishing) {
-		if origin := rmqtopology.OriginOf(amqp.PlainHeaders(of.Headers), of.Body, m.Headers); origin.KeyKnown {
-			origin.Record(made.Headers)
+	return func(original *amqp091.Delivery, publishing *amqp091.Publishing) {
+		if origin := rmqtopology.OriginOf(amqp.PlainHeaders(original.Headers), original.Body, m.Headers); origin.KeyKnown {
+			origin.Record(publishing.Headers)
 		}
-		delete(made.Headers, topology.HeaderSymfonyFailed)
-		made.Headers[topology.HeaderReplays] = topology.Replays(of.Headers[topology.HeaderReplays]) + 1
+		delete(publishing.Headers, topology.HeaderSymfonyFailed)
+		publishing.Headers[topology.HeaderReplays] = topology.Replays(original.Headers[topology.HeaderReplays]) + 1
 		if !keepCount {
-			resetRetries(m, made, time.Now())
+			resetRetries(m, publishing, time.Now())
 		}
 	}
 }
@@ -64,9 +65,9 @@ func replayEdit(m topology.Manifest, keepCount bool) func(*amqp091.Delivery, *am
 var errNoKey = errors.New("the message's headers do not record its routing key: set a target exchange and routing " +
 	"key (--to-exchange with --routing-key), or a target queue (--to)")
 
-// byOriginalKey publishes each copy with the routing key that it had before it was dead-lettered. A message that does
-// not record that key fails.
-func byOriginalKey(h topology.Headers, o Options) Options {
+// routeByOriginalKey publishes each copy with the routing key that it had before it was dead-lettered. A message that
+// does not record that key fails.
+func routeByOriginalKey(h topology.Headers, o Options) Options {
 	o.Route = func(d *amqp091.Delivery) string {
 		return rmqtopology.OriginOf(amqp.PlainHeaders(d.Headers), d.Body, h).RoutingKey
 	}
@@ -80,32 +81,32 @@ func byOriginalKey(h topology.Headers, o Options) Options {
 }
 
 // keepHistory is an Edit that keeps why, when and where a message was dead-lettered.
-func keepHistory(of *amqp091.Delivery, made *amqp091.Publishing) {
-	if history := rmqtopology.History(of.Headers); history != nil {
-		made.Headers[topology.HeaderMovedDeath] = history
+func keepHistory(original *amqp091.Delivery, publishing *amqp091.Publishing) {
+	if history := rmqtopology.History(original.Headers); history != nil {
+		publishing.Headers[topology.HeaderMovedDeath] = history
 	}
 }
 
-// resetRetries takes what counts a message's retries and its age from a copy.
-func resetRetries(m topology.Manifest, made *amqp091.Publishing, now time.Time) {
+// resetRetries resets the headers and properties in which a copy records its retry count and age.
+func resetRetries(m topology.Manifest, publishing *amqp091.Publishing, now time.Time) {
 	h := m.Headers
 	for _, name := range h.Counts() {
-		delete(made.Headers, name)
+		delete(publishing.Headers, name)
 	}
-	if _, seen := made.Headers[h.FirstSeen]; seen { // headers that fill a frame have no room for another one
-		made.Headers[h.FirstSeen] = now.UnixMilli()
+	if _, hasFirstSeen := publishing.Headers[h.FirstSeen]; hasFirstSeen { // a new header might not fit the frame
+		publishing.Headers[h.FirstSeen] = now.UnixMilli()
 	}
-	if _, isJob := made.Headers[rmqtopology.HeaderQueueyAttempt]; isJob {
-		if body, ok := rmqtopology.RestartQueueyJob(made.MessageId, made.Body); ok {
-			made.Body, made.Headers[rmqtopology.HeaderQueueyAttempt] = body, int32(1)
+	if _, isJob := publishing.Headers[rmqtopology.HeaderQueueyAttempt]; isJob {
+		if body, ok := rmqtopology.RestartQueueyJob(publishing.MessageId, publishing.Body); ok {
+			publishing.Body, publishing.Headers[rmqtopology.HeaderQueueyAttempt] = body, int32(1)
 		}
 	}
 	if m.Retry.GiveUpAfter > 0 {
-		made.Timestamp = now
+		publishing.Timestamp = now
 	}
 }
 
-// Advise says what to do about the error of a replay.
+// Advise adds a suggested fix to a replay's error, if it knows a fix.
 func Advise(err error) error {
 	switch {
 	case errors.Is(err, amqp.ErrForbidden):

@@ -14,102 +14,102 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// settled is a delivery that can be acked. moved is false if its copy went back to the source.
-type settled struct {
-	tag   uint64
-	moved bool
-	id    string
+// pendingAck is a delivery that can be acked. isMoved is false if its copy went back to the source.
+type pendingAck struct {
+	tag     uint64
+	isMoved bool
+	id      string
 }
 
-func moved(d *amqp091.Delivery) settled { return settled{d.DeliveryTag, true, idOf(d)} }
+func ackForMove(d *amqp091.Delivery) pendingAck { return pendingAck{d.DeliveryTag, true, idOf(d)} }
 
-// result is what became of a copy.
-type result struct {
-	of *amqp091.Delivery
-	// kept is the copy, if it went back to the source.
-	kept *amqp091.Publishing
-	err  error
+// copyResult is the result of publishing a copy of a delivery.
+type copyResult struct {
+	original *amqp091.Delivery
+	// sourceCopy is the copy, if it was published to the back of the source queue instead of the target.
+	sourceCopy *amqp091.Publishing
+	err        error
 }
 
-// keepUnsettled leaves the current delivery in the source, unless it was published or acked.
-func (m *mover) keepUnsettled() {
-	if d := m.unsettled; d != nil {
-		m.unsettled = nil
-		m.keep(d)
+// keepCurrentDelivery leaves the current delivery in the source, unless it was published or acked.
+func (m *mover) keepCurrentDelivery() {
+	if d := m.currentDelivery; d != nil {
+		m.currentDelivery = nil
+		m.keepInSource(d)
 	}
 }
 
-// selected moves, deletes or counts a message that the selection wants.
-func (m *mover) selected(ctx context.Context, d *amqp091.Delivery) error {
-	edited, refused := m.o.Edited(d)
-	if refused != nil {
-		m.failed(idOf(d), refused)
-		m.readAnother()
+// handleSelected moves, deletes or counts a message that the selection wants.
+func (m *mover) handleSelected(ctx context.Context, d *amqp091.Delivery) error {
+	patchedDelivery, refusal := m.opts.Edited(d)
+	if refusal != nil {
+		m.recordFailure(idOf(d), refusal)
+		m.exemptFromLimit()
 		return nil
 	}
-	m.chosen++
-	refused = m.refused
-	if refused == nil && m.o.Check != nil {
-		refused = m.o.Check(d)
+	m.selectedCount++
+	refusal = m.targetErr
+	if refusal == nil && m.opts.Check != nil {
+		refusal = m.opts.Check(d)
 	}
 	switch {
-	case refused != nil:
-		m.failed(idOf(d), refused)
-	case m.o.DryRun:
+	case refusal != nil:
+		m.recordFailure(idOf(d), refusal)
+	case m.opts.DryRun:
 		m.report.Moved++
-		m.capacity.messages--
-	case m.o.Discard:
-		m.unsettled = nil
+		m.capacity.messageBudget--
+	case m.opts.Discard:
+		m.currentDelivery = nil
 		m.discard(d)
 	default:
 		if err := m.awaitCapacity(ctx); err != nil {
 			return err
 		}
-		m.publish(d, edited)
+		m.publish(d, patchedDelivery)
 	}
 	return nil
 }
 
-func (m *mover) publish(d, edited *amqp091.Delivery) {
-	msg, key := amqp.Copy(edited, nil, nil), m.o.RoutingKey
-	if m.o.Route != nil {
-		key = m.o.Route(d)
+func (m *mover) publish(d, patchedDelivery *amqp091.Delivery) {
+	msg, key := amqp.Copy(patchedDelivery, nil, nil), m.opts.RoutingKey
+	if m.opts.Route != nil {
+		key = m.opts.Route(d)
 	}
-	if m.o.Edit != nil {
-		m.o.Edit(d, &msg)
+	if m.opts.Edit != nil {
+		m.opts.Edit(d, &msg)
 	}
-	if !m.capacity.take(msg, m.o.Bytes) {
+	if !m.capacity.reserve(msg, m.opts.Bytes) {
 		return
 	}
-	if m.o.Rate > 0 {
-		m.next = time.Now().Add(m.pace.Reserve().Delay())
+	if m.opts.Rate > 0 {
+		m.nextPublishAt = time.Now().Add(m.limiter.Reserve().Delay())
 	}
 	m.inFlight++
-	m.unsettled = nil
-	m.publisher.Publish(m.o.Exchange, key, msg, func(err error) { m.results <- result{of: d, err: err} })
+	m.currentDelivery = nil
+	m.publisher.Publish(m.opts.Exchange, key, msg, func(err error) { m.results <- copyResult{original: d, err: err} })
 }
 
 // settle acts on the result of a copy. It returns an error if the next copies would fail too.
-func (m *mover) settle(r result) error {
+func (m *mover) settle(r copyResult) error {
 	m.inFlight--
-	if r.kept != nil {
-		return m.settleKept(r)
+	if r.sourceCopy != nil {
+		return m.settleSourceCopy(r)
 	}
 	if r.err == nil {
 		m.failuresInARow = 0
-		if m.growth != nil {
-			return m.settleGrowing(r.of)
+		if m.watch != nil {
+			return m.settleWatchedCopy(r.original)
 		}
-		m.ack(moved(r.of))
+		m.ack(ackForMove(r.original))
 		return nil
 	}
-	m.failed(idOf(r.of), r.err)
+	m.recordFailure(idOf(r.original), r.err)
 	m.failuresInARow++
-	m.keep(r.of)
+	m.keepInSource(r.original)
 	switch {
 	case errors.Is(r.err, amqp.ErrNoExchange), errors.Is(r.err, amqp.ErrForbidden), errors.Is(r.err, amqp.ErrNotConnected):
 		return m.targetError(r.err)
-	case errors.Is(r.err, amqp.ErrUnroutable) && m.o.Route == nil:
+	case errors.Is(r.err, amqp.ErrUnroutable) && m.opts.Route == nil:
 		return m.targetError(r.err)
 	case m.failuresInARow >= maxFailuresInARow:
 		return fmt.Errorf("%d messages failed in a row: %w", m.failuresInARow, m.targetError(r.err))
@@ -119,19 +119,19 @@ func (m *mover) settle(r result) error {
 }
 
 // ack acks a message whose copy was confirmed. It defers the ack if the broker would answer with an unwanted delivery.
-func (m *mover) ack(d settled) {
-	if m.closing || !m.source.mayAck(d.tag, m.scanLimit) {
-		m.deferred = append(m.deferred, d)
+func (m *mover) ack(d pendingAck) {
+	if m.isClosing || !m.source.mayAck(d.tag, m.scanLimit) {
+		m.deferredAcks = append(m.deferredAcks, d)
 		return
 	}
-	m.count(d, m.source.ack(d.tag) == nil)
+	m.countResult(d, m.source.ack(d.tag) == nil)
 }
 
-// count adds a message to the report after its ack was sent, or could not be.
-func (m *mover) count(d settled, acked bool) {
+// countResult adds a message to the report after its ack was sent, or could not be.
+func (m *mover) countResult(d pendingAck, isAcked bool) {
 	switch {
-	case !d.moved:
-	case acked:
+	case !d.isMoved:
+	case isAcked:
 		m.report.Count(d.id, transfer.Done)
 	default:
 		m.report.Count(d.id, transfer.Unconfirmed)
@@ -140,14 +140,14 @@ func (m *mover) count(d settled, acked bool) {
 
 // ackDeferred sends the acks that had to wait for their consumer's end.
 func (m *mover) ackDeferred() {
-	deferred := m.deferred
-	m.deferred = nil
-	for _, d := range deferred {
+	acks := m.deferredAcks
+	m.deferredAcks = nil
+	for _, d := range acks {
 		m.ack(d)
 	}
 }
 
-// idOf returns the id that a handler would see.
+// idOf returns the message id property or, if that is empty, the message id header.
 func idOf(d *amqp091.Delivery) string {
 	return cmp.Or(d.MessageId, topology.HeaderText(d.Headers[topology.HeaderMessageID]))
 }

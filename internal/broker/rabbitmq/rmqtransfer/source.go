@@ -27,12 +27,13 @@ const (
 	nacksPerPoll   = 16
 	requeueTimeout = 5 * time.Second
 	requeuePoll    = 5 * time.Millisecond
-	// lingerPolls limits how often linger polls a queue whose count keeps changing.
-	lingerPolls = 10
+	// maxStableCountPolls limits how often awaitStableCount polls a queue whose count keeps changing.
+	maxStableCountPolls = 10
 )
 
-// source is the queue that a run reads. All deliveries use one channel, so that they can be requeued together. Held
-// messages use up a consumer's prefetch, so the run uses a series of consumers.
+// source is the queue that a run reads. All deliveries use one channel, so that they can be requeued together. A
+// message that stays in the queue is held: it remains unacked until the run ends. Held messages use up a consumer's
+// prefetch, so the run uses a series of consumers.
 type source struct {
 	queue string
 	conn  *amqp.Conn
@@ -45,23 +46,24 @@ type source struct {
 	cancels <-chan string
 
 	// deliveries belongs to the current consumer. It is nil if there is no consumer.
-	deliveries <-chan *amqp091.Delivery
-	name       string
-	consumers  int // how many were started
-	// ending means that the consumer gets no more credit, and is cancelled once its outstanding deliveries arrive.
-	// cancelled means that this has happened.
-	ending, cancelled bool
-	// allotted is the current consumer's prefetch. The other fields count its deliveries: all, acked, and held until
+	deliveries    <-chan *amqp091.Delivery
+	runID         string
+	consumerCount int // how many were started
+	// isDraining means that the consumer gets no more credit, and is cancelled once its outstanding deliveries arrive.
+	// isCancelled means that this has happened.
+	isDraining, isCancelled bool
+	// prefetch is the current consumer's prefetch. The other fields count its deliveries: all, acked, and held until
 	// the end.
-	allotted, received, acked, holding int
-	// before is how many messages earlier consumers were sent, and old the latest delivery tag among them.
-	before int
-	old    uint64
-	last   uint64
-	// held are the tags of the deliveries to requeue at the end.
-	held []uint64
-	// expected is how many messages should be ready after they were requeued.
-	expected int
+	prefetch, receivedCount, ackedCount, heldCount int
+	// earlierCount is how many messages earlier consumers were sent, and earlierLastTag the latest delivery tag among
+	// them.
+	earlierCount   int
+	earlierLastTag uint64
+	lastTag        uint64
+	// heldTags are the tags of the deliveries to requeue at the end.
+	heldTags []uint64
+	// expectedReady is how many messages should be ready after they were requeued.
+	expectedReady int
 }
 
 func openSource(ctx context.Context, o Options) (*source, error) {
@@ -69,7 +71,7 @@ func openSource(ctx context.Context, o Options) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &source{queue: o.Source, conn: conn, name: "transfer-" + rand.Text()}
+	s := &source{queue: o.Source, conn: conn, runID: "transfer-" + rand.Text()}
 	if o.Follow {
 		s.args = amqp091.Table{rmqtopology.ArgConsumerPriority: int32(math.MaxInt32), rmqtopology.ArgReleases: true}
 	}
@@ -97,8 +99,8 @@ func (s *source) withTimeout(request func() error) error {
 	return amqp.Said(request())
 }
 
-// ready is how many messages are ready in the queue.
-func (s *source) ready() (int, error) {
+// countReady is how many messages are ready in the queue.
+func (s *source) countReady() (int, error) {
 	q, err := s.inspect()
 	return q.Messages, err
 }
@@ -115,19 +117,19 @@ func (s *source) inspect() (q amqp091.Queue, err error) {
 	return q, nil
 }
 
-// lacks reports whether a queue is known not to exist. It returns false if the broker refuses the check.
-func (s *source) lacks(queue string) bool {
-	_, err := s.find(queue)
+// isQueueMissing reports whether a queue is known not to exist. It returns false if the broker refuses the check.
+func (s *source) isQueueMissing(queue string) bool {
+	_, err := s.findQueue(queue)
 	return amqp.ReplyCode(err) == amqp091.NotFound
 }
 
-// find declares another queue passively.
-func (s *source) find(queue string) (found amqp091.Queue, err error) {
+// findQueue declares another queue passively.
+func (s *source) findQueue(queue string) (info amqp091.Queue, err error) {
 	err = s.withTimeout(func() (err error) {
-		found, err = s.conn.FindQueue(queue)
+		info, err = s.conn.FindQueue(queue)
 		return err
 	})
-	return found, err
+	return info, err
 }
 
 // hasExchange reports whether an exchange is known to exist. A refusal closes the channel, so it uses a new one.
@@ -142,18 +144,18 @@ func (s *source) hasExchange(name string) bool {
 	}) == nil
 }
 
-// consume starts the next consumer, with a prefetch of allot. Consumer tags sort in the order of creation, because a
+// consume starts the next consumer, with the given prefetch. Consumer tags sort in the order of creation, because a
 // channel requeues its consumers' messages in the order of their tags.
-func (s *source) consume(allot int) error {
-	s.consumers++
-	s.before, s.old = s.before+s.received, s.last
-	s.allotted, s.received, s.acked, s.holding = allot, 0, 0, 0
-	s.ending, s.cancelled = false, false
+func (s *source) consume(prefetch int) error {
+	s.consumerCount++
+	s.earlierCount, s.earlierLastTag = s.earlierCount+s.receivedCount, s.lastTag
+	s.prefetch, s.receivedCount, s.ackedCount, s.heldCount = prefetch, 0, 0, 0
+	s.isDraining, s.isCancelled = false, false
 	err := s.withTimeout(func() error {
-		if err := s.ch.Qos(allot, 0, false); err != nil {
+		if err := s.ch.Qos(prefetch, 0, false); err != nil {
 			return err
 		}
-		subscription, err := s.conn.ConsumeWith(s.ch, s.queue, s.tag(), s.args)
+		subscription, err := s.conn.ConsumeWith(s.ch, s.queue, s.consumerTag(), s.args)
 		if err == nil {
 			s.deliveries = subscription.Chan()
 		}
@@ -165,19 +167,19 @@ func (s *source) consume(allot int) error {
 	return nil
 }
 
-func (s *source) tag() string { return fmt.Sprintf("%s-%09d", s.name, s.consumers) }
+func (s *source) consumerTag() string { return fmt.Sprintf("%s-%09d", s.runID, s.consumerCount) }
 
-// take notes a delivery.
-func (s *source) take(d *amqp091.Delivery) {
-	s.received++
-	s.last = d.DeliveryTag
+// countDelivery counts a delivery and records its tag.
+func (s *source) countDelivery(d *amqp091.Delivery) {
+	s.receivedCount++
+	s.lastTag = d.DeliveryTag
 }
 
-// hold keeps a delivery until the end.
+// hold keeps a delivery unacked until the run ends.
 func (s *source) hold(tag uint64) {
-	s.held = append(s.held, tag)
-	if tag > s.old {
-		s.holding++
+	s.heldTags = append(s.heldTags, tag)
+	if tag > s.earlierLastTag {
+		s.heldCount++
 	}
 }
 
@@ -190,20 +192,20 @@ func (s *source) release(deliveries []*amqp091.Delivery) {
 	for _, d := range deliveries {
 		tags[d.DeliveryTag] = true
 	}
-	s.held = slices.DeleteFunc(s.held, func(tag uint64) bool { return tags[tag] })
+	s.heldTags = slices.DeleteFunc(s.heldTags, func(tag uint64) bool { return tags[tag] })
 }
 
-// total is how many messages were taken.
-func (s *source) total() int { return s.before + s.received }
+// totalReceived returns how many messages all of the run's consumers have received.
+func (s *source) totalReceived() int { return s.earlierCount + s.receivedCount }
 
 // receivedAll reports whether the consumer has received every delivery that its prefetch and acks allow. If it is
 // cancelled earlier, the broker requeues the deliveries in flight, in any order.
-func (s *source) receivedAll() bool { return s.received >= s.allotted+s.acked }
+func (s *source) receivedAll() bool { return s.receivedCount >= s.prefetch+s.ackedCount }
 
 // cancel cancels the consumer. deliveries is closed after its remaining messages have been received.
 func (s *source) cancel() error {
-	s.ending, s.cancelled = true, true
-	if err := s.withTimeout(func() error { return s.ch.Cancel(s.tag(), false) }); err != nil {
+	s.isDraining, s.isCancelled = true, true
+	if err := s.withTimeout(func() error { return s.ch.Cancel(s.consumerTag(), false) }); err != nil {
 		return fmt.Errorf("cancelling the consumer of queue %q: %w", s.queue, err)
 	}
 	return nil
@@ -212,12 +214,12 @@ func (s *source) cancel() error {
 // mayAck reports whether a delivery can be acked now without the run receiving more than limit messages. Each ack makes
 // the broker send another message.
 func (s *source) mayAck(tag uint64, limit int) bool {
-	return s.cancelled || tag <= s.old || !s.ending && s.before+s.allotted+s.acked < limit
+	return s.isCancelled || tag <= s.earlierLastTag || !s.isDraining && s.earlierCount+s.prefetch+s.ackedCount < limit
 }
 
 func (s *source) ack(tag uint64) error {
-	if tag > s.old {
-		s.acked++
+	if tag > s.earlierLastTag {
+		s.ackedCount++
 	}
 	return s.ch.Ack(tag, false)
 }
@@ -227,12 +229,12 @@ func (s *source) ack(tag uint64) error {
 // from the 33rd on. So one ack covers everything before the first held delivery; [source.requeueHeld] waits for the rest.
 // The tags must be sorted.
 func (s *source) ackLast(tags []uint64) int {
-	first := len(tags)
-	if len(s.held) > 0 {
-		first, _ = slices.BinarySearch(tags, slices.Min(s.held))
+	beforeHeldCount := len(tags)
+	if len(s.heldTags) > 0 {
+		beforeHeldCount, _ = slices.BinarySearch(tags, slices.Min(s.heldTags))
 	}
-	for i := max(0, first-1); i < len(tags); i++ {
-		if multiple := i < first; s.ch.Ack(tags[i], multiple) != nil {
+	for i := max(0, beforeHeldCount-1); i < len(tags); i++ {
+		if multiple := i < beforeHeldCount; s.ch.Ack(tags[i], multiple) != nil {
 			if multiple {
 				return 0
 			}
@@ -242,12 +244,12 @@ func (s *source) ackLast(tags []uint64) int {
 	return len(tags)
 }
 
-// lost returns why the deliveries ended unexpectedly.
-func (s *source) lost() error {
+// consumerLostError returns why the deliveries ended unexpectedly.
+func (s *source) consumerLostError() error {
 	select {
 	case _, ok := <-s.cancels:
 		if ok {
-			return s.whyCancelled()
+			return s.cancellationError()
 		}
 	default:
 	}
@@ -258,7 +260,7 @@ func (s *source) lost() error {
 	return fmt.Errorf("the connection that consumes queue %q was lost: %w", s.queue, amqp.Said(reply))
 }
 
-func (s *source) whyCancelled() error {
+func (s *source) cancellationError() error {
 	if err := s.conn.AfterCancel(s.queue); err != nil {
 		return fmt.Errorf("the broker cancelled the consumer of queue %q: %w", s.queue, err)
 	}
@@ -268,33 +270,33 @@ func (s *source) whyCancelled() error {
 
 // requeueHeld requeues the held messages in order. Every other delivery has been acked.
 func (s *source) requeueHeld() error {
-	slices.Sort(s.held)
-	want, err := s.ready()
-	for n, left := 0, s.held; len(left) > 0; n++ {
-		some := left[:min(nackBatch, len(left))]
+	slices.Sort(s.heldTags)
+	want, err := s.countReady()
+	for n, remainingTags := 0, s.heldTags; len(remainingTags) > 0; n++ {
+		batch := remainingTags[:min(nackBatch, len(remainingTags))]
 		if n == 0 {
-			some = left[:1]
+			batch = remainingTags[:1]
 		}
-		if nackErr := s.ch.Nack(some[len(some)-1], true, true); nackErr != nil {
+		if nackErr := s.ch.Nack(batch[len(batch)-1], true, true); nackErr != nil {
 			return fmt.Errorf("requeueing messages to queue %q: %w", s.queue, nackErr)
 		}
-		want, left = want+len(some), left[len(some):]
+		want, remainingTags = want+len(batch), remainingTags[len(batch):]
 		if err == nil && n%nacksPerPoll == 0 {
-			err = s.await(want)
+			err = s.awaitReady(want)
 		}
 	}
-	s.expected = want
-	if err == nil && len(s.held) > 1 {
-		_ = s.await(want) // the report has the count either way
+	s.expectedReady = want
+	if err == nil && len(s.heldTags) > 1 {
+		_ = s.awaitReady(want) // the report has the count either way
 	}
 	return nil
 }
 
-// await waits until want messages are ready. After an error, waiting again is pointless: other consumers are taking
-// messages too.
-func (s *source) await(want int) error {
-	for begun := time.Now(); time.Since(begun) < requeueTimeout; time.Sleep(requeuePoll) {
-		n, err := s.ready()
+// awaitReady waits until want messages are ready. After an error, waiting again is pointless: other consumers are
+// taking messages too.
+func (s *source) awaitReady(want int) error {
+	for start := time.Now(); time.Since(start) < requeueTimeout; time.Sleep(requeuePoll) {
+		n, err := s.countReady()
 		if err != nil || n >= want {
 			return err
 		}
@@ -304,28 +306,28 @@ func (s *source) await(want int) error {
 
 // close closes the connection within ctx. It returns the queue's final ready count, or -1 if that is unknown.
 func (s *source) close(ctx context.Context) int {
-	left := -1
+	readyCount := -1
 	if s.ch != nil && s.queryCh != nil {
-		left = s.linger(ctx)
+		readyCount = s.awaitStableCount(ctx)
 	}
 	_ = s.conn.Close(ctx) // closed either way
-	return left
+	return readyCount
 }
 
-// linger gives the queue time to process the last acks and nacks. It waits until the ready count stops changing, or for
-// a limited time if other clients keep publishing.
-func (s *source) linger(ctx context.Context) int {
-	for polls, before := 0, -1; ; polls++ {
-		left, err := s.ready()
+// awaitStableCount gives the queue time to process the last acks and nacks. It waits until the ready count stops
+// changing, or for a limited time if other clients keep publishing.
+func (s *source) awaitStableCount(ctx context.Context) int {
+	for polls, previousCount := 0, -1; ; polls++ {
+		readyCount, err := s.countReady()
 		if err != nil {
 			return -1
 		}
-		if left == before || polls == lingerPolls {
-			return left
+		if readyCount == previousCount || polls == maxStableCountPolls {
+			return readyCount
 		}
-		before = left
+		previousCount = readyCount
 		if sleep.For(ctx, amqp.SettleGrace) != nil {
-			return left
+			return readyCount
 		}
 	}
 }
