@@ -20,22 +20,22 @@ func Manifest(ctx context.Context, view *rmqadmin.View, m topology.Manifest) (ve
 	v := verification{ctx: ctx, view: view, vhost: m.VHost, convention: m.Convention, report: verify.Report{VHost: m.VHost, Topic: m.Topic}}
 	objects := rmqtopology.ObjectsOf(m)
 	for _, e := range objects.Exchanges {
-		if err := v.exchange(e); err != nil {
+		if err := v.checkExchange(e); err != nil {
 			return verify.Report{}, err
 		}
 	}
-	if err := v.queues(objects.Queues); err != nil {
+	if err := v.checkQueues(objects.Queues); err != nil {
 		return verify.Report{}, err
 	}
 	for _, b := range objects.Bindings {
-		if err := v.binding(b, objects.Queues); err != nil {
+		if err := v.checkBinding(b, objects.Queues); err != nil {
 			return verify.Report{}, err
 		}
 	}
-	if err := v.routes(m); err != nil {
+	if err := v.checkRoutes(m); err != nil {
 		return verify.Report{}, err
 	}
-	v.waiting(objects)
+	v.checkStuckDeadLetters(objects)
 	return v.report, nil
 }
 
@@ -44,20 +44,20 @@ type verification struct {
 	ctx   context.Context //nolint:containedctx // it lives as long as one call of Manifest
 	view  *rmqadmin.View
 	vhost string
-	// convention is the manifest's.
+	// convention is the naming convention that the manifest uses.
 	convention topology.Convention
 	report     verify.Report
 }
 
-// refused records a denied read in Report.Unseen, once for each kind of object, with the first reason. It returns any
-// other error.
-func (v *verification) refused(what string, err error) (unseen bool, failed error) {
+// recordDenial records a denied read in Report.Unseen, once for each kind of object, with the first reason. It returns
+// any other error.
+func (v *verification) recordDenial(subject string, err error) (isDenied bool, otherErr error) {
 	switch {
 	case err == nil:
 		return false, nil
 	case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable):
-		if !slices.ContainsFunc(v.report.Unseen, func(said string) bool { return strings.HasPrefix(said, what+": ") }) {
-			v.report.Unseen = append(v.report.Unseen, fmt.Sprintf("%s: %v", what, err))
+		if !slices.ContainsFunc(v.report.Unseen, func(entry string) bool { return strings.HasPrefix(entry, subject+": ") }) {
+			v.report.Unseen = append(v.report.Unseen, fmt.Sprintf("%s: %v", subject, err))
 		}
 		return true, nil
 	default:
@@ -65,7 +65,7 @@ func (v *verification) refused(what string, err error) (unseen bool, failed erro
 	}
 }
 
-func (v *verification) exchange(want rmqtopology.Exchange) error {
+func (v *verification) checkExchange(want rmqtopology.Exchange) error {
 	o := verify.Object{Kind: verify.Exchange, Name: want.Name, Status: verify.Present}
 	live, err := v.view.Exchange(v.ctx, v.vhost, want.Name)
 	if errors.Is(err, rmqadmin.ErrNotFound) {
@@ -76,34 +76,37 @@ func (v *verification) exchange(want rmqtopology.Exchange) error {
 			o.Status = verify.Drifted
 		}
 	}
-	unseen, err := v.refused("exchanges", err)
-	if unseen {
+	isDenied, err := v.recordDenial("exchanges", err)
+	if isDenied {
 		o.Status = verify.Unknown
 	}
 	v.report.Objects = append(v.report.Objects, o)
 	return err
 }
 
-// exchangeDifferences returns the properties in which an exchange differs from the contract. Arguments that the
-// contract does not have, such as an alternate exchange, do not change how its bindings route.
+// exchangeDifferences returns the properties in which an exchange differs from the manifest. Arguments that the
+// manifest does not have, such as an alternate exchange, do not change how its bindings route.
 func exchangeDifferences(want rmqtopology.Exchange, live rmqadmin.LiveExchange) []topology.Difference {
 	var out []topology.Difference
-	differ := func(key, want, live, meaning string) {
+	compare := func(key, want, live, meaning string) {
 		if want != live {
 			out = append(out, topology.Difference{Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: meaning})
 		}
 	}
-	differ(verify.KeyType, topology.CanonicalJSON(want.Type), topology.CanonicalJSON(live.Type), "the exchange routes by different rules, so messages may reach other queues or none")
-	differ(rmqtopology.KeyDurable, "true", strconv.FormatBool(live.Durable), "the exchange and its bindings do not survive a restart of the broker")
-	differ(rmqtopology.KeyAutoDelete, "false", strconv.FormatBool(live.AutoDelete), "RabbitMQ deletes the exchange with its last binding")
-	differ(verify.KeyInternal, "false", strconv.FormatBool(live.Internal), "clients cannot publish to the exchange")
+	compare(verify.KeyType, topology.CanonicalJSON(want.Type), topology.CanonicalJSON(live.Type),
+		"the exchange routes by different rules, so messages may reach other queues or none")
+	compare(rmqtopology.KeyDurable, "true", strconv.FormatBool(live.Durable),
+		"the exchange and its bindings do not survive a restart of the broker")
+	compare(rmqtopology.KeyAutoDelete, "false", strconv.FormatBool(live.AutoDelete),
+		"RabbitMQ deletes the exchange with its last binding")
+	compare(verify.KeyInternal, "false", strconv.FormatBool(live.Internal), "clients cannot publish to the exchange")
 	return out
 }
 
-// queues verifies all queues, whose policies, consumers and depths are read together.
-func (v *verification) queues(want []rmqtopology.Queue) error {
+// checkQueues verifies all queues, whose policies, consumers and depths are read together.
+func (v *verification) checkQueues(want []rmqtopology.Queue) error {
 	policies, err := v.view.Policies(v.ctx, v.vhost)
-	if _, err := v.refused("policies and their overrides", err); err != nil {
+	if _, err := v.recordDenial("policies and their overrides", err); err != nil {
 		return err
 	}
 	names := make([]string, len(want))
@@ -111,7 +114,7 @@ func (v *verification) queues(want []rmqtopology.Queue) error {
 		names[i] = q.Name
 	}
 	depths, err := v.view.Depths(v.ctx, v.vhost, names)
-	if _, err := v.refused("message counts", err); err != nil {
+	if _, err := v.recordDenial("message counts", err); err != nil {
 		return err
 	}
 	for i, q := range want {
@@ -119,10 +122,10 @@ func (v *verification) queues(want []rmqtopology.Queue) error {
 		if i < len(depths) && depths[i].Exists && depths[i].Known {
 			o.Messages = (*verify.Depth)(&depths[i])
 		}
-		if err := v.queue(&o, q, policies); err != nil {
+		if err := v.checkQueue(&o, q, policies); err != nil {
 			return err
 		}
-		if err := v.migration(&o); err != nil {
+		if err := v.checkMigration(&o); err != nil {
 			return err
 		}
 		v.report.Objects = append(v.report.Objects, o)
@@ -130,22 +133,22 @@ func (v *verification) queues(want []rmqtopology.Queue) error {
 	return nil
 }
 
-func (v *verification) queue(o *verify.Object, want rmqtopology.Queue, policies []rmqtopology.Policy) error {
+func (v *verification) checkQueue(o *verify.Object, want rmqtopology.Queue, policies []rmqtopology.Policy) error {
 	live, err := v.view.Queue(v.ctx, v.vhost, want.Name)
 	if errors.Is(err, rmqadmin.ErrNotFound) {
 		o.Status, o.Messages = verify.Missing, nil
 		return nil
 	}
-	if unseen, err := v.refused("queues", err); unseen || err != nil {
+	if isDenied, err := v.recordDenial("queues", err); isDenied || err != nil {
 		o.Status = verify.Unknown
 		return err
 	}
 	consumers, err := v.view.Consumers(v.ctx, v.vhost, want.Name)
-	unseen, err := v.refused("consumers", err)
+	isDenied, err := v.recordDenial("consumers", err)
 	if err != nil {
 		return err
 	}
-	if n := len(consumers); !unseen {
+	if n := len(consumers); !isDenied {
 		o.Consumers = &n
 	}
 	o.Differences, o.OverriddenBy = want.Drift(v.convention, rmqtopology.LiveQueue{
@@ -160,18 +163,18 @@ func (v *verification) queue(o *verify.Object, want rmqtopology.Queue, policies 
 	if topology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {
 		o.Status = verify.Drifted
 	}
-	return v.deliveryLimit(rmqtopology.Deliveries{
+	return v.checkDeliveryLimit(rmqtopology.Deliveries{
 		Queue: rmqtopology.Queue{Role: want.Role, Name: live.Name, Type: live.Type, Arguments: live.Arguments}, Policies: policies, Policy: live.Policy,
 	})
 }
 
-// deliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
-func (v *verification) deliveryLimit(d rmqtopology.Deliveries) error {
+// checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
+func (v *verification) checkDeliveryLimit(d rmqtopology.Deliveries) error {
 	if d.Policy != "" && len(d.Policies) == 0 {
 		return nil // the user cannot read the policy, which may raise the limit
 	}
 	version, err := v.view.Version(v.ctx)
-	if unseen, err := v.refused("the broker's version", err); unseen || err != nil {
+	if isDenied, err := v.recordDenial("the broker's version", err); isDenied || err != nil {
 		return err
 	}
 	if text := d.Warning(version); text != "" {
@@ -180,29 +183,29 @@ func (v *verification) deliveryLimit(d rmqtopology.Deliveries) error {
 	return nil
 }
 
-func (v *verification) binding(want rmqtopology.Binding, queues []rmqtopology.Queue) error {
-	o := verify.Object{Kind: verify.Binding, Name: describe(want), Binding: &want, Status: verify.Present}
+func (v *verification) checkBinding(want rmqtopology.Binding, queues []rmqtopology.Queue) error {
+	o := verify.Object{Kind: verify.Binding, Name: describeBinding(want), Binding: &want, Status: verify.Present}
 	for _, q := range queues {
 		if q.Name == want.Destination && want.DestinationType != rmqtopology.BindingToExchange {
 			o.Role = q.Role
 		}
 	}
-	var found []rmqtopology.Binding
+	var liveBindings []rmqtopology.Binding
 	var err error
 	if want.DestinationType == rmqtopology.BindingToExchange {
-		_, found, err = v.view.ExchangeBindings(v.ctx, v.vhost, want.Destination)
+		_, liveBindings, err = v.view.ExchangeBindings(v.ctx, v.vhost, want.Destination)
 	} else {
-		found, err = v.view.QueueBindings(v.ctx, v.vhost, want.Destination)
+		liveBindings, err = v.view.QueueBindings(v.ctx, v.vhost, want.Destination)
 	}
 	if errors.Is(err, rmqadmin.ErrNotFound) {
 		err = nil
 	}
-	unseen, err := v.refused("bindings", err)
+	isDenied, err := v.recordDenial("bindings", err)
 	// If a queue's status is unknown, as in an unreadable vhost, so is the status of its bindings.
-	unseen = unseen || slices.ContainsFunc(v.report.Objects, func(other verify.Object) bool {
+	isDenied = isDenied || slices.ContainsFunc(v.report.Objects, func(other verify.Object) bool {
 		return other.Kind == verify.Queue && other.Name == want.Destination && other.Status == verify.Unknown
 	})
-	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{want}, found); unseen {
+	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{want}, liveBindings); isDenied {
 		o.Status = verify.Unknown
 	} else if len(missing) > 0 {
 		o.Status = verify.Missing
@@ -211,8 +214,8 @@ func (v *verification) binding(want rmqtopology.Binding, queues []rmqtopology.Qu
 	return err
 }
 
-// describe formats a binding for display.
-func describe(b rmqtopology.Binding) string {
+// describeBinding formats a binding for display.
+func describeBinding(b rmqtopology.Binding) string {
 	parts := []string{b.Source, "->", b.Destination, fmt.Sprintf("(%s)", b.RoutingKey)}
 	if len(b.Arguments) > 0 {
 		parts = append(parts, topology.CanonicalJSON(b.Arguments))

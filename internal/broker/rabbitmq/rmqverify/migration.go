@@ -12,19 +12,19 @@ import (
 )
 
 // Migration describes a queue's unfinished migration. It returns "" if it finds none.
-func Migration(ctx context.Context, at rmqadmin.ExchangeReader, vhost, queue string) (string, error) {
-	switch migrating, err := rmqadmin.IsMigrating(ctx, at, vhost, queue); {
+func Migration(ctx context.Context, reader rmqadmin.ExchangeReader, vhost, queue string) (string, error) {
+	switch isMigrating, err := rmqadmin.IsMigrating(ctx, reader, vhost, queue); {
 	case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable):
 		return "", nil
-	case !migrating:
+	case !isMigrating:
 		return "", err
 	}
-	m := rmqtopology.Queue{Name: queue}.Migrating()
+	names := rmqtopology.Queue{Name: queue}.Migrating()
 	return fmt.Sprintf("the migration of queue %q is not finished, and messages may be waiting in queue "+
-		"%q: if no apply is running, run terraform apply to finish it", queue, m.Queue.Name), nil
+		"%q: if no apply is running, run terraform apply to finish it", queue, names.Queue.Name), nil
 }
 
-func (v *verification) migration(o *verify.Object) error {
+func (v *verification) checkMigration(o *verify.Object) error {
 	text, err := Migration(v.ctx, v.view, v.vhost, o.Name)
 	if text == "" {
 		return err
