@@ -8,7 +8,8 @@ import (
 	"unsafe"
 )
 
-// Key is everything that decides how a connection is made. Only equal keys share one. A key holds secrets.
+// Key is everything that decides how a connection is made. Only callers with equal keys share a connection. A key holds
+// secrets.
 type Key struct {
 	Settings []string
 	Objects  []Identity
@@ -31,7 +32,7 @@ func (k *Key) equal(other *Key) bool {
 
 // Conn is a connection that can be shared.
 type Conn interface {
-	// Fits reports whether the connection is open and can serve so many users.
+	// Fits reports whether the connection is open and can serve the given number of users.
 	Fits(users int) bool
 }
 
@@ -44,19 +45,19 @@ type Pool[C Conn] struct {
 type entry[C Conn] struct {
 	key  *Key
 	conn C
-	// users is 0 until dialed is closed. err is a failure to dial that other callers would meet too.
-	users  int
-	dialed chan struct{}
-	err    error
+	// users is 0 until dialDone is closed. err is a failure to dial that other callers would meet too.
+	users    int
+	dialDone chan struct{}
+	err      error
 }
 
 // Release gives up a connection, and reports whether the caller was its last user and must close it. Further calls
 // only repeat the answer.
 type Release func() (last bool)
 
-// Get returns a connection for a key, and dials if none fits. A nil key shares with no other.
+// Get returns a connection for a key, and dials if none fits. A connection with a nil key is never shared.
 func (p *Pool[C]) Get(ctx context.Context, key *Key, dial func(context.Context) (C, error)) (C, Release, error) {
-	var none C
+	var zero C
 	for {
 		p.mu.Lock()
 		i := slices.IndexFunc(p.entries, func(e *entry[C]) bool {
@@ -67,21 +68,21 @@ func (p *Pool[C]) Get(ctx context.Context, key *Key, dial func(context.Context) 
 		}
 		e := p.entries[i]
 		if e.users > 0 {
-			release := p.use(e)
+			release := p.addUser(e)
 			p.mu.Unlock()
 			return e.conn, release, nil
 		}
 		p.mu.Unlock()
 		select {
 		case <-ctx.Done():
-			return none, nil, ctx.Err()
-		case <-e.dialed:
+			return zero, nil, ctx.Err()
+		case <-e.dialDone:
 		}
 		if e.err != nil {
-			return none, nil, e.err
+			return zero, nil, e.err
 		}
 	}
-	e := &entry[C]{key: key, dialed: make(chan struct{})}
+	e := &entry[C]{key: key, dialDone: make(chan struct{})}
 	p.entries = append(p.entries, e)
 	p.mu.Unlock()
 
@@ -89,24 +90,26 @@ func (p *Pool[C]) Get(ctx context.Context, key *Key, dial func(context.Context) 
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	defer close(e.dialed)
+	defer close(e.dialDone)
 	if err != nil {
-		if p.remove(e); ctx.Err() == nil {
+		p.remove(e)
+		if ctx.Err() == nil {
 			e.err = err
 		}
-		return none, nil, err
+		return zero, nil, err
 	}
 	e.conn = conn
-	return conn, p.use(e), nil
+	return conn, p.addUser(e), nil
 }
 
-// use adds a user. p.mu is held.
-func (p *Pool[C]) use(e *entry[C]) Release {
+// addUser adds a user. p.mu is held.
+func (p *Pool[C]) addUser(e *entry[C]) Release {
 	e.users++
 	return sync.OnceValue(func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if e.users--; e.users == 0 {
+		e.users--
+		if e.users == 0 {
 			p.remove(e)
 		}
 		return e.users == 0
