@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Part is what an [Error] is about.
+// Part names the part of the TLS configuration that caused an [Error].
 type Part string
 
 // The parts of a client's TLS configuration.
@@ -35,7 +35,7 @@ func (e *Error) Error() string { return string(e.Part) + ": " + e.Err.Error() }
 func (e *Error) Unwrap() error { return e.Err }
 
 // Load makes a configuration. Each argument is PEM text, the name of a file, or empty; without ca, the system's
-// authorities are trusted. A certificate and its key go together. The error is an [*Error].
+// authorities are trusted. A certificate and its key must both be set, or neither. The error is an [*Error].
 func Load(ca, certificate, key string) (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
 	roots, err := Read(CA, ca)
@@ -76,7 +76,7 @@ func Load(ca, certificate, key string) (*tls.Config, error) {
 	return cfg, nil
 }
 
-// Read returns PEM text that is given as such or as a file's name.
+// Read returns text itself if it is PEM or empty, and otherwise the content of the file that it names.
 func Read(part Part, text string) ([]byte, error) {
 	if text == "" || strings.Contains(text, "-----BEGIN") {
 		return []byte(text), nil
@@ -85,9 +85,9 @@ func Read(part Part, text string) ([]byte, error) {
 		return nil, &Error{part, errors.New("it is neither PEM text (there is no -----BEGIN in it) nor a file's name")}
 	}
 	content, err := readFile(text)
-	var failed *os.PathError
-	if part == Key && errors.As(err, &failed) {
-		err = failed.Err // the name may be a key without its PEM frame
+	var pathErr *os.PathError
+	if part == Key && errors.As(err, &pathErr) {
+		err = pathErr.Err // the name may be a key without its BEGIN and END lines
 	}
 	if err != nil {
 		return nil, &Error{part, fmt.Errorf("it is not PEM text and cannot be read as a file: %w", err)}
@@ -106,7 +106,7 @@ func readFile(name string) ([]byte, error) {
 	}
 	defer file.Close()
 	content, err := topology.ReadAtMost(file, maxFileSize)
-	if text, notText := topology.DecodeText(content); notText == nil {
+	if text, decodeErr := topology.DecodeText(content); decodeErr == nil {
 		content = text
 	}
 	return content, err
