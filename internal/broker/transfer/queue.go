@@ -6,12 +6,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Queue is a dead-letter or parked queue of a topic. M is a message as its broker stores it. It alone resolves the
-// target, removes retry headers and runs the loss guards, so every caller gets the same ones.
+// Queue is a dead-letter or parked queue of a topic. M is a message as its broker stores it. The Queue itself resolves
+// the target, removes retry headers and checks for message loss, so all callers behave alike.
 type Queue[M any] interface {
 	Abilities() Abilities
 	// Run moves the selected messages to the target. Without a target it deletes them (Discard) or only scans (DryRun).
-	// It ignores messages that arrive after it began. The report holds even with an error.
+	// It ignores messages that arrive after it began. The report is valid even with an error.
 	Run(context.Context, Target, Selection[M]) (Report, error)
 }
 
@@ -38,11 +38,11 @@ func (t Target) IsSet() bool {
 	return t.Replay || t.Queue != "" || t.Exchange != "" || t.RoutingKey != ""
 }
 
-// Abilities are the options of a [Target] that a broker has.
+// Abilities are the options of a [Target] that a broker supports.
 type Abilities struct {
-	// Broker is its name for people.
+	// Broker is the broker's display name.
 	Broker string
-	// Exchanges allows an Exchange, and RoutingKeys a RoutingKey without one.
+	// Exchanges allows an Exchange, and RoutingKeys a RoutingKey without an Exchange.
 	Exchanges, RoutingKeys, KeepCount bool
 }
 
@@ -70,10 +70,13 @@ func (a Abilities) Lacks(t Target) Option {
 	return NoOption
 }
 
-// HistoryHeaders lists the headers that a replay removes. It covers all conventions, because a discovered one is a guess.
-func HistoryHeaders(conventions []topology.Convention, of func(topology.Convention) topology.Headers) (names []string) {
+// HistoryHeaders lists the headers that a replay removes. It covers the headers of all given naming conventions,
+// because the convention of a topic that was discovered on the broker is only a guess.
+func HistoryHeaders(
+	conventions []topology.Convention, headersOf func(topology.Convention) topology.Headers,
+) (names []string) {
 	for _, c := range conventions {
-		names = append(append(names, of(c).FirstSeen), of(c).Counts()...)
+		names = append(append(names, headersOf(c).FirstSeen), headersOf(c).Counts()...)
 	}
 	return names
 }

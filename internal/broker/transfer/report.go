@@ -5,26 +5,27 @@ import (
 	"slices"
 )
 
-// Report says what became of the messages. Every message that the run looked at
-// is counted once: Moved + Skipped + Failed + Doubtful.
+// Report has the results of a run: one scan, move or purge. Every scanned message is counted in exactly one of Moved,
+// Skipped, Failed and Doubtful.
 type Report struct {
-	// Found is how many messages were ready in the source when the run began: the most it looks at.
+	// Found is how many messages were ready in the source when the run began. The run scans no more than that.
 	Found int
-	// Moved have been copied, confirmed and acknowledged; in a dry run, would be.
+	// Moved counts the messages that were copied, confirmed and acked or, in a dry run, that would be.
 	Moved int
-	// Skipped were not wanted by the filter, or are another topic's. They are in the source.
+	// Skipped counts the messages that the filter rejected or that belong to another topic. They stay in the source.
 	Skipped int
-	// Others are how many of those are another topic's.
+	// Others counts the skipped messages that belong to another topic.
 	Others int
-	// Failed could not be copied; Failures says why. They are in the source.
+	// Failed counts the messages that could not be copied; Failures says why. They stay in the source.
 	Failed int
-	// Doubtful may be there twice: the broker did not confirm their copies, which it may have all the same (Failures says
-	// why, and they are in the source), or the connection was lost before they were acknowledged.
+	// Doubtful counts the messages that may be in both the source and the target. Either the broker did not confirm the
+	// copy (Failures says why, and the original stays in the source), or the connection was lost before the original
+	// was acked.
 	Doubtful int
-	// Left is how many messages are ready in the source after the run, whoever put them there; -1 where the broker could
-	// not be asked.
+	// Left is how many messages are ready in the source after the run, including new arrivals. It is -1 if the broker
+	// could not be asked.
 	Left int
-	// Failures are the reasons why messages failed or are doubtful, in the order in which they occurred first.
+	// Failures are the reasons why messages failed or are unconfirmed, in the order in which they occurred first.
 	Failures []Failure
 
 	// Missed is how many messages the run should have scanned and did not, and Advice says why and what to do.
@@ -32,8 +33,8 @@ type Report struct {
 	Advice string
 	// Lost is how many messages the broker dropped because of the run.
 	Lost int
-	// Unacked is how many further messages other clients had at the start; nil if that is not known. Consumers counts
-	// those clients, if the broker says.
+	// Unacked is how many unacked messages other clients had at the start; nil if that is not known. Consumers counts
+	// those clients, if the broker reports them.
 	Unacked   *int64
 	Consumers int
 	// Approximate says that the broker does not count Found and Left exactly.
@@ -42,11 +43,11 @@ type Report struct {
 	Exchange, RoutingKey string
 	// Warnings are sentences about side effects, such as other consumers that receive the copies.
 	Warnings []string
-	// Observer is that of the run's [Selection].
+	// Observer is copied from the run's [Selection].
 	Observer Observer
 }
 
-// Result is what became of one selected message.
+// Result is the result for one selected message.
 type Result string
 
 // The results. A report counts them as Moved, Failed and Doubtful.
@@ -84,28 +85,29 @@ func (r Report) Scanned() int { return r.Moved + r.Skipped + r.Failed + r.Doubtf
 
 // Failure is one reason why messages failed.
 type Failure struct {
-	// Err is what was said of the first one.
+	// Err is the error of the first message that failed for this reason.
 	Err error
-	// MessageID is the first one's.
+	// MessageID is the id of that first message.
 	MessageID string
 	// Count is how many failed for that reason.
 	Count int
-	// Unknown: they may have been copied all the same, and are Doubtful. The others are Failed.
+	// Unknown is true if the messages may have been copied despite the error. They then count as Doubtful instead of
+	// Failed.
 	Unknown bool
 }
 
-// Fail counts a message that was not copied, as far as is known. unknown says that it may have been copied all the same,
-// and same whether two errors are one reason.
-func (r *Report) Fail(id string, err error, unknown bool, same func(a, b error) bool) {
-	if unknown {
+// Fail counts a message whose copy failed. isUnconfirmed means that the copy may have arrived despite the error.
+// sameReason reports whether two errors belong to the same [Failure].
+func (r *Report) Fail(id string, err error, isUnconfirmed bool, sameReason func(a, b error) bool) {
+	if isUnconfirmed {
 		r.Count(id, Unconfirmed)
 	} else {
 		r.Count(id, Failed)
 	}
-	i := slices.IndexFunc(r.Failures, func(f Failure) bool { return f.Unknown == unknown && same(f.Err, err) })
+	i := slices.IndexFunc(r.Failures, func(f Failure) bool { return f.Unknown == isUnconfirmed && sameReason(f.Err, err) })
 	if i < 0 {
 		i = len(r.Failures)
-		r.Failures = append(r.Failures, Failure{Err: err, MessageID: id, Unknown: unknown})
+		r.Failures = append(r.Failures, Failure{Err: err, MessageID: id, Unknown: isUnconfirmed})
 	}
 	r.Failures[i].Count++
 }
@@ -114,11 +116,11 @@ func (r *Report) Fail(id string, err error, unknown bool, same func(a, b error) 
 func (r Report) String() string {
 	s := fmt.Sprintf("%d found, %d moved", r.Found, r.Moved)
 	for _, part := range []struct {
-		n    int
-		what string
+		n     int
+		label string
 	}{{r.Skipped, "skipped"}, {r.Failed, "failed"}, {r.Doubtful, "unconfirmed (possibly duplicated)"}, {r.Lost, "lost"}} {
 		if part.n > 0 {
-			s += fmt.Sprintf(", %d %s", part.n, part.what)
+			s += fmt.Sprintf(", %d %s", part.n, part.label)
 		}
 	}
 	if r.Left >= 0 {
@@ -127,7 +129,7 @@ func (r Report) String() string {
 	return s
 }
 
-// Clone is a report that later failures do not change.
+// Clone returns a copy of the report that later failures do not change.
 func (r Report) Clone() Report {
 	r.Failures, r.Warnings = slices.Clone(r.Failures), slices.Clone(r.Warnings)
 	return r

@@ -13,10 +13,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Read calls each with every record and its line number, from 1. It skips blank lines. It stops at the first error, and
-// adds the line number if the line is malformed.
-func Read(from io.Reader, each func(number int, r *Record) error) error {
-	in := bufio.NewReader(from)
+// Read calls visit with every record and its line number, from 1. It skips blank lines. It stops at the first error,
+// and adds the line number if the line is malformed.
+func Read(input io.Reader, visit func(number int, r *Record) error) error {
+	in := bufio.NewReader(input)
 	start, err := in.Peek(2)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
@@ -31,7 +31,7 @@ func Read(from io.Reader, each func(number int, r *Record) error) error {
 			return fmt.Errorf("line %d: %w", number, err)
 		}
 		if r != nil {
-			if err := each(number, r); err != nil {
+			if err := visit(number, r); err != nil {
 				return err
 			}
 		}
@@ -54,26 +54,28 @@ func newline(start []byte) []byte {
 	return []byte{'\n'}
 }
 
-// splitAt splits at a code unit. It searches each byte once, however slowly a long line arrives.
-func splitAt(unit []byte) bufio.SplitFunc {
-	searched := 0
+// splitAt returns a split function for separator, which is one UTF-8 or UTF-16 code unit. It searches each byte once,
+// however slowly a long line arrives.
+func splitAt(separator []byte) bufio.SplitFunc {
+	searchOffset := 0
 	return func(data []byte, atEOF bool) (int, []byte, error) {
 		for {
-			i := bytes.Index(data[searched:], unit)
+			i := bytes.Index(data[searchOffset:], separator)
 			if i < 0 {
 				break
 			}
-			if i += searched; i%len(unit) == 0 {
-				searched = 0
-				return i + len(unit), data[:i], nil
+			i += searchOffset
+			if i%len(separator) == 0 {
+				searchOffset = 0
+				return i + len(separator), data[:i], nil
 			}
-			searched = i + 1
+			searchOffset = i + 1
 		}
 		if atEOF && len(data) > 0 {
-			searched = 0
+			searchOffset = 0
 			return len(data), data, nil
 		}
-		searched = max(0, len(data)-1)
+		searchOffset = max(0, len(data)-1)
 		return 0, nil, nil
 	}
 }
@@ -81,14 +83,15 @@ func splitAt(unit []byte) bufio.SplitFunc {
 // parse returns nil for a blank line.
 func parse(raw []byte) (*Record, error) {
 	text, err := topology.DecodeText(raw)
-	if text = bytes.TrimSpace(text); err != nil || len(text) == 0 {
+	text = bytes.TrimSpace(text)
+	if err != nil || len(text) == 0 {
 		return nil, err
 	}
 	var l line
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&l); err != nil {
-		return nil, explain(err)
+		return nil, explainJSONError(err)
 	}
 	switch {
 	case d.InputOffset() < int64(len(text)):
@@ -109,22 +112,23 @@ func parse(raw []byte) (*Record, error) {
 	return &l.Record, nil
 }
 
-// explain rewords an error of package json.
-func explain(err error) error {
-	var syntax *json.SyntaxError
-	var mismatch *json.UnmarshalTypeError
+// explainJSONError rewords an error of package json.
+func explainJSONError(err error) error {
+	var syntaxErr *json.SyntaxError
+	var typeErr *json.UnmarshalTypeError
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the JSON object does not end on this line: export again if the file was cut off, or use jq -c to put each message on one line")
-	case errors.As(err, &syntax):
-		return fmt.Errorf("invalid JSON at byte %d: %w; each line must be one message, as export writes it", syntax.Offset, err)
-	case errors.As(err, &mismatch) && mismatch.Field == "":
-		return fmt.Errorf("the line is a JSON %s: each line must be one object (jq -c '.[]' splits an array)", mismatch.Value)
-	case errors.As(err, &mismatch):
+	case errors.As(err, &syntaxErr):
+		return fmt.Errorf("invalid JSON at byte %d: %w; each line must be one message, as export writes it",
+			syntaxErr.Offset, err)
+	case errors.As(err, &typeErr) && typeErr.Field == "":
+		return fmt.Errorf("the line is a JSON %s: each line must be one object (jq -c '.[]' splits an array)", typeErr.Value)
+	case errors.As(err, &typeErr):
 		return fmt.Errorf("%q has a JSON %s: the body and each property must be a string (see jq's tojson), and headers an object",
-			strings.TrimPrefix(mismatch.Field, "Record."), mismatch.Value)
+			strings.TrimPrefix(typeErr.Field, "Record."), typeErr.Value)
 	}
-	if field, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown {
+	if field, isUnknownField := strings.CutPrefix(err.Error(), "json: unknown field "); isUnknownField {
 		return fmt.Errorf("unknown key %.60s: use broker, properties, headers, and body or body_base64", field)
 	}
 	return err
@@ -133,16 +137,16 @@ func explain(err error) error {
 // escapes matches a surrogate pair, a lone surrogate, or the start of any other escape.
 var escapes = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|ud[89a-f]..|.)`)
 
-// hasLoneSurrogate finds the escapes that package json silently replaces.
+// hasLoneSurrogate reports whether text has an unpaired UTF-16 surrogate escape, which package json silently replaces.
 func hasLoneSurrogate(text []byte) bool {
 	if !bytes.Contains(text, []byte(`\ud`)) && !bytes.Contains(text, []byte(`\uD`)) {
 		return false
 	}
-	for at := escapes.FindIndex(text); at != nil; at = escapes.FindIndex(text) {
-		if at[1]-at[0] == len(`\ud800`) {
+	for match := escapes.FindIndex(text); match != nil; match = escapes.FindIndex(text) {
+		if match[1]-match[0] == len(`\ud800`) {
 			return true
 		}
-		text = text[at[1]:]
+		text = text[match[1]:]
 	}
 	return false
 }

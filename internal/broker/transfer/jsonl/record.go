@@ -37,7 +37,7 @@ type line struct {
 // Headers are JSON values by name. A value of a type that JSON lacks is [Typed].
 type Headers map[string]any
 
-// UnmarshalJSON keeps the digits of numbers, and applies [MaxHeaders].
+// UnmarshalJSON decodes numbers as json.Number, so that none is rounded, and applies [MaxHeaders].
 func (h *Headers) UnmarshalJSON(text []byte) error {
 	if len(text) > MaxHeaders {
 		return fmt.Errorf("the headers are larger than %d MiB: remove some", MaxHeaders>>20)
@@ -47,7 +47,8 @@ func (h *Headers) UnmarshalJSON(text []byte) error {
 	return d.Decode((*map[string]any)(h))
 }
 
-// Typed is a value with the name of its type, such as {"int64": "5"}. Numbers are quoted, because jq rounds large ones.
+// Typed returns a value with the name of its type, such as {"int64": "5"}. Numbers are quoted, because jq rounds large
+// ones.
 func Typed(kind, text string) map[string]any { return map[string]any{kind: text} }
 
 // Untyped is the reverse of [Typed]. It also accepts a number without quotes.
@@ -67,7 +68,8 @@ func Untyped(value any) (kind, text string, ok bool) {
 
 const escapePrefix = "base64:"
 
-// Escape makes any bytes a JSON string. UTF-8 stays as it is, unless it starts with "base64:".
+// Escape encodes arbitrary bytes for a JSON string, as "base64:" and their base64. Valid UTF-8 is returned unchanged,
+// unless it starts with that prefix.
 func Escape(raw string) string {
 	if utf8.ValidString(raw) && !strings.HasPrefix(raw, escapePrefix) {
 		return raw
@@ -77,8 +79,8 @@ func Escape(raw string) string {
 
 // Unescape is the reverse of [Escape].
 func Unescape(text string) (string, error) {
-	encoded, escaped := strings.CutPrefix(text, escapePrefix)
-	if !escaped {
+	encoded, isEscaped := strings.CutPrefix(text, escapePrefix)
+	if !isEscaped {
 		return text, nil
 	}
 	raw, err := DecodeBase64(encoded)

@@ -12,7 +12,8 @@ func (h Headers) SetTexts(name string, values []string) {
 	for i, value := range values {
 		texts[i] = Escape(value)
 	}
-	if h[Escape(name)] = texts; len(texts) == 1 {
+	h[Escape(name)] = texts
+	if len(texts) == 1 {
 		h[Escape(name)] = texts[0]
 	}
 }
@@ -37,16 +38,17 @@ func Texts(value any) ([]string, error) {
 	return values, nil
 }
 
-// OtherBroker is the error for a record that a broker cannot import. title is the broker's name in words.
-func (r *Record) OtherBroker(broker, title string) error {
-	return fmt.Errorf(`"broker" is %.40q: only messages with "broker": %q can be imported to %s`, r.Broker, broker, title)
+// OtherBroker returns the error for a record that was exported from another kind of broker.
+func (r *Record) OtherBroker(broker, displayName string) error {
+	return fmt.Errorf(`"broker" is %.40q: only messages with "broker": %q can be imported to %s`,
+		r.Broker, broker, displayName)
 }
 
 // CheckProperties refuses a property that a broker does not have.
-func (r *Record) CheckProperties(title string, properties ...string) error {
+func (r *Record) CheckProperties(displayName string, properties ...string) error {
 	for name := range r.Properties {
 		if !slices.Contains(properties, name) {
-			return fmt.Errorf("property %.60q does not exist on %s: correct the name, or make it a header", name, title)
+			return fmt.Errorf("property %.60q does not exist on %s: correct the name, or make it a header", name, displayName)
 		}
 	}
 	return nil
