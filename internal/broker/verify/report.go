@@ -5,7 +5,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Kind says what an object is.
+// Kind is the type of a broker object.
 type Kind string
 
 // The kinds.
@@ -20,9 +20,9 @@ type Status string
 
 // The statuses.
 const (
-	// Present: it is there as the manifest says.
+	// Present: the object exists and matches the manifest, the description of a topic's expected objects.
 	Present Status = "present"
-	// Missing: the broker says that it is not there.
+	// Missing: the broker says that the object does not exist.
 	Missing Status = "missing"
 	// Drifted: it exists, with a difference that changes message handling.
 	Drifted Status = "drifted"
@@ -32,9 +32,9 @@ const (
 
 // Keys of differences that are not a queue's arguments or properties.
 const (
-	// KeyConsumers: a client consumes a hold queue.
+	// KeyConsumers: a client consumes a hold queue, in which retries should wait for their delay.
 	KeyConsumers = "consumers"
-	// KeyWaiting: messages wait to be dead-lettered to a target that is not there.
+	// KeyWaiting: messages wait to be dead-lettered to a target that does not exist.
 	KeyWaiting = "messages_waiting"
 	// KeyMigrating: a migration of the queue is not finished.
 	KeyMigrating = "migrating"
@@ -59,7 +59,8 @@ type Object struct {
 	Status  Status
 	// Differences lists how the object differs from the manifest. A difference that has no effect is not drift.
 	Differences []topology.Difference
-	// OverriddenBy lists the policies that override the queue's arguments in a way that the contract does not allow.
+	// OverriddenBy lists the policies that override the queue's arguments in a way that the topic's configuration does
+	// not allow.
 	OverriddenBy []rmqtopology.Effect
 	// Consumers is how many consumers a queue has; nil if that is not known.
 	Consumers *int
@@ -73,15 +74,15 @@ type Report struct {
 	VHost, Topic string
 	// Objects are everything that the manifest needs, in creation order: exchanges, queues, bindings.
 	Objects []Object
-	// Unseen says what the broker does not show to this user, one sentence each, with the reason.
+	// Unseen describes the information that the broker does not show to this user, one sentence each, with the reason.
 	Unseen []string
-	// Notes say what the broker does not expose to any user, one sentence each.
+	// Notes describe the information that the broker does not expose to any user, one sentence each.
 	Notes []string
 	// Warnings describe risks that are not drift. They do not affect [Report.InOrder].
 	Warnings []string
 }
 
-// InOrder reports whether every object was seen to be there as the manifest says.
+// InOrder reports whether the report has objects, and all of them are [Present].
 func (r Report) InOrder() bool {
 	for _, o := range r.Objects {
 		if o.Status != Present {
@@ -94,7 +95,7 @@ func (r Report) InOrder() bool {
 // Depth is how many messages a queue holds.
 type Depth struct {
 	Queue string
-	// Total is all of them: ready, unacknowledged, and those that wait for something else.
+	// Total counts all messages: ready, unacknowledged, and waiting (for example, to be dead-lettered or redelivered).
 	Total, Ready, Unacknowledged int64
 	// Exists is false if there is no such queue.
 	Exists bool
