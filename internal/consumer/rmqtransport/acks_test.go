@@ -85,7 +85,7 @@ func (c *fakeChannel) left() int {
 }
 
 // delivered is a delivery that acks knows of.
-func delivered(a *acks, tag uint64) *consumer.Delivery {
+func delivered(a *ackBatcher, tag uint64) *consumer.Delivery {
 	d := &consumer.Delivery{Tag: tag}
 	a.deliver(d)
 	return d
@@ -210,14 +210,14 @@ func TestAcksWhileMostIsHeld(t *testing.T) {
 		a.hold(delivered(a, tag))
 	}
 	const free = 8
-	for tag := uint64(65); tag <= 64+free/flushPart; tag++ {
+	for tag := uint64(65); tag <= 64+free/flushDivisor; tag++ {
 		d := delivered(a, tag)
 		ch.finish(tag)
 		if err := a.ack(d); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if want := 64 + free - free/flushPart; ch.left() != want {
+	if want := 64 + free - free/flushDivisor; ch.left() != want {
 		t.Errorf("%d are outstanding, want %d", ch.left(), want)
 	}
 	if a.close(true) != 0 {
@@ -244,7 +244,7 @@ func TestAcksOfALostChannel(t *testing.T) {
 		t.Errorf("after the end: %v", err)
 	}
 	ch.fail = errors.New("closed")
-	a = newAcks(ch, func() {}, 2*flushPart, &written)
+	a = newAcks(ch, func() {}, 2*flushDivisor, &written)
 	for tag := uint64(1); tag <= 2; tag++ {
 		if err := a.ack(delivered(a, tag)); err != nil {
 			t.Fatal(err) // it is the second that finds out

@@ -13,48 +13,51 @@ import (
 // closeRetiredAfter is how long an empty channel stays open. A quorum queue loses acks if their channel closes at once.
 const closeRetiredAfter = time.Second
 
-// channel is one of a session's AMQP channels. The newest has the consumer. Retired ones only have unacked messages.
+// channel is one of a session's AMQP channels. The newest has the consumer. The older, retired channels only have
+// unacked messages.
 type channel struct {
 	conn *amqp.Conn
-	// annex is nil on the session's first connection.
-	annex   *annex
-	ch      *amqp091.Channel
-	closes  <-chan *amqp091.Error
-	cancels <-chan string
-	// base is added to the broker's delivery tags, so that tags are unique in the session.
-	base uint64
-	// acks knows what is not settled, and coalesces acks.
-	acks *acks
+	// extraConn is nil on the session's first connection.
+	extraConn *extraConn
+	ch        *amqp091.Channel
+	closes    <-chan *amqp091.Error
+	cancels   <-chan string
+	// tagOffset is added to the broker's delivery tags, so that tags are unique in the session.
+	tagOffset uint64
+	// acks tracks the unsettled deliveries, and coalesces acks.
+	acks *ackBatcher
 }
 
 // Ack implements acknowledger.
-func (c *channel) Ack(tag uint64, multiple bool) error { return c.ch.Ack(tag-c.base, multiple) }
+func (c *channel) Ack(tag uint64, multiple bool) error { return c.ch.Ack(tag-c.tagOffset, multiple) }
 
 func (s *session) newChannel(conn *amqp.Conn, ch *amqp091.Channel, prefetch int) *channel {
 	c := &channel{
 		conn: conn, ch: ch, closes: ch.NotifyClose(make(chan *amqp091.Error, 1)), cancels: ch.NotifyCancel(make(chan string, 1)),
 	}
-	c.acks = newAcks(c, conn.Flush, prefetch, &s.lastSettled)
+	c.acks = newAcks(c, conn.Flush, prefetch, &s.lastSettledAt)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.opened = append(s.opened, c)
+	s.openChannels = append(s.openChannels, c)
 	return c
 }
 
 // channelOf returns the channel of an unsettled delivery.
 func (s *session) channelOf(tag uint64) *channel {
-	if c := s.active.Load(); tag > c.base {
+	if c := s.active.Load(); tag > c.tagOffset {
 		return c
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	after, _ := slices.BinarySearchFunc(s.channels, tag, func(c *channel, tag uint64) int { return cmp.Compare(c.base, tag) })
-	return s.channels[max(0, after-1)]
+	next, _ := slices.BinarySearchFunc(s.channels, tag, func(c *channel, tag uint64) int {
+		return cmp.Compare(c.tagOffset, tag)
+	})
+	return s.channels[max(0, next-1)]
 }
 
-// activate makes next the channel that deliveries come from, and retires the one before it.
+// activate makes next the channel that deliveries come from, and retires the previous channel.
 func (s *session) activate(next *channel) {
-	next.base = s.delivered.Load()
+	next.tagOffset = s.lastTag.Load()
 	s.mu.Lock()
 	s.channels = append(s.channels, next)
 	s.mu.Unlock()
@@ -64,7 +67,7 @@ func (s *session) activate(next *channel) {
 	}
 	go func() { // the broker requeues the messages of a channel that it closes, so the session cannot go on
 		if reply := <-old.closes; reply != nil && old.acks.len() > 0 {
-			s.retiredLost.CompareAndSwap(nil, reply)
+			s.retiredErr.CompareAndSwap(nil, reply)
 			s.abandon()
 		}
 	}()
@@ -91,45 +94,45 @@ func (s *session) closeIfDone(c *channel) {
 // closeChannel closes a channel once. It first waits for other writers and requests: the broker ends the connection
 // over a frame that follows channel.close, and the library cannot tell two answers apart.
 func (s *session) closeChannel(c *channel) {
-	c.acks.sending.Lock()
-	defer c.acks.sending.Unlock()
-	s.consuming.Lock()
-	defer s.consuming.Unlock()
+	c.acks.sendMu.Lock()
+	defer c.acks.sendMu.Unlock()
+	s.consumerMu.Lock()
+	defer s.consumerMu.Unlock()
 	s.mu.Lock()
-	i := slices.Index(s.opened, c)
+	i := slices.Index(s.openChannels, c)
 	if i >= 0 {
-		s.opened = slices.Delete(s.opened, i, i+1)
+		s.openChannels = slices.Delete(s.openChannels, i, i+1)
 	}
 	s.mu.Unlock()
 	if i >= 0 {
-		s.trunk.closeChannel(c)
+		s.sharedConn.closeChannel(c)
 	}
 }
 
 // closeChannels closes the newest channel first. That has the consumer, which would get the others' messages.
 func (s *session) closeChannels() {
 	for {
-		s.consuming.Lock() // a consumer that is starting may add a channel
+		s.consumerMu.Lock() // a consumer that is starting may add a channel
 		s.mu.Lock()
-		opened := slices.Clone(s.opened)
+		channels := slices.Clone(s.openChannels)
 		s.mu.Unlock()
-		s.consuming.Unlock()
-		if len(opened) == 0 {
+		s.consumerMu.Unlock()
+		if len(channels) == 0 {
 			return
 		}
-		s.closeChannel(opened[len(opened)-1])
+		s.closeChannel(channels[len(channels)-1])
 	}
 }
 
 // abandon ends the session at once. On a shared connection, its channels close when the broker answers.
 func (s *session) abandon() {
-	s.over.Store(true)
+	s.hasEnded.Store(true)
 	s.markAbandoned()
 	if !s.release() {
 		go s.closeChannels()
 		return
 	}
-	for _, conn := range s.trunk.vacate() {
+	for _, conn := range s.sharedConn.beginClose() {
 		conn.Abandon()
 	}
 }

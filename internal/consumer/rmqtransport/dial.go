@@ -60,11 +60,11 @@ type Config struct {
 type Broker struct {
 	cfg   Config
 	nodes *amqp.Broker
-	// alone gives the next session a connection of its own: see endangers.
-	alone atomic.Bool
+	// needsOwnConn gives the next session a connection of its own: see endangersOthers.
+	needsOwnConn atomic.Bool
 }
 
-// NewBroker reads the configuration. It connects to nothing.
+// NewBroker reads the configuration. It does not connect.
 func NewBroker(cfg Config) (*Broker, error) {
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	nodes, err := amqp.NewBroker(amqp.Config{
@@ -79,9 +79,11 @@ func NewBroker(cfg Config) (*Broker, error) {
 		return nil, fmt.Errorf("rabbitmq config: %w", err)
 	}
 	b := &Broker{cfg: cfg, nodes: nodes}
-	if named := nodes.VHost(); named != "" && named != cfg.VHost {
+	if urlVHost := nodes.VHost(); urlVHost != "" && urlVHost != cfg.VHost {
 		return nil, b.bindError(redeliver.ErrVHost, nodes.Address(), fmt.Sprintf(
-			"the URL names vhost %q, but the manifest names %q; remove the vhost from the URL, or use the manifest of that vhost", named, cfg.VHost), nil)
+			"the URL names vhost %q, but the manifest names %q; remove the vhost from the URL, "+
+				"or use the manifest of that vhost",
+			urlVHost, cfg.VHost), nil)
 	}
 	return b, nil
 }
@@ -95,8 +97,8 @@ func (b *Broker) Dial(ctx context.Context, purpose string) (*amqp.Conn, error) {
 
 // connectError describes a dial error in terms of b's topic, even if another topic dialed the shared connection.
 func (b *Broker) connectError(err error) error {
-	if failed, ok := errors.AsType[*amqp.DialError](err); ok {
-		return b.dialError(failed.Address, failed.Err)
+	if dialErr, ok := errors.AsType[*amqp.DialError](err); ok {
+		return b.dialError(dialErr.Address, dialErr.Err)
 	} else if err != nil {
 		return b.dialError(b.nodes.Address(), err)
 	}

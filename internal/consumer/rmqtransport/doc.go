@@ -7,7 +7,7 @@
 //	share.go      the connections that the topics of a process share
 //	session.go    one subscription: its own channels and delivery tags
 //	resize.go     replacing the AMQP consumer to change its prefetch
-//	annex.go      further connections, for channels on which many messages wait
+//	extra_conn.go further connections, for channels on which many messages wait
 //	publisher.go  copies: mandatory, persistent, confirmed, on a second connection
 //	message.go    AMQP deliveries to messages, and messages to copies
 //	errors.go     what a broker's refusal means, and what to do about it

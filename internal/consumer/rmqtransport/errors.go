@@ -27,16 +27,16 @@ func (b *Broker) bindError(kind error, address, advice string, err error) *redel
 	}
 }
 
-// dialError says why no connection came about.
+// dialError says why connecting failed.
 func (b *Broker) dialError(address string, err error) error {
 	var (
-		unknownCA  x509.UnknownAuthorityError
-		wrongHost  x509.HostnameError
-		badCert    x509.CertificateInvalidError
-		notTLS     tls.RecordHeaderError
-		unresolved *net.DNSError
-		unreadable *tlsconfig.Error
-		noSecret   *amqp.CredentialsError
+		unknownCA      x509.UnknownAuthorityError
+		wrongHost      x509.HostnameError
+		badCert        x509.CertificateInvalidError
+		notTLS         tls.RecordHeaderError
+		dnsErr         *net.DNSError
+		tlsFileErr     *tlsconfig.Error
+		credentialsErr *amqp.CredentialsError
 	)
 	switch {
 	case errors.Is(err, context.Canceled): // that says nothing about the broker
@@ -58,9 +58,9 @@ func (b *Broker) dialError(address string, err error) error {
 		return b.bindError(redeliver.ErrVHost, address,
 			fmt.Sprintf("the vhost must exist and the user must have permissions in it; the manifest says vhost %q, "+
 				"so check that the URL points to the broker where Terraform created it", b.cfg.VHost), serverReply(err))
-	case errors.As(err, &noSecret):
+	case errors.As(err, &credentialsErr):
 		return b.bindError(redeliver.ErrCredentials, address, "Config.Credentials returned an error", err)
-	case errors.As(err, &unreadable):
+	case errors.As(err, &tlsFileErr):
 		return b.bindError(redeliver.ErrUnreachable, address, "fix the file, or the URL parameter that names it "+
 			"(cacertfile, certfile, keyfile)", err)
 	case errors.Is(err, context.DeadlineExceeded):
@@ -72,7 +72,7 @@ func (b *Broker) dialError(address string, err error) error {
 		return b.bindError(redeliver.ErrUnreachable, address, "the broker's certificate is for another host; use its name in the URL, or set ServerName in Config.TLS", err)
 	case errors.As(err, &notTLS):
 		return b.bindError(redeliver.ErrUnreachable, address, "this port does not use TLS; use amqp:// or the TLS port (5671)", err)
-	case errors.As(err, &unresolved):
+	case errors.As(err, &dnsErr):
 		return b.bindError(redeliver.ErrUnreachable, address, "the host name does not resolve; check the URL", err)
 	case serverReply(err) != nil:
 		return b.bindError(redeliver.ErrRefused, address, "", err)

@@ -12,39 +12,39 @@ import (
 )
 
 // fillDelivery translates a delivery. Body and headers are not copied.
-func fillDelivery(d *consumer.Delivery, from *amqp091.Delivery, now time.Time, quorum43 bool) {
-	d.Tag = from.DeliveryTag
+func fillDelivery(d *consumer.Delivery, delivery *amqp091.Delivery, now time.Time, quorum43 bool) {
+	d.Tag = delivery.DeliveryTag
 	d.Received = now
-	d.Count = rmqtopology.DeliveryCount(from.Headers, from.Redelivered, quorum43)
-	d.Message = MessageOf(from)
+	d.Count = rmqtopology.DeliveryCount(delivery.Headers, delivery.Redelivered, quorum43)
+	d.Message = MessageOf(delivery)
 }
 
 // MessageOf is the message of a delivery. Body and headers are not copied.
-func MessageOf(from *amqp091.Delivery) redeliver.Message {
+func MessageOf(delivery *amqp091.Delivery) redeliver.Message {
 	return redeliver.Message{
-		Body:            from.Body,
-		Headers:         amqp.PlainHeaders(from.Headers),
-		Exchange:        from.Exchange,
-		RoutingKey:      from.RoutingKey,
-		ID:              from.MessageId,
-		Type:            from.Type,
-		ContentType:     from.ContentType,
-		ContentEncoding: from.ContentEncoding,
-		CorrelationID:   from.CorrelationId,
-		ReplyTo:         from.ReplyTo,
-		AppID:           from.AppId,
-		UserID:          from.UserId,
-		Expiration:      from.Expiration,
-		Timestamp:       from.Timestamp,
-		Priority:        from.Priority,
-		Redelivered:     from.Redelivered,
+		Body:            delivery.Body,
+		Headers:         amqp.PlainHeaders(delivery.Headers),
+		Exchange:        delivery.Exchange,
+		RoutingKey:      delivery.RoutingKey,
+		ID:              delivery.MessageId,
+		Type:            delivery.Type,
+		ContentType:     delivery.ContentType,
+		ContentEncoding: delivery.ContentEncoding,
+		CorrelationID:   delivery.CorrelationId,
+		ReplyTo:         delivery.ReplyTo,
+		AppID:           delivery.AppId,
+		UserID:          delivery.UserId,
+		Expiration:      delivery.Expiration,
+		Timestamp:       delivery.Timestamp,
+		Priority:        delivery.Priority,
+		Redelivered:     delivery.Redelivered,
 	}
 }
 
 // copyOf converts a copy to an AMQP publishing.
 func copyOf(c consumer.Copy) amqp091.Publishing {
 	m := c.Message
-	made := amqp.Copy(&amqp091.Delivery{
+	publishing := amqp.Copy(&amqp091.Delivery{
 		Headers:         m.Headers,
 		ContentType:     m.ContentType,
 		ContentEncoding: m.ContentEncoding,
@@ -60,7 +60,7 @@ func copyOf(c consumer.Copy) amqp091.Publishing {
 		Body:            m.Body,
 	}, c.Set, c.Unset)
 	if c.Priority != nil {
-		made.Priority = *c.Priority
+		publishing.Priority = *c.Priority
 	}
-	return made
+	return publishing
 }

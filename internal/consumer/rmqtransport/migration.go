@@ -11,14 +11,14 @@ import (
 // AwaitMigration implements consumer.MigrationWatcher. A migration diverts new messages first, so a session that
 // receives deliveries does not poll.
 func (s *session) AwaitMigration(ctx context.Context, hasWaiting func() bool) bool {
-	for s.releases && !s.stopped.Load() {
-		last := s.delivered.Load()
+	for s.watchesMigration && !s.stopped.Load() {
+		last := s.lastTag.Load()
 		if sleep.For(ctx, rmqtopology.PulsePoll) != nil {
 			break
 		}
-		if s.delivered.Load() != last || !hasWaiting() {
-			s.pulse = rmqtopology.PulseDetector{}
-		} else if s.pulse.Observe(s.countConsumers()) {
+		if s.lastTag.Load() != last || !hasWaiting() {
+			s.migrationDetector = rmqtopology.PulseDetector{}
+		} else if s.migrationDetector.Observe(s.countConsumers()) {
 			return true
 		}
 	}
@@ -28,9 +28,9 @@ func (s *session) AwaitMigration(ctx context.Context, hasWaiting func() bool) bo
 // countConsumers returns the queue's consumer count, or 0. It uses the consuming channel, because opening another could
 // exceed a channel limit and close the connection.
 func (s *session) countConsumers() int {
-	s.consuming.Lock()
-	defer s.consuming.Unlock()
-	if s.stopped.Load() || s.replacing.Load() {
+	s.consumerMu.Lock()
+	defer s.consumerMu.Unlock()
+	if s.stopped.Load() || s.isReplacing.Load() {
 		return 0
 	}
 	// Stop and replace wait for the lock.

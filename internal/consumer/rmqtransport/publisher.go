@@ -48,15 +48,15 @@ func NewPublisher(b *Broker) *Publisher {
 // publishers, refuses a further connection or does not answer can still be consumed from, and copies are tried later.
 func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarget) error {
 	p.rejectForbidden.Store(false)
-	checked := make(map[string]bool)
+	checkedExchanges := make(map[string]bool)
 	for _, target := range targets {
 		// The dead-letter route needs no permission, and its exchange may route a probe back to the work queue.
-		if checked[target.Exchange] || target.Name == p.broker.cfg.RejectQueue {
+		if checkedExchanges[target.Exchange] || target.Name == p.broker.cfg.RejectQueue {
 			continue
 		}
-		checked[target.Exchange] = true
-		limited, cancel := context.WithTimeout(ctx, checkTimeout)
-		err := p.out.Probe(limited, target.Exchange)
+		checkedExchanges[target.Exchange] = true
+		probeCtx, cancel := context.WithTimeout(ctx, checkTimeout)
+		err := p.out.Probe(probeCtx, target.Exchange)
 		cancel()
 		switch {
 		case errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrForbidden):
@@ -65,7 +65,7 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 			p.broker.cfg.Log.Warn("the connection for copies failed; it is opened again when needed", "error", err)
 			return nil
 		case err != nil:
-			return nil //nolint:nilerr // subscribing reports what keeps the consumer from working too
+			return nil //nolint:nilerr // subscribing reports any error that also affects consuming
 		}
 	}
 	return nil
@@ -115,9 +115,10 @@ func (p *Publisher) publish(send sendFunc, target *topology.ManifestTarget, msg 
 			done(nil)
 			return
 		}
-		var large *amqp.TooLargeError
-		if errors.As(err, &large) {
-			if msg := large.Message(); shorten(msg.Headers, p.broker.cfg.Headers.OfDeadLetter(), large.Size-large.Max) {
+		var sizeErr *amqp.TooLargeError
+		if errors.As(err, &sizeErr) {
+			msg := sizeErr.Message()
+			if truncateErrors(msg.Headers, p.broker.cfg.Headers.OfDeadLetter(), sizeErr.Size-sizeErr.Max) {
 				p.publish(send, target, msg, done)
 				return
 			}
@@ -134,17 +135,18 @@ func (p *Publisher) publish(send sendFunc, target *topology.ManifestTarget, msg 
 	})
 }
 
-// shorten cuts the given number of bytes from a copy's error headers. It returns false if they are too short for that.
-func shorten(headers amqp091.Table, names topology.Headers, over int) bool {
+// truncateErrors cuts the given number of bytes from a copy's error headers. It returns false if they are too short for
+// that.
+func truncateErrors(headers amqp091.Table, names topology.Headers, excess int) bool {
 	for _, name := range []string{names.Error, names.ErrorType} {
 		text, _ := headers[name].(string)
-		cut := min(over, len(text))
+		cut := min(excess, len(text))
 		if cut > 0 {
 			headers[name] = strings.ToValidUTF8(text[:len(text)-cut], "")
 		}
-		over -= cut
+		excess -= cut
 	}
-	return over <= 0
+	return excess <= 0
 }
 
 // Blocked implements consumer.Publisher.

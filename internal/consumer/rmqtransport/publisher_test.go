@@ -33,7 +33,7 @@ func TestShorten(t *testing.T) {
 		"no half characters":  {amqp091.Table{"error": "äöü"}, 1, true, "äö", ""},
 		"not a text":          {amqp091.Table{"error": int64(1)}, 1, false, "", ""},
 	} {
-		fits := shorten(tt.headers, names, tt.over)
+		fits := truncateErrors(tt.headers, names, tt.over)
 		text, _ := tt.headers["error"].(string)
 		kind, _ := tt.headers["type"].(string)
 		if fits != tt.fits || text != tt.error || kind != tt.kind {

@@ -9,29 +9,30 @@ import (
 )
 
 const (
-	// fillWait is how long acks are held back so that the broker fills the window, and fillPause how often that is checked.
-	fillWait  = 50 * time.Millisecond
-	fillPause = 500 * time.Microsecond
-	// fillAgainAfter is the pause before the next attempt to fill the window, if the broker had too few messages.
-	fillAgainAfter = time.Second
+	// fillWait is how long acks are held back so that the broker fills the window, and fillCheckInterval how often that
+	// is checked.
+	fillWait          = 50 * time.Millisecond
+	fillCheckInterval = 500 * time.Microsecond
+	// fillRetryDelay is the pause before the next attempt to fill the window, if the broker had too few messages.
+	fillRetryDelay = time.Second
 	// quietAfter is how long a queue must have delivered nothing to count as quiet.
 	quietAfter = 900 * time.Millisecond
-	// crowded is how many messages wait on a channel before the next consumer gets a new one.
-	crowded = 64
+	// maxWaitingPerChannel is how many messages wait on a channel before the next consumer gets a new one.
+	maxWaitingPerChannel = 64
 	// maxPrefetch is the largest prefetch count that AMQP can encode.
 	maxPrefetch = 65535
 )
 
-// Resize implements consumer.Session. An AMQP consumer keeps its prefetch, so a new one replaces it. The new one gets a
-// new channel if many messages wait on the old one: RabbitMQ searches a channel's unacked messages for every ack. The
-// old consumer is cancelled. Otherwise a lost connection would deliver one channel's messages to the next, and count
-// each time.
+// Resize implements consumer.Session. An AMQP consumer keeps its prefetch, so a new consumer replaces it. The new
+// consumer gets a new channel if many messages wait on the old channel: RabbitMQ searches a channel's unacked messages
+// for every ack. The old consumer is cancelled. Otherwise a lost connection would deliver one channel's messages to the
+// next, and count each time.
 //
-// A quorum queue requeues, and counts, what is on its way to a cancelled consumer. So a consumer is replaced only while
-// its window is full and nothing can be on its way. [session.mayReplace] has the exception.
+// A quorum queue requeues, and counts, the deliveries in transit to a cancelled consumer. So a consumer is replaced
+// only while its window is full and nothing can be on its way. [session.mayReplace] has the exception.
 func (s *session) Resize(w consumer.Window) {
 	s.window.Store(&w)
-	s.review(time.Now().UnixNano() >= s.fillAgain.Load())
+	s.replaceIfNeeded(time.Now().UnixNano() >= s.nextFillAt.Load())
 }
 
 // wantedPrefetch returns the prefetch of the consumer that should replace the present one, or 0.
@@ -40,15 +41,15 @@ func (s *session) wantedPrefetch() int {
 	if w == nil {
 		return 0
 	}
-	prefetch, own := s.active.Load().acks.usage()
-	waiting, earlier := w.Held, s.unsettled()-own // earlier consumers' deliveries use none of this prefetch
-	places := prefetch - (waiting - earlier)
+	prefetch, currentCount := s.active.Load().acks.usage()
+	waiting, earlierCount := w.Held, s.unsettled()-currentCount // earlier consumers' deliveries use none of this prefetch
+	capacity := prefetch - (waiting - earlierCount)
 	switch {
-	case w.Exact && places >= w.Places && min(places, prefetch) <= w.Places+w.Slack:
+	case w.Exact && capacity >= w.Places && min(capacity, prefetch) <= w.Places+w.Slack:
 		return 0
-	case w.Exact: // only the free places: the consumer is replaced again once the others are free
-		return max(1, min(w.Places, w.Places+waiting-earlier-own)+w.Slack)
-	case places >= w.Places && min(places, prefetch) <= 2*(w.Places+w.Slack):
+	case w.Exact: // only the free capacity: the consumer is replaced again once more is free
+		return max(1, min(w.Places, w.Places+waiting-earlierCount-currentCount)+w.Slack)
+	case capacity >= w.Places && min(capacity, prefetch) <= 2*(w.Places+w.Slack):
 		return 0
 	case waiting == 0:
 		return w.Places
@@ -57,18 +58,21 @@ func (s *session) wantedPrefetch() int {
 	}
 }
 
-func (s *session) unsettled() int { return int(s.delivered.Load() - s.settled.Load()) } //nolint:gosec // at most the window
+func (s *session) unsettled() int {
+	return int(s.lastTag.Load() - s.settledCount.Load()) //nolint:gosec // at most the window
+}
 
-// review starts to replace the consumer, if that is wanted and its window is full. With fill, it holds back acks to fill
-// the window.
-func (s *session) review(fill bool) {
+// replaceIfNeeded starts to replace the consumer, if that is wanted and its window is full. With shouldFill, it holds
+// back acks to fill the window.
+func (s *session) replaceIfNeeded(shouldFill bool) {
 	prefetch := s.wantedPrefetch()
-	if s.misfit.Store(prefetch > 0); prefetch == 0 || s.stopped.Load() || s.over.Load() {
+	s.needsResize.Store(prefetch > 0)
+	if prefetch == 0 || s.stopped.Load() || s.hasEnded.Load() {
 		return
 	}
-	if c := s.active.Load(); !s.replacing.Load() && (fill || s.mayReplace(c)) && !s.replacing.Swap(true) {
+	if c := s.active.Load(); !s.isReplacing.Load() && (shouldFill || s.mayReplace(c)) && !s.isReplacing.Swap(true) {
 		c = s.active.Load()
-		c.acks.sending.Lock() // before the caller can settle anything
+		c.acks.sendMu.Lock() // before the caller can settle anything
 		go s.replace(c)
 	}
 }
@@ -76,43 +80,44 @@ func (s *session) review(fill bool) {
 // mayReplace reports whether the consumer can be cancelled now. A window that is too wide for slow handlers may never
 // fill, so it also shrinks while the queue is quiet, or if the queue does not count the deliveries in transit.
 func (s *session) mayReplace(c *channel) bool {
-	if c.acks.full() {
+	if c.acks.isWindowFull() {
 		return true
 	}
 	w := s.window.Load()
-	prefetch, own := c.acks.usage()
-	isQuiet := time.Since(time.Unix(0, s.lastDelivered.Load())) >= quietAfter
-	return w.Exact && prefetch-min(own, w.Held) > w.Places+w.Slack && (isQuiet || !s.broker.cfg.Quorum || s.quorum43)
+	prefetch, currentCount := c.acks.usage()
+	isQuiet := time.Since(time.Unix(0, s.lastDeliveredAt.Load())) >= quietAfter
+	return w.Exact && prefetch-min(currentCount, w.Held) > w.Places+w.Slack &&
+		(isQuiet || !s.broker.cfg.Quorum || s.quorum43)
 }
 
-// replace cancels the consumer and starts the next one, if the window fills in time. It releases acks.sending. Receive
+// replace cancels the consumer and starts the next one, if the window fills in time. It releases acks.sendMu. Receive
 // ends the replacement when it gets to the next consumer.
 func (s *session) replace(c *channel) {
-	for begun := time.Now(); !s.mayReplace(c) && time.Since(begun) < fillWait; {
-		time.Sleep(fillPause)
+	for startedAt := time.Now(); !s.mayReplace(c) && time.Since(startedAt) < fillWait; {
+		time.Sleep(fillCheckInterval)
 	}
 	prefetch := s.wantedPrefetch()
 	if !s.mayReplace(c) || prefetch == 0 {
-		c.acks.sending.Unlock()
+		c.acks.sendMu.Unlock()
 		if prefetch > 0 {
-			s.fillAgain.Store(time.Now().Add(fillAgainAfter).UnixNano())
+			s.nextFillAt.Store(time.Now().Add(fillRetryDelay).UnixNano())
 		}
-		s.replacing.Store(false)
-		s.review(false) // it may have filled just now
+		s.isReplacing.Store(false)
+		s.replaceIfNeeded(false) // it may have filled just now
 		return
 	}
-	s.consuming.Lock()
-	defer s.consuming.Unlock()
+	s.consumerMu.Lock()
+	defer s.consumerMu.Unlock()
 	if s.stopped.Load() {
-		c.acks.sending.Unlock()
+		c.acks.sendMu.Unlock()
 		return
 	}
 	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop() // a queue without a leader never answers
 	// On the loss of a channel, a quorum queue takes back the deliveries of its consumers in the order of their tags.
 	tag := fmt.Sprintf("%s%05d", consumerTag, s.successors.Add(1))
 	next := successor{channel: c, prefetch: prefetch, err: s.cancel()}
-	c.acks.sending.Unlock()
-	if w := s.window.Load(); w.Held-(s.unsettled()-c.acks.len()) >= crowded {
+	c.acks.sendMu.Unlock()
+	if w := s.window.Load(); w.Held-(s.unsettled()-c.acks.len()) >= maxWaitingPerChannel {
 		if spare := s.spareChannel(prefetch); spare != nil {
 			next.channel = spare
 		}
@@ -132,27 +137,27 @@ type successor struct {
 }
 
 // len counts the channel's unsettled deliveries.
-func (a *acks) len() int {
+func (a *ackBatcher) len() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.unsettled
 }
 
 // usage returns the present consumer's prefetch, and counts its unsettled deliveries.
-func (a *acks) usage() (prefetch, own int) {
+func (a *ackBatcher) usage() (prefetch, currentCount int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.prefetch, a.own
+	return a.prefetch, a.currentCount
 }
 
-// full reports whether the broker may send the present consumer no more.
-func (a *acks) full() bool {
+// isWindowFull reports whether the broker may send the present consumer no more.
+func (a *ackBatcher) isWindowFull() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	n := a.own
-	for _, tags := range [][]uint64{a.fresh, a.aged} {
+	n := a.currentCount
+	for _, tags := range [][]uint64{a.freshTags, a.agedTags} {
 		for _, tag := range tags {
-			if tag > a.before {
+			if tag > a.boundaryTag {
 				n++
 			}
 		}
@@ -160,9 +165,9 @@ func (a *acks) full() bool {
 	return n >= a.prefetch
 }
 
-// follow notes that the deliveries after a tag are those of a new consumer.
-func (a *acks) follow(before uint64, prefetch int) {
+// switchConsumer notes that the deliveries after a tag are those of a new consumer.
+func (a *ackBatcher) switchConsumer(boundaryTag uint64, prefetch int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.before, a.prefetch, a.own, a.held = before, prefetch, 0, 0
+	a.boundaryTag, a.prefetch, a.currentCount, a.heldCount = boundaryTag, prefetch, 0, 0
 }

@@ -24,8 +24,8 @@ func OpenSender(ctx context.Context, b *Broker) (*Sender, error) {
 	out := amqp.NewPublisher(amqp.Options{Dial: b.publisherDial(), Channels: targetChannels})
 	if err := out.Connect(ctx); err != nil {
 		_ = out.Close(ctx) // it has no connection
-		if bind, ok := errors.AsType[*redeliver.BindError](err); ok {
-			return nil, bind
+		if bindErr, ok := errors.AsType[*redeliver.BindError](err); ok {
+			return nil, bindErr
 		}
 		return nil, err
 	}
@@ -45,11 +45,11 @@ func sendError(route topology.Destination, err error) error {
 	if err == nil {
 		return nil
 	}
-	if bind, ok := errors.AsType[*redeliver.BindError](err); ok {
-		if errors.Is(bind, redeliver.ErrUnreachable) || errors.Is(bind, redeliver.ErrRefused) {
-			return publisher.TemporaryError{Err: bind}
+	if bindErr, ok := errors.AsType[*redeliver.BindError](err); ok {
+		if errors.Is(bindErr, redeliver.ErrUnreachable) || errors.Is(bindErr, redeliver.ErrRefused) {
+			return publisher.TemporaryError{Err: bindErr}
 		}
-		return bind
+		return bindErr
 	}
 	err = fmt.Errorf("exchange %q, routing key %q: %w", cmp.Or(route.Exchange, "amq.default"), route.RoutingKey, err)
 	switch {

@@ -39,88 +39,90 @@ const (
 
 // session is one subscription with channels of its own.
 type session struct {
-	broker  *Broker
-	queue   string
-	trunk   *trunk
-	release shared.Release
-	// tagSuffix makes the consumer tags unique on the trunk.
+	broker     *Broker
+	queue      string
+	sharedConn *sharedConn
+	release    shared.Release
+	// tagSuffix makes the consumer tags unique on the shared connection.
 	tagSuffix string
 	// abandoned is closed when all waits for the broker must end.
 	abandoned     <-chan struct{}
 	markAbandoned func()
 
 	// active is the channel that deliveries come from. channels lists the channels that may have unsettled deliveries,
-	// and opened lists all open channels. Both begin with the oldest.
-	active   atomic.Pointer[channel]
-	mu       sync.Mutex
-	channels []*channel
-	opened   []*channel
-	// retiredLost is why the broker closed a retired channel.
-	retiredLost atomic.Pointer[amqp091.Error]
+	// and openChannels lists all open channels. Both begin with the oldest.
+	active       atomic.Pointer[channel]
+	mu           sync.Mutex
+	channels     []*channel
+	openChannels []*channel
+	// retiredErr is why the broker closed a retired channel.
+	retiredErr atomic.Pointer[amqp091.Error]
 
-	// deliveries are those of the consumer that Receive reads.
+	// deliveries is the subscription of the consumer that Receive reads.
 	deliveries *amqp.Subscription
-	// cancel cancels the newest consumer. consuming is held while that consumer is replaced: see Resize.
-	cancel    func() error
-	consuming sync.Mutex
-	// successors counts the replacement consumers, and received counts how many of them Receive has switched to. next
-	// passes the others to Receive.
-	successors atomic.Int64
-	received   int64
-	next       chan successor
-	// window is what the engine wants, and misfit is true if the consumer should be replaced for it. replacing is true
-	// during the replacement. Acks are not held back to fill the window before the time fillAgain, in nanoseconds since
-	// 1970.
-	window    atomic.Pointer[consumer.Window]
-	misfit    atomic.Bool
-	replacing atomic.Bool
-	fillAgain atomic.Int64
-	// lastDelivered is the time of the last delivery, in the same unit.
-	lastDelivered atomic.Int64
-	// each: every ack is sent by itself.
-	each bool
-	// over is true once the broker has requeued the session's deliveries, whether or not the channel still takes
+	// cancel cancels the newest consumer. consumerMu is held while that consumer is replaced: see Resize.
+	cancel     func() error
+	consumerMu sync.Mutex
+	// successors counts the replacement consumers, and switchCount counts how many of them Receive has switched to.
+	// next passes the others to Receive.
+	successors  atomic.Int64
+	switchCount int64
+	next        chan successor
+	// window is the prefetch window that the engine wants, and needsResize is true if the consumer should be replaced
+	// for it. isReplacing is true during the replacement. Acks are not held back to fill the window before the time
+	// nextFillAt, in nanoseconds since 1970.
+	window      atomic.Pointer[consumer.Window]
+	needsResize atomic.Bool
+	isReplacing atomic.Bool
+	nextFillAt  atomic.Int64
+	// lastDeliveredAt is the time of the last delivery, in the same unit.
+	lastDeliveredAt atomic.Int64
+	// acksEach is true if acks are not batched.
+	acksEach bool
+	// hasEnded is true once the broker has requeued the session's deliveries, whether or not the channel still takes
 	// settlements.
-	over atomic.Bool
-	// stopped: the consumer was cancelled by us.
+	hasEnded atomic.Bool
+	// stopped is true once Stop was called.
 	stopped atomic.Bool
-	// lastSettled is when something was settled last, in nanoseconds since 1970; grace is how long Close waits after that.
-	lastSettled atomic.Int64
-	grace       atomic.Int64
+	// lastSettledAt is the time of the last settlement, in nanoseconds since 1970; grace is how long Close waits after
+	// that.
+	lastSettledAt atomic.Int64
+	grace         atomic.Int64
 	// unsent is how many acknowledgements were taken and did not reach the broker; it is complete after Close.
 	unsent atomic.Int64
-	// quorum43: the queue is a quorum queue of RabbitMQ 4.3 or later. It cancels a consumer that exceeds the consumer
-	// timeout, and keeps separate counts of all deliveries and of failed deliveries.
+	// quorum43 is true if the queue is a quorum queue of RabbitMQ 4.3 or later. It cancels a consumer that exceeds the
+	// consumer timeout, and keeps separate counts of all deliveries and of failed deliveries.
 	quorum43 bool
 
-	// delivered is the tag of the last delivery, and settled how many deliveries were settled: see watch.
-	delivered, settled atomic.Uint64
-	// before is the last delivery of the consumers before the present one.
-	before atomic.Uint64
-	// detached: watch has ended the session.
-	detached atomic.Bool
+	// lastTag is the tag of the last delivery, and settledCount is how many deliveries were settled: see watch.
+	lastTag, settledCount atomic.Uint64
+	// boundaryTag is the last delivery tag of the earlier consumers.
+	boundaryTag atomic.Uint64
+	// isDetached is true if watch has ended the session, because the consumer was detached from its queue.
+	isDetached atomic.Bool
 
-	// releases is true if the user may read the consumer count, in which pulse recognizes a migration.
-	releases bool
-	pulse    rmqtopology.PulseDetector
+	// watchesMigration is true if the user may read the consumer count. A migration varies that count as a signal,
+	// which migrationDetector recognizes.
+	watchesMigration  bool
+	migrationDetector rmqtopology.PulseDetector
 }
 
 // Subscribe implements consumer.Transport. It asks whether the queue is there
 // and consumes it.
 func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
 	key := b.cfg.Key
-	if b.alone.Swap(false) {
+	if b.needsOwnConn.Swap(false) {
 		key = nil
 	}
-	t, release, err := b.join(ctx, key)
+	t, release, err := b.acquireConn(ctx, key)
 	if err != nil {
 		return nil, err
 	}
 	abandoned := make(chan struct{})
 	s := &session{
-		broker: b, queue: b.cfg.Queue, trunk: t, release: release, tagSuffix: fmt.Sprint(".", t.sessions.Add(1)),
+		broker: b, queue: b.cfg.Queue, sharedConn: t, release: release, tagSuffix: fmt.Sprint(".", t.sessions.Add(1)),
 		abandoned: abandoned, markAbandoned: sync.OnceFunc(func() { close(abandoned) }),
-		next: make(chan successor, 1), each: b.cfg.AckEach,
+		next: make(chan successor, 1), acksEach: b.cfg.AckEach,
 	}
 	version, _ := t.conn.Properties["version"].(string)
 	if b.cfg.Check != nil {
@@ -131,21 +133,21 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 	}
 	ctx, cancel := context.WithTimeout(ctx, subscribeTimeout)
 	defer cancel()
-	s.consuming.Lock()
-	err = within(ctx, func() error {
-		defer s.consuming.Unlock()
+	s.consumerMu.Lock()
+	err = runUntilDone(ctx, func() error {
+		defer s.consumerMu.Unlock()
 		return s.subscribe(version, prefetch)
 	})
 	if err != nil {
 		s.abandon()
-		b.alone.Store(endangers(err))
+		b.needsOwnConn.Store(endangersOthers(err))
 		return nil, b.subscribeError(t.conn.Address, err)
 	}
 	return s, nil
 }
 
-// within runs do, and waits for it until ctx is done.
-func within(ctx context.Context, do func() error) error {
+// runUntilDone runs do, and waits for it until ctx is done.
+func runUntilDone(ctx context.Context, do func() error) error {
 	answer := make(chan error, 1)
 	go func() { answer <- do() }()
 	select {
@@ -157,7 +159,7 @@ func within(ctx context.Context, do func() error) error {
 }
 
 func (s *session) subscribe(version string, prefetch int) error {
-	b, conn := s.broker, s.trunk.conn
+	b, conn := s.broker, s.sharedConn.conn
 	// The passive declare tells a missing queue from a missing permission. A 403 here proves nothing, so basic.consume
 	// decides.
 	_, findErr := conn.FindQueue(b.cfg.Queue)
@@ -171,7 +173,7 @@ func (s *session) subscribe(version string, prefetch int) error {
 	}
 	since43 := rmqtopology.AtLeast(version, "4.3")
 	s.quorum43 = b.cfg.Quorum && since43
-	s.releases = findErr == nil
+	s.watchesMigration = findErr == nil
 	if b.cfg.Quorum {
 		s.grace.Store(int64(amqp.SettleGrace))
 	}
@@ -195,12 +197,12 @@ func (s *session) consume(c *channel, tag string, prefetch int) (*amqp.Subscript
 	if err := c.ch.Qos(prefetch, 0, false); err != nil {
 		return nil, err
 	}
-	if s.over.Load() {
-		return nil, errOver
+	if s.hasEnded.Load() {
+		return nil, errSessionEnded
 	}
 	tag += s.tagSuffix
 	s.cancel = func() error { return c.ch.Cancel(tag, false) }
-	deliveries, err := c.conn.ConsumeWith(c.ch, s.queue, tag, amqp091.Table{rmqtopology.ArgReleases: s.releases})
+	deliveries, err := c.conn.ConsumeWith(c.ch, s.queue, tag, amqp091.Table{rmqtopology.ArgReleases: s.watchesMigration})
 	if err == nil {
 		deliveries.Abandoned = s.abandoned
 	}
@@ -212,44 +214,44 @@ func (s *session) consume(c *channel, tag string, prefetch int) (*amqp.Subscript
 // tells of the cancel before it ends the deliveries.
 func (s *session) Receive(d *consumer.Delivery) error {
 	delivery := s.deliveries.Next()
-	for delivery == nil && s.received < s.successors.Load() {
-		s.received++
-		next := successor{err: errOver}
+	for delivery == nil && s.switchCount < s.successors.Load() {
+		s.switchCount++
+		next := successor{err: errSessionEnded}
 		select {
 		case next = <-s.next:
 		case <-s.abandoned:
 		}
 		if next.err != nil {
 			s.end()
-			return lostError(cmp.Or(s.reply(), replyOf(next.err)))
+			return lostError(cmp.Or(s.closeError(), replyOf(next.err)))
 		}
-		s.before.Store(s.delivered.Load())
+		s.boundaryTag.Store(s.lastTag.Load())
 		if next.channel != s.active.Load() {
 			s.activate(next.channel)
 		}
-		next.channel.acks.follow(s.delivered.Load(), next.prefetch)
+		next.channel.acks.switchConsumer(s.lastTag.Load(), next.prefetch)
 		s.deliveries = next.deliveries
-		s.replacing.Store(false)
-		s.review(false)
+		s.isReplacing.Store(false)
+		s.replaceIfNeeded(false)
 		delivery = s.deliveries.Next()
 	}
 	c := s.active.Load()
 	switch {
-	case s.detached.Load():
+	case s.isDetached.Load():
 		s.end()
 		return &consumer.LostError{Reason: consumer.LostDetached}
 	case len(c.cancels) > 0:
-		return s.ended(true)
+		return s.endError(true)
 	case delivery == nil:
-		return s.ended(false)
+		return s.endError(false)
 	}
 	fillDelivery(d, delivery, time.Now(), s.quorum43)
-	d.Tag += c.base
-	s.delivered.Store(d.Tag)
-	s.lastDelivered.Store(d.Received.UnixNano())
+	d.Tag += c.tagOffset
+	s.lastTag.Store(d.Tag)
+	s.lastDeliveredAt.Store(d.Received.UnixNano())
 	c.acks.deliver(d)
-	if s.misfit.Load() {
-		s.review(false)
+	if s.needsResize.Load() {
+		s.replaceIfNeeded(false)
 	}
 	return nil
 }
@@ -260,14 +262,14 @@ func (s *session) CountsHandBack() bool { return !s.quorum43 }
 // Hold implements consumer.Holder.
 func (s *session) Hold(d *consumer.Delivery) { s.channelOf(d.Tag).acks.hold(d) }
 
-// reply is the error that closed a channel, if there was one.
-func (s *session) reply() *amqp091.Error {
-	if reply := s.retiredLost.Load(); reply != nil {
-		return reply
+// closeError is the error that closed a channel, if there was one.
+func (s *session) closeError() *amqp091.Error {
+	if closeError := s.retiredErr.Load(); closeError != nil {
+		return closeError
 	}
 	select {
-	case reply := <-s.active.Load().closes:
-		return reply
+	case closeError := <-s.active.Load().closes:
+		return closeError
 	default:
 		return nil
 	}
@@ -278,14 +280,14 @@ func replyOf(err error) *amqp091.Error {
 	return reply
 }
 
-// ended says why nothing more is received. cancelled says that the broker
+// endError returns the error with which Receive ends. cancelled is true if the broker
 // cancelled the consumer.
-func (s *session) ended(cancelled bool) error {
+func (s *session) endError(cancelled bool) error {
 	if cancelled {
 		s.end()
 		return &consumer.LostError{Reason: consumer.LostCancelled}
 	}
-	reply := s.reply()
+	reply := s.closeError()
 	if reply == nil && s.stopped.Load() {
 		return io.EOF
 	}
@@ -295,7 +297,7 @@ func (s *session) ended(cancelled bool) error {
 
 // end records that the broker has requeued the session's deliveries. It drops unsent acks, which would have no effect.
 func (s *session) end() {
-	s.over.Store(true)
+	s.hasEnded.Store(true)
 	s.closeAcks(false)
 }
 
@@ -303,26 +305,27 @@ func (s *session) end() {
 func (s *session) Diagnose(err error) error {
 	var lost *consumer.LostError
 	if errors.As(err, &lost) && lost.Reason == consumer.LostCancelled {
-		return s.whyCancelled()
+		return s.diagnoseCancel()
 	}
 	code := amqp.ReplyCode(err)
-	s.broker.alone.Store(code == amqp091.NotAllowed) // the next topic that exceeds the channel limit would end it again
+	// The next topic that exceeds the channel limit would end it again.
+	s.broker.needsOwnConn.Store(code == amqp091.NotAllowed)
 	// If a quorum queue is deleted while its consumer is replaced, the broker fails or answers out of turn.
 	if (code == amqp091.InternalError || code == amqp091.CommandInvalid) && !s.stopped.Load() {
-		if missing := s.findQueueAnew(); amqp.ReplyCode(missing) == amqp091.NotFound {
-			return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: missing}
-		} else if lost != nil && s.trunk.sessions.Load() > 1 { // it was another topic's queue
+		if findErr := s.recheckQueue(); amqp.ReplyCode(findErr) == amqp091.NotFound {
+			return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: findErr}
+		} else if lost != nil && s.sharedConn.sessions.Load() > 1 { // it was another topic's queue
 			lost.Reason = consumer.LostConnection
 		}
 	}
 	return err
 }
 
-// findQueueAnew asks on an open connection whether the queue is still there.
-func (s *session) findQueueAnew() error {
+// recheckQueue asks on an open connection whether the queue is still there.
+func (s *session) recheckQueue() error {
 	ctx, cancel := context.WithTimeout(context.Background(), diagnoseTimeout)
 	defer cancel()
-	t, release, err := s.broker.join(ctx, s.broker.cfg.Key)
+	t, release, err := s.broker.acquireConn(ctx, s.broker.cfg.Key)
 	if err != nil {
 		return err
 	}
@@ -333,8 +336,8 @@ func (s *session) findQueueAnew() error {
 	return err
 }
 
-// whyCancelled asks whether the queue is still there.
-func (s *session) whyCancelled() error {
+// diagnoseCancel asks whether the queue is still there.
+func (s *session) diagnoseCancel() error {
 	switch err := s.active.Load().conn.AfterCancel(s.queue); {
 	case amqp.ReplyCode(err) == amqp091.NotFound:
 		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: err}
@@ -349,26 +352,27 @@ func (s *session) whyCancelled() error {
 	}
 }
 
-// errOver is returned for settlements after the session has ended.
-var errOver = errors.New("the broker has requeued this session's deliveries")
+// errSessionEnded is returned for settlements after the session has ended.
+var errSessionEnded = errors.New("the broker has requeued this session's deliveries")
 
 // Settle implements consumer.Session.
 func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Duration) error {
-	if s.over.Load() {
-		return errOver
+	if s.hasEnded.Load() {
+		return errSessionEnded
 	}
 	c, tag := s.channelOf(d.Tag), d.Tag
 	defer func() {
-		if s.settled.Add(1); tag <= s.before.Load() { // from an earlier consumer, so no new delivery replaces it
+		s.settledCount.Add(1)
+		if tag <= s.boundaryTag.Load() { // from an earlier consumer, so no new delivery replaces it
 			s.closeIfDone(c)
-			s.review(false)
+			s.replaceIfNeeded(false)
 		}
 	}()
-	if verb == consumer.VerbAck && !s.each {
+	if verb == consumer.VerbAck && !s.acksEach {
 		return c.acks.ack(d)
 	}
-	s.lastSettled.Store(time.Now().UnixNano())
-	return c.acks.settle(d, func() error { return send(c.ch, d.Tag-c.base, verb) })
+	s.lastSettledAt.Store(time.Now().UnixNano())
+	return c.acks.settle(d, func() error { return send(c.ch, d.Tag-c.tagOffset, verb) })
 }
 
 func send(ch *amqp091.Channel, tag uint64, verb consumer.Verb) error {
@@ -393,14 +397,14 @@ func (s *session) Unsent() int { return int(s.unsent.Load()) }
 // way and then io.EOF.
 func (s *session) Stop(ctx context.Context) error {
 	s.stopped.Store(true)
-	begun := time.Now()
-	return within(ctx, func() error {
-		s.consuming.Lock()
-		defer s.consuming.Unlock()
+	startedAt := time.Now()
+	return runUntilDone(ctx, func() error {
+		s.consumerMu.Lock()
+		defer s.consumerMu.Unlock()
 		err := s.cancel()
 		// A quorum queue commits the cancel, and its settlements may take as long.
 		if grace := s.grace.Load(); grace > 0 {
-			s.grace.Store(max(grace, 4*int64(time.Since(begun))))
+			s.grace.Store(max(grace, 4*int64(time.Since(startedAt))))
 		}
 		return err
 	})
@@ -409,30 +413,30 @@ func (s *session) Stop(ctx context.Context) error {
 // Close implements consumer.Session.
 func (s *session) Close(ctx context.Context) error {
 	defer s.abandon()
-	alive := !s.over.Swap(true)
-	_ = within(ctx, func() error { // a broken network may not take the acks
-		s.closeAcks(alive)
+	wasAlive := !s.hasEnded.Swap(true)
+	_ = runUntilDone(ctx, func() error { // a broken network may not take the acks
+		s.closeAcks(wasAlive)
 		return nil
 	})
 	s.unsent.Add(int64(s.closeAcks(false)))
-	if alive {
-		s.linger(ctx)
+	if wasAlive {
+		s.awaitSettleGrace(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, amqp.CloseTimeout)
 	defer cancel()
-	return within(ctx, func() error {
+	return runUntilDone(ctx, func() error {
 		if s.release() {
-			return s.trunk.close(ctx)
+			return s.sharedConn.close(ctx)
 		}
 		s.closeChannels()
 		return nil
 	})
 }
 
-// linger waits until the last settlements have had amqp.SettleGrace to be committed, but for at most half of ctx's
-// remaining time.
-func (s *session) linger(ctx context.Context) {
-	wait := time.Until(time.Unix(0, s.lastSettled.Load()).Add(time.Duration(s.grace.Load())))
+// awaitSettleGrace waits until the last settlements have had amqp.SettleGrace to be committed, but for at most half of
+// ctx's remaining time.
+func (s *session) awaitSettleGrace(ctx context.Context) {
+	wait := time.Until(time.Unix(0, s.lastSettledAt.Load()).Add(time.Duration(s.grace.Load())))
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/2)
 	}

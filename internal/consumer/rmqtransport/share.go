@@ -14,84 +14,84 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/shared"
 )
 
-// The connections of the process. An alarm blocks those that publish, so they never consume.
+// The connections of the process. An alarm blocks the connections that publish, so they never consume.
 var (
-	consuming  shared.Pool[*trunk]
-	publishing shared.Pool[*amqp.Conn]
+	consumerConns  shared.Pool[*sharedConn]
+	publisherConns shared.Pool[*amqp.Conn]
 )
 
 // channelsPerSession allows for one consuming channel, one for the passive declare, and two that are still closing.
 const channelsPerSession = 4
 
-// trunk is a connection that sessions share, with its annexes.
-type trunk struct {
+// sharedConn is a connection that sessions share, with the extra connections that supply more channels.
+type sharedConn struct {
 	conn  *amqp.Conn
 	nodes *amqp.Broker
-	// sessions counts the sessions that have ever used the trunk.
+	// sessions counts the sessions that have ever used the connection.
 	sessions atomic.Int64
 
 	mu sync.Mutex
-	// The next annex is not opened before annexAt, or after the last session has left.
-	annexes []*annex
-	annexAt time.Time
-	vacated bool
+	// The next extra connection is not opened before nextExtraAt, or after the last session has left.
+	extraConns  []*extraConn
+	nextExtraAt time.Time
+	isClosing   bool
 }
 
 // Fits implements shared.Conn.
-func (t *trunk) Fits(sessions int) bool {
+func (t *sharedConn) Fits(sessions int) bool {
 	return !t.conn.IsClosed() && sessions*channelsPerSession <= int(t.conn.Config.ChannelMax)
 }
 
-// join returns a trunk. The error is a *redeliver.BindError.
-func (b *Broker) join(ctx context.Context, key *shared.Key) (*trunk, shared.Release, error) {
-	t, release, err := consuming.Get(ctx, key, func(ctx context.Context) (*trunk, error) {
+// acquireConn returns a shared connection. The error is a *redeliver.BindError.
+func (b *Broker) acquireConn(ctx context.Context, key *shared.Key) (*sharedConn, shared.Release, error) {
+	t, release, err := consumerConns.Get(ctx, key, func(ctx context.Context) (*sharedConn, error) {
 		conn, err := b.nodes.Dial(ctx, "")
-		return &trunk{conn: conn, nodes: b.nodes}, err
+		return &sharedConn{conn: conn, nodes: b.nodes}, err
 	})
 	return t, release, b.connectError(err)
 }
 
-// vacate returns the connections that the last session must close, newest first. The newest has the consumer, so
+// beginClose returns the connections that the last session must close, newest first. The newest has the consumer, so
 // closing them in this order delivers no message to it again.
-func (t *trunk) vacate() (conns []*amqp.Conn) {
+func (t *sharedConn) beginClose() (conns []*amqp.Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.vacated = true
-	for _, a := range slices.Backward(t.annexes) {
+	t.isClosing = true
+	for _, a := range slices.Backward(t.extraConns) {
 		conns = append(conns, a.conn)
 	}
 	return append(conns, t.conn)
 }
 
-func (t *trunk) close(ctx context.Context) (err error) {
-	for _, conn := range t.vacate() {
+func (t *sharedConn) close(ctx context.Context) (err error) {
+	for _, conn := range t.beginClose() {
 		err = errors.Join(err, conn.Close(ctx))
 	}
 	return err
 }
 
-// endangers reports whether repeating a failed subscription would harm other topics. The broker closes the whole
+// endangersOthers reports whether repeating a failed subscription would harm other topics. The broker closes the whole
 // connection at a channel limit or if a quorum queue fails, and a channel whose queue does not answer cannot be closed.
-func endangers(err error) bool {
+func endangersOthers(err error) bool {
 	code := amqp.ReplyCode(err)
 	return code == amqp091.NotAllowed || code == amqp091.InternalError || errors.Is(err, context.DeadlineExceeded)
 }
 
 // publisherDial returns the Dial of one amqp.Publisher. It stops sharing once a channel limit has closed a connection.
 func (b *Broker) publisherDial() func(context.Context) (*amqp.Conn, error) {
-	var last *amqp.Conn
+	var lastConn *amqp.Conn
 	key := b.cfg.Key
 	return func(ctx context.Context) (*amqp.Conn, error) {
-		if last != nil && last.ExceededLimit() {
+		if lastConn != nil && lastConn.ExceededLimit() {
 			key = nil
 		}
-		conn, release, err := publishing.Get(ctx, key, func(ctx context.Context) (*amqp.Conn, error) {
+		conn, release, err := publisherConns.Get(ctx, key, func(ctx context.Context) (*amqp.Conn, error) {
 			return b.nodes.Dial(ctx, " (publisher)")
 		})
 		if err != nil {
 			return nil, b.connectError(err)
 		}
-		last = conn
+		lastConn = conn
 		return conn.Share(release), nil
 	}
 }

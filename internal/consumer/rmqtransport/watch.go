@@ -8,11 +8,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 )
 
-// lookEvery is how often an idle session checks its queue. doubts is how many checks in a row must find ready messages
-// before the session ends. One check is not enough, because a message may have just arrived.
+// checkInterval is how often an idle session checks its queue. maxStalledChecks is how many checks in a row must find
+// ready messages before the session ends. One check is not enough, because a message may have just arrived.
 const (
-	lookEvery = 10 * time.Second
-	doubts    = 2
+	checkInterval    = 10 * time.Second
+	maxStalledChecks = 2
 )
 
 // watch ends a session whose consumer is detached from its queue. On RabbitMQ 3.10 and 4.0 this happens if a quorum
@@ -22,31 +22,32 @@ const (
 // receives nothing. Such a session loses nothing by resubscribing, so a wrong guess is harmless. The broker then
 // redelivers those first messages.
 func (s *session) watch() {
-	ticker := time.NewTicker(lookEvery)
+	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
-	for before, doubted := uint64(0), 0; ; {
+	for previousTag, stalledChecks := uint64(0), 0; ; {
 		select {
 		case <-s.abandoned:
 			return
 		case <-ticker.C:
 		}
-		last := s.delivered.Load()
-		idle := last == before && last == s.settled.Load()
-		before = last
-		if !idle {
-			doubted = 0
+		lastTag := s.lastTag.Load()
+		isIdle := lastTag == previousTag && lastTag == s.settledCount.Load()
+		previousTag = lastTag
+		if !isIdle {
+			stalledChecks = 0
 			continue
 		}
-		queue, err := s.trunk.conn.FindQueue(s.queue)
+		queue, err := s.sharedConn.conn.FindQueue(s.queue)
 		switch {
-		case s.stopped.Load(), s.over.Load(), amqp.ReplyCode(err) == amqp091.AccessRefused:
+		case s.stopped.Load(), s.hasEnded.Load(), amqp.ReplyCode(err) == amqp091.AccessRefused:
 			return
-		case err != nil, queue.Messages == 0, s.delivered.Load() != last: // an error is no sign of a detached consumer
-			doubted = 0
+		case err != nil, queue.Messages == 0, s.lastTag.Load() != lastTag: // an error is no sign of a detached consumer
+			stalledChecks = 0
 			continue
 		}
-		if doubted++; doubted == doubts {
-			s.detached.Store(true)
+		stalledChecks++
+		if stalledChecks == maxStalledChecks {
+			s.isDetached.Store(true)
 			s.abandon()
 			return
 		}
