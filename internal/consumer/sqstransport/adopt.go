@@ -9,8 +9,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 )
 
-// longestBatchWindow is how long AWS Lambda may collect a batch. That time counts toward the 12 hours of a receive.
-const longestBatchWindow = 5 * time.Minute
+// maxBatchWindow is how long AWS Lambda may collect a batch. That time counts toward the 12 hours for which a received
+// message can stay invisible.
+const maxBatchWindow = 5 * time.Minute
 
 // Adopt returns a session of messages that AWS Lambda has received. The session delivers them and then ends with
 // io.EOF. It extends and settles them like messages that it received itself. If lambdaDeletes is true, it leaves
@@ -20,54 +21,54 @@ func (b *Broker) Adopt(messages []types.Message, lambdaDeletes bool) consumer.Ba
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.admit(messages) {
-		l.received = l.received.Add(-longestBatchWindow)
+		l.receivedAt = l.receivedAt.Add(-maxBatchWindow)
 		s.inbox <- l
 	}
 	close(s.inbox)
-	go s.keep()
+	go s.extendLeases()
 	if lambdaDeletes {
-		return &reportedSession{session: s}
+		return &lambdaSession{session: s}
 	}
 	return s
 }
 
-// reportedSession keeps the leases of acked messages until the invocation ends. Lambda then deletes the messages.
-type reportedSession struct {
+// lambdaSession keeps the leases of acked messages until the invocation ends. Lambda then deletes the messages.
+type lambdaSession struct {
 	*session
-	// acked has their tags. session.mu guards it.
-	acked []uint64
+	// ackedTags has the tags of the acked messages. session.mu guards it.
+	ackedTags []uint64
 }
 
 // Settle implements consumer.Session.
-func (s *reportedSession) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Duration) error {
+func (s *lambdaSession) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Duration) error {
 	if verb != consumer.VerbAck {
 		return s.session.Settle(d, verb, after)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.acked = append(s.acked, d.Tag)
+	s.ackedTags = append(s.ackedTags, d.Tag)
 	return nil
 }
 
 // Flush implements consumer.BatchSession.
-func (s *reportedSession) Flush(ctx context.Context) {
+func (s *lambdaSession) Flush(ctx context.Context) {
 	s.takeAcked(func(l *lease) { s.deletes.add(l, false) })
 	s.session.Flush(ctx)
 }
 
 // Close implements consumer.Session.
-func (s *reportedSession) Close(ctx context.Context) error {
+func (s *lambdaSession) Close(ctx context.Context) error {
 	s.takeAcked(func(*lease) {})
 	return s.session.Close(ctx)
 }
 
-func (s *reportedSession) takeAcked(then func(*lease)) {
+func (s *lambdaSession) takeAcked(visit func(*lease)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, tag := range s.acked {
+	for _, tag := range s.ackedTags {
 		if l := s.leases[tag]; l != nil {
 			s.take(l)
-			then(l)
+			visit(l)
 		}
 	}
 }

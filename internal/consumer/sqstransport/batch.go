@@ -13,46 +13,45 @@ const (
 	// a group's next messages wait for the request.
 	flushAfter      = 100 * time.Millisecond
 	flushGroupAfter = 20 * time.Millisecond
-	// senders limits the concurrent requests of each batcher.
-	senders = 16
+	// maxSenders limits the concurrent requests of each batcher.
+	maxSenders = 16
 )
 
-// batcher collects entries into requests. It sends a batch when the batch is full or has waited for the duration in
-// after.
+// batcher collects entries into requests. It sends a batch when the batch is full or has waited for maxWait.
 type batcher[E any] struct {
-	after time.Duration
-	send  func([]E) // returns when every entry has succeeded, failed or timed out
-	slots chan struct{}
+	maxWait time.Duration
+	send    func([]E) // returns when every entry has succeeded, failed or timed out
+	slots   chan struct{}
 
-	mu      sync.Mutex
-	idle    sync.Cond
-	waiting []E
-	timer   *time.Timer
-	armed   bool
+	mu         sync.Mutex
+	idle       sync.Cond
+	waiting    []E
+	timer      *time.Timer
+	isTimerSet bool
 	// pending counts the entries that are waiting or being sent.
 	pending int
 }
 
-func newBatcher[E any](after time.Duration, send func([]E)) *batcher[E] {
-	b := &batcher[E]{after: after, send: send, slots: make(chan struct{}, senders)}
+func newBatcher[E any](maxWait time.Duration, send func([]E)) *batcher[E] {
+	b := &batcher[E]{maxWait: maxWait, send: send, slots: make(chan struct{}, maxSenders)}
 	b.idle.L = &b.mu
 	b.timer = time.AfterFunc(time.Hour, b.flush)
 	b.timer.Stop()
 	return b
 }
 
-// add adds an entry. If now is true, it sends all waiting entries at once.
-func (b *batcher[E]) add(e E, now bool) {
+// add adds an entry. If flushNow is true, it sends all waiting entries at once.
+func (b *batcher[E]) add(e E, flushNow bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.pending++
 	b.waiting = append(b.waiting, e)
 	switch {
-	case now || b.after == 0 || len(b.waiting) >= sqsapi.BatchMax:
-		b.leave()
-	case !b.armed:
-		b.armed = true
-		b.timer.Reset(b.after)
+	case flushNow || b.maxWait == 0 || len(b.waiting) >= sqsapi.BatchMax:
+		b.flushLocked()
+	case !b.isTimerSet:
+		b.isTimerSet = true
+		b.timer.Reset(b.maxWait)
 	}
 }
 
@@ -60,29 +59,30 @@ func (b *batcher[E]) add(e E, now bool) {
 func (b *batcher[E]) flush() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.leave()
+	b.flushLocked()
 }
 
-// leave is flush with b.mu held.
-func (b *batcher[E]) leave() {
-	b.armed = false
+// flushLocked is flush with b.mu held.
+func (b *batcher[E]) flushLocked() {
+	b.isTimerSet = false
 	b.timer.Stop()
 	for len(b.waiting) > 0 {
 		n := min(len(b.waiting), sqsapi.BatchMax)
 		batch := b.waiting[:n:n]
 		b.waiting = b.waiting[n:]
-		go b.carry(batch)
+		go b.sendBatch(batch)
 	}
 	b.waiting = nil
 }
 
-func (b *batcher[E]) carry(batch []E) {
+func (b *batcher[E]) sendBatch(batch []E) {
 	b.slots <- struct{}{}
 	b.send(batch)
 	<-b.slots
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.pending -= len(batch); b.pending == 0 {
+	b.pending -= len(batch)
+	if b.pending == 0 {
 		b.idle.Broadcast()
 	}
 }
@@ -102,7 +102,7 @@ func (b *batcher[E]) drain(ctx context.Context) {
 	})()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.leave()
+	b.flushLocked()
 	for b.pending > 0 && ctx.Err() == nil {
 		b.idle.Wait()
 	}

@@ -29,7 +29,7 @@ type Config struct {
 	MaxReceives int
 	// AckEach deletes every message by itself and at once.
 	AckEach bool
-	// DrainTimeout is the consumer's.
+	// DrainTimeout is the consumer's shutdown timeout.
 	DrainTimeout time.Duration
 	// Log receives warnings and errors for operators.
 	Log *slog.Logger
@@ -42,18 +42,19 @@ type Broker struct {
 	fifo       bool
 	visibility time.Duration
 	redrives   *pendingRedrives
-	waits      waits
+	retryTimes dueTimes
 	// maxReceives starts as Config.MaxReceives. SetRetryLimit changes it.
 	maxReceives atomic.Int64
 
-	inHand                     atomic.Int64
-	lost, throttled, failed    atomic.Uint64
-	trouble                    sync.Mutex
-	throttling, over, settling problem
-	polling                    problem
-	// unmovedWhy says why the redrive policy has not moved a failed message. Health shows it until unmovedUntil.
-	unmovedWhy   string
-	unmovedUntil time.Time
+	leaseCount                                      atomic.Int64
+	leasesLost, throttledCount, requestsFailed      atomic.Uint64
+	healthMu                                        sync.Mutex
+	throttleFailures, limitFailures, settleFailures failureStreak
+	pollFailures                                    failureStreak
+	// redriveWarning says why the redrive policy has not moved a failed message. Health shows it until
+	// redriveWarningUntil.
+	redriveWarning      string
+	redriveWarningUntil time.Time
 }
 
 var (
@@ -64,7 +65,7 @@ var (
 // minVisibility is the shortest lease: a shorter one could not be extended in time.
 const minVisibility = 5 * time.Second
 
-// NewBroker makes no request.
+// NewBroker returns the transport for a queue. It makes no request.
 func NewBroker(cfg Config) *Broker {
 	visibility := sqstopology.Attributes(cfg.Queue.Attributes).VisibilityTimeout()
 	if visibility == 0 {
@@ -81,37 +82,37 @@ func NewBroker(cfg Config) *Broker {
 // SetRetryLimit implements consumer.RetryLimiter.
 func (b *Broker) SetRetryLimit(m topology.Manifest) {
 	b.maxReceives.Store(int64(sqstopology.MaxReceiveCount(m)))
-	b.trouble.Lock()
-	defer b.trouble.Unlock()
-	b.unmovedUntil = time.Time{}
+	b.healthMu.Lock()
+	defer b.healthMu.Unlock()
+	b.redriveWarningUntil = time.Time{}
 }
 
-// problem records a run of failed requests of one kind.
-type problem struct {
+// failureStreak records a run of failed requests of one kind.
+type failureStreak struct {
 	since, last time.Time
 	count       uint64
 	err         error
 }
 
 const (
-	// problemLasts is how long Monitor reports a problem after its last failure.
-	problemLasts = time.Minute
-	// deafAfter is how long receives must keep failing before the consumer is reported as down.
-	deafAfter = 30 * time.Second
+	// reportFailuresFor is how long Monitor reports a problem after its last failure.
+	reportFailuresFor = time.Minute
+	// downAfter is how long receives must keep failing before the consumer is reported as down.
+	downAfter = 30 * time.Second
 )
 
-// note notes that a request failed.
-func (b *Broker) note(p *problem, err error) {
+// recordFailure notes that a request failed.
+func (b *Broker) recordFailure(p *failureStreak, err error) {
 	if sqsapi.Throttled(err) {
-		b.throttled.Add(1)
+		b.throttledCount.Add(1)
 	} else {
-		b.failed.Add(1)
+		b.requestsFailed.Add(1)
 	}
-	b.trouble.Lock()
-	defer b.trouble.Unlock()
+	b.healthMu.Lock()
+	defer b.healthMu.Unlock()
 	now := time.Now()
-	for _, p := range b.kinds(p, err) {
-		if p.since.IsZero() || now.Sub(p.last) > problemLasts {
+	for _, p := range b.streaksFor(p, err) {
+		if p.since.IsZero() || now.Sub(p.last) > reportFailuresFor {
 			p.since, p.count = now, 0
 		}
 		p.last, p.err = now, sqsapi.Said(err)
@@ -119,60 +120,61 @@ func (b *Broker) note(p *problem, err error) {
 	}
 }
 
-func (b *Broker) kinds(p *problem, err error) []*problem {
+func (b *Broker) streaksFor(p *failureStreak, err error) []*failureStreak {
 	switch {
 	case sqsapi.Throttled(err):
-		return []*problem{p, &b.throttling}
+		return []*failureStreak{p, &b.throttleFailures}
 	case sqsapi.OverLimit(err):
-		return []*problem{&b.over}
+		return []*failureStreak{&b.limitFailures}
 	default:
-		return []*problem{p}
+		return []*failureStreak{p}
 	}
 }
 
-// fine notes that a request succeeded.
-func (b *Broker) fine(p *problem) {
-	b.trouble.Lock()
-	defer b.trouble.Unlock()
+// recordSuccess notes that a request succeeded.
+func (b *Broker) recordSuccess(p *failureStreak) {
+	b.healthMu.Lock()
+	defer b.healthMu.Unlock()
 	if !p.since.IsZero() {
-		*p = problem{}
+		*p = failureStreak{}
 	}
 }
 
 // Monitor implements consumer.Monitor.
 func (b *Broker) Monitor() consumer.Monitored {
 	now := time.Now()
-	waiting := b.waits.count(now)
+	waiting := b.retryTimes.count(now)
 	m := consumer.Monitored{
-		InFlight: int(b.inHand.Load()) + waiting, LeasesLost: b.lost.Load(), Throttled: b.throttled.Load(), RequestsFailed: b.failed.Load(),
+		InFlight: int(b.leaseCount.Load()) + waiting, LeasesLost: b.leasesLost.Load(),
+		Throttled: b.throttledCount.Load(), RequestsFailed: b.requestsFailed.Load(),
 	}
-	b.trouble.Lock()
-	defer b.trouble.Unlock()
-	recent := func(p problem) bool { return !p.since.IsZero() && now.Sub(p.last) < problemLasts }
-	switch p := b.polling; {
-	case recent(p) && now.Sub(p.since) >= deafAfter:
+	b.healthMu.Lock()
+	defer b.healthMu.Unlock()
+	isRecent := func(p failureStreak) bool { return !p.since.IsZero() && now.Sub(p.last) < reportFailuresFor }
+	switch p := b.pollFailures; {
+	case isRecent(p) && now.Sub(p.since) >= downAfter:
 		m.Down = append(m.Down, fmt.Sprintf("no receive from queue %q has succeeded for %s: %v", b.cfg.Queue.Name, now.Sub(p.since).Round(time.Second), p.err))
-	case recent(p) && p.count > 1:
+	case isRecent(p) && p.count > 1:
 		m.Degraded = append(m.Degraded, fmt.Sprintf("receives from queue %q fail (%d in a row): %v", b.cfg.Queue.Name, p.count, p.err))
 	}
-	if now.Before(b.unmovedUntil) {
-		m.Degraded = append(m.Degraded, b.unmovedWhy)
+	if now.Before(b.redriveWarningUntil) {
+		m.Degraded = append(m.Degraded, b.redriveWarning)
 	}
-	if p := b.settling; recent(p) {
+	if p := b.settleFailures; isRecent(p) {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("messages of queue %q could not be deleted or released at once (%d requests): %v", b.cfg.Queue.Name, p.count, p.err))
 	}
-	if p := b.throttling; recent(p) {
+	if p := b.throttleFailures; isRecent(p) {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("SQS is throttling requests for queue %q (%d in the last %s); "+
 			"request a quota increase, or spread the load",
 			b.cfg.Queue.Name, p.count, now.Sub(p.since).Round(time.Second)))
 	}
 	// At the in-flight limit, a long poll returns no messages instead of an error.
-	if waiting > sqstopology.MaxInFlight*9/10 && !recent(b.over) {
+	if waiting > sqstopology.MaxInFlight*9/10 && !isRecent(b.limitFailures) {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("this process released %d messages of queue %q to wait for a "+
 			"retry, and they count as in flight, as do those of other processes; SQS stops delivering at %d in flight; "+
 			"shorten the delays, or Reject messages that keep failing", waiting, b.cfg.Queue.Name, sqstopology.MaxInFlight))
 	}
-	if p := b.over; recent(p) {
+	if p := b.limitFailures; isRecent(p) {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("queue %q reached its limit of messages in flight (%d) and "+
 			"delivers no more; this consumer has %d in flight, %d of them waiting for a retry; shorten the delays, "+
 			"or Reject messages that keep failing: %v", b.cfg.Queue.Name, sqstopology.MaxInFlight, m.InFlight, waiting, p.err))
@@ -180,28 +182,28 @@ func (b *Broker) Monitor() consumer.Monitored {
 	return m
 }
 
-// waits has the times at which released messages become visible again.
-type waits struct {
+// dueTimes has the times at which released messages become visible again.
+type dueTimes struct {
 	mu  sync.Mutex
 	due dueHeap
 }
 
-func (w *waits) add(due time.Time) {
+func (w *dueTimes) add(due time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.forget(time.Now())
+	w.removeDue(time.Now())
 	heap.Push(&w.due, due)
 }
 
 // count is how many messages still wait.
-func (w *waits) count(now time.Time) int {
+func (w *dueTimes) count(now time.Time) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.forget(now)
+	w.removeDue(now)
 	return len(w.due)
 }
 
-func (w *waits) forget(now time.Time) {
+func (w *dueTimes) removeDue(now time.Time) {
 	for len(w.due) > 0 && !w.due[0].After(now) {
 		heap.Pop(&w.due)
 	}

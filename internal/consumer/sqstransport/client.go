@@ -23,13 +23,13 @@ type ClientConfig struct {
 	Region, Endpoint string
 }
 
-// connections is the size of the idle connection pool, which matches the number of concurrent requests.
-const connections = 64
+// maxIdleConns is the size of the idle connection pool, which matches the number of concurrent requests.
+const maxIdleConns = 64
 
 // NewClient returns the configured client, or makes one for the manifest's region.
-func NewClient(ctx context.Context, doc topology.Manifest, cfg ClientConfig) (*sqs.Client, error) {
+func NewClient(ctx context.Context, manifest topology.Manifest, cfg ClientConfig) (*sqs.Client, error) {
 	region := ""
-	if parts := strings.Split(doc.WorkQueue.ARN, ":"); len(parts) > 3 { // arn:partition:sqs:region:account:name
+	if parts := strings.Split(manifest.WorkQueue.ARN, ":"); len(parts) > 3 { // arn:partition:sqs:region:account:name
 		region = parts[3]
 	}
 	switch {
@@ -40,7 +40,7 @@ func NewClient(ctx context.Context, doc topology.Manifest, cfg ClientConfig) (*s
 		return cfg.Client, nil
 	case cfg.Region != "" && region != "" && cfg.Region != region:
 		return nil, fmt.Errorf("the configured Region is %q, but the manifest's queue %s is in %q: leave Region unset, "+
-			"or use the manifest of the other region", cfg.Region, doc.WorkQueue.ARN, region)
+			"or use the manifest of the other region", cfg.Region, manifest.WorkQueue.ARN, region)
 	}
 	var settings aws.Config
 	if cfg.AWS != nil {
@@ -65,6 +65,6 @@ func NewClient(ctx context.Context, doc topology.Manifest, cfg ClientConfig) (*s
 // PooledHTTPClient returns the SDK's HTTP client with enough idle connections for a consumer.
 func PooledHTTPClient() *awshttp.BuildableClient {
 	return awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
-		t.MaxIdleConns, t.MaxIdleConnsPerHost = connections, connections
+		t.MaxIdleConns, t.MaxIdleConnsPerHost = maxIdleConns, maxIdleConns
 	})
 }

@@ -19,12 +19,12 @@ func (b *Broker) bindError(queue topology.ManifestQueue, action string, err erro
 		return fmt.Errorf("subscribing to queue %q: %w", queue.Name, err)
 	}
 	e := &redeliver.BindError{Topic: b.cfg.Topic, Queue: queue.Name, ARN: queue.ARN, Address: host(queue.URL), Err: sqsapi.Said(err)}
-	denied, key := sqsapi.Denied(err)
+	isDenied, isKMS := sqsapi.Denied(err)
 	switch {
-	case key:
+	case isKMS:
 		e.Kind, e.Advice = redeliver.ErrPermission, "the queue is encrypted with an AWS KMS key: "+
 			"the caller needs kms:Decrypt on it, and kms:GenerateDataKey to send"
-	case denied:
+	case isDenied:
 		e.Kind, e.Action = redeliver.ErrPermission, action
 		e.Advice = "allow " + action + " on " + queue.ARN + " (the provider function build_iam_policy returns the policy " +
 			"that the manifest needs)"
@@ -53,11 +53,11 @@ func host(address string) string {
 
 // lostError returns the error that ends a session after a failed request, or nil if a retry may succeed.
 func lostError(err error) *consumer.LostError {
-	denied, _ := sqsapi.Denied(err)
+	isDenied, _ := sqsapi.Denied(err)
 	switch {
 	case sqsapi.Gone(err):
 		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: sqsapi.Said(err)}
-	case denied, sqsapi.BadCredentials(err):
+	case isDenied, sqsapi.BadCredentials(err):
 		return &consumer.LostError{Reason: consumer.LostAccess, Err: sqsapi.Said(err)}
 	default:
 		return nil

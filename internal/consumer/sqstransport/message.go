@@ -29,7 +29,7 @@ const headerTrace = "AWSTraceHeader"
 // maxAttributes is how many attributes a message can have.
 const maxAttributes = 10
 
-// SystemAttributes are what a receive asks for besides the message.
+// SystemAttributes returns the system attributes that a receive asks for.
 func SystemAttributes() []types.MessageSystemAttributeName {
 	return []types.MessageSystemAttributeName{
 		types.MessageSystemAttributeNameApproximateReceiveCount, types.MessageSystemAttributeNameSentTimestamp,
@@ -38,19 +38,19 @@ func SystemAttributes() []types.MessageSystemAttributeName {
 	}
 }
 
-// receives is how often a message was received, this time included.
-func receives(from *types.Message) int64 {
+// receiveCount is how often a message was received, this time included.
+func receiveCount(from *types.Message) int64 {
 	n, _ := strconv.ParseInt(from.Attributes[string(types.MessageSystemAttributeNameApproximateReceiveCount)], 10, 64)
 	return max(1, n)
 }
 
-// MessageOf is a message as handlers get it. Its routing key is its message
+// MessageOf converts an SQS message to a handler's message. Its routing key is its message
 // group.
 func MessageOf(from *types.Message) redeliver.Message {
 	m := redeliver.Message{
 		ID: aws.ToString(from.MessageId), Body: []byte(aws.ToString(from.Body)), Headers: headersOf(from),
 		RoutingKey:  from.Attributes[string(types.MessageSystemAttributeNameMessageGroupId)],
-		Redelivered: receives(from) > 1,
+		Redelivered: receiveCount(from) > 1,
 	}
 	if ms, err := strconv.ParseInt(from.Attributes[string(types.MessageSystemAttributeNameSentTimestamp)], 10, 64); err == nil && ms > 0 {
 		m.Timestamp = time.UnixMilli(ms)
@@ -90,7 +90,7 @@ func headerOf(value types.MessageAttributeValue) any {
 		if n, err := strconv.ParseInt(text, 10, 64); err == nil && strconv.FormatInt(n, 10) == text {
 			return n
 		}
-		if x, err := strconv.ParseFloat(text, 64); err == nil && number(x) == text {
+		if x, err := strconv.ParseFloat(text, 64); err == nil && formatNumber(x) == text {
 			return x
 		}
 		return redeliver.Attribute{Type: dataType, Text: text}
@@ -99,7 +99,7 @@ func headerOf(value types.MessageAttributeValue) any {
 	}
 }
 
-func number(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
+func formatNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 
 // attributeOf is the attribute that a header becomes; ok is false if no attribute can hold the value.
 func attributeOf(value any) (attribute types.MessageAttributeValue, ok bool) {
@@ -108,7 +108,7 @@ func attributeOf(value any) (attribute types.MessageAttributeValue, ok bool) {
 	}
 	switch v := value.(type) {
 	case string:
-		return text(typeString, legal(v))
+		return text(typeString, sanitizeText(v))
 	case []byte:
 		return types.MessageAttributeValue{DataType: aws.String(typeBinary), BinaryValue: v}, len(v) > 0
 	case bool:
@@ -118,9 +118,9 @@ func attributeOf(value any) (attribute types.MessageAttributeValue, ok bool) {
 		return text(typeNumber, strconv.FormatInt(n, 10))
 	case float64:
 		if math.IsNaN(v) || math.IsInf(v, 0) {
-			return text(typeString, number(v))
+			return text(typeString, formatNumber(v))
 		}
-		return text(typeNumber, number(v))
+		return text(typeNumber, formatNumber(v))
 	case redeliver.Attribute:
 		if strings.HasPrefix(v.Type, typeBinary) {
 			return types.MessageAttributeValue{DataType: aws.String(v.Type), BinaryValue: []byte(v.Text)}, v.Text != ""
@@ -131,8 +131,9 @@ func attributeOf(value any) (attribute types.MessageAttributeValue, ok bool) {
 	}
 }
 
-// legal replaces the characters that SQS rejects, such as terminal escapes. Text received from SQS has none of them.
-func legal(text string) string {
+// sanitizeText replaces the characters that SQS rejects, such as terminal escapes. Text received from SQS has none of
+// them.
+func sanitizeText(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
 		case r == '\t', r == '\n', r == '\r', r >= ' ' && r <= 0xD7FF, r >= 0xE000 && r <= 0xFFFD, r >= 0x10000 && r <= utf8.MaxRune:
@@ -143,15 +144,15 @@ func legal(text string) string {
 	}, text)
 }
 
-// attributesOf returns a copy's attributes: the message's own, then as many failure attributes as fit. left names the
-// attributes that did not fit.
-func attributesOf(c consumer.Copy) (attributes map[string]types.MessageAttributeValue, left []string) {
+// attributesOf returns a copy's attributes: the message's own, then as many failure attributes as fit. omitted names
+// the attributes that did not fit.
+func attributesOf(c consumer.Copy) (attributes map[string]types.MessageAttributeValue, omitted []string) {
 	attributes = make(map[string]types.MessageAttributeValue)
-	own := maps.Clone(c.Message.Headers)
+	original := maps.Clone(c.Message.Headers)
 	for _, name := range c.Unset {
-		delete(own, name)
+		delete(original, name)
 	}
-	for _, headers := range []map[string]any{own, c.Set} {
+	for _, headers := range []map[string]any{original, c.Set} {
 		for _, name := range topology.DetailsLast(headers) {
 			attribute, ok := attributeOf(headers[name])
 			if !ok || strings.HasPrefix(name, "AWS.") || name == headerTrace {
@@ -159,18 +160,18 @@ func attributesOf(c consumer.Copy) (attributes map[string]types.MessageAttribute
 			}
 			if _, replaces := attributes[name]; !replaces && len(attributes) >= maxAttributes {
 				if !topology.IsDetail(name) {
-					left = append(left, name)
+					omitted = append(omitted, name)
 				}
 				continue
 			}
 			attributes[name] = attribute
 		}
 	}
-	return attributes, left
+	return attributes, omitted
 }
 
-// size returns a message's size in bytes, as SQS counts it.
-func size(body string, attributes map[string]types.MessageAttributeValue) int {
+// messageSize returns a message's size in bytes, as SQS counts it.
+func messageSize(body string, attributes map[string]types.MessageAttributeValue) int {
 	n := len(body)
 	for name, value := range attributes {
 		n += len(name) + len(aws.ToString(value.DataType)) + len(aws.ToString(value.StringValue)) + len(value.BinaryValue)

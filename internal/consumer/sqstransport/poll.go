@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// mostPollers bounds the polls at a time.
-	mostPollers = 16
+	// maxPollers bounds the concurrent polls.
+	maxPollers = 16
 	// linger is how long a poller waits for capacity for a full batch before it requests a smaller one.
 	linger = 250 * time.Millisecond
 )
@@ -26,72 +26,73 @@ func (b *Broker) pollWait() time.Duration {
 	return min(max(time.Second, b.cfg.DrainTimeout/4), sqstopology.MaxReceiveWait).Truncate(time.Second)
 }
 
-// cease starts no more polls.
-func (s *session) cease() {
+// stopNewPolls starts no more polls.
+func (s *session) stopNewPolls() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopped = true
-	s.stopPausing()
-	s.room.Broadcast()
+	s.stopBackoff()
+	s.stateChanged.Broadcast()
 }
 
 // poll is the loop of one poller. Full responses start more pollers, and an idle session keeps only one.
 func (s *session) poll() {
-	var pauses, idle sqsapi.Backoff
+	var errorBackoff, emptyBackoff sqsapi.Backoff
 	attempt := "" // reused after a failed receive, so that a FIFO queue returns the same messages
 	for {
 		n, ok := s.reserve()
 		if !ok {
 			break
 		}
-		begun, wait := time.Now(), s.b.pollWait()
+		startedAt, wait := time.Now(), s.b.pollWait()
 		if attempt == "" {
 			attempt = rand.Text()
 		}
-		out, err := s.b.receive(s.polling, n, wait, attempt)
+		out, err := s.b.receive(s.pollCtx, n, wait, attempt)
 		if err == nil {
-			pauses.Reset()
+			errorBackoff.Reset()
 			attempt = ""
-			s.b.fine(&s.b.polling)
+			s.b.recordSuccess(&s.b.pollFailures)
 			// A long poll of an empty queue waits. An immediate empty response means an SQS limit, or a server that is
 			// not SQS. Pause in that case, to avoid a busy loop.
-			hasty := len(out.Messages) == 0 && time.Since(begun) < wait/2
-			if !s.arrived(n, out.Messages) {
+			returnedEarly := len(out.Messages) == 0 && time.Since(startedAt) < wait/2
+			if !s.finishPoll(n, out.Messages) {
 				return
 			}
-			if !hasty {
-				idle.Reset()
-			} else if sleep.For(s.pausing, idle.Next()) != nil {
+			if !returnedEarly {
+				emptyBackoff.Reset()
+			} else if sleep.For(s.backoffCtx, emptyBackoff.Next()) != nil {
 				break
 			}
 			continue
 		}
-		s.giveUp(n)
-		if s.polling.Err() != nil {
+		s.cancelReservation(n)
+		if s.pollCtx.Err() != nil {
 			break
 		}
-		s.b.note(&s.b.polling, err)
+		s.b.recordFailure(&s.b.pollFailures, err)
 		if lost := lostError(err); lost != nil {
 			s.end(lost)
 			break
 		}
-		pause := pauses.Next()
+		pause := errorBackoff.Next()
 		s.b.cfg.Log.Warn("a receive failed; will try again", "next_pause", pause, "error", sqsapi.Said(err))
-		if sleep.For(s.pausing, pause) != nil {
+		if sleep.For(s.backoffCtx, pause) != nil {
 			break
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.leave()
+	s.removePoller()
 }
 
-// leave ends a poller. The last poller closes the inbox. s.mu is held.
-func (s *session) leave() {
-	if s.pollers--; s.pollers == 0 {
+// removePoller ends a poller. The last poller closes the inbox. s.mu is held.
+func (s *session) removePoller() {
+	s.pollers--
+	if s.pollers == 0 {
 		s.stopPolling()
 		close(s.inbox)
-		s.room.Broadcast()
+		s.stateChanged.Broadcast()
 	}
 }
 
@@ -101,62 +102,62 @@ func (s *session) reserve() (n int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var since time.Time
-	for !s.stopped && s.free() < s.batch {
+	for !s.stopped && s.freeCapacity() < s.batchSize {
 		switch {
-		case s.free() <= 0:
+		case s.freeCapacity() <= 0:
 			since = time.Time{}
 		case since.IsZero():
 			since = time.Now()
 			defer time.AfterFunc(linger, s.wake).Stop()
 		case time.Since(since) >= linger:
-			return s.ask(s.free())
+			return s.addReservation(s.freeCapacity())
 		}
-		s.room.Wait()
+		s.stateChanged.Wait()
 	}
 	if s.stopped {
 		return 0, false
 	}
-	return s.ask(s.batch)
+	return s.addReservation(s.batchSize)
 }
 
-// ask reserves capacity for n messages. s.mu is held.
-func (s *session) ask(n int) (int, bool) {
+// addReservation reserves capacity for n messages. s.mu is held.
+func (s *session) addReservation(n int) (int, bool) {
 	s.reserved += n
 	return n, true
 }
 
-// free returns how many more messages the session can take. It returns 0 if too many settlements are still unsent. s.mu
-// is held.
-func (s *session) free() int {
-	if s.paused || s.deletes.len()+s.changes.len() > s.prefetch+senders*sqsapi.BatchMax {
+// freeCapacity returns how many more messages the session can take. It returns 0 if too many settlements are still
+// unsent. s.mu is held.
+func (s *session) freeCapacity() int {
+	if s.paused || s.deletes.len()+s.changes.len() > s.prefetch+maxSenders*sqsapi.BatchMax {
 		return 0
 	}
 	return s.prefetch - max(len(s.leases), len(s.inbox)) - s.reserved
 }
 
-// giveUp frees the capacity that a failed poll reserved.
-func (s *session) giveUp(n int) {
+// cancelReservation frees the capacity that a failed poll reserved.
+func (s *session) cancelReservation(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reserved -= n
-	s.room.Broadcast()
+	s.stateChanged.Broadcast()
 }
 
-// arrived admits the result of a poll for n messages. It returns false if the poller should exit.
-func (s *session) arrived(n int, messages []types.Message) (more bool) {
+// finishPoll admits the result of a poll for n messages. It returns false if the poller should exit.
+func (s *session) finishPoll(n int, messages []types.Message) (keepPolling bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reserved -= n
-	fresh := s.admit(messages)
-	for _, l := range fresh {
+	newLeases := s.admit(messages)
+	for _, l := range newLeases {
 		s.inbox <- l // never blocks: the capacity is at least prefetch
 	}
-	s.room.Broadcast()
+	s.stateChanged.Broadcast()
 	switch {
 	case s.stopped, len(messages) == 0 && s.pollers > 1:
-		s.leave()
+		s.removePoller()
 		return false
-	case len(messages) == s.batch && s.pollers < mostPollers && s.pollers*s.batch < s.prefetch:
+	case len(messages) == s.batchSize && s.pollers < maxPollers && s.pollers*s.batchSize < s.prefetch:
 		s.pollers++
 		go s.poll()
 	}
@@ -165,26 +166,31 @@ func (s *session) arrived(n int, messages []types.Message) (more bool) {
 
 // admit creates leases for received messages. It releases the messages that wait for the redrive policy, and returns
 // the others. s.mu is held.
-func (s *session) admit(messages []types.Message) (fresh []*lease) {
-	var again []*lease
+func (s *session) admit(messages []types.Message) (newLeases []*lease) {
+	var redriveLeases []*lease
 	now := time.Now()
 	for i := range messages {
 		m := &messages[i]
-		s.tags++
-		l := &lease{tag: s.tags, message: m, group: m.Attributes[string(types.MessageSystemAttributeNameMessageGroupId)], receives: receives(m), received: now}
+		s.lastTag++
+		l := &lease{
+			tag: s.lastTag, message: m,
+			group:        m.Attributes[string(types.MessageSystemAttributeNameMessageGroupId)],
+			receiveCount: receiveCount(m), receivedAt: now,
+		}
 		s.extend(l, now, s.b.visibility)
 		s.leases[l.tag] = l
-		s.b.inHand.Add(1)
-		if l.redriving = s.b.redrives.has(l.id(), l.receives, now); l.redriving {
-			again = append(again, l)
+		s.b.leaseCount.Add(1)
+		l.awaitsRedrive = s.b.redrives.has(l.id(), l.receiveCount, now)
+		if l.awaitsRedrive {
+			redriveLeases = append(redriveLeases, l)
 		} else {
-			fresh = append(fresh, l)
+			newLeases = append(newLeases, l)
 		}
 	}
-	for _, l := range again {
-		s.dig(l.group, l)
+	for _, l := range redriveLeases {
+		s.releaseFailed(l.group, l)
 	}
-	return fresh
+	return newLeases
 }
 
 // receive asks for n messages, and waits for them. attempt identifies the request: a FIFO queue returns the same

@@ -27,24 +27,24 @@ type Publisher struct {
 	linger time.Duration // how long a message waits for others to share its request
 
 	mu      sync.Mutex
-	targets map[string]*batcher[*parcel] // by the queue's name
+	targets map[string]*batcher[*pendingCopy] // by the queue's name
 }
 
 var _ consumer.Publisher = (*Publisher)(nil)
 
-// parcel is a copy on its way.
-type parcel struct {
+// pendingCopy is a copy that SQS has not confirmed yet.
+type pendingCopy struct {
 	entry types.SendMessageBatchRequestEntry
-	// own has the message's original attributes. If SQS rejects the copy with the added attributes, the copy is resent
-	// with only these. own is nil after that resend, or if no attributes were added.
-	own  map[string]types.MessageAttributeValue
-	size int
-	done func(error)
+	// originalAttributes has the message's original attributes. If SQS rejects the copy with the added attributes, the
+	// copy is resent with only these. originalAttributes is nil after that resend, or if no attributes were added.
+	originalAttributes map[string]types.MessageAttributeValue
+	size               int
+	done               func(error)
 }
 
 // NewPublisher makes a publisher. It makes no request.
 func NewPublisher(b *Broker) *Publisher {
-	p := &Publisher{b: b, linger: flushAfter, targets: make(map[string]*batcher[*parcel])}
+	p := &Publisher{b: b, linger: flushAfter, targets: make(map[string]*batcher[*pendingCopy])}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -53,12 +53,12 @@ func NewPublisher(b *Broker) *Publisher {
 // permission is missing.
 func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarget) error {
 	for _, target := range targets {
-		limited, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
-		_, err := p.b.cfg.Client.SendMessageBatch(limited, &sqs.SendMessageBatchInput{
+		checkCtx, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
+		_, err := p.b.cfg.Client.SendMessageBatch(checkCtx, &sqs.SendMessageBatchInput{
 			QueueUrl: &target.URL, Entries: []types.SendMessageBatchRequestEntry{},
 		}, sqsapi.Once)
 		cancel()
-		if err := asked(err); p.redrivesInstead(err) {
+		if err := probeError(err); p.redrivesInstead(err) {
 			p.b.cfg.Log.Error("the consumer may not send to a queue, so the redrive policy moves failed messages; "+sendAdvice,
 				"error", p.b.bindError(target.ManifestQueue, sqstopology.ActionSend, err))
 		} else if err != nil {
@@ -73,42 +73,43 @@ const sendAdvice = "deploy the current manifest or, if the consumer has it, allo
 // redrivesInstead reports whether a copy is forbidden, and the redrive policy can move its message. An edit of
 // dead_letter_via takes the permission away from consumers that still have the previous manifest.
 func (p *Publisher) redrivesInstead(err error) bool {
-	denied, key := sqsapi.Denied(err)
-	return denied && !key && p.b.maxReceives.Load() > 0
+	denied, isKMS := sqsapi.Denied(err)
+	return denied && !isKMS && p.b.maxReceives.Load() > 0
 }
 
 // Publish implements consumer.Publisher.
 func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
-	made, err := p.pack(c)
+	msg, err := p.pack(c)
 	if err != nil {
 		go done(err)
 		return
 	}
-	made.done = func(err error) { done(p.failure(c.Target.ManifestQueue, err)) }
-	p.to(c.Target).add(made, false)
+	msg.done = func(err error) { done(p.publishError(c.Target.ManifestQueue, err)) }
+	p.batcherFor(c.Target).add(msg, false)
 }
 
 // pack builds a copy's batch entry. The copy keeps its message group. A FIFO queue deduplicates a copy that is resent
 // after a lost response.
-func (p *Publisher) pack(c consumer.Copy) (*parcel, error) {
-	attributes, left := attributesOf(c)
+func (p *Publisher) pack(c consumer.Copy) (*pendingCopy, error) {
+	attributes, omitted := attributesOf(c)
 	body := string(c.Message.Body)
-	if size(body, attributes) > sqsapi.BytesMax {
+	if messageSize(body, attributes) > sqsapi.BytesMax {
 		topology.DropDetails(attributes)
 	}
 	for _, name := range []string{p.b.cfg.Headers.OfDeadLetter().Error, p.b.cfg.Headers.ErrorType} {
-		if over := size(body, attributes) - sqsapi.BytesMax; over > 0 && name != "" {
-			if _, set := c.Set[name]; set {
+		if excess := messageSize(body, attributes) - sqsapi.BytesMax; excess > 0 && name != "" {
+			if _, isSet := c.Set[name]; isSet {
 				delete(attributes, name)
-				left = append(left, name)
+				omitted = append(omitted, name)
 			}
 		}
 	}
-	if len(left) > 0 {
-		slices.Sort(left)
-		p.b.cfg.Log.Warn("some attributes do not fit into a copy", "message_id", c.Message.ID, "target", c.Target.Name, "attributes", left)
+	if len(omitted) > 0 {
+		slices.Sort(omitted)
+		p.b.cfg.Log.Warn("some attributes do not fit into a copy",
+			"message_id", c.Message.ID, "target", c.Target.Name, "attributes", omitted)
 	}
-	n := size(body, attributes)
+	n := messageSize(body, attributes)
 	if n > sqsapi.BytesMax {
 		return nil, fmt.Errorf("%w: it has %d bytes including attributes, and the limit is %d", consumer.ErrUnpublishable, n, sqsapi.BytesMax)
 	}
@@ -122,28 +123,28 @@ func (p *Publisher) pack(c consumer.Copy) (*parcel, error) {
 	if c.Target.Type == sqstopology.FIFO {
 		entry.MessageDeduplicationId = &c.Message.ID
 	}
-	made := &parcel{entry: entry, size: n}
+	msg := &pendingCopy{entry: entry, size: n}
 	if len(c.Set) > 0 {
 		c.Set = nil
-		made.own, _ = attributesOf(c)
+		msg.originalAttributes, _ = attributesOf(c)
 	}
-	return made, nil
+	return msg, nil
 }
 
-func (p *Publisher) to(target *topology.ManifestTarget) *batcher[*parcel] {
+func (p *Publisher) batcherFor(target *topology.ManifestTarget) *batcher[*pendingCopy] {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	b := p.targets[target.Name]
 	if b == nil {
 		queue := target.ManifestQueue
-		b = newBatcher(p.linger, func(batch []*parcel) { p.send(queue, batch) })
+		b = newBatcher(p.linger, func(batch []*pendingCopy) { p.send(queue, batch) })
 		p.targets[target.Name] = b
 	}
 	return b
 }
 
 // send sends a batch, in as many requests as its size takes.
-func (p *Publisher) send(queue topology.ManifestQueue, batch []*parcel) {
+func (p *Publisher) send(queue topology.ManifestQueue, batch []*pendingCopy) {
 	for len(batch) > 0 {
 		n, bytes := 0, 0
 		for n < len(batch) && (n == 0 || bytes+batch[n].size <= sqsapi.BytesMax) {
@@ -158,10 +159,10 @@ func (p *Publisher) send(queue topology.ManifestQueue, batch []*parcel) {
 // errUnconfirmed means that SQS may or may not have accepted a copy.
 var errUnconfirmed = errors.New("SQS did not confirm it")
 
-func (p *Publisher) request(queue topology.ManifestQueue, batch []*parcel) {
+func (p *Publisher) request(queue topology.ManifestQueue, batch []*pendingCopy) {
 	entries := make([]types.SendMessageBatchRequestEntry, len(batch))
-	for i, made := range batch {
-		entries[i] = made.entry
+	for i, msg := range batch {
+		entries[i] = msg.entry
 		entries[i].Id = entryID(i)
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, sqsapi.Timeout)
@@ -174,7 +175,8 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*parcel) {
 	}
 	results := make([]error, len(batch))
 	for i := range results {
-		if results[i] = errUnconfirmed; err != nil {
+		results[i] = errUnconfirmed
+		if err != nil {
 			results[i] = err
 		}
 		if sqsapi.TooLong(err) {
@@ -182,39 +184,41 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*parcel) {
 		}
 	}
 	if err == nil {
-		for _, ok := range out.Successful {
-			if i := entryIndex(ok.Id); i >= 0 && i < len(batch) {
+		for _, success := range out.Successful {
+			if i := entryIndex(success.Id); i >= 0 && i < len(batch) {
 				results[i] = nil
 			}
 		}
 		for _, f := range out.Failed {
 			if i := entryIndex(f.Id); i >= 0 && i < len(batch) {
-				if results[i] = sqsapi.EntryError(f); !sqsapi.Again(f) {
+				results[i] = sqsapi.EntryError(f)
+				if !sqsapi.Again(f) {
 					results[i] = fmt.Errorf("%w: %w", consumer.ErrUnpublishable, results[i])
 				}
 			}
 		}
 	}
-	var bare []*parcel
-	for i, made := range batch {
-		if errors.Is(results[i], consumer.ErrUnpublishable) && made.own != nil {
-			made.entry.MessageAttributes, made.own = made.own, nil
-			bare = append(bare, made)
+	var strippedCopies []*pendingCopy
+	for i, msg := range batch {
+		if errors.Is(results[i], consumer.ErrUnpublishable) && msg.originalAttributes != nil {
+			msg.entry.MessageAttributes, msg.originalAttributes = msg.originalAttributes, nil
+			strippedCopies = append(strippedCopies, msg)
 			continue
 		}
-		made.done(results[i])
+		msg.done(results[i])
 	}
-	if len(bare) > 0 { // delivering the message matters more than recording why it failed
-		p.b.cfg.Log.Warn("SQS rejected copies; resending them without the attributes that record the failure", "target", queue.Name, "messages", len(bare))
-		p.request(queue, bare)
+	if len(strippedCopies) > 0 { // delivering the message matters more than recording why it failed
+		p.b.cfg.Log.Warn("SQS rejected copies; resending them without the attributes that record the failure",
+			"target", queue.Name, "messages", len(strippedCopies))
+		p.request(queue, strippedCopies)
 	}
 }
 
-func (p *Publisher) failure(queue topology.ManifestQueue, err error) error {
+func (p *Publisher) publishError(queue topology.ManifestQueue, err error) error {
 	if err == nil {
 		return nil
 	}
-	p.b.note(&p.b.settling, err)
+	p.b.recordFailure(&p.b.settleFailures, err)
 	if p.redrivesInstead(err) {
 		return fmt.Errorf("sending to queue %q: %w: %w; %s",
 			queue.Name, consumer.ErrUnpublishable, sqsapi.Said(err), sendAdvice)

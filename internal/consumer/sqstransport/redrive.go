@@ -15,8 +15,8 @@ const (
 	// maxPendingRedrives bounds how many messages are remembered, and pendingRedriveTTL how long each is, after it was seen last.
 	maxPendingRedrives = 10_000
 	pendingRedriveTTL  = time.Hour
-	// unmovedPause is the wait between the receives of a failed message that no redrive policy moves.
-	unmovedPause = 5 * time.Minute
+	// noRedriveDelay is the wait between the receives of a failed message that no redrive policy moves.
+	noRedriveDelay = 5 * time.Minute
 )
 
 // pendingRedrives remembers messages that failed permanently, until the redrive policy has moved them: that takes as
@@ -34,7 +34,7 @@ type pendingRedrives struct {
 type pendingRedrive struct {
 	id       string
 	receives int64
-	seen     time.Time
+	seenAt   time.Time
 }
 
 func newPendingRedrives() *pendingRedrives {
@@ -48,11 +48,11 @@ func (b *pendingRedrives) add(id string, receives int64, now time.Time) {
 	b.forget(id)
 	b.ids[id] = b.order.PushBack(&pendingRedrive{id, receives, now})
 	for first := b.order.Front(); first != nil; first = b.order.Front() {
-		g := first.Value.(*pendingRedrive)
-		if b.order.Len() <= maxPendingRedrives && now.Sub(g.seen) < pendingRedriveTTL {
+		entry := first.Value.(*pendingRedrive)
+		if b.order.Len() <= maxPendingRedrives && now.Sub(entry.seenAt) < pendingRedriveTTL {
 			return
 		}
-		b.forget(g.id)
+		b.forget(entry.id)
 	}
 }
 
@@ -65,78 +65,79 @@ func (b *pendingRedrives) has(id string, receives int64, now time.Time) bool {
 	if e == nil {
 		return false
 	}
-	g := e.Value.(*pendingRedrive)
-	if receives <= g.receives || now.Sub(g.seen) >= pendingRedriveTTL {
+	entry := e.Value.(*pendingRedrive)
+	if receives <= entry.receives || now.Sub(entry.seenAt) >= pendingRedriveTTL {
 		b.forget(id)
 		return false
 	}
-	g.receives, g.seen = receives, now
+	entry.receives, entry.seenAt = receives, now
 	b.order.MoveToBack(e)
 	return true
 }
 
 // redrive releases a permanently failed message, for the redrive policy to move. s.mu is held.
 func (s *session) redrive(l *lease, now time.Time) {
-	s.b.redrives.add(l.id(), l.receives, now)
-	l.redriving = true
-	s.dig(l.group, l)
+	s.b.redrives.add(l.id(), l.receiveCount, now)
+	l.awaitsRedrive = true
+	s.releaseFailed(l.group, l)
 }
 
-// dig releases a group's failed messages if the session has no other messages of the group. It releases them in reverse
-// order, like Close. On a standard queue it releases the given lease at once. s.mu is held.
-func (s *session) dig(group string, only *lease) {
-	out := []*lease{only}
+// releaseFailed releases a group's failed messages if the session has no other messages of the group. It releases them
+// in reverse order, like Close. On a standard queue it releases the given lease at once. s.mu is held.
+func (s *session) releaseFailed(group string, single *lease) {
+	failedLeases := []*lease{single}
 	if s.b.fifo {
-		out = out[:0]
+		failedLeases = failedLeases[:0]
 		for _, l := range s.leases {
 			if l.group != group {
 				continue
 			}
-			if !l.redriving {
+			if !l.awaitsRedrive {
 				return
 			}
-			out = append(out, l)
+			failedLeases = append(failedLeases, l)
 		}
-		slices.SortFunc(out, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) })
+		slices.SortFunc(failedLeases, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) })
 	}
 	now := time.Now()
-	for _, l := range out {
+	for _, l := range failedLeases {
 		s.drop(l)
-		s.b.redrives.add(l.id(), l.receives, now) // refresh the entry, which may have expired meanwhile
-		s.change(&change{lease: l, after: s.b.unmoved(l, now)}, s.b.fifo)
+		s.b.redrives.add(l.id(), l.receiveCount, now) // refresh the entry, which may have expired meanwhile
+		s.queueChange(&visibilityChange{lease: l, after: s.b.redriveDelay(l, now)}, s.b.fifo)
 	}
 }
 
-// unmoved returns how long a failed message stays hidden. The queue may allow more receives than the manifest says, and
-// a consumer may not read its policy. Only a count above every possible limit proves that the queue has no policy.
-func (b *Broker) unmoved(l *lease, now time.Time) (pause time.Duration) {
+// redriveDelay returns how long a failed message stays hidden. The queue may allow more receives than the manifest
+// says, and a consumer may not read its policy. Only a count above every possible limit proves that the queue has no
+// policy.
+func (b *Broker) redriveDelay(l *lease, now time.Time) (pause time.Duration) {
 	limit := b.maxReceives.Load()
-	if limit == 0 || l.receives <= limit {
+	if limit == 0 || l.receiveCount <= limit {
 		return 0
 	}
 	finding := "allows more receives than the manifest's %d, so failed messages reach the dead-letter queue late; " +
 		"deploy the consumer with the current manifest"
-	if l.receives > sqstopology.MaxReceives {
-		pause = unmovedPause
+	if l.receiveCount > sqstopology.MaxReceives {
+		pause = noRedriveDelay
 		finding = "lacks the redrive policy in the manifest (maxReceiveCount %d), so failed messages stay in it; " +
 			"deploy the current manifest or, if the consumer has it, apply the topic"
 	}
-	b.trouble.Lock()
-	defer b.trouble.Unlock()
-	until := now.Add(pause + problemLasts)
-	if until.Before(b.unmovedUntil) { // the graver finding stands
+	b.healthMu.Lock()
+	defer b.healthMu.Unlock()
+	until := now.Add(pause + reportFailuresFor)
+	if until.Before(b.redriveWarningUntil) { // keep the more serious warning
 		return pause
 	}
 	finding = fmt.Sprintf("queue %q "+finding, b.cfg.Queue.Name, limit)
-	if finding != b.unmovedWhy || now.After(b.unmovedUntil) {
+	if finding != b.redriveWarning || now.After(b.redriveWarningUntil) {
 		b.cfg.Log.Error("a failed message is not in the dead-letter queue yet: "+finding,
-			"message_id", l.id(), "receives", l.receives, "max_receive_count", limit)
+			"message_id", l.id(), "receives", l.receiveCount, "max_receive_count", limit)
 	}
-	b.unmovedWhy, b.unmovedUntil = finding, until
+	b.redriveWarning, b.redriveWarningUntil = finding, until
 	return pause
 }
 
-// forget is called with b.mu held.
+// forget removes a message. b.mu is held.
 func (b *pendingRedrives) forget(id string) {
 	if e := b.ids[id]; e != nil {
 		b.order.Remove(e)

@@ -52,17 +52,20 @@ func (s *Sender) Send(msg *redeliver.Message, route topology.Destination, done f
 		done(fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err))
 		return
 	}
-	made, err := s.out.pack(consumer.Copy{Message: &redeliver.Message{Body: msg.Body, Headers: msg.Headers, RoutingKey: route.RoutingKey}, Target: s.target})
+	outgoing, err := s.out.pack(consumer.Copy{
+		Message: &redeliver.Message{Body: msg.Body, Headers: msg.Headers, RoutingKey: route.RoutingKey},
+		Target:  s.target,
+	})
 	if err != nil {
 		done(fmt.Errorf("%w: its body and attributes exceed %d bytes; make it smaller", redeliver.ErrInvalidMessage, sqsapi.BytesMax))
 		return
 	}
-	made.entry.DelaySeconds, made.entry.MessageDeduplicationId = sqsapi.Seconds(route.Delay), nil
+	outgoing.entry.DelaySeconds, outgoing.entry.MessageDeduplicationId = sqsapi.Seconds(route.Delay), nil
 	if route.DeduplicationID != "" {
-		made.entry.MessageDeduplicationId = aws.String(route.DeduplicationID)
+		outgoing.entry.MessageDeduplicationId = aws.String(route.DeduplicationID)
 	}
-	made.done = func(err error) { done(s.sendError(err)) }
-	s.out.to(s.target).add(made, false)
+	outgoing.done = func(err error) { done(s.sendError(err)) }
+	s.out.batcherFor(s.target).add(outgoing, false)
 }
 
 // checkHeaders refuses headers that pack would drop or change, or that SQS would refuse.
@@ -77,7 +80,7 @@ func checkHeaders(headers map[string]any) error {
 			return fmt.Errorf("SQS does not accept the header name %q; use at most 256 letters, digits, '_', '-' and '.', without the prefix AWS. or Amazon.", name) //nolint:revive,staticcheck // the dot is part of the prefix
 		}
 		text, _ := value.(string)
-		if _, ok := attributeOf(value); !ok || legal(text) != text {
+		if _, ok := attributeOf(value); !ok || sanitizeText(text) != text {
 			return fmt.Errorf("SQS does not accept the %T in header %q; use a number, a bool, bytes or printable text, and no empty value", value, name)
 		}
 	}
@@ -92,20 +95,21 @@ func (s *Sender) sendError(err error) error {
 	if err == nil {
 		return nil
 	}
-	said := fmt.Errorf("queue %q: %w", s.target.Name, sqsapi.Said(err))
-	response, answered := errors.AsType[*awshttp.ResponseError](err)
-	refused := answered && response.HTTPStatusCode() == http.StatusBadRequest && !sqsapi.Throttled(err) // the SDK knows only some codes as the client's fault
+	queueErr := fmt.Errorf("queue %q: %w", s.target.Name, sqsapi.Said(err))
+	response, hasResponse := errors.AsType[*awshttp.ResponseError](err)
+	// The SDK knows only some codes as the client's fault.
+	isRefused := hasResponse && response.HTTPStatusCode() == http.StatusBadRequest && !sqsapi.Throttled(err)
 	switch {
 	case sqsapi.Gone(err):
-		return fmt.Errorf("%w: %w; apply the topic's Terraform configuration", redeliver.ErrUnroutable, said)
-	case (refused || sqsapi.Hopeless(err)) && !sqsapi.TooLong(err):
+		return fmt.Errorf("%w: %w; apply the topic's Terraform configuration", redeliver.ErrUnroutable, queueErr)
+	case (isRefused || sqsapi.Hopeless(err)) && !sqsapi.TooLong(err):
 		return s.out.b.bindError(s.target.ManifestQueue, sqstopology.ActionSend, err)
 	case errors.Is(err, consumer.ErrUnpublishable):
-		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, said)
+		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, queueErr)
 	case sqsapi.Throttled(err):
-		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrRefused, said)}
+		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrRefused, queueErr)}
 	default:
-		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, said)}
+		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, queueErr)}
 	}
 }
 

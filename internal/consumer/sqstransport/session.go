@@ -18,29 +18,29 @@ import (
 // session is one subscription, with the leases of its received messages.
 type session struct {
 	b *Broker
-	// prefetch is how many messages it may have, and batch how many it asks for at a time.
-	prefetch, batch int
+	// prefetch is how many messages it may have, and batchSize is how many it asks for at a time.
+	prefetch, batchSize int
 
 	deletes *batcher[*lease]
-	changes *batcher[*change]
+	changes *batcher[*visibilityChange]
 	// unsent counts the settlements that did not get through.
 	unsent atomic.Int64
 
-	// pausing is cancelled when the subscription starts to stop, polling after the last poll, kept when leases are no
-	// longer extended, and settles when settlements are no longer sent.
-	pausing, polling, kept, settles              context.Context //nolint:containedctx // they end with the session
-	stopPausing, stopPolling, stopKept, stopSent context.CancelFunc
+	// backoffCtx is cancelled when the subscription starts to stop, pollCtx after the last poll, extendCtx when leases
+	// are no longer extended, and settleCtx when settlements are no longer sent.
+	backoffCtx, pollCtx, extendCtx, settleCtx             context.Context //nolint:containedctx // session lifetimes
+	stopBackoff, stopPolling, stopExtending, stopSettling context.CancelFunc
 
 	inbox   chan *lease // closed when nothing more comes
 	ended   chan struct{}
 	endOnce sync.Once
 
-	mu     sync.Mutex
-	room   sync.Cond
-	leases map[uint64]*lease
-	// settled has the leases of acked messages. They are extended until the messages are deleted.
-	settled map[uint64]*lease
-	tags    uint64
+	mu           sync.Mutex
+	stateChanged sync.Cond
+	leases       map[uint64]*lease
+	// ackedLeases has the leases of acked messages. They are extended until the messages are deleted.
+	ackedLeases map[uint64]*lease
+	lastTag     uint64
 	// reserved is how many messages polls have asked for.
 	reserved int
 	pollers  int
@@ -49,7 +49,7 @@ type session struct {
 	stopped  bool
 	paused   bool
 	closed   bool
-	lost     error
+	endErr   error
 }
 
 var (
@@ -64,30 +64,30 @@ const maxWindow = 1 << 14
 func (s *session) Resize(w consumer.Window) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.prefetch, s.batch = min(w.Places+w.Held, cap(s.inbox)), min(w.Places, sqsapi.BatchMax)
+	s.prefetch, s.batchSize = min(w.Places+w.Held, cap(s.inbox)), min(w.Places, sqsapi.BatchMax)
 	s.paused = w.Paused
-	s.room.Broadcast()
+	s.stateChanged.Broadcast()
 }
 
 func newSession(b *Broker, prefetch int) *session {
 	s := &session{
-		b: b, prefetch: prefetch, batch: min(prefetch, sqsapi.BatchMax),
+		b: b, prefetch: prefetch, batchSize: min(prefetch, sqsapi.BatchMax),
 		inbox: make(chan *lease, max(prefetch, maxWindow)), ended: make(chan struct{}),
-		leases: make(map[uint64]*lease), settled: make(map[uint64]*lease),
+		leases: make(map[uint64]*lease), ackedLeases: make(map[uint64]*lease),
 	}
-	s.room.L = &s.mu
-	s.pausing, s.stopPausing = context.WithCancel(context.Background())
-	s.polling, s.stopPolling = context.WithCancel(context.Background())
-	s.kept, s.stopKept = context.WithCancel(context.Background())
-	s.settles, s.stopSent = context.WithCancel(context.Background())
-	after := flushAfter
+	s.stateChanged.L = &s.mu
+	s.backoffCtx, s.stopBackoff = context.WithCancel(context.Background())
+	s.pollCtx, s.stopPolling = context.WithCancel(context.Background())
+	s.extendCtx, s.stopExtending = context.WithCancel(context.Background())
+	s.settleCtx, s.stopSettling = context.WithCancel(context.Background())
+	maxWait := flushAfter
 	if b.fifo {
-		after = flushGroupAfter
+		maxWait = flushGroupAfter
 	}
 	if b.cfg.AckEach {
-		after = 0
+		maxWait = 0
 	}
-	s.deletes, s.changes = newBatcher(after, s.remove), newBatcher(after, s.release)
+	s.deletes, s.changes = newBatcher(maxWait, s.deleteMessages), newBatcher(maxWait, s.release)
 	return s
 }
 
@@ -96,17 +96,17 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	for {
 		select {
 		case <-s.ended:
-			return s.why()
+			return s.endError()
 		default:
 		}
 		select {
 		case <-s.ended:
-			return s.why()
+			return s.endError()
 		case l, more := <-s.inbox:
 			if !more {
 				return io.EOF
 			}
-			*d = consumer.Delivery{Message: MessageOf(l.message), Count: l.receives - 1, Tag: l.tag, Received: l.received}
+			*d = consumer.Delivery{Message: MessageOf(l.message), Count: l.receiveCount - 1, Tag: l.tag, Received: l.receivedAt}
 			if !s.Lost(d) {
 				return nil
 			}
@@ -115,25 +115,25 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	}
 }
 
-func (s *session) why() error {
+func (s *session) endError() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.lost
+	return s.endErr
 }
 
 // end ends the subscription because of an error.
-func (s *session) end(why error) {
+func (s *session) end(reason error) {
 	s.endOnce.Do(func() {
 		s.mu.Lock()
-		s.lost = why
+		s.endErr = reason
 		s.mu.Unlock()
 		close(s.ended)
-		s.cease()
+		s.stopNewPolls()
 	})
 }
 
-// errOver is returned for settlements after Close.
-var errOver = errors.New("the session is closed")
+// errClosed is returned for settlements after Close.
+var errClosed = errors.New("the session is closed")
 
 // Settle implements consumer.Session.
 func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Duration) error {
@@ -143,10 +143,10 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 	l := s.leases[d.Tag]
 	switch {
 	case s.closed:
-		return errOver
+		return errClosed
 	case l == nil:
 		return redeliver.ErrLeaseLost
-	case !l.usable(now):
+	case !l.isUsable(now):
 		s.lose(l)
 		return redeliver.ErrLeaseLost
 	}
@@ -157,15 +157,15 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 	s.take(l)
 	// In a FIFO queue the next messages of a group wait for this one. If the session has no other message, the batch
 	// cannot fill, so send it at once.
-	alone := s.b.fifo && len(s.leases) == 0
+	flushNow := s.b.fifo && len(s.leases) == 0
 	switch verb {
 	case consumer.VerbAck:
-		s.settled[l.tag] = l
-		s.deletes.add(l, alone)
+		s.ackedLeases[l.tag] = l
+		s.deletes.add(l, flushNow)
 	default:
-		s.change(&change{lease: l, after: after}, alone)
+		s.queueChange(&visibilityChange{lease: l, after: after}, flushNow)
 	}
-	if alone {
+	if flushNow {
 		s.deletes.flush()
 		s.changes.flush()
 	}
@@ -178,7 +178,7 @@ func (s *session) Unsent() int { return int(s.unsent.Load()) }
 // Stop implements consumer.Session. It waits for the open polls. It cancels a poll that hangs while there is still time
 // to release the messages.
 func (s *session) Stop(ctx context.Context) error {
-	s.cease()
+	s.stopNewPolls()
 	if deadline, ok := ctx.Deadline(); ok {
 		defer time.AfterFunc(time.Until(deadline)/3*2, s.stopPolling).Stop()
 	}
@@ -186,7 +186,7 @@ func (s *session) Stop(ctx context.Context) error {
 	defer s.mu.Unlock()
 	defer context.AfterFunc(ctx, s.wake)()
 	for s.pollers > 0 && ctx.Err() == nil {
-		s.room.Wait()
+		s.stateChanged.Wait()
 	}
 	return ctx.Err()
 }
@@ -196,37 +196,37 @@ func (s *session) Stop(ctx context.Context) error {
 func (s *session) Close(ctx context.Context) error {
 	err := s.Stop(ctx)
 	s.mu.Lock()
-	back := make([]*lease, 0, len(s.leases))
+	unsettled := make([]*lease, 0, len(s.leases))
 	if !s.closed {
 		s.closed = true
 		for _, l := range s.leases {
-			back = append(back, l)
+			unsettled = append(unsettled, l)
 		}
 	}
 	defer context.AfterFunc(ctx, s.wake)()
 	for s.renewals > 0 && ctx.Err() == nil { // a renewal in flight would undo the releases below
-		s.room.Wait()
+		s.stateChanged.Wait()
 	}
-	slices.SortFunc(back, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) })
-	for _, l := range back {
+	slices.SortFunc(unsettled, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) })
+	for _, l := range unsettled {
 		s.drop(l)
-		s.change(&change{lease: l}, false)
+		s.queueChange(&visibilityChange{lease: l}, false)
 		if l.cancel != nil {
 			l.cancel(redeliver.ErrLeaseLost)
 		}
 	}
 	s.mu.Unlock()
-	defer context.AfterFunc(ctx, s.stopSent)()
+	defer context.AfterFunc(ctx, s.stopSettling)()
 	s.deletes.drain(ctx)
 	s.changes.drain(ctx)
 	s.stopPolling()
-	s.stopKept()
-	s.stopSent()
+	s.stopExtending()
+	s.stopSettling()
 	return err
 }
 
 func (s *session) wake() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.room.Broadcast()
+	s.stateChanged.Broadcast()
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// change is a message to be made visible after a while.
-type change struct {
+// visibilityChange is a message to be made visible after a while.
+type visibilityChange struct {
 	*lease
 	after time.Duration
 }
@@ -37,83 +37,93 @@ func entryIndex(id *string) int {
 	return i
 }
 
-// outcome is the result of a batch request: an error for the whole batch, or the failed entries.
-type outcome struct {
+// batchResult is the result of a batch request: an error for the whole batch, or the failed entries.
+type batchResult struct {
 	err    error
 	failed []types.BatchResultErrorEntry
 }
 
-// remove deletes messages.
-func (s *session) remove(batch []*lease) {
+// deleteMessages deletes messages.
+func (s *session) deleteMessages(batch []*lease) {
 	defer func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		for _, l := range batch {
-			delete(s.settled, l.tag)
+			delete(s.ackedLeases, l.tag)
 		}
-		s.room.Broadcast() // pollers wait while too many settlements are pending
+		s.stateChanged.Broadcast() // pollers wait while too many settlements are pending
 	}()
-	rounds(s, batch, func(l *lease) *lease { return l }, nil, &s.unsent, func(ctx context.Context, batch []*lease) outcome {
-		entries := make([]types.DeleteMessageBatchRequestEntry, len(batch))
-		for i, l := range batch {
-			entries[i] = types.DeleteMessageBatchRequestEntry{Id: entryID(i), ReceiptHandle: l.message.ReceiptHandle}
-		}
-		out, err := s.b.cfg.Client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{QueueUrl: &s.b.cfg.Queue.URL, Entries: entries}, sqsapi.Once)
-		if err != nil {
-			return outcome{err: err}
-		}
-		return outcome{failed: out.Failed}
-	})
+	sendWithRetries(s, batch, func(l *lease) *lease { return l }, nil, &s.unsent,
+		func(ctx context.Context, batch []*lease) batchResult {
+			entries := make([]types.DeleteMessageBatchRequestEntry, len(batch))
+			for i, l := range batch {
+				entries[i] = types.DeleteMessageBatchRequestEntry{Id: entryID(i), ReceiptHandle: l.message.ReceiptHandle}
+			}
+			out, err := s.b.cfg.Client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{
+				QueueUrl: &s.b.cfg.Queue.URL, Entries: entries,
+			}, sqsapi.Once)
+			if err != nil {
+				return batchResult{err: err}
+			}
+			return batchResult{failed: out.Failed}
+		})
 }
 
 // release makes messages visible, at once or after a while.
-func (s *session) release(batch []*change) {
+func (s *session) release(batch []*visibilityChange) {
 	defer s.wake()
-	done := func(c *change) {
+	done := func(c *visibilityChange) {
 		if c.after > 0 {
-			s.b.waits.add(time.Now().Add(c.after))
+			s.b.retryTimes.add(time.Now().Add(c.after))
 		}
 	}
-	var back atomic.Int64 // ignored: SQS redelivers the messages even if the release fails
-	rounds(s, batch, func(c *change) *lease { return c.lease }, done, &back, func(ctx context.Context, batch []*change) outcome {
-		entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
-		for i, c := range batch {
-			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{
-				Id: entryID(i), ReceiptHandle: c.message.ReceiptHandle, VisibilityTimeout: sqsapi.Seconds(c.after),
+	var unsent atomic.Int64 // ignored: SQS redelivers the messages even if the release fails
+	sendWithRetries(s, batch, func(c *visibilityChange) *lease { return c.lease }, done, &unsent,
+		func(ctx context.Context, batch []*visibilityChange) batchResult {
+			entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
+			for i, c := range batch {
+				entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{
+					Id: entryID(i), ReceiptHandle: c.message.ReceiptHandle, VisibilityTimeout: sqsapi.Seconds(c.after),
+				}
 			}
-		}
-		out, err := s.b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &s.b.cfg.Queue.URL, Entries: entries}, sqsapi.Once)
-		if err != nil {
-			return outcome{err: err}
-		}
-		return outcome{failed: out.Failed}
-	})
+			out, err := s.b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{
+				QueueUrl: &s.b.cfg.Queue.URL, Entries: entries,
+			}, sqsapi.Once)
+			if err != nil {
+				return batchResult{err: err}
+			}
+			return batchResult{failed: out.Failed}
+		})
 }
 
-// rounds sends a batch, and retries temporary failures until the leases expire. It counts the entries that never
-// succeed in unsent. SQS redelivers their messages.
-func rounds[E any](s *session, batch []E, lease func(E) *lease, done func(E), unsent *atomic.Int64, request func(context.Context, []E) outcome) {
-	var pauses sqsapi.Backoff
+// sendWithRetries sends a batch, and retries temporary failures until the leases expire. It counts the entries that
+// never succeed in unsent. SQS redelivers their messages.
+func sendWithRetries[E any](
+	s *session, batch []E, lease func(E) *lease, done func(E), unsent *atomic.Int64,
+	request func(context.Context, []E) batchResult,
+) {
+	var backoff sqsapi.Backoff
 	for {
-		usable := batch[:0:0]
-		now, rest := time.Now(), sqstopology.MaxVisibility
+		usableEntries := batch[:0:0]
+		now, timeLeft := time.Now(), sqstopology.MaxVisibility
 		s.mu.Lock()
 		for _, e := range batch {
-			if l := lease(e); l.usable(now) {
-				usable = append(usable, e)
-				rest = min(rest, l.expires.Sub(now))
+			if l := lease(e); l.isUsable(now) {
+				usableEntries = append(usableEntries, e)
+				timeLeft = min(timeLeft, l.expiresAt.Sub(now))
 			}
 		}
 		s.mu.Unlock()
-		unsent.Add(int64(len(batch) - len(usable)))
-		if batch = usable; len(batch) == 0 {
+		unsent.Add(int64(len(batch) - len(usableEntries)))
+		batch = usableEntries
+		if len(batch) == 0 {
 			return
 		}
-		ctx, cancel := context.WithTimeout(s.settles, within(rest))
+		ctx, cancel := context.WithTimeout(s.settleCtx, requestTimeout(timeLeft))
 		o := request(ctx, batch)
 		cancel()
 		failed := make(map[int]bool, len(o.failed))
-		var again []E
+		var retryEntries []E
 		for _, f := range o.failed {
 			i := entryIndex(f.Id)
 			if i < 0 || i >= len(batch) || failed[i] {
@@ -121,8 +131,8 @@ func rounds[E any](s *session, batch []E, lease func(E) *lease, done func(E), un
 			}
 			failed[i] = true
 			if err := sqsapi.EntryError(f); sqsapi.Again(f) {
-				s.b.note(&s.b.settling, err)
-				again = append(again, batch[i])
+				s.b.recordFailure(&s.b.settleFailures, err)
+				retryEntries = append(retryEntries, batch[i])
 			} else {
 				unsent.Add(1)
 				s.b.cfg.Log.Warn("a message could not be deleted or released: it will be redelivered", "message_id", lease(batch[i]).id(), "error", err)
@@ -138,13 +148,13 @@ func rounds[E any](s *session, batch []E, lease func(E) *lease, done func(E), un
 				}
 			}
 			if len(o.failed) == 0 {
-				s.b.fine(&s.b.settling)
+				s.b.recordSuccess(&s.b.settleFailures)
 			}
-		case s.settles.Err() != nil:
+		case s.settleCtx.Err() != nil:
 			unsent.Add(int64(len(batch)))
 			return
 		default:
-			s.b.note(&s.b.settling, o.err)
+			s.b.recordFailure(&s.b.settleFailures, o.err)
 			if sqsapi.Hopeless(o.err) {
 				unsent.Add(int64(len(batch)))
 				s.b.cfg.Log.Error("messages could not be deleted or released: they will be redelivered", "messages", len(batch), "error", sqsapi.Said(o.err))
@@ -153,12 +163,13 @@ func rounds[E any](s *session, batch []E, lease func(E) *lease, done func(E), un
 				}
 				return
 			}
-			again = batch
+			retryEntries = batch
 		}
-		if batch = again; len(batch) == 0 {
+		batch = retryEntries
+		if len(batch) == 0 {
 			return
 		}
-		if sleep.For(s.settles, min(pauses.Next(), rest/leaseTries)) != nil {
+		if sleep.For(s.settleCtx, min(backoff.Next(), timeLeft/leaseTries)) != nil {
 			unsent.Add(int64(len(batch)))
 			return
 		}
