@@ -34,14 +34,14 @@ type Broker struct {
 	log     *slog.Logger
 
 	session atomic.Pointer[session]
-	// live is what the server said last about the queue.
-	live atomic.Pointer[live]
-	// orphans are the naks that the last session could not send.
-	orphans atomic.Pointer[[]settlement]
-	// refusal is why the last pull was refused; nil after one that was not.
-	refusal      atomic.Pointer[string]
-	inFlight     atomic.Int64
-	lost, failed atomic.Uint64
+	// state is the queue's state as the server last reported it.
+	state atomic.Pointer[liveState]
+	// unsentNaks are the naks that the last session could not send.
+	unsentNaks atomic.Pointer[[]settlement]
+	// pullRefusal is why the last pull was refused, or nil if it was accepted.
+	pullRefusal                atomic.Pointer[string]
+	inFlight                   atomic.Int64
+	leasesLost, requestsFailed atomic.Uint64
 }
 
 var (
@@ -49,26 +49,26 @@ var (
 	_ consumer.Monitor   = (*Broker)(nil)
 )
 
-// NewBroker connects to nothing.
+// NewBroker returns the transport for a queue. It does not connect.
 func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Config) *Broker {
 	settings = settings.WithDefaults()
 	log := settings.Logger.With("topic", cfg.Manifest.Topic, "queue", queue.Name)
 	return &Broker{cfg: cfg, queue: queue, workers: settings.Workers, log: log}
 }
 
-// live is the state of a queue on the server.
-type live struct {
-	// created is when the durable consumer was. Recreating its stream deletes it.
-	created                     time.Time
+// liveState is the state of a queue on the server.
+type liveState struct {
+	// createdAt is when the durable consumer was created. Recreating a stream deletes its consumers.
+	createdAt                   time.Time
 	stream                      jetstream.StreamState
 	ackWait, maxAge, maxExpires time.Duration
 	maxBatch                    int
 	maxBytes                    int64
-	degraded                    []string
+	healthWarnings              []string
 }
 
 // inspect reads the queue's live state, and refuses harmful settings.
-func (b *Broker) inspect(ctx context.Context, conn *natsapi.Share) (*live, error) {
+func (b *Broker) inspect(ctx context.Context, conn *natsapi.Share) (*liveState, error) {
 	q := b.queue.JetStream
 	stream, err := conn.Stream(ctx, q.Stream)
 	if err != nil {
@@ -88,29 +88,32 @@ func (b *Broker) inspect(ctx context.Context, conn *natsapi.Share) (*live, error
 	if problems != nil {
 		return nil, problems
 	}
-	l := &live{
-		created: durable.Created, ackWait: natstopology.DurationOf(settings, natstopology.AckWait),
+	l := &liveState{
+		createdAt: durable.Created, ackWait: natstopology.DurationOf(settings, natstopology.AckWait),
 		maxAge:     natstopology.DurationOf(stream.Settings(), natstopology.MaxAge),
 		maxExpires: natstopology.DurationOf(settings, natstopology.MaxExpires), maxBatch: durable.Config.MaxBatch(),
 		maxBytes: natstopology.LimitOf(settings, natstopology.MaxBytes), stream: stream.State,
 	}
-	if paused := durable.Pause(); paused != "" {
-		l.degraded = append(l.degraded, paused)
+	if pauseWarning := durable.Pause(); pauseWarning != "" {
+		l.healthWarnings = append(l.healthWarnings, pauseWarning)
 	}
 	if limit := durable.Config.Number(natstopology.MaxAckPending); limit > 0 && int64(durable.NumAckPending) >= limit {
-		l.degraded = append(l.degraded, fmt.Sprintf("consumer %q has %d messages that are unacked or wait for a retry, which is its %s, so NATS delivers "+
-			"no new ones; raise it, shorten the delays, or Reject messages that keep failing", q.Consumer, durable.NumAckPending, natstopology.MaxAckPending))
+		l.healthWarnings = append(l.healthWarnings, fmt.Sprintf(
+			"consumer %q has %d messages that are unacked or wait for a retry, which is its %s, so NATS delivers "+
+				"no new ones; raise it, shorten the delays, or Reject messages that keep failing",
+			q.Consumer, durable.NumAckPending, natstopology.MaxAckPending))
 	}
 	if m := b.cfg.Manifest; l.maxAge > 0 && b.queue.Name == m.WorkQueue.Name && m.Retry.LongestLife(0, 0) > float64(topology.WaitsUntil(l.maxAge)) {
-		l.degraded = append(l.degraded, fmt.Sprintf("stream %q deletes messages after %s, so they are dead-lettered before their retries are spent; "+
-			"raise its %s, or shorten the delays", q.Stream, topology.FormatDuration(l.maxAge), natstopology.MaxAge))
+		l.healthWarnings = append(l.healthWarnings, fmt.Sprintf(
+			"stream %q deletes messages after %s, so they are dead-lettered before their retries are spent; "+
+				"raise its %s, or shorten the delays", q.Stream, topology.FormatDuration(l.maxAge), natstopology.MaxAge))
 	}
 	return l, nil
 }
 
 // Subscribe implements consumer.Transport.
 func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
-	conn, err := b.cfg.dial(ctx, forSessions)
+	conn, err := b.cfg.dial(ctx, sessionsPerConn)
 	if err != nil {
 		return nil, b.cfg.BindError(b.queue, err)
 	}
@@ -137,7 +140,7 @@ func (b *Broker) subscribe(ctx context.Context, conn *natsapi.Share, prefetch in
 			return nil, err
 		}
 	}
-	b.live.Store(state)
+	b.state.Store(state)
 	return openSession(b, conn, prefetch)
 }
 
@@ -146,7 +149,7 @@ func (b *Broker) pullSubject() string {
 	return natstopology.APIPrefix(b.cfg.Connection.Domain) + "CONSUMER.MSG.NEXT." + q.Stream + "." + q.Consumer
 }
 
-// subjects are those that a session publishes to. Acks have two formats.
+// subjects returns the subjects that a session publishes to. Acks have two formats.
 func (b *Broker) subjects(conn *natsapi.Share) []string {
 	q := b.queue.JetStream
 	durable := q.Stream + "." + q.Consumer
@@ -158,17 +161,20 @@ func (b *Broker) subjects(conn *natsapi.Share) []string {
 
 // Monitor implements consumer.Monitor.
 func (b *Broker) Monitor() consumer.Monitored {
-	m := consumer.Monitored{InFlight: int(b.inFlight.Load()), LeasesLost: b.lost.Load(), RequestsFailed: b.failed.Load()}
-	if l := b.live.Load(); l != nil {
-		m.Degraded = slices.Clone(l.degraded)
+	m := consumer.Monitored{
+		InFlight: int(b.inFlight.Load()), LeasesLost: b.leasesLost.Load(), RequestsFailed: b.requestsFailed.Load(),
 	}
-	if s := b.session.Load(); s != nil && s.alive.Err() == nil {
-		if why := s.outage.Load(); why != nil {
-			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to NATS: %v", b.queue.Name, *why)}
+	if l := b.state.Load(); l != nil {
+		m.Degraded = slices.Clone(l.healthWarnings)
+	}
+	if s := b.session.Load(); s != nil && s.lifetime.Err() == nil {
+		if reason := s.outage.Load(); reason != nil {
+			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to NATS: %v", b.queue.Name, *reason)}
 		}
 	}
-	if why := b.refusal.Load(); why != nil {
-		m.Degraded = append(m.Degraded, fmt.Sprintf("NATS refuses pull requests for queue %q (%s); check the consumer and its leader", b.queue.Name, *why))
+	if reason := b.pullRefusal.Load(); reason != nil {
+		m.Degraded = append(m.Degraded, fmt.Sprintf(
+			"NATS refuses pull requests for queue %q (%s); check the consumer and its leader", b.queue.Name, *reason))
 	}
 	return m
 }

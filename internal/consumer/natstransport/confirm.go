@@ -2,53 +2,56 @@ package natstransport
 
 import "time"
 
-// confirmGroup lets acks share a confirmation. While one ack awaits its answer, later ones are sent without asking for
-// any. The last of them is then repeated, and its answer confirms them all: the server takes a connection's acks in
-// order, and an election does not fit between two prompt answers. Otherwise each is resent by itself.
+// confirmGroup lets acks share a confirmation. While one ack awaits its answer, later acks are sent without a reply
+// subject. The last of them is then repeated, and its answer confirms them all: the server takes a connection's acks in
+// order, and a leader election cannot happen between two prompt answers. If an answer is late, each ack is resent
+// separately.
 type confirmGroup struct {
-	// awaited is the reply subject of the ack that asks for an answer, or "".
-	awaited string
-	// before are the reply subjects of the acks that its answer confirms, and after those of the acks since.
-	before, after []string
+	// leadReply is the reply subject of the ack that asks for an answer, or "".
+	leadReply string
+	// earlierReplies are the reply subjects of the acks that its answer confirms. laterReplies are the reply subjects
+	// of the acks that were sent since.
+	earlierReplies, laterReplies []string
 }
 
 // submitAck sends an ack. s.leases is locked.
 func (s *session) submitAck(x settlement, now time.Time) {
 	g, reply := &s.group, s.replySubject()
-	if lead, waiting := s.unconfirmed[g.awaited]; !waiting || lead.resent {
-		g.awaited, g.before, g.after = reply, g.before[:0], g.after[:0]
+	if lead, isPending := s.unconfirmed[g.leadReply]; !isPending || lead.wasResent {
+		g.leadReply, g.earlierReplies, g.laterReplies = reply, g.earlierReplies[:0], g.laterReplies[:0]
 		s.submit(reply, x, now)
 		return
 	}
 	if s.send(x.subject, "", ack) {
-		x.sent = now
+		x.sentAt = now
 	}
-	s.unconfirmed[reply], g.after = x, append(g.after, reply)
+	s.unconfirmed[reply], g.laterReplies = x, append(g.laterReplies, reply)
 }
 
 // confirm ends a settlement that the server has answered, and the acks that share the answer. s.leases is locked.
 func (s *session) confirm(reply string) {
-	resent, g := s.unconfirmed[reply].resent, &s.group
+	wasResent, g := s.unconfirmed[reply].wasResent, &s.group
 	s.release(reply)
-	if reply != g.awaited {
+	if reply != g.leadReply {
 		return
 	}
-	if g.awaited = ""; resent {
+	g.leadReply = ""
+	if wasResent {
 		return
 	}
-	for _, shared := range g.before {
-		s.release(shared)
+	for _, earlierReply := range g.earlierReplies {
+		s.release(earlierReply)
 	}
-	if last := len(g.after) - 1; last >= 0 && s.unconfirmed[g.after[last]].ack {
-		g.awaited, g.before, g.after = g.after[last], g.after[:last], g.before[:0]
-		s.submit(g.awaited, s.unconfirmed[g.awaited], time.Now())
+	if last := len(g.laterReplies) - 1; last >= 0 && s.unconfirmed[g.laterReplies[last]].isAck {
+		g.leadReply, g.earlierReplies, g.laterReplies = g.laterReplies[last], g.laterReplies[:last], g.earlierReplies[:0]
+		s.submit(g.leadReply, s.unconfirmed[g.leadReply], time.Now())
 	}
 }
 
 // release forgets a settlement. Its reply subject is used again if no further answer can come.
 func (s *session) release(reply string) {
-	if x, awaited := s.unconfirmed[reply]; awaited && !x.resent {
-		s.spare = append(s.spare, reply)
+	if x, isPending := s.unconfirmed[reply]; isPending && !x.wasResent {
+		s.freeReplies = append(s.freeReplies, reply)
 	}
 	delete(s.unconfirmed, reply)
 }

@@ -15,16 +15,16 @@ import (
 )
 
 const (
-	// inspectEvery is how often a session reads the live state of its queue, and how long it waits for the answer.
-	inspectEvery = 5 * time.Second
-	// redialEvery is the pause before a session dials again.
-	redialEvery = 250 * time.Millisecond
+	// inspectInterval is how often a session reads the live state of its queue, and how long it waits for the answer.
+	inspectInterval = 5 * time.Second
+	// redialDelay is the pause before a session dials again.
+	redialDelay = 250 * time.Millisecond
 )
 
 var errLostTail = errors.New("the stream has lost its newest messages; set sync_interval or replicas to prevent that")
 
-// attach makes conn the session's connection, and sends what has waited for one. The inbox is new, so the server drops
-// the pull requests of the last connection. s.leases is locked.
+// attach makes conn the session's connection, and sends the pending heartbeats, settlements and pull requests. The
+// inbox is new, so the server drops the pull requests of the last connection. s.leases is locked.
 func (s *session) attach(conn *natsapi.Share) error {
 	s.conn, s.inbox = conn, conn.Inbox
 	if _, err := conn.Subscribe(s.inbox+".c.*", s.onConfirmation); err != nil {
@@ -36,16 +36,16 @@ func (s *session) attach(conn *natsapi.Share) error {
 			return err
 		}
 		pulls.SetClosedHandler(func(string) { s.change(func() { s.drained = s.stopped }) })
-		s.pulls = pulls
+		s.pullSub = pulls
 	}
 	for _, subject := range s.b.subjects(conn) {
-		conn.OnDenied(subject, func(err error) { s.kill(&consumer.LostError{Reason: consumer.LostAccess, Err: err}) })
+		conn.OnDenied(subject, func(err error) { s.endLifetime(&consumer.LostError{Reason: consumer.LostAccess, Err: err}) })
 	}
 	s.outage.Store(nil)
-	s.b.refusal.Store(nil)
-	s.pulling = pulling{}
+	s.b.pullRefusal.Store(nil)
+	s.pullState = pullState{}
 	for l := range s.leases.All() {
-		l.Own.asked = time.Time{}
+		l.Own.heartbeatSentAt = time.Time{}
 	}
 	now := time.Now()
 	s.renew(now)
@@ -56,7 +56,7 @@ func (s *session) attach(conn *natsapi.Share) error {
 
 // send publishes a message, and reports whether the connection took it. reply may be empty. s.leases is locked.
 func (s *session) send(subject, reply string, body []byte) bool {
-	if !s.connected() {
+	if !s.isConnected() {
 		return false
 	}
 	err := s.conn.PublishMsg(&nats.Msg{Subject: subject, Reply: reply, Data: body})
@@ -70,37 +70,37 @@ func (s *session) send(subject, reply string, body []byte) bool {
 func (s *session) watch() {
 	for {
 		select {
-		case <-time.After(inspectEvery):
-			if _, err := s.inspect(s.conn); err != nil && s.alive.Err() == nil {
-				s.b.failed.Add(1)
+		case <-time.After(inspectInterval):
+			if _, err := s.inspect(s.conn); err != nil && s.lifetime.Err() == nil {
+				s.b.requestsFailed.Add(1)
 			}
 		case <-s.conn.Closed():
 			s.reconnect(cmp.Or(s.conn.LastError(), nats.ErrConnectionClosed))
-		case <-s.alive.Done():
+		case <-s.lifetime.Done():
 			return
 		}
 	}
 }
 
 // inspect reads the queue's live state. It ends the session if the queue is gone, recreated or unsafe.
-func (s *session) inspect(conn *natsapi.Share) (*live, error) {
-	ctx, cancel := context.WithTimeout(s.alive, inspectEvery) // a cluster without a leader may not answer
+func (s *session) inspect(conn *natsapi.Share) (*liveState, error) {
+	ctx, cancel := context.WithTimeout(s.lifetime, inspectInterval) // a cluster without a leader may not answer
 	defer cancel()
 	state, err := s.b.inspect(ctx, conn)
-	_, unsafe := errors.AsType[settingsError](err)
+	_, isUnsafe := errors.AsType[settingsError](err)
 	switch {
-	case s.alive.Err() != nil:
+	case s.lifetime.Err() != nil:
 	case natsapi.IsMissing(err):
-		s.kill(&consumer.LostError{Reason: consumer.LostQueueDeleted, Err: err})
-	case unsafe:
-		s.kill(&consumer.LostError{Reason: consumer.LostSettings, Err: err})
+		s.endLifetime(&consumer.LostError{Reason: consumer.LostQueueDeleted, Err: err})
+	case isUnsafe:
+		s.endLifetime(&consumer.LostError{Reason: consumer.LostSettings, Err: err})
 	case err != nil:
-	case !state.created.Equal(s.b.live.Load().created):
-		s.kill(&consumer.LostError{Reason: consumer.LostDetached})
+	case !state.createdAt.Equal(s.b.state.Load().createdAt):
+		s.endLifetime(&consumer.LostError{Reason: consumer.LostDetached})
 	default:
-		s.b.live.Store(state)
+		s.b.state.Store(state)
 	}
-	return state, cmp.Or(context.Cause(s.alive), err)
+	return state, cmp.Or(context.Cause(s.lifetime), err)
 }
 
 // reconnect dials until the session has a connection again. It ends the session if the server refuses the user, or if
@@ -108,40 +108,40 @@ func (s *session) inspect(conn *natsapi.Share) (*live, error) {
 func (s *session) reconnect(err error) {
 	for attempt := 0; err != nil; attempt++ {
 		kind, cause := kindOf(err), err
-		refused := errors.Is(kind, redeliver.ErrCredentials) || errors.Is(kind, redeliver.ErrPermission)
+		isRefused := errors.Is(kind, redeliver.ErrCredentials) || errors.Is(kind, redeliver.ErrPermission)
 		s.change(func() {
 			s.outage.Store(&cause)
-			if refused || s.b.inFlight.Load() == 0 && len(s.unconfirmed) == 0 {
-				s.kill(&consumer.LostError{Reason: consumer.LostConnection, Err: cause})
+			if isRefused || s.b.inFlight.Load() == 0 && len(s.unconfirmed) == 0 {
+				s.endLifetime(&consumer.LostError{Reason: consumer.LostConnection, Err: cause})
 			}
 		})
-		if s.alive.Err() != nil {
+		if s.lifetime.Err() != nil {
 			return
 		}
-		if attempt <= 1 { // why the connection ended, and why there is no new one
+		if attempt <= 1 { // log why the connection ended, and why the first redial failed
 			s.b.log.Warn("no connection; handlers continue while their leases last", "error", err)
 		}
-		if err = sleep.For(s.alive, redialEvery); err == nil {
+		if err = sleep.For(s.lifetime, redialDelay); err == nil {
 			err = s.redial()
 		}
 	}
-	s.b.failed.Add(1)
+	s.b.requestsFailed.Add(1)
 	s.b.log.Info("reconnected")
 }
 
-// redial attaches a new connection, if a sequence still means the same message as on the last one.
+// redial attaches a new connection, if a stream sequence still means the same message as on the previous connection.
 func (s *session) redial() error {
-	conn, err := s.b.cfg.dial(s.alive, forSessions)
+	conn, err := s.b.cfg.dial(s.lifetime, sessionsPerConn)
 	if err != nil {
 		return err
 	}
 	state, err := s.inspect(conn)
 	if err == nil {
 		s.change(func() {
-			if state.lostTail(s.newest) {
-				s.kill(&consumer.LostError{Reason: consumer.LostConnection, Err: errLostTail})
+			if state.hasLostTail(s.newestReceipt) {
+				s.endLifetime(&consumer.LostError{Reason: consumer.LostConnection, Err: errLostTail})
 			}
-			if err = context.Cause(s.alive); err == nil {
+			if err = context.Cause(s.lifetime); err == nil {
 				err = s.attach(conn)
 			}
 		})
@@ -152,21 +152,22 @@ func (s *session) redial() error {
 	return err
 }
 
-// lostTail reports whether the stream has lost a message that it had delivered, and so reuses its sequence. It misses a
-// loss if the stream has both kept older messages and grown past that sequence again.
-func (l *live) lostTail(r receipt) bool {
-	sequence, stored, s := uint64(max(0, r.sequence)), time.Unix(0, r.stored), l.stream
-	return s.LastSeq < sequence || s.Msgs > 0 && s.FirstSeq <= sequence && s.FirstTime.After(stored)
+// hasLostTail reports whether the stream has lost a message that it had delivered, and so reuses its sequence. It
+// misses a loss if the stream has both kept older messages and grown past that sequence again.
+func (l *liveState) hasLostTail(r receipt) bool {
+	sequence, storedAt, s := uint64(max(0, r.sequence)), time.Unix(0, r.storedAt), l.stream
+	return s.LastSeq < sequence || s.Msgs > 0 && s.FirstSeq <= sequence && s.FirstTime.After(storedAt)
 }
 
 // awaitConnection waits while the session has no connection. It fails if the session ends first.
 func (s *session) awaitConnection() error {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	if s.await(context.Background(), s.connected); !s.connected() {
+	s.await(context.Background(), s.isConnected)
+	if !s.isConnected() {
 		return redeliver.ErrLeaseLost
 	}
 	return nil
 }
 
-func (s *session) connected() bool { return s.outage.Load() == nil }
+func (s *session) isConnected() bool { return s.outage.Load() == nil }

@@ -21,17 +21,17 @@ func (e settingsError) Error() string { return strings.Join(e, "; ") }
 
 // kindOf classifies an error as a kind of [redeliver.BindError].
 func kindOf(err error) error {
-	_, denied := errors.AsType[*natsapi.PermissionError](err)
-	_, refused := errors.AsType[*jetstream.APIError](err)
-	_, unsafe := errors.AsType[settingsError](err)
+	_, isDenied := errors.AsType[*natsapi.PermissionError](err)
+	_, isRefused := errors.AsType[*jetstream.APIError](err)
+	_, isUnsafe := errors.AsType[settingsError](err)
 	switch {
-	case denied:
+	case isDenied:
 		return redeliver.ErrPermission
 	case natsapi.IsMissing(err):
 		return redeliver.ErrQueueNotFound
 	case errors.Is(err, nats.ErrAuthorization), errors.Is(err, nats.ErrAuthExpired), errors.Is(err, nats.ErrAuthRevoked):
 		return redeliver.ErrCredentials
-	case refused, unsafe, errors.Is(err, nats.ErrNoResponders):
+	case isRefused, isUnsafe, errors.Is(err, nats.ErrNoResponders):
 		return redeliver.ErrRefused
 	default:
 		return redeliver.ErrUnreachable
@@ -43,12 +43,12 @@ func (cfg Config) BindError(queue topology.ManifestQueue, err error) error {
 	if errors.Is(err, context.Canceled) { // that says nothing about the server
 		return fmt.Errorf("binding to queue %q: %w", queue.Name, err)
 	}
-	hosts, invalid := natsapi.Hosts(cfg.Connection.URL)
-	if invalid != nil {
-		return invalid
+	hosts, urlErr := natsapi.Hosts(cfg.Connection.URL)
+	if urlErr != nil {
+		return urlErr
 	}
 	e := &redeliver.BindError{Kind: kindOf(err), Topic: cfg.Manifest.Topic, Queue: queue.Name, Stream: queue.JetStream.Stream, Address: hosts, Err: err}
-	if _, unsafe := errors.AsType[settingsError](err); unsafe {
+	if _, isUnsafe := errors.AsType[settingsError](err); isUnsafe {
 		e.Advice = "apply the Terraform configuration that has the topic, which repairs these settings"
 	} else if natsapi.IsMissing(err) {
 		e.Advice = "apply the Terraform configuration that has the topic, and check the account"

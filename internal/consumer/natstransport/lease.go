@@ -13,27 +13,27 @@ import (
 
 var inProgress = []byte("+WPI")
 
-// delivered is a message with its number of deliveries, and the time when it was stored.
-type delivered struct {
-	msg                *nats.Msg
-	deliveries, stored int64
-	// asked is when the oldest unconfirmed heartbeat was sent, or zero.
-	asked time.Time
+// delivery is a message with its number of deliveries, and the time when it was stored.
+type delivery struct {
+	msg                  *nats.Msg
+	deliveries, storedAt int64
+	// heartbeatSentAt is when the oldest unconfirmed heartbeat was sent, or zero.
+	heartbeatSentAt time.Time
 }
 
-// lease is an unsettled delivery by its place in the stream. The server redelivers its message ack_wait after the last
-// heartbeat. It counts as renewed when the last confirmed heartbeat was sent.
-type lease = leases.Lease[int64, delivered]
+// lease is an unsettled delivery, keyed by its stream sequence. The server redelivers its message ack_wait after the
+// last heartbeat. It counts as renewed when the last confirmed heartbeat was sent.
+type lease = leases.Lease[int64, delivery]
 
 // admit starts the lease of a delivery. s.leases is locked.
 func (s *session) admit(m *nats.Msg, r receipt) {
 	if old := s.leases.ByKey(r.sequence); old != nil {
 		s.lose(old)
 	}
-	s.leases.Admit(r.sequence, delivered{msg: m, deliveries: r.deliveries, stored: r.stored}, time.Now())
+	s.leases.Admit(r.sequence, delivery{msg: m, deliveries: r.deliveries, storedAt: r.storedAt}, time.Now())
 	s.b.inFlight.Add(1)
-	if r.sequence > s.newest.sequence {
-		s.newest = r
+	if r.sequence > s.newestReceipt.sequence {
+		s.newestReceipt = r
 	}
 }
 
@@ -46,12 +46,12 @@ func (s *session) forget(l *lease) {
 // lose ends a lease whose message another consumer may have. s.leases is locked.
 func (s *session) lose(l *lease) {
 	s.forget(l)
-	s.b.lost.Add(1)
+	s.b.leasesLost.Add(1)
 	l.Interrupt()
 }
 
-// valid returns the lease of a tag; nil if it is lost. s.leases is locked.
-func (s *session) valid(tag uint64) *lease {
+// validLease returns the lease of a tag; nil if it is lost. s.leases is locked.
+func (s *session) validLease(tag uint64) *lease {
 	l := s.leases.ByTag(tag)
 	if l != nil && time.Since(l.Renewed) >= s.ackWait() {
 		s.lose(l)
@@ -63,11 +63,11 @@ func (s *session) valid(tag uint64) *lease {
 // renew sends a heartbeat for each lease that has used a third of its time. s.leases is locked.
 func (s *session) renew(now time.Time) {
 	for l := range s.leases.All() {
-		if now.Sub(l.Renewed) < s.ackWait()/3 || s.valid(l.Tag) == nil {
+		if now.Sub(l.Renewed) < s.ackWait()/3 || s.validLease(l.Tag) == nil {
 			continue
 		}
-		if l.Own.asked.IsZero() {
-			l.Own.asked = now
+		if l.Own.heartbeatSentAt.IsZero() {
+			l.Own.heartbeatSentAt = now
 		}
 		s.send(l.Own.msg.Reply, s.inbox+kindHeartbeat+strconv.FormatUint(l.Tag, 10), inProgress)
 	}
@@ -75,12 +75,12 @@ func (s *session) renew(now time.Time) {
 
 // Lease implements consumer.Leaser.
 func (s *session) Lease(ctx context.Context, d *consumer.Delivery) (context.Context, func()) {
-	return s.leases.Lease(ctx, s.alive, d)
+	return s.leases.Lease(ctx, s.lifetime, d)
 }
 
 // Lost implements consumer.Leaser.
 func (s *session) Lost(d *consumer.Delivery) bool {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	return s.valid(d.Tag) == nil
+	return s.validLease(d.Tag) == nil
 }

@@ -19,20 +19,20 @@ import (
 // link publishes on a connection that it dials when it needs one.
 type link struct {
 	cfg Config
-	// open ends with Close.
-	open  context.Context //nolint:containedctx // it is the link's lifetime
-	close context.CancelFunc
-	conn  atomic.Pointer[natsapi.Share]
+	// lifetime ends with Close.
+	lifetime    context.Context //nolint:containedctx // it is the link's lifetime
+	endLifetime context.CancelFunc
+	conn        atomic.Pointer[natsapi.Share]
 
-	// dialing guards the result of the last dial, which all who waited for it share.
-	dialing sync.Mutex
-	dialed  time.Time
-	err     error
+	// dialMu guards the result of the last dial, which is shared by all callers that waited for it.
+	dialMu   sync.Mutex
+	dialedAt time.Time
+	dialErr  error
 }
 
 func newLink(cfg Config) *link {
 	l := &link{cfg: cfg}
-	l.open, l.close = context.WithCancel(context.Background())
+	l.lifetime, l.endLifetime = context.WithCancel(context.Background())
 	return l
 }
 
@@ -40,18 +40,18 @@ func (l *link) connect(ctx context.Context) (*natsapi.Share, error) {
 	if conn := l.conn.Load(); conn != nil && !conn.IsClosed() {
 		return conn, nil
 	}
-	asked := time.Now()
-	l.dialing.Lock()
-	defer l.dialing.Unlock()
-	if conn := l.conn.Load(); l.dialed.After(asked) || conn != nil && !conn.IsClosed() {
-		return conn, l.err
+	requestedAt := time.Now()
+	l.dialMu.Lock()
+	defer l.dialMu.Unlock()
+	if conn := l.conn.Load(); l.dialedAt.After(requestedAt) || conn != nil && !conn.IsClosed() {
+		return conn, l.dialErr
 	}
-	if err := l.open.Err(); err != nil {
+	if err := l.lifetime.Err(); err != nil {
 		return nil, err
 	}
-	conn, err := l.cfg.dial(ctx, forPublishers)
+	conn, err := l.cfg.dial(ctx, publishersPerConn)
 	l.conn.Store(conn)
-	l.dialed, l.err = time.Now(), err
+	l.dialedAt, l.dialErr = time.Now(), err
 	return conn, err
 }
 
@@ -65,11 +65,11 @@ func (l *link) publish(ctx context.Context, stream string, msg *nats.Msg) error 
 		return err
 	}
 	reply, err := conn.Send(ctx, msg)
-	_, denied := errors.AsType[*natsapi.PermissionError](err)
+	_, isDenied := errors.AsType[*natsapi.PermissionError](err)
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
 		return errNoStream
-	case denied, isInvalid(err):
+	case isDenied, isInvalid(err):
 		return err
 	case err != nil:
 		return fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)
@@ -115,10 +115,10 @@ func isInvalid(err error) bool {
 
 // Close fails the unconfirmed messages and disconnects.
 func (l *link) Close(ctx context.Context) error {
-	l.close()
-	return within(ctx, func() {
-		l.dialing.Lock()
-		defer l.dialing.Unlock()
+	l.endLifetime()
+	return runUntilDone(ctx, func() {
+		l.dialMu.Lock()
+		defer l.dialMu.Unlock()
 		if conn := l.conn.Load(); conn != nil {
 			conn.Close()
 		}

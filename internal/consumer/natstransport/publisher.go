@@ -22,7 +22,7 @@ type Publisher struct {
 
 var _ consumer.Publisher = Publisher{}
 
-// NewPublisher connects to nothing.
+// NewPublisher returns a publisher of copies. It does not connect.
 func NewPublisher(b *Broker) Publisher { return Publisher{newLink(b.cfg), b} }
 
 // Check implements consumer.Publisher.
@@ -66,7 +66,7 @@ func (p Publisher) Publish(c consumer.Copy, done func(error)) {
 	go func() {
 		err := s.awaitConnection()
 		if err == nil {
-			err = p.copy(c)
+			err = p.publishCopy(c)
 		}
 		switch {
 		case errors.Is(err, errNoStream):
@@ -81,27 +81,35 @@ func (p Publisher) Publish(c consumer.Copy, done func(error)) {
 	}()
 }
 
-// essential are the headers that a copy which is too large gives up last, in this order.
-var essential = []string{topology.HeaderFailedIn, natstopology.HeaderMessageID, topology.HeaderOriginalRoutingKey, topology.HeaderMessageID}
+// essentialHeaders are removed last, in this order, from a copy that is too large.
+var essentialHeaders = []string{
+	topology.HeaderFailedIn, natstopology.HeaderMessageID, topology.HeaderOriginalRoutingKey, topology.HeaderMessageID,
+}
 
-// copy publishes a copy. If it is too large, the headers that it has beyond the original's are left out one by one.
-func (p Publisher) copy(c consumer.Copy) error {
+// publishCopy publishes a copy. If it is too large, the headers that it has beyond the original's are left out one by
+// one.
+func (p Publisher) publishCopy(c consumer.Copy) error {
 	m := c.Message
 	r, _ := parseReceipt(c.Receipt) // it was parsed on arrival
 	header, err := natstopology.EncodeHeaders(r.copyID(), natstopology.CopyHeaders(m.ID, m.Topic, m.Headers, c.Set, c.Unset))
 	if err != nil {
 		return err
 	}
-	optional := slices.DeleteFunc(slices.Collect(maps.Keys(c.Set)), func(name string) bool { return slices.Contains(essential, name) })
-	slices.SortFunc(optional, func(a, b string) int { return len(nats.Header(header).Get(b)) - len(nats.Header(header).Get(a)) })
-	optional = append(optional, essential...)
+	dropOrder := slices.DeleteFunc(slices.Collect(maps.Keys(c.Set)), func(name string) bool {
+		return slices.Contains(essentialHeaders, name)
+	})
+	slices.SortFunc(dropOrder, func(a, b string) int {
+		return len(nats.Header(header).Get(b)) - len(nats.Header(header).Get(a))
+	})
+	dropOrder = append(dropOrder, essentialHeaders...)
 	for {
-		err := p.publish(p.open, c.Target.JetStream.Stream, &nats.Msg{Subject: c.Target.RoutingKey, Header: header, Data: m.Body})
-		if !isTooLarge(err) || len(optional) == 0 {
+		err := p.publish(p.lifetime, c.Target.JetStream.Stream,
+			&nats.Msg{Subject: c.Target.RoutingKey, Header: header, Data: m.Body})
+		if !isTooLarge(err) || len(dropOrder) == 0 {
 			return err
 		}
-		delete(header, optional[0])
-		optional = optional[1:]
+		delete(header, dropOrder[0])
+		dropOrder = dropOrder[1:]
 	}
 }
 

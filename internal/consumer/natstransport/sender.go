@@ -48,7 +48,7 @@ func (s Sender) Send(msg *redeliver.Message, route topology.Destination, done fu
 		return
 	}
 	out := &nats.Msg{Subject: route.RoutingKey, Header: header, Data: msg.Body}
-	go func() { done(classify(s.publish(s.open, s.cfg.Manifest.WorkQueue.JetStream.Stream, out))) }()
+	go func() { done(classify(s.publish(s.lifetime, s.cfg.Manifest.WorkQueue.JetStream.Stream, out))) }()
 }
 
 // statusBadRequest is the status of a request that the server will never accept.
@@ -56,21 +56,22 @@ const statusBadRequest = 400
 
 // classify gives a failure its public kind, and marks it if another attempt may succeed.
 func classify(err error) error {
-	_, misrouted := errors.AsType[settingsError](err)
+	_, isMisrouted := errors.AsType[settingsError](err)
 	switch {
 	case err == nil:
 		return nil
 	case isInvalid(err):
 		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err)
-	case misrouted:
+	case isMisrouted:
 		return fmt.Errorf("%w: %w", redeliver.ErrUnroutable, err)
 	case errors.Is(err, errNoStream):
 		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnroutable, err)}
 	}
 	kind := kindOf(err)
 	err = fmt.Errorf("%w: %w", kind, err)
-	refusal, refused := errors.AsType[*jetstream.APIError](err)
-	if errors.Is(kind, redeliver.ErrUnreachable) || refused && refusal.Code != statusBadRequest { // such as a full stream
+	apiErr, isAPIError := errors.AsType[*jetstream.APIError](err)
+	if errors.Is(kind, redeliver.ErrUnreachable) || isAPIError && apiErr.Code != statusBadRequest {
+		// such as a full stream
 		return publisher.TemporaryError{Err: err}
 	}
 	return err

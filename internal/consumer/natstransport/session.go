@@ -13,33 +13,34 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
 )
 
-// session is one subscription. It outlasts its connection for as long as its leases do. It sends under its lock, so no
+// session is one subscription. It survives a lost connection while its leases are valid. It sends under its lock, so no
 // heartbeat follows a message's nak: that would replace the delay with ack_wait.
 type session struct {
 	b *Broker
 	// outage is why the session has no connection; nil if it has one.
 	outage atomic.Pointer[error]
-	// alive ends with the session, and its cause says why.
-	alive context.Context //nolint:containedctx // it is the session's lifetime
-	kill  context.CancelCauseFunc
+	// lifetime ends with the session, and its cause says why.
+	lifetime    context.Context //nolint:containedctx // it is the session's lifetime
+	endLifetime context.CancelCauseFunc
 
 	// leases has the lock for the fields below. It also signals the last confirmation.
-	leases *leases.Table[int64, delivered]
+	leases *leases.Table[int64, delivery]
 	// Only attach changes these three.
-	conn  *natsapi.Share
-	inbox string
-	pulls *nats.Subscription
-	pulling
-	// newest is the delivery with the highest sequence.
-	newest receipt
-	// unconfirmed are the settlements that the server has not answered, by their reply subjects. spare are subjects that
-	// await no answer, and subjects counts all. unsent counts the acks that were never answered.
+	conn    *natsapi.Share
+	inbox   string
+	pullSub *nats.Subscription
+	pullState
+	// newestReceipt is the delivery with the highest sequence.
+	newestReceipt receipt
+	// unconfirmed are the settlements that the server has not answered, by their reply subjects. freeReplies are
+	// subjects that await no answer, and replyCount counts all reply subjects. unsentAcks counts the acks that were
+	// never answered.
 	unconfirmed map[string]settlement
-	spare       []string
-	subjects    int
-	unsent      atomic.Int64
+	freeReplies []string
+	replyCount  int
+	unsentAcks  atomic.Int64
 	group       confirmGroup
-	// stopped: no more is pulled. drained: no more arrives.
+	// stopped is true once no more pull requests are sent. drained is true once no more messages can arrive.
 	stopped, drained bool
 }
 
@@ -58,39 +59,39 @@ const (
 )
 
 func openSession(b *Broker, conn *natsapi.Share, prefetch int) (*session, error) {
-	s := &session{b: b, leases: leases.New[int64, delivered](prefetch), unconfirmed: map[string]settlement{}}
-	s.alive, s.kill = context.WithCancelCause(context.Background())
+	s := &session{b: b, leases: leases.New[int64, delivery](prefetch), unconfirmed: map[string]settlement{}}
+	s.lifetime, s.endLifetime = context.WithCancelCause(context.Background())
 	s.leases.Lock()
 	defer s.leases.Unlock()
 	if err := s.attach(conn); err != nil {
-		s.kill(err)
+		s.endLifetime(err)
 		return nil, err
 	}
-	s.releaseOrphans()
+	s.sendUnsentNaks()
 	b.session.Store(s)
-	go s.keep()
+	go s.maintain()
 	go s.watch()
 	return s, nil
 }
 
-// change changes the session's state and wakes whatever waits for it.
-func (s *session) change(how func()) {
+// change changes the session's state and wakes the goroutines that wait for it.
+func (s *session) change(update func()) {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	how()
+	update()
 	s.leases.Changed.Broadcast()
 }
 
 // await waits until a condition holds, or the session or ctx has ended. s.leases is locked.
-func (s *session) await(ctx context.Context, holds func() bool) {
+func (s *session) await(ctx context.Context, condition func() bool) {
 	defer context.AfterFunc(ctx, func() { s.change(func() {}) })()
-	for !holds() && s.alive.Err() == nil && ctx.Err() == nil {
+	for !condition() && s.lifetime.Err() == nil && ctx.Err() == nil {
 		s.leases.Changed.Wait()
 	}
 }
 
-// keep does the session's periodic work, and cleans up at its end.
-func (s *session) keep() {
+// maintain does the session's periodic work, and cleans up at its end.
+func (s *session) maintain() {
 	for {
 		select {
 		case <-time.After(max(time.Millisecond, min(time.Second, s.ackWait()/6))):
@@ -100,28 +101,29 @@ func (s *session) keep() {
 				s.resend(now)
 				s.pullAgain(now)
 			})
-		case <-s.alive.Done():
+		case <-s.lifetime.Done():
 			s.change(s.abandon)
-			s.conn.Close() // an ended session attaches no other one
+			s.conn.Close() // an ended session attaches no other connection
 			return
 		}
 	}
 }
 
-func (s *session) ackWait() time.Duration { return s.b.live.Load().ackWait }
+func (s *session) ackWait() time.Duration { return s.b.state.Load().ackWait }
 
 // Retention implements consumer.Retainer.
-func (s *session) Retention(*consumer.Delivery) time.Duration { return s.b.live.Load().maxAge }
+func (s *session) Retention(*consumer.Delivery) time.Duration { return s.b.state.Load().maxAge }
 
 // Receive implements consumer.Session.
 func (s *session) Receive(d *consumer.Delivery) error {
-	l, err := s.leases.Next(s.alive, func() bool { return s.drained })
+	l, err := s.leases.Next(s.lifetime, func() bool { return s.drained })
 	if err != nil {
 		return err
 	}
 	m := l.Own.msg
 	*d = consumer.Delivery{
-		Message: MessageOf(m.Subject, m.Header, m.Data, time.Unix(0, l.Own.stored)), Count: l.Own.deliveries - 1, Tag: l.Tag, Receipt: m.Reply, Received: l.Received,
+		Message: MessageOf(m.Subject, m.Header, m.Data, time.Unix(0, l.Own.storedAt)), Count: l.Own.deliveries - 1,
+		Tag: l.Tag, Receipt: m.Reply, Received: l.Received,
 	}
 	d.Message.Redelivered = d.Count > 0
 	return nil
@@ -129,7 +131,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 
 // Stop implements consumer.Session. The server drops the pull requests of an inbox that has no subscriber.
 func (s *session) Stop(ctx context.Context) error {
-	return within(ctx, func() {
+	return runUntilDone(ctx, func() {
 		s.leases.Lock()
 		defer s.leases.Unlock()
 		s.stop(ctx)
@@ -140,7 +142,7 @@ func (s *session) Stop(ctx context.Context) error {
 func (s *session) stop(ctx context.Context) {
 	if !s.stopped {
 		s.stopped = true
-		s.drained = s.pulls.Drain() != nil
+		s.drained = s.pullSub.Drain() != nil
 		s.leases.Changed.Broadcast()
 	}
 	s.await(ctx, func() bool { return s.drained })
@@ -151,26 +153,26 @@ var errClosed = errors.New("the session is closed")
 // Close implements consumer.Session. It releases the unsettled messages and waits for the confirmations, but not for a
 // new connection.
 func (s *session) Close(ctx context.Context) error {
-	defer s.kill(errClosed)
-	return within(ctx, func() {
+	defer s.endLifetime(errClosed)
+	return runUntilDone(ctx, func() {
 		s.leases.Lock()
 		defer s.leases.Unlock()
 		s.stop(ctx)
-		if s.alive.Err() == nil {
+		if s.lifetime.Err() == nil {
 			for l := range s.leases.All() {
 				l.Interrupt()
 				s.settle(l, consumer.VerbHandBack, 0)
 			}
 		}
-		s.await(ctx, func() bool { return len(s.unconfirmed) == 0 || !s.connected() })
-		s.kill(errClosed)
+		s.await(ctx, func() bool { return len(s.unconfirmed) == 0 || !s.isConnected() })
+		s.endLifetime(errClosed)
 		s.abandon()
 		s.conn.Close()
 	})
 }
 
-// within runs do and waits for it until ctx is done. A write to a connection that hangs blocks for a minute.
-func within(ctx context.Context, do func()) error {
+// runUntilDone runs do and waits for it until ctx is done. A write to a connection that hangs blocks for a minute.
+func runUntilDone(ctx context.Context, do func()) error {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

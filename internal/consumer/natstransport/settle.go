@@ -27,22 +27,22 @@ var ack, nak = []byte("+ACK"), []byte("-NAK")
 // settlement is an ack or a nak that the server has not confirmed.
 type settlement struct {
 	subject string
-	// resent: more than one answer may come.
-	ack, resent bool
-	// sent is zero until a connection has taken it. due is when a nak's message is to return.
-	// After expires, another consumer may have the message.
-	sent, due, expires time.Time
+	// wasResent is true if the settlement was sent again, so that more than one answer may come.
+	isAck, wasResent bool
+	// sentAt is zero until a connection has taken it. dueAt is when a nak's message should be redelivered. After
+	// expiresAt, another consumer may have the message.
+	sentAt, dueAt, expiresAt time.Time
 }
 
-// repeatable reports whether a settlement may be sent now. A nak that is due is not repeated: its message may have been
+// canResend reports whether a settlement may be sent now. A nak that is due is not repeated: its message may have been
 // delivered again.
-func (x settlement) repeatable(now time.Time) bool {
-	return x.ack || x.sent.IsZero() || x.due.Sub(now) > resendAfter
+func (x settlement) canResend(now time.Time) bool {
+	return x.isAck || x.sentAt.IsZero() || x.dueAt.Sub(now) > resendAfter
 }
 
 func (x settlement) body(now time.Time) []byte {
-	switch delay := x.due.Sub(now); {
-	case x.ack:
+	switch delay := x.dueAt.Sub(now); {
+	case x.isAck:
 		return ack
 	case delay > 0:
 		return fmt.Appendf(nil, `%s {"delay":%d}`, nak, delay)
@@ -55,10 +55,10 @@ func (x settlement) body(now time.Time) []byte {
 func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Duration) error {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	if s.alive.Err() != nil {
-		return context.Cause(s.alive)
+	if s.lifetime.Err() != nil {
+		return context.Cause(s.lifetime)
 	}
-	l := s.valid(d.Tag)
+	l := s.validLease(d.Tag)
 	if l == nil {
 		return redeliver.ErrLeaseLost
 	}
@@ -72,9 +72,10 @@ func (s *session) settle(l *lease, verb consumer.Verb, after time.Duration) {
 	s.forget(l)
 	now := time.Now()
 	x := settlement{
-		subject: l.Own.msg.Reply, ack: verb == consumer.VerbAck, due: now.Add(after), expires: l.Renewed.Add(s.ackWait()),
+		subject: l.Own.msg.Reply, isAck: verb == consumer.VerbAck, dueAt: now.Add(after),
+		expiresAt: l.Renewed.Add(s.ackWait()),
 	}
-	if x.ack {
+	if x.isAck {
 		s.submitAck(x, now)
 	} else {
 		s.submit(s.replySubject(), x, now)
@@ -83,17 +84,17 @@ func (s *session) settle(l *lease, verb consumer.Verb, after time.Duration) {
 
 // replySubject returns a subject that awaits no answer. It reuses subjects, because the server caches their routes.
 func (s *session) replySubject() (subject string) {
-	if last := len(s.spare) - 1; last >= 0 {
-		subject, s.spare = s.spare[last], s.spare[:last]
+	if last := len(s.freeReplies) - 1; last >= 0 {
+		subject, s.freeReplies = s.freeReplies[last], s.freeReplies[:last]
 		return subject
 	}
-	s.subjects++
-	return s.inbox + kindSettle + strconv.Itoa(s.subjects)
+	s.replyCount++
+	return s.inbox + kindSettle + strconv.Itoa(s.replyCount)
 }
 
 func (s *session) submit(reply string, x settlement, now time.Time) {
 	if s.send(x.subject, reply, x.body(now)) {
-		x.sent = now
+		x.sentAt = now
 	}
 	s.unconfirmed[reply] = x
 }
@@ -102,12 +103,12 @@ func (s *session) submit(reply string, x settlement, now time.Time) {
 func (s *session) resend(now time.Time) {
 	for reply, x := range s.unconfirmed {
 		switch {
-		case now.Sub(x.sent) < resendAfter:
-		case now.After(x.expires):
-			s.b.failed.Add(1)
-			s.giveUp(reply)
-		case x.repeatable(now):
-			x.resent = true
+		case now.Sub(x.sentAt) < resendAfter:
+		case now.After(x.expiresAt):
+			s.b.requestsFailed.Add(1)
+			s.dropSettlement(reply)
+		case x.canResend(now):
+			x.wasResent = true
 			s.submit(reply, x, now)
 		}
 	}
@@ -115,10 +116,10 @@ func (s *session) resend(now time.Time) {
 
 // resubmit moves the unconfirmed settlements to a new connection. s.leases is locked.
 func (s *session) resubmit(now time.Time) {
-	s.spare, s.group = nil, confirmGroup{}
+	s.freeReplies, s.group = nil, confirmGroup{}
 	for reply, x := range maps.Clone(s.unconfirmed) {
-		if now.After(x.expires) || !x.repeatable(now) {
-			s.giveUp(reply)
+		if now.After(x.expiresAt) || !x.canResend(now) {
+			s.dropSettlement(reply)
 			continue
 		}
 		delete(s.unconfirmed, reply)
@@ -126,9 +127,9 @@ func (s *session) resubmit(now time.Time) {
 	}
 }
 
-func (s *session) giveUp(reply string) {
-	if s.unconfirmed[reply].ack {
-		s.unsent.Add(1)
+func (s *session) dropSettlement(reply string) {
+	if s.unconfirmed[reply].isAck {
+		s.unsentAcks.Add(1)
 	}
 	delete(s.unconfirmed, reply)
 }
@@ -140,7 +141,7 @@ func (s *session) onConfirmation(m *nats.Msg) {
 	}
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	if _, awaited := s.unconfirmed[m.Subject]; awaited {
+	if _, isPending := s.unconfirmed[m.Subject]; isPending {
 		s.confirm(m.Subject)
 		s.pull()
 		if s.stopped && len(s.unconfirmed) == 0 {
@@ -148,44 +149,45 @@ func (s *session) onConfirmation(m *nats.Msg) {
 		}
 	} else if number, ok := strings.CutPrefix(m.Subject, s.inbox+kindHeartbeat); ok {
 		tag, _ := strconv.ParseUint(number, 10, 64)
-		if l := s.leases.ByTag(tag); l != nil && !l.Own.asked.IsZero() {
-			l.Renewed, l.Own.asked = l.Own.asked, time.Time{}
+		if l := s.leases.ByTag(tag); l != nil && !l.Own.heartbeatSentAt.IsZero() {
+			l.Renewed, l.Own.heartbeatSentAt = l.Own.heartbeatSentAt, time.Time{}
 		}
 	}
 }
 
-// abandon leaves the naks that an ended session owes to the next one. It leaves no acks: in a stream that was recreated
-// or has lost its tail, they would remove other messages. s.leases is locked.
+// abandon saves an ended session's outstanding naks for the next session. It saves no acks: in a stream that was
+// recreated or has lost its newest messages, they would remove other messages. s.leases is locked.
 func (s *session) abandon() {
-	var orphans []settlement
+	var naks []settlement
 	for l := range s.leases.All() {
 		s.forget(l)
 		l.Interrupt()
-		orphans = append(orphans, settlement{subject: l.Own.msg.Reply, expires: l.Renewed.Add(s.ackWait())})
+		naks = append(naks, settlement{subject: l.Own.msg.Reply, expiresAt: l.Renewed.Add(s.ackWait())})
 	}
 	for reply, x := range s.unconfirmed {
-		if !x.ack && x.repeatable(time.Now()) {
-			orphans = append(orphans, x)
+		if !x.isAck && x.canResend(time.Now()) {
+			naks = append(naks, x)
 		}
-		s.giveUp(reply)
+		s.dropSettlement(reply)
 	}
-	if orphans != nil {
-		s.b.orphans.Store(&orphans)
+	if naks != nil {
+		s.b.unsentNaks.Store(&naks)
 	}
 }
 
-// releaseOrphans sends the naks of the last session, so that its messages need not wait for ack_wait. s.leases is locked.
-func (s *session) releaseOrphans() {
-	orphans := s.b.orphans.Swap(nil)
-	if orphans == nil {
+// sendUnsentNaks sends the naks of the last session, so that its messages need not wait for ack_wait. s.leases is
+// locked.
+func (s *session) sendUnsentNaks() {
+	naks := s.b.unsentNaks.Swap(nil)
+	if naks == nil {
 		return
 	}
-	for _, x := range *orphans {
-		if now := time.Now(); now.Before(x.expires) {
+	for _, x := range *naks {
+		if now := time.Now(); now.Before(x.expiresAt) {
 			s.submit(s.replySubject(), x, now)
 		}
 	}
 }
 
 // Unsent implements consumer.Batcher.
-func (s *session) Unsent() int { return int(s.unsent.Load()) }
+func (s *session) Unsent() int { return int(s.unsentAcks.Load()) }

@@ -13,9 +13,11 @@ import (
 func TestReplySubjectIsReusedOnlyAfterItsLastAnswer(t *testing.T) {
 	t.Parallel()
 	for _, resent := range []bool{false, true} {
-		s := &session{b: &Broker{}, leases: leases.New[int64, delivered](1), unconfirmed: map[string]settlement{}, stopped: true}
+		s := &session{
+			b: &Broker{}, leases: leases.New[int64, delivery](1), unconfirmed: map[string]settlement{}, stopped: true,
+		}
 		first := s.replySubject()
-		s.unconfirmed[first] = settlement{ack: true, resent: resent}
+		s.unconfirmed[first] = settlement{isAck: true, wasResent: resent}
 		if s.replySubject() == first {
 			t.Errorf("%q is used twice before its answer", first)
 		}
@@ -30,9 +32,12 @@ func TestReplySubjectIsReusedOnlyAfterItsLastAnswer(t *testing.T) {
 func TestPullingPausesToRecount(t *testing.T) {
 	t.Parallel()
 	begun := time.Now()
-	s := &session{b: &Broker{}, leases: leases.New[int64, delivered](10), pulling: pulling{asked: 1, pulled: begun, counted: begun.Add(-3 * pullExpires)}}
-	if s.pullAgain(begun); s.asked != 1 {
-		t.Errorf("%d messages are asked for", s.asked)
+	s := &session{
+		b: &Broker{}, leases: leases.New[int64, delivery](10),
+		pullState: pullState{pendingMsgs: 1, lastPullAt: begun, exactAt: begun.Add(-3 * pullExpires)},
+	}
+	if s.pullAgain(begun); s.pendingMsgs != 1 {
+		t.Errorf("%d messages are asked for", s.pendingMsgs)
 	}
 }
 
@@ -40,9 +45,9 @@ func TestPullingPausesToRecount(t *testing.T) {
 func TestOnlyAPromptAnswerConfirmsOtherAcks(t *testing.T) {
 	t.Parallel()
 	for resent, left := range map[bool]int{false: 0, true: 2} {
-		s := &session{b: &Broker{}, leases: leases.New[int64, delivered](1), stopped: true}
-		s.unconfirmed = map[string]settlement{"a": {ack: true}, "b": {ack: true}, "c": {ack: true, resent: resent}}
-		s.group = confirmGroup{awaited: "c", before: []string{"a", "b"}}
+		s := &session{b: &Broker{}, leases: leases.New[int64, delivery](1), stopped: true}
+		s.unconfirmed = map[string]settlement{"a": {isAck: true}, "b": {isAck: true}, "c": {isAck: true, wasResent: resent}}
+		s.group = confirmGroup{leadReply: "c", earlierReplies: []string{"a", "b"}}
 		if s.onConfirmation(&nats.Msg{Subject: "c"}); len(s.unconfirmed) != left {
 			t.Errorf("resent = %t: %d acks are unconfirmed, want %d", resent, len(s.unconfirmed), left)
 		}

@@ -13,17 +13,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/shared"
 )
 
-// How many users a connection takes. The server drops a connection that lags by 64 MiB, and a session can account for
-// twice pullBytes. Publishers have another connection, so that large messages delay no ack.
+// These limit how many users share a connection. The server drops a connection that lags by 64 MiB, and a session can
+// account for twice pullBytes. Publishers have another connection, so that large messages delay no ack.
 const (
-	forSessions   = 7
-	forPublishers = math.MaxInt
+	sessionsPerConn   = 7
+	publishersPerConn = math.MaxInt
 )
 
-// connections are those of the process.
-var connections shared.Pool[*pooled]
+// connections is the process-wide connection pool.
+var connections shared.Pool[*pooledConn]
 
-type pooled struct {
+type pooledConn struct {
 	conn     *natsapi.Conn
 	capacity int
 	// status has an element once conn is closed. Asking conn would wait for a write that hangs.
@@ -31,7 +31,7 @@ type pooled struct {
 }
 
 // Fits implements shared.Conn.
-func (p *pooled) Fits(users int) bool { return users <= p.capacity && len(p.status) == 0 }
+func (p *pooledConn) Fits(users int) bool { return users <= p.capacity && len(p.status) == 0 }
 
 // dial returns a share of a connection that ends at its first failure. The caller dials again, so nothing is sent late
 // from a buffer.
@@ -43,18 +43,18 @@ func (cfg Config) dial(ctx context.Context, capacity int) (*natsapi.Share, error
 	for _, option := range c.Options {
 		key.Objects = append(key.Objects, shared.Func(option))
 	}
-	once := func(o *nats.Options) error {
+	noReconnect := func(o *nats.Options) error {
 		o.AllowReconnect, o.RetryOnFailedConnect = false, false
 		return nil
 	}
 	c.Inbox = "" // each share has its own
-	c.Options = slices.Concat([]nats.Option{nats.PingInterval(15 * time.Second)}, c.Options, []nats.Option{once})
-	p, release, err := connections.Get(ctx, key, func(ctx context.Context) (*pooled, error) {
+	c.Options = slices.Concat([]nats.Option{nats.PingInterval(15 * time.Second)}, c.Options, []nats.Option{noReconnect})
+	p, release, err := connections.Get(ctx, key, func(ctx context.Context) (*pooledConn, error) {
 		conn, err := natsapi.Dial(ctx, c)
 		if err != nil {
 			return nil, err
 		}
-		return &pooled{conn, capacity, conn.StatusChanged(nats.CLOSED)}, nil
+		return &pooledConn{conn, capacity, conn.StatusChanged(nats.CLOSED)}, nil
 	})
 	if err != nil {
 		return nil, err
