@@ -15,8 +15,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// troubleLasts is how long health stays degraded after an event.
-const troubleLasts = 5 * time.Minute
+// warningDuration is how long health stays degraded after an event.
+const warningDuration = 5 * time.Minute
 
 // Broker is one queue: a stream and a consumer group. It is also the engine's publisher, because one script adds a dead
 // letter and acks its original.
@@ -25,25 +25,25 @@ type Broker struct {
 	queue   topology.ManifestQueue
 	workers int
 	log     *slog.Logger
-	// work says that the queue is the work queue. Any other one deletes what it acks.
-	work bool
+	// isWorkQueue is true for the work queue. In any other queue, acked entries are deleted.
+	isWorkQueue bool
 	// streams are the keys of the queue and of its dead-letter and parked queues.
 	streams []string
 
-	session                 atomic.Pointer[session]
-	leasesLost, deletedSeen atomic.Uint64
-	requestsFailed          atomic.Uint64
-	// pinned: an old pending entry keeps the stream from being trimmed.
-	pinned atomic.Bool
+	session                  atomic.Pointer[session]
+	leasesLost, deletedCount atomic.Uint64
+	requestsFailed           atomic.Uint64
+	// isTrimBlocked is true if an old pending entry keeps the stream from being trimmed.
+	isTrimBlocked atomic.Bool
 
 	mu sync.Mutex
-	// orphans are what ended sessions could not release.
-	orphans []*remains
-	// troubles are reasons for degraded health, by their subject.
-	troubles map[string]trouble
+	// unreleased has the settlements that ended sessions could not send.
+	unreleased []*takeLeftovers
+	// warnings are reasons for degraded health, by their subject.
+	warnings map[string]healthWarning
 }
 
-type trouble struct {
+type healthWarning struct {
 	text  string
 	until time.Time
 }
@@ -53,27 +53,28 @@ var (
 	_ consumer.Monitor   = (*Broker)(nil)
 )
 
-// NewBroker connects to nothing.
+// NewBroker returns the transport for a queue. It does not connect.
 func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Config) *Broker {
 	settings = settings.WithDefaults()
 	return &Broker{
 		link: link{cfg: cfg, key: cfg.key()}, queue: queue, workers: settings.Workers,
-		log:  settings.Logger.With("topic", cfg.Manifest.Topic, "queue", queue.Name),
-		work: queue.Name == cfg.Manifest.WorkQueue.Name, streams: []string{queue.Redis.Stream}, troubles: map[string]trouble{},
+		log:         settings.Logger.With("topic", cfg.Manifest.Topic, "queue", queue.Name),
+		isWorkQueue: queue.Name == cfg.Manifest.WorkQueue.Name, streams: []string{queue.Redis.Stream},
+		warnings: map[string]healthWarning{},
 	}
 }
 
-func (b *Broker) keys() []string       { return b.streams[:1] }
-func (b *Broker) lease() time.Duration { return time.Duration(b.queue.Redis.Lease) }
-func (b *Broker) trims() bool          { return b.work && !b.queue.Redis.Existing }
+func (b *Broker) keys() []string               { return b.streams[:1] }
+func (b *Broker) leaseDuration() time.Duration { return time.Duration(b.queue.Redis.Lease) }
+func (b *Broker) trims() bool                  { return b.isWorkQueue && !b.queue.Redis.Existing }
 
-// deletes says when settle.lua deletes what it acks. Trimming is cheaper and keeps the group's lag known, but without XDEL
-// one waiting retry would keep all later entries in memory.
-func (b *Broker) deletes() string {
+// deleteMode says when settle.lua deletes the entries that it acks. Trimming is cheaper and keeps the group's lag
+// known, but without XDEL one waiting retry would keep all later entries in memory.
+func (b *Broker) deleteMode() string {
 	switch {
-	case !b.work:
+	case !b.isWorkQueue:
 		return "always"
-	case b.pinned.Load():
+	case b.isTrimBlocked.Load():
 		return "alone"
 	}
 	return "never"
@@ -81,15 +82,15 @@ func (b *Broker) deletes() string {
 
 // Subscribe implements consumer.Transport.
 func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
-	commands := slices.Clone(mayConsume)
+	commands := slices.Clone(consumeCommands)
 	if b.trims() {
-		commands = append(commands, mayTrim, mayDelete)
-	} else if !b.work {
-		commands = append(commands, mayDelete)
+		commands = append(commands, commandTrim, commandDelete)
+	} else if !b.isWorkQueue {
+		commands = append(commands, commandDelete)
 	}
 	err := b.connect(ctx)
 	if err == nil {
-		err = b.require(ctx, b.queue.Redis.Stream, b.queue.Redis.Group, commands...)
+		err = b.checkStream(ctx, b.queue.Redis.Stream, b.queue.Redis.Group, commands...)
 	}
 	var s *session
 	if err == nil {
@@ -108,14 +109,14 @@ func (b *Broker) Monitor() consumer.Monitored {
 		s.leases.Lock()
 		m.InFlight = s.leases.Len()
 		s.leases.Unlock()
-		if why := s.outage.Load(); why != nil && s.alive.Err() == nil {
-			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to Redis: %v", b.queue.Name, *why)}
+		if reason := s.outage.Load(); reason != nil && s.lifetime.Err() == nil {
+			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to Redis: %v", b.queue.Name, *reason)}
 		}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, subject := range slices.Sorted(maps.Keys(b.troubles)) {
-		if t := b.troubles[subject]; time.Now().Before(t.until) {
+	for _, subject := range slices.Sorted(maps.Keys(b.warnings)) {
+		if t := b.warnings[subject]; time.Now().Before(t.until) {
 			m.Degraded = append(m.Degraded, t.text)
 		}
 	}
@@ -123,21 +124,22 @@ func (b *Broker) Monitor() consumer.Monitored {
 }
 
 // degrade sets a reason for degraded health, and how long it lasts.
-func (b *Broker) degrade(subject string, lasts time.Duration, format string, args ...any) {
+func (b *Broker) degrade(subject string, duration time.Duration, format string, args ...any) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.troubles[subject] = trouble{fmt.Sprintf(format, args...), time.Now().Add(lasts)}
+	b.warnings[subject] = healthWarning{fmt.Sprintf(format, args...), time.Now().Add(duration)}
 }
 
 // reportDeleted reports pending entries that another client has deleted. In a dead-letter queue, a replay or purge does that.
 func (b *Broker) reportDeleted(ids ...string) {
-	if len(ids) == 0 || !b.work {
+	if len(ids) == 0 || !b.isWorkQueue {
 		return
 	}
 	const advice = "do not use XDEL, XTRIM or MAXLEN on entries that a group still needs"
 	b.log.Error("messages are lost: another client deleted their entries before they were acked; "+advice, "entry_ids", ids)
-	b.degrade("deleted", troubleLasts, "%d messages are lost, because another client deleted them from stream %q before they were acked; %s",
-		b.deletedSeen.Add(uint64(len(ids))), b.queue.Redis.Stream, advice)
+	b.degrade("deleted", warningDuration,
+		"%d messages are lost, because another client deleted them from stream %q before they were acked; %s",
+		b.deletedCount.Add(uint64(len(ids))), b.queue.Redis.Stream, advice)
 }
 
 // checkExpiry degrades health while a stream has an expiry.

@@ -5,11 +5,11 @@
 //	broker.go     one queue: binding, and its health
 //	session.go    a consumer of the group, and its window
 //	lease.go      the entries that the engine has
-//	turn.go       the session's loop: one round trip settles a batch and reads the next
+//	turn.go       the session's loop: each turn is a round trip that settles a batch and reads the next
 //	outage.go     how a session outlasts failed requests
 //	fetch.go      new entries, due retries and expired leases
 //	watcher.go    one XREAD for the idle streams of a client
-//	rest.go       what a session without entries sends
+//	rest.go       the cheaper polling of a session without entries
 //	settle.go     acks, retries and renewals, also those of an ended session
 //	publisher.go  copies for the dead-letter and parked queues
 //	sender.go     new messages

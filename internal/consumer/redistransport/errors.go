@@ -13,28 +13,28 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// problem is a failure that this package found by itself, with its kind of [redeliver.BindError].
-type problem struct {
+// checkError is a failure that this package found by itself, with its kind of [redeliver.BindError].
+type checkError struct {
 	kind error
 	text string
 }
 
-func (p problem) Error() string { return p.text }
+func (p checkError) Error() string { return p.text }
 
-func noGroup(name string) error {
-	return problem{redeliver.ErrQueueNotFound, fmt.Sprintf("the stream has no consumer group %q", name)}
+func noGroupError(name string) error {
+	return checkError{redeliver.ErrQueueNotFound, fmt.Sprintf("the stream has no consumer group %q", name)}
 }
 
 // isReply reports whether the server answered with an error.
 func isReply(err error) bool {
-	_, is := errors.AsType[redis.Error](err)
-	return is
+	_, ok := errors.AsType[redis.Error](err)
+	return ok
 }
 
 // kindOf classifies an error as a kind of [redeliver.BindError].
 func kindOf(err error) error {
-	switch p, own := errors.AsType[problem](err); {
-	case own:
+	switch p, isCheckError := errors.AsType[checkError](err); {
+	case isCheckError:
 		return p.kind
 	case redisapi.IsDenied(err):
 		return redeliver.ErrPermission
@@ -78,8 +78,8 @@ func isUnavailable(err error) bool {
 		redis.IsLoadingError(err) || redis.IsMasterDownError(err) || redis.IsClusterDownError(err)
 }
 
-// lost says why a failed request ends a session.
-func lost(err error) error {
+// lostError wraps a failure that ends a session in a [consumer.LostError].
+func lostError(err error) error {
 	reason := consumer.LostConnection
 	if kind := kindOf(err); errors.Is(kind, redeliver.ErrQueueNotFound) {
 		reason = consumer.LostQueueDeleted

@@ -13,12 +13,12 @@ type entry struct {
 	id     string
 	fields []string
 	count  int64
-	// moved: a script has acked the entry and added its copy. deleted: another client has deleted it, so this process has the
-	// only copy. Neither is pending any more.
-	moved, deleted bool
+	// isMoved is true if a script has acked the entry and added its copy. isDeleted is true if another client has
+	// deleted it, so this process has the only copy. In both cases the entry is no longer pending.
+	isMoved, isDeleted bool
 }
 
-func (e *entry) pending() bool { return !e.moved && !e.deleted }
+func (e *entry) isPending() bool { return !e.isMoved && !e.isDeleted }
 
 func (e *entry) size() int { return sizeOf(e.fields) }
 
@@ -29,31 +29,32 @@ func sizeOf(fields []string) (bytes int) {
 	return bytes
 }
 
-// lease is an unsettled delivery by its entry's id. Another consumer claims the entry if it is not renewed in time.
+// lease is an unsettled delivery, keyed by its entry's id. Another consumer claims the entry if it is not renewed in
+// time.
 type lease = leases.Lease[string, entry]
 
-// admit starts the leases of entries that were asked for at a time. s.leases is locked.
-func (s *session) admit(entries []entry, asked time.Time) {
+// admit starts the leases of fetched entries, counting from the time of their request. s.leases is locked.
+func (s *session) admit(entries []entry, requestedAt time.Time) {
 	switch {
 	case len(entries) == 0:
-	case !s.measured:
-		s.largest, s.measured = 0, true
+	case !s.hasMeasured:
+		s.largestSize, s.hasMeasured = 0, true
 	default:
-		s.largest /= 2
+		s.largestSize /= 2
 	}
 	for _, e := range entries {
 		if old := s.leases.ByKey(e.id); old != nil {
 			s.lose(old)
 		}
-		s.leases.Admit(e.id, e, asked)
+		s.leases.Admit(e.id, e, requestedAt)
 		s.restUntil = time.Time{}
-		s.bytes, s.largest = s.bytes+e.size(), max(s.largest, e.size())
+		s.bytes, s.largestSize = s.bytes+e.size(), max(s.largestSize, e.size())
 	}
 }
 
 // leaseOf returns the lease of a delivery; nil if it is lost. s.leases is locked.
 func (s *session) leaseOf(d *consumer.Delivery) *lease {
-	if s.alive.Err() != nil {
+	if s.lifetime.Err() != nil {
 		return nil
 	}
 	return s.leases.ByTag(d.Tag)
@@ -77,7 +78,7 @@ func (s *session) lose(l *lease) {
 // renew queues a renewal for each lease that has used a third of its time. s.leases is locked.
 func (s *session) renew(now time.Time) {
 	for l := range s.leases.All() {
-		if now.Sub(l.Renewed) >= s.b.lease()/3 && l.Own.pending() {
+		if now.Sub(l.Renewed) >= s.b.leaseDuration()/3 && l.Own.isPending() {
 			l.Renewed = now
 			s.queue = append(s.queue, settlement{lease: l, verb: verbRenew})
 		}
@@ -90,16 +91,16 @@ func (s *session) leaseLeft() time.Duration {
 	defer s.leases.Unlock()
 	oldest := time.Now()
 	for l := range s.leases.All() {
-		if l.Own.pending() && l.Renewed.Before(oldest) {
+		if l.Own.isPending() && l.Renewed.Before(oldest) {
 			oldest = l.Renewed
 		}
 	}
-	return s.b.lease() - time.Since(oldest)
+	return s.b.leaseDuration() - time.Since(oldest)
 }
 
 // Lease implements consumer.Leaser.
 func (s *session) Lease(ctx context.Context, d *consumer.Delivery) (context.Context, func()) {
-	return s.leases.Lease(ctx, s.alive, d)
+	return s.leases.Lease(ctx, s.lifetime, d)
 }
 
 // Lost implements consumer.Leaser.

@@ -47,18 +47,18 @@ func (cfg Config) address() string {
 // The library's own client opens at most poolSize and pipelinePoolSize connections, for up to poolUsers links.
 const poolSize, pipelinePoolSize, poolUsers = maxReads + 9, 4, 64
 
-// clients are those of the process.
+// clients is the process-wide pool of clients.
 var clients shared.Pool[*client]
 
 // client is a pool of connections that outlasts failures, so that it remembers a cluster's other nodes.
 type client struct {
-	conn     *redisapi.Conn
-	watcher  *watcher
-	borrowed bool
+	conn       *redisapi.Conn
+	watcher    *watcher
+	isBorrowed bool
 }
 
 // Fits implements shared.Conn. A cluster cannot wait for several slots in one XREAD, so its topics share nothing.
-func (c *client) Fits(users int) bool { return !c.conn.Cluster && (c.borrowed || users <= poolUsers) }
+func (c *client) Fits(users int) bool { return !c.conn.Cluster && (c.isBorrowed || users <= poolUsers) }
 
 func (cfg Config) key() *shared.Key {
 	switch client := cfg.Client.(type) {
@@ -81,81 +81,85 @@ func (cfg Config) newClient(ctx context.Context) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &client{conn: conn, watcher: newWatcher(conn), borrowed: cfg.Client != nil}, nil
+	return &client{conn: conn, watcher: newWatcher(conn), isBorrowed: cfg.Client != nil}, nil
 }
 
 // link is one user of a client.
 type link struct {
 	*client
-	cfg    Config
-	key    *shared.Key
-	once   sync.Mutex
-	leave  shared.Release
-	closed atomic.Bool
+	cfg           Config
+	key           *shared.Key
+	mu            sync.Mutex
+	releaseClient shared.Release
+	closed        atomic.Bool
 }
 
 // connect dials at its first call. After that, it has the client ask the cluster for its masters again.
 func (l *link) connect(ctx context.Context) error {
-	l.once.Lock()
-	defer l.once.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.client != nil {
 		l.conn.Refresh(ctx)
 		return nil
 	}
 	var err error
-	l.client, l.leave, err = clients.Get(ctx, l.key, l.cfg.newClient)
+	l.client, l.releaseClient, err = clients.Get(ctx, l.key, l.cfg.newClient)
 	return err
 }
 
 // Close disconnects, unless the client has other users.
 func (l *link) Close(context.Context) error {
-	l.once.Lock()
-	defer l.once.Unlock()
-	if l.closed.Swap(true) || l.client == nil || !l.leave() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed.Swap(true) || l.client == nil || !l.releaseClient() {
 		return nil
 	}
 	return l.conn.Close()
 }
 
-// require checks that a key is a stream, that it has a group unless that is "", and that the user may run some commands.
-// KEY in a command stands for the key.
-func (l *link) require(ctx context.Context, stream, group string, commands ...string) error {
+// checkStream checks that a key is a stream, that it has a group unless that is "", and that the user may run some
+// commands. KEY in a command stands for the key.
+func (l *link) checkStream(ctx context.Context, stream, group string, commands ...string) error {
 	key, err := l.conn.Inspect(ctx, stream)
 	switch _, found := key.Group(group); {
 	case err != nil:
 		return err
 	case key.Type == redisapi.TypeNone:
-		return problem{redeliver.ErrQueueNotFound, fmt.Sprintf("there is no key %q", stream)}
+		return checkError{redeliver.ErrQueueNotFound, fmt.Sprintf("there is no key %q", stream)}
 	case key.Type != redisapi.TypeStream:
-		return problem{redeliver.ErrRefused, fmt.Sprintf("key %q is a %s and not a stream; rename or delete it, then apply the topic", stream, key.Type)}
+		return checkError{redeliver.ErrRefused, fmt.Sprintf(
+			"key %q is a %s and not a stream; rename or delete it, then apply the topic", stream, key.Type)}
 	case group != "" && !found:
-		return noGroup(group)
+		return noGroupError(group)
 	}
 	pipe := l.conn.Pipeline()
-	allowed := make([]*redis.Cmd, len(commands))
+	replies := make([]*redis.Cmd, len(commands))
 	for i, command := range commands {
-		allowed[i] = pipe.Eval(ctx, allowedLua, []string{stream}, appendTexts(nil, strings.Fields(strings.Replace(command, "KEY", stream, 1)))...)
+		replies[i] = pipe.Eval(ctx, allowedLua, []string{stream},
+			appendTexts(nil, strings.Fields(strings.Replace(command, "KEY", stream, 1)))...)
 	}
 	if _, err := pipe.Exec(ctx); err != nil {
 		return err
 	}
 	for i, command := range commands {
-		if allowed[i].Val() != int64(1) {
-			return problem{redeliver.ErrPermission, fmt.Sprintf("%s is not allowed for key %q", strings.Fields(command)[0], stream)}
+		if replies[i].Val() != int64(1) {
+			return checkError{redeliver.ErrPermission, fmt.Sprintf(
+				"%s is not allowed for key %q", strings.Fields(command)[0], stream)}
 		}
 	}
 	return nil
 }
 
-// Commands for [link.require]. They are never run.
+// Commands for [link.checkStream] to check against the user's ACL. They are never run.
 const (
-	mayAdd    = "XADD KEY * f v"
-	mayDelete = "XDEL KEY 0"
-	mayTrim   = "XTRIM KEY MINID 0"
-	mayScript = "EVALSHA sha 1 KEY"
+	commandAdd    = "XADD KEY * f v"
+	commandDelete = "XDEL KEY 0"
+	commandTrim   = "XTRIM KEY MINID 0"
+	commandScript = "EVALSHA sha 1 KEY"
 )
 
-var mayConsume = []string{
-	mayScript, "TIME", "XREADGROUP GROUP g c STREAMS KEY >", "XREAD STREAMS KEY 0", "XACK KEY g 0", "XCLAIM KEY g c 0 0", "XPENDING KEY g",
+var consumeCommands = []string{
+	commandScript, "TIME", "XREADGROUP GROUP g c STREAMS KEY >", "XREAD STREAMS KEY 0",
+	"XACK KEY g 0", "XCLAIM KEY g c 0 0", "XPENDING KEY g",
 	"XINFO CONSUMERS KEY g", "XGROUP DELCONSUMER KEY g c",
 }

@@ -6,39 +6,41 @@ import (
 	"time"
 )
 
-// overlap lets two turns be in flight, each for half of the window. The server then works on one while the workers
-// handle the other. Only turns that ack and read overlap. Every other turn waits until it is alone.
+// overlap lets two turns (round trips that settle and fetch) be in flight, each for half of the prefetch window. The
+// server then works on one half while the workers handle the other. Only turns that ack and read overlap. Every other
+// turn waits until it is alone.
 type overlap struct {
-	// turns counts the overlapping turns in flight, and places the most pending entries that they stand for.
-	turns, places int
-	// failure is the first error of one.
+	// turns counts the overlapping turns in flight. reserved is the maximum number of pending entries that they ack or
+	// read.
+	turns, reserved int
+	// failure is the first error of an overlapping turn.
 	failure error
 }
 
-// mayOverlap reports whether the next turn only acks and reads. One worker gets its entries in order, and a small window
-// is not worth dividing. s.leases is locked.
+// mayOverlap reports whether the next turn only acks and reads. A single worker must get its entries in order, and a
+// small window is not worth dividing. s.leases is locked.
 func (s *session) mayOverlap(now time.Time) bool {
 	return s.b.workers > 1 && s.leases.Places() >= 4*s.b.workers &&
-		s.loaded && s.overlap.failure == nil && s.outage.Load() == nil &&
-		s.unread && now.Before(s.sweepAt) && now.Before(s.claimAt) &&
+		s.isScriptLoaded && s.overlap.failure == nil && s.outage.Load() == nil &&
+		s.mayHaveUnread && now.Before(s.sweepAt) && now.Before(s.claimAt) &&
 		!slices.ContainsFunc(s.queue, func(x settlement) bool { return x.verb != verbAck })
 }
 
-// halve limits an overlapping turn, and returns how many acks it takes. It reads nothing for the acks that it leaves.
-// s.leases is locked.
-func (s *session) halve(t *turn) (acks int) {
+// limitToHalf limits an overlapping turn, and returns how many acks it takes. Acks that stay queued free no capacity
+// for its read. s.leases is locked.
+func (s *session) limitToHalf(t *turn) (acks int) {
 	half := min(s.leases.Places()/2, maxBatch)
 	acks = min(len(s.queue), half)
-	t.want = max(0, min(t.want, half, s.leases.Free()-s.overlap.places-(len(s.queue)-acks)))
-	t.owns += s.overlap.places
+	t.fetchLimit = max(0, min(t.fetchLimit, half, s.leases.Free()-s.overlap.reserved-(len(s.queue)-acks)))
+	t.maxPending += s.overlap.reserved
 	return acks
 }
 
-func (t turn) places() int { return max(t.want, len(t.settle)) }
+func (t turn) maxEntries() int { return max(t.fetchLimit, len(t.settlements)) }
 
-// takeOverlapping carries out a turn beside the loop.
-func (s *session) takeOverlapping(t turn) {
-	err := s.take(s.alive, t)
+// runOverlapping executes a turn concurrently with the loop.
+func (s *session) runOverlapping(t turn) {
+	err := s.runTurn(s.lifetime, t)
 	s.leases.Lock()
 	s.overlap.turns, s.overlap.failure = s.overlap.turns-1, cmp.Or(s.overlap.failure, err)
 	s.leases.Unlock()

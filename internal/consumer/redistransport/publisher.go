@@ -21,10 +21,10 @@ func (b *Broker) Check(ctx context.Context, targets []*topology.ManifestTarget) 
 		return b.cfg.BindError(b.queue, err)
 	}
 	if err := redistopology.CheckCluster(b.cfg.Manifest); err != nil && b.conn.Cluster {
-		return b.cfg.BindError(b.queue, problem{redeliver.ErrRefused, err.Error()})
+		return b.cfg.BindError(b.queue, checkError{redeliver.ErrRefused, err.Error()})
 	}
 	for _, target := range targets {
-		if err := b.require(ctx, target.Redis.Stream, "", mayAdd); err != nil {
+		if err := b.checkStream(ctx, target.Redis.Stream, "", commandAdd); err != nil {
 			return b.cfg.BindError(target.ManifestQueue, err)
 		}
 		b.streams = append(b.streams, target.Redis.Stream)
@@ -44,7 +44,7 @@ func (b *Broker) Publish(c consumer.Copy, done func(error)) {
 	s := b.session.Load()
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	if l := s.leases.ByKey(c.Receipt); l != nil && s.alive.Err() == nil {
+	if l := s.leases.ByKey(c.Receipt); l != nil && s.lifetime.Err() == nil {
 		s.enqueue(settlement{lease: l, verb: verbCopy, copy: &pendingCopy{stream: c.Target.Redis.Stream, set: c.Set, done: done}})
 	} else {
 		go done(redeliver.ErrLeaseLost)
@@ -87,7 +87,7 @@ func (s *session) sendCopy(ctx context.Context, pipe redis.Pipeliner, x settleme
 	m.Headers = redistopology.CopyHeaders(s.b.queue.Name, m.Headers, x.copy.set)
 	fields, err := m.Encode(q.BodyField)
 	count := x.Own.count
-	if x.Own.deleted { // only the loop changes it
+	if x.Own.isDeleted { // only the loop changes it
 		count = 0
 	}
 	switch {
@@ -111,7 +111,7 @@ func (s *session) finishCopy(x settlement, reply *redis.Cmd) error {
 		s.lose(x.lease)
 		err = redeliver.ErrLeaseLost
 	case err == nil:
-		x.Own.moved = result == "moved"
+		x.Own.isMoved = result == "moved"
 		return nil
 	}
 	return fmt.Errorf("adding to stream %q: %w", x.copy.stream, err)

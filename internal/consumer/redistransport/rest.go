@@ -11,12 +11,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// A session without entries rests. It then peeks at its group with one command, in place of a sweep's dozen.
+// A session without entries rests. It then checks its group with one XPENDING (a peek). That replaces the periodic
+// maintenance (a sweep), which takes a dozen commands.
 const (
-	// peekEvery is how soon a resting session notices the retries and hand-backs of other consumers.
-	peekEvery = 1250 * time.Millisecond
-	// restFor is the longest time without a sweep, which shows the consumer as active.
-	restFor = redistopology.ActiveWithin * 5 / 6
+	// peekInterval is how soon a resting session notices the retries and requeues of other consumers.
+	peekInterval = 1250 * time.Millisecond
+	// maxRest is the longest time without a sweep, which shows the consumer as active.
+	maxRest = redistopology.ActiveWithin * 5 / 6
 )
 
 // jitter shortens a time by up to half, so that topics which opened together do not send together.
@@ -29,19 +30,20 @@ func (s *session) peek(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("counting pending entries: %w", err)
 	}
-	leased, troubled := pending.Count, len(s.b.Monitor().Degraded) > 0
+	leasedCount, isDegraded := pending.Count, len(s.b.Monitor().Degraded) > 0
 	s.leases.Lock()
 	defer s.leases.Unlock()
+	// Waiting retries belong to placeholder consumers whose names end with the time from which to check them.
 	for name, entries := range pending.Consumers {
-		if suffix, waits := strings.CutPrefix(name, redistopology.WaitingPrefix); waits {
-			leased -= entries
-			opens, _ := strconv.ParseInt(strings.TrimPrefix(suffix, "-"), 10, 64) // a bucket without a time is open
-			if due := time.UnixMilli(opens).Add(-s.clockAhead); due.Before(s.claimAt) {
+		if suffix, isWaiting := strings.CutPrefix(name, redistopology.WaitingPrefix); isWaiting {
+			leasedCount -= entries
+			dueMillis, _ := strconv.ParseInt(strings.TrimPrefix(suffix, "-"), 10, 64) // a name without a time is due now
+			if due := time.UnixMilli(dueMillis).Add(-s.clockAhead); due.Before(s.claimAt) {
 				s.claimAt = due
 			}
 		}
 	}
-	if leased > 0 || troubled {
+	if leasedCount > 0 || isDegraded {
 		s.sweepNow()
 	}
 	return nil

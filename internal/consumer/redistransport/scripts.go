@@ -12,7 +12,7 @@ import (
 const (
 	// maxBatch is how many entries one command or script works on. Redis serves no other client meanwhile.
 	maxBatch = 512
-	// maxFields is how many names and values a script can pass to XADD. Lua's stack has 8,000 places.
+	// maxFields is how many names and values a script can pass to XADD. Lua's stack has 8,000 slots.
 	maxFields = 7900
 )
 
@@ -46,18 +46,18 @@ func withCommon(source string) *redis.Script {
 		redistopology.WaitingPrefix, redistopology.ConsumerPrefix, commonLua, source))
 }
 
-// at returns an element of a reply, or the zero value if the reply has another shape.
-func at[T string | int64 | []any](reply []any, i int) (element T) {
+// elementAt returns an element of a reply, or the zero value if the reply has another shape.
+func elementAt[T string | int64 | []any](reply []any, i int) (element T) {
 	if i < len(reply) {
 		element, _ = reply[i].(T)
 	}
 	return element
 }
 
-func texts(reply []any) []string {
+func stringsOf(reply []any) []string {
 	out := make([]string, len(reply))
 	for i := range reply {
-		out[i] = at[string](reply, i)
+		out[i] = elementAt[string](reply, i)
 	}
 	return out
 }

@@ -21,23 +21,23 @@ import (
 const (
 	// sendBytes bounds a batch of several messages. No server has a lower limit, so an oversized message fails alone.
 	sendBytes = 1 << 20
-	// replicasWithin is how long a batch waits for the replicas. It is below the client's default read timeout.
-	replicasWithin = time.Second
+	// replicaTimeout is how long a batch waits for the replicas. It is below the client's default read timeout.
+	replicaTimeout = time.Second
 )
 
-// Sender adds new messages to a topic's stream. Those that arrive during a request form the next batch.
+// Sender adds new messages to a topic's stream. Messages that arrive during a request form the next batch.
 type Sender struct {
 	link
-	// replicas is how many must have a message. lagging: fewer had the last batch.
-	replicas int
-	lagging  bool
+	// replicas is how many replicas must have a message. isLagging is true if fewer confirmed the last batch.
+	replicas  int
+	isLagging bool
 
-	mu      sync.Mutex
-	queue   []outgoing
-	sending bool
+	mu        sync.Mutex
+	queue     []queuedMessage
+	isSending bool
 }
 
-type outgoing struct {
+type queuedMessage struct {
 	fields []string
 	size   int
 	done   func(error)
@@ -45,8 +45,8 @@ type outgoing struct {
 
 var _ publisher.Transport = (*Sender)(nil)
 
-// OpenSender connects, and checks the stream, its group and the permissions. replicas is how many must have a message
-// before it is confirmed.
+// OpenSender connects, and checks the stream, its group and the permissions. replicas is how many replicas must have a
+// message before it is confirmed.
 func OpenSender(ctx context.Context, cfg Config, replicas int) (*Sender, error) {
 	s, queue := &Sender{link: link{cfg: cfg}, replicas: replicas}, cfg.Manifest.WorkQueue
 	if replicas == 0 { // WAIT would block a connection that other topics need
@@ -54,11 +54,11 @@ func OpenSender(ctx context.Context, cfg Config, replicas int) (*Sender, error) 
 	}
 	err := s.connect(ctx)
 	if err == nil {
-		err = s.require(ctx, queue.Redis.Stream, queue.Redis.Group, mayScript, mayAdd)
+		err = s.checkStream(ctx, queue.Redis.Stream, queue.Redis.Group, commandScript, commandAdd)
 	}
 	if err == nil && replicas > 0 {
-		if denied := s.conn.Do(ctx, "wait", 0, 1).Err(); redisapi.IsDenied(denied) {
-			err = fmt.Errorf("WaitForReplicas needs the additional ACL rule +wait: %w", denied)
+		if waitErr := s.conn.Do(ctx, "wait", 0, 1).Err(); redisapi.IsDenied(waitErr) {
+			err = fmt.Errorf("WaitForReplicas needs the additional ACL rule +wait: %w", waitErr)
 		}
 	}
 	if err != nil {
@@ -80,19 +80,19 @@ func (s *Sender) Send(msg *redeliver.Message, _ topology.Destination, done func(
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.queue = append(s.queue, outgoing{fields, sizeOf(fields), done})
-	if !s.sending {
-		s.sending = true
+	s.queue = append(s.queue, queuedMessage{fields, sizeOf(fields), done})
+	if !s.isSending {
+		s.isSending = true
 		go func() {
-			for batch := s.next(); len(batch) > 0; batch = s.next() {
+			for batch := s.nextBatch(); len(batch) > 0; batch = s.nextBatch() {
 				s.send(batch)
 			}
 		}()
 	}
 }
 
-// next takes a batch from the queue. An empty one ends the sending.
-func (s *Sender) next() []outgoing {
+// nextBatch takes a batch from the queue. An empty batch ends the sending.
+func (s *Sender) nextBatch() []queuedMessage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := 0
@@ -100,13 +100,14 @@ func (s *Sender) next() []outgoing {
 		size += s.queue[n].size
 	}
 	batch := s.queue[:n:n]
-	if s.queue, s.sending = s.queue[n:], n > 0; n == 0 {
+	s.queue, s.isSending = s.queue[n:], n > 0
+	if n == 0 {
 		s.queue = nil
 	}
 	return batch
 }
 
-func (s *Sender) send(batch []outgoing) {
+func (s *Sender) send(batch []queuedMessage) {
 	ctx, cancel := context.WithTimeout(context.Background(), redisapi.RequestTimeout)
 	defer cancel()
 	q := s.cfg.Manifest.WorkQueue.Redis
@@ -115,7 +116,7 @@ func (s *Sender) send(batch []outgoing) {
 		args = appendTexts(append(args, len(m.fields)), m.fields)
 	}
 	results, err := s.add(ctx, args)
-	if results == nil && batch[0].size > sendBytes && s.oversized(ctx, args, err) {
+	if results == nil && batch[0].size > sendBytes && s.isOversized(ctx, args, err) {
 		batch[0].done(fmt.Errorf("%w: Redis closes the connection on its %d bytes; send less, or raise the server's "+
 			"proto-max-bulk-len and client-query-buffer-limit", redeliver.ErrInvalidMessage, batch[0].size))
 		return
@@ -132,7 +133,8 @@ func (s *Sender) send(batch []outgoing) {
 	}
 }
 
-// add runs add.lua, and waits for the replicas. With results, an error is that of the entries that were added.
+// add runs add.lua, and waits for the replicas. If it returns both results and an error, the error applies to the
+// entries that were added.
 func (s *Sender) add(ctx context.Context, args []any) (results []any, err error) {
 	if s.closed.Load() {
 		return nil, redis.ErrClosed
@@ -145,42 +147,43 @@ func (s *Sender) add(ctx context.Context, args []any) (results []any, err error)
 	if err != nil {
 		return nil, err
 	}
-	wait := []any{"wait", s.replicas, replicasWithin.Milliseconds()}
-	if s.lagging { // otherwise every resend would add a duplicate
+	wait := []any{"wait", s.replicas, replicaTimeout.Milliseconds()}
+	if s.isLagging { // otherwise every resend would add a duplicate
 		if n, err := master.Do(ctx, wait...).Int(); err == nil && n < s.replicas {
-			return nil, s.tooFew(n)
+			return nil, s.replicaError(n)
 		}
 	}
 	pipe := master.Pipeline() // WAIT covers the writes of its own connection
-	added, waited := addScript.Eval(ctx, pipe, keys, args...), pipe.Do(ctx, wait...)
+	addCmd, waitCmd := addScript.Eval(ctx, pipe, keys, args...), pipe.Do(ctx, wait...)
 	_, _ = pipe.Exec(ctx) // each command has its own error
-	if results, err = added.Slice(); err != nil {
+	if results, err = addCmd.Slice(); err != nil {
 		return nil, err
 	}
-	n, err := waited.Int()
-	if s.lagging = n < s.replicas; s.lagging {
-		err = fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, cmp.Or(err, s.tooFew(n)))
+	n, err := waitCmd.Int()
+	s.isLagging = n < s.replicas
+	if s.isLagging {
+		err = fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, cmp.Or(err, s.replicaError(n)))
 	}
 	return results, err
 }
 
-func (s *Sender) tooFew(n int) error {
-	return problem{redeliver.ErrRefused, fmt.Sprintf("%d of %d replicas answered within %s; check the replicas of %s, "+
-		"or lower WaitForReplicas", n, s.replicas, replicasWithin, s.conn.Address)}
+func (s *Sender) replicaError(n int) error {
+	return checkError{redeliver.ErrRefused, fmt.Sprintf("%d of %d replicas answered within %s; check the replicas of %s, "+
+		"or lower WaitForReplicas", n, s.replicas, replicaTimeout, s.conn.Address)}
 }
 
-// oversized reports whether a request failed because of its size. The server does not announce its limits, and closes
+// isOversized reports whether a request failed because of its size. The server does not announce its limits, and closes
 // the connection, mostly without a reason. So this compares a script that does nothing with and without the arguments.
-func (s *Sender) oversized(ctx context.Context, args []any, err error) bool {
-	cutOff := func(err error) bool {
+func (s *Sender) isOversized(ctx context.Context, args []any, err error) bool {
+	isDisconnect := func(err error) bool {
 		timeout, _ := errors.AsType[net.Error](err)
 		return redis.HasErrorPrefix(err, "Protocol error") ||
 			err != nil && errors.Is(kindOf(err), redeliver.ErrUnreachable) && (timeout == nil || !timeout.Timeout())
 	}
-	try := func(args ...any) error {
+	probe := func(args ...any) error {
 		return s.conn.Eval(ctx, "return 0", []string{s.cfg.Manifest.WorkQueue.Redis.Stream}, args...).Err()
 	}
-	return cutOff(err) && try() == nil && cutOff(try(args...)) && try() == nil
+	return isDisconnect(err) && probe() == nil && isDisconnect(probe(args...)) && probe() == nil
 }
 
 // classify gives a failure its public kind, and marks it if another attempt may succeed.

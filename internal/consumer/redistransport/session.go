@@ -14,33 +14,33 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// session is one consumer of the group, under a name that is never used again. It outlasts failed requests for as long
-// as its leases do.
+// session is one consumer of the group, under a name that is never used again. It survives failed requests while its
+// leases are valid.
 type session struct {
 	b     *Broker
 	owner string
-	// alive ends with the session, and its cause says why. ended is closed when the loop has returned.
-	alive context.Context //nolint:containedctx // it is the session's lifetime
-	kill  context.CancelCauseFunc
-	ended chan struct{}
+	// lifetime ends with the session, and its cause says why. loopDone is closed when the loop has returned.
+	lifetime    context.Context //nolint:containedctx // it is the session's lifetime
+	endLifetime context.CancelCauseFunc
+	loopDone    chan struct{}
 	// wake tells the loop to plan again. idle tells the watcher that the group has no unread entry.
 	wake, idle chan struct{}
-	unsent     atomic.Int64
-	// outage is why the last turn failed; nil if it did not.
+	unsentAcks atomic.Int64
+	// outage is why the last turn (an iteration of the loop) failed; nil if it did not.
 	outage atomic.Pointer[error]
 
 	// leases has the lock for the fields below.
 	leases *leases.Table[string, entry]
 	schedule
-	// bytes is the size of all unsettled entries, and largest that of the largest recent one. Until one is measured, entries
-	// count as large.
-	bytes, largest int
-	measured       bool
-	// queue are the settlements that were not sent yet.
+	// bytes is the size of all unsettled entries. largestSize is the size of the largest recent entry. Until an entry
+	// is measured, entries count as large.
+	bytes, largestSize int
+	hasMeasured        bool
+	// queue has the settlements that were not sent yet.
 	queue []settlement
-	// stopped: no more is fetched. fetching is how many entries may be in transit.
-	stopped  bool
-	fetching int
+	// stopped is true once nothing more is fetched. inTransit is how many entries may be in transit.
+	stopped   bool
+	inTransit int
 }
 
 var (
@@ -51,18 +51,18 @@ var (
 
 func openSession(ctx context.Context, b *Broker, prefetch int) (*session, error) {
 	// The name ends with the lease, which claim.lua reads.
-	owner := fmt.Sprintf("%s%s-%d", redistopology.ConsumerPrefix, rand.Text(), b.lease().Milliseconds())
+	owner := fmt.Sprintf("%s%s-%d", redistopology.ConsumerPrefix, rand.Text(), b.leaseDuration().Milliseconds())
 	s := &session{
-		b: b, owner: owner, ended: make(chan struct{}), wake: make(chan struct{}, 1), idle: make(chan struct{}, 1),
-		leases: leases.New[string, entry](prefetch), schedule: schedule{unread: true}, largest: fetchBytes,
+		b: b, owner: owner, loopDone: make(chan struct{}), wake: make(chan struct{}, 1), idle: make(chan struct{}, 1),
+		leases: leases.New[string, entry](prefetch), schedule: schedule{mayHaveUnread: true}, largestSize: fetchBytes,
 	}
 	// The first turn fetches nothing. It fails on a replica, and it finds out the queue's health.
 	s.startSweep(time.Now())
-	if err := s.take(ctx, turn{sweep: true, claim: true}); err != nil {
+	if err := s.runTurn(ctx, turn{sweep: true, claim: true}); err != nil {
 		return nil, err
 	}
-	s.alive, s.kill = context.WithCancelCause(context.Background())
-	context.AfterFunc(s.alive, func() {
+	s.lifetime, s.endLifetime = context.WithCancelCause(context.Background())
+	context.AfterFunc(s.lifetime, func() {
 		s.leases.Lock()
 		defer s.leases.Unlock()
 		for l := range s.leases.All() {
@@ -85,7 +85,7 @@ func signal(c chan<- struct{}) {
 
 // Receive implements consumer.Session.
 func (s *session) Receive(d *consumer.Delivery) error {
-	l, err := s.leases.Next(s.alive, func() bool { return s.stopped && s.fetching == 0 })
+	l, err := s.leases.Next(s.lifetime, func() bool { return s.stopped && s.inTransit == 0 })
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	return nil
 }
 
-// MessageOf is an entry as a handler gets it.
+// MessageOf converts an entry to a handler's message.
 func MessageOf(entryID, bodyField string, fields []string) redeliver.Message {
 	m := redistopology.Decode(entryID, bodyField, fields)
 	return redeliver.Message{ID: m.ID, Body: m.Body, Headers: m.Headers, Timestamp: redistopology.AddedAt(entryID)}
@@ -122,16 +122,16 @@ var errClosed = errors.New("the session is closed")
 // Close implements consumer.Session. It sends the last settlements and releases the other entries. If that fails, the next
 // session tries again.
 func (s *session) Close(ctx context.Context) error {
-	s.kill(errClosed)
+	s.endLifetime(errClosed)
 	done := make(chan error, 1)
 	go func() { // a request in transit ignores its context
-		<-s.ended
-		r := s.remains()
-		s.unsent.Store(r.acks())
+		<-s.loopDone
+		r := s.takeLeftovers()
+		s.unsentAcks.Store(r.countAcks())
 		err := s.b.release(ctx, r)
-		s.unsent.Store(r.acks())
+		s.unsentAcks.Store(r.countAcks())
 		if err != nil {
-			s.b.orphan(r)
+			s.b.releaseLater(r)
 		}
 		done <- err
 	}()
@@ -144,4 +144,4 @@ func (s *session) Close(ctx context.Context) error {
 }
 
 // Unsent implements consumer.Batcher.
-func (s *session) Unsent() int { return int(s.unsent.Load()) }
+func (s *session) Unsent() int { return int(s.unsentAcks.Load()) }

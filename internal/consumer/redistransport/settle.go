@@ -29,15 +29,15 @@ const (
 type settlement struct {
 	*lease
 	verb verb
-	// due is when a retry or a hand-back returns.
+	// due is when a requeued entry is redelivered.
 	due  time.Time
 	copy *pendingCopy
 }
 
-func (x settlement) isCopy() bool { return x.verb == verbCopy }
-func (x settlement) waits() bool  { return x.verb == verbRetry || x.verb == verbHandBack }
+func (x settlement) isCopy() bool    { return x.verb == verbCopy }
+func (x settlement) isRequeue() bool { return x.verb == verbRetry || x.verb == verbHandBack }
 
-// action is the settlement as settle.lua takes it.
+// action encodes the settlement for settle.lua.
 func (x settlement) action() any {
 	switch x.verb {
 	case verbAck:
@@ -46,8 +46,8 @@ func (x settlement) action() any {
 		return "renew"
 	}
 	var delay int64
-	if left := time.Until(x.due); left > 0 {
-		delay = left.Milliseconds() + 2 // this and the server's clock are rounded down
+	if remaining := time.Until(x.due); remaining > 0 {
+		delay = remaining.Milliseconds() + 2 // this and the server's clock are rounded down
 	}
 	if x.verb == verbHandBack {
 		return "=" + strconv.FormatInt(delay, 10)
@@ -55,29 +55,30 @@ func (x settlement) action() any {
 	return "+" + strconv.FormatInt(delay, 10)
 }
 
-// Settle implements consumer.Session. It queues the settlement for the next turn.
-func (s *session) Settle(d *consumer.Delivery, how consumer.Verb, after time.Duration) error {
+// Settle implements consumer.Session. It queues the settlement for the next turn of the session's loop.
+func (s *session) Settle(d *consumer.Delivery, engineVerb consumer.Verb, after time.Duration) error {
 	x := settlement{verb: verbAck}
-	if how != consumer.VerbAck {
+	if engineVerb != consumer.VerbAck {
 		x.verb, x.due = verbRetry, time.Now().Add(after)
 	}
-	if how == consumer.VerbHandBack {
+	if engineVerb == consumer.VerbHandBack {
 		x.verb = verbHandBack
 	}
 	s.leases.Lock()
-	if x.lease = s.leaseOf(d); x.lease == nil {
+	x.lease = s.leaseOf(d)
+	if x.lease == nil {
 		s.leases.Unlock()
-		return cmp.Or(context.Cause(s.alive), redeliver.ErrLeaseLost)
+		return cmp.Or(context.Cause(s.lifetime), redeliver.ErrLeaseLost)
 	}
 	s.forget(x.lease)
-	if x.Own.moved || x.Own.deleted {
+	if x.Own.isMoved || x.Own.isDeleted {
 		signal(s.wake)
 	} else {
 		s.enqueue(x)
 	}
-	vanished := x.Own.deleted && !x.Own.moved && x.waits()
+	isLost := x.Own.isDeleted && !x.Own.isMoved && x.isRequeue()
 	s.leases.Unlock()
-	if vanished {
+	if isLost {
 		s.b.reportDeleted(x.Key)
 	}
 	return nil
@@ -85,28 +86,33 @@ func (s *session) Settle(d *consumer.Delivery, how consumer.Verb, after time.Dur
 
 // enqueue adds a settlement to the next turn. s.leases is locked.
 func (s *session) enqueue(x settlement) {
-	if s.queue = append(s.queue, x); len(s.queue) == 1 {
+	s.queue = append(s.queue, x)
+	if len(s.queue) == 1 {
 		s.flushAt = time.Now().Add(linger)
 	}
-	if len(s.queue) == 1 || s.ripe() {
+	if len(s.queue) == 1 || s.shouldFlush() {
 		signal(s.wake)
 	}
 }
 
-// settleArgs also sorts the batch into the order of the script's indexes. owns is [turn].owns.
-func (b *Broker) settleArgs(owner string, owns int, batch []settlement) []any {
+// settleArgs returns the arguments of settle.lua. It also reorders the batch to match the indexes in the script's
+// reply: acks of first deliveries come first. maxPending is the most pending entries that the owner can have, or 0 if
+// that is unknown.
+func (b *Broker) settleArgs(owner string, maxPending int, batch []settlement) []any {
 	byID := func(x, y settlement) int { return redisapi.CompareIDs(x.Key, y.Key) }
-	args := append(make([]any, 0, 7+3*len(batch)), b.queue.Redis.Group, owner, b.deletes(), slices.MinFunc(batch, byID).Key, slices.MaxFunc(batch, byID).Key)
-	usual := 0
+	args := append(make([]any, 0, 7+3*len(batch)), b.queue.Redis.Group, owner, b.deleteMode(),
+		slices.MinFunc(batch, byID).Key, slices.MaxFunc(batch, byID).Key)
+	simpleAcks := 0
 	for i, x := range batch {
 		if x.verb == verbAck && x.Own.count == 1 {
-			batch[usual], batch[i] = x, batch[usual]
-			usual++
+			batch[simpleAcks], batch[i] = x, batch[simpleAcks]
+			simpleAcks++
 		}
 	}
-	args = append(args, owns, usual)
+	args = append(args, maxPending, simpleAcks)
 	for i, x := range batch {
-		if args = append(args, x.Key); i >= usual {
+		args = append(args, x.Key)
+		if i >= simpleAcks {
 			args = append(args, x.Own.count, x.action())
 		}
 	}
@@ -118,8 +124,8 @@ func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *r
 	if redis.HasErrorPrefix(reply.Err(), "NOSCRIPT") {
 		reply = settleScript.Eval(ctx, s.b.conn, s.b.keys(), s.b.settleArgs(s.owner, 0, batch)...)
 	}
-	failed, err := reply.Int64Slice()
-	s.b.reportDeleted(deletedWhileWaiting(batch, failed)...)
+	failedIndexes, err := reply.Int64Slice()
+	s.b.reportDeleted(deletedWhileWaiting(batch, failedIndexes)...)
 	s.leases.Lock()
 	defer s.leases.Unlock()
 	if err != nil {
@@ -127,15 +133,15 @@ func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *r
 		return fmt.Errorf("settling entries: %w", err)
 	}
 	for _, x := range batch {
-		if x.waits() && x.due.Before(s.claimAt) {
+		if x.isRequeue() && x.due.Before(s.claimAt) {
 			s.claimAt = x.due
 		}
 	}
-	for _, index := range failed {
+	for _, index := range failedIndexes {
 		switch x := batch[max(index, -index)-1]; {
 		case index < 0:
-			x.Own.deleted = true
-		case x.Own.moved, x.Own.deleted:
+			x.Own.isDeleted = true
+		case x.Own.isMoved, x.Own.isDeleted:
 		case x.verb == verbRenew:
 			s.lose(x.lease)
 		case s.outage.Load() == nil: // otherwise an attempt whose reply was lost may have settled it
@@ -145,23 +151,23 @@ func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *r
 	return nil
 }
 
-// deletedWhileWaiting lists the entries that were to return, and that settle.lua found deleted.
-func deletedWhileWaiting(batch []settlement, failed []int64) (ids []string) {
-	for _, index := range failed {
-		if index < 0 && batch[-index-1].waits() {
+// deletedWhileWaiting lists the entries that were being requeued, and that settle.lua found deleted.
+func deletedWhileWaiting(batch []settlement, failedIndexes []int64) (ids []string) {
+	for _, index := range failedIndexes {
+		if index < 0 && batch[-index-1].isRequeue() {
 			ids = append(ids, batch[-index-1].Key)
 		}
 	}
 	return ids
 }
 
-// remains are what an ended session still owes the server.
-type remains struct {
+// takeLeftovers has the settlements that an ended session has not sent yet.
+type takeLeftovers struct {
 	owner string
 	queue []settlement
 }
 
-func (r *remains) acks() (n int64) {
+func (r *takeLeftovers) countAcks() (n int64) {
 	for _, x := range r.queue {
 		if x.verb == verbAck {
 			n++
@@ -170,11 +176,11 @@ func (r *remains) acks() (n int64) {
 	return n
 }
 
-// remains empties a session whose loop has returned. An entry spends a retry if its handler has run.
-func (s *session) remains() *remains {
+// takeLeftovers empties a session whose loop has returned. An entry spends a retry if its handler has run.
+func (s *session) takeLeftovers() *takeLeftovers {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	r := &remains{owner: s.owner}
+	r := &takeLeftovers{owner: s.owner}
 	for _, x := range s.queue {
 		if x.isCopy() {
 			go x.copy.done(redeliver.ErrLeaseLost)
@@ -183,7 +189,8 @@ func (s *session) remains() *remains {
 		}
 	}
 	for l := range s.leases.All() {
-		if l.Interrupt(); l.Started() {
+		l.Interrupt()
+		if l.Started() {
 			r.queue = append(r.queue, settlement{lease: l, verb: verbRetry})
 		}
 		s.forget(l)
@@ -192,46 +199,46 @@ func (s *session) remains() *remains {
 	return r
 }
 
-// release sends a session's last settlements. It then hands back whatever else its consumer owns, such as entries whose
-// reply was lost.
-func (b *Broker) release(ctx context.Context, r *remains) error {
+// release sends a session's last settlements. It then requeues any other entries that its consumer owns, such as
+// entries whose reply was lost.
+func (b *Broker) release(ctx context.Context, r *takeLeftovers) error {
 	for len(r.queue) > 0 {
 		batch := r.queue[:min(len(r.queue), maxBatch)]
-		failed, err := settleScript.Run(ctx, b.conn, b.keys(), b.settleArgs(r.owner, 0, batch)...).Int64Slice()
+		failedIndexes, err := settleScript.Run(ctx, b.conn, b.keys(), b.settleArgs(r.owner, 0, batch)...).Int64Slice()
 		if err != nil {
 			return err
 		}
-		b.reportDeleted(deletedWhileWaiting(batch, failed)...)
+		b.reportDeleted(deletedWhileWaiting(batch, failedIndexes)...)
 		r.queue = r.queue[len(batch):]
 	}
 	for {
 		reply, err := releaseScript.Run(ctx, b.conn, b.keys(), b.queue.Redis.Group, r.owner, maxBatch).Slice()
-		b.reportDeleted(texts(at[[]any](reply, 1))...)
-		if at[int64](reply, 0) < maxBatch {
+		b.reportDeleted(stringsOf(elementAt[[]any](reply, 1))...)
+		if elementAt[int64](reply, 0) < maxBatch {
 			return err
 		}
 	}
 }
 
-func (b *Broker) releaseOrphans(ctx context.Context) (err error) {
+func (b *Broker) releaseLeftovers(ctx context.Context) (err error) {
 	b.mu.Lock()
-	orphans := b.orphans
-	b.orphans = nil
+	leftovers := b.unreleased
+	b.unreleased = nil
 	b.mu.Unlock()
-	for _, r := range orphans {
+	for _, r := range leftovers {
 		if err == nil {
 			err = b.release(ctx, r)
 		}
 		if err != nil {
-			b.orphan(r)
+			b.releaseLater(r)
 		}
 	}
 	return err
 }
 
-// orphan leaves remains to the next sweep.
-func (b *Broker) orphan(r *remains) {
+// releaseLater saves an ended session's settlements for the next periodic sweep.
+func (b *Broker) releaseLater(r *takeLeftovers) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.orphans = append(b.orphans, r)
+	b.unreleased = append(b.unreleased, r)
 }

@@ -16,7 +16,7 @@ import (
 func TestRenewalDoesNotUndoARetry(t *testing.T) {
 	t.Parallel()
 	conn, ctx := redistest.New(t, redistest.Options{}).Connect(t), t.Context()
-	b := &Broker{work: true, queue: topology.ManifestQueue{Redis: &topology.RedisQueue{Group: "g"}}}
+	b := &Broker{isWorkQueue: true, queue: topology.ManifestQueue{Redis: &topology.RedisQueue{Group: "g"}}}
 	l := &lease{Key: "1-0", Own: entry{count: 1}}
 	retry, renewal := settlement{lease: l, verb: verbRetry, due: time.Now().Add(time.Hour)}, settlement{lease: l, verb: verbRenew}
 	for stream, batch := range map[string][]settlement{"retry-first": {retry, renewal}, "renewal-first": {renewal, retry}} {
@@ -36,7 +36,7 @@ func TestRenewalDoesNotUndoARetry(t *testing.T) {
 func TestAckLeavesAClaimedEntry(t *testing.T) {
 	t.Parallel()
 	conn, ctx := redistest.New(t, redistest.Options{}).Connect(t), t.Context()
-	b := &Broker{work: true, queue: topology.ManifestQueue{Redis: &topology.RedisQueue{Group: "g"}}}
+	b := &Broker{isWorkQueue: true, queue: topology.ManifestQueue{Redis: &topology.RedisQueue{Group: "g"}}}
 	for owner, left := range map[string]int64{"me": 0, "other": 1} {
 		stream, pipe := owner, conn.Pipeline()
 		pipe.XGroupCreateMkStream(ctx, stream, "g", "0")

@@ -14,8 +14,9 @@ import (
 const (
 	// linger is how long a settlement waits for others while the workers have enough to do.
 	linger = 2 * time.Millisecond
-	// sweepEvery is the longest time between two sweeps. A sweep renews and reclaims leases, trims, and checks health.
-	sweepEvery = time.Second
+	// sweepInterval is the longest time between two sweeps. A sweep renews and reclaims leases, trims, and checks
+	// health.
+	sweepInterval = time.Second
 	// trimBatch is about how many entries one script deletes.
 	trimBatch = 20_000
 )
@@ -23,82 +24,85 @@ const (
 // schedule says when a session has something to do.
 type schedule struct {
 	flushAt, claimAt, sweepAt time.Time
-	// restUntil is when a resting session sweeps again. clockAhead is the server's clock minus this machine's.
+	// restUntil is when a resting session, which has no entries, sweeps again. clockAhead is the server's clock minus
+	// this machine's.
 	restUntil  time.Time
 	clockAhead time.Duration
-	// cleanedTo is the id up to which trim.lua has deleted the acked entries behind an old pending one, or "".
+	// cleanedTo is the id up to which trim.lua has deleted the acked entries behind an old pending entry, or "".
 	cleanedTo string
-	// unread: the group may have new entries. expired: it may have expired leases.
-	unread, expired bool
-	// claimed: the last fetch was a claim. Reads and claims take turns, so that neither starves the other.
-	claimed bool
-	// loaded: the server has the script that settles. Without it, a turn would read before it has settled.
-	loaded  bool
-	overlap overlap
+	// mayHaveUnread is true if the group may have new entries. mayHaveExpired is true if it may have expired leases.
+	mayHaveUnread, mayHaveExpired bool
+	// lastWasClaim is true if the last fetch was a claim. Reads and claims alternate, so that neither starves the
+	// other.
+	lastWasClaim bool
+	// isScriptLoaded is true if the server has cached settle.lua. Without it, a turn would read before it has settled.
+	isScriptLoaded bool
+	overlap        overlap
 }
 
-// turn is what the loop does next.
+// turn is one iteration of the session's loop. It settles a batch, and may fetch entries and do periodic work.
 type turn struct {
-	settle []settlement
-	// owns is how many pending entries the consumer has at most before the turn, or 0 if a lost reply may have had more.
-	owns int
-	// want is how many entries to fetch, by a claim or a read.
-	want                     int
+	settlements []settlement
+	// maxPending is how many pending entries the consumer has at most before the turn, or 0 if a lost reply may have
+	// had more.
+	maxPending int
+	// fetchLimit is how many entries to fetch, by a claim or a read.
+	fetchLimit               int
 	claim, read, sweep, peek bool
 	overlaps                 bool
-	// failure is that of an overlapping turn. The loop takes it in place of a turn.
+	// failure is the error of an earlier, concurrent turn. The loop handles it instead of running this turn.
 	failure error
 }
 
-func (t turn) fetches() int {
+func (t turn) fetchCount() int {
 	if t.claim || t.read {
-		return t.want
+		return t.fetchLimit
 	}
 	return 0
 }
 
-// run takes turns until the session ends.
+// run executes turns until the session ends.
 func (s *session) run() {
-	defer close(s.ended)
+	defer close(s.loopDone)
 	var overlapping sync.WaitGroup
 	defer overlapping.Wait()
-	hung := time.AfterFunc(s.b.lease(), func() {
-		err := fmt.Errorf("the server did not answer within the lease of %s", s.b.lease())
-		if why := s.outage.Load(); why != nil {
-			err = fmt.Errorf("%w: %w", err, *why)
+	watchdog := time.AfterFunc(s.b.leaseDuration(), func() {
+		err := fmt.Errorf("the server did not answer within the lease of %s", s.b.leaseDuration())
+		if reason := s.outage.Load(); reason != nil {
+			err = fmt.Errorf("%w: %w", err, *reason)
 		}
-		s.kill(lost(err))
+		s.endLifetime(lostError(err))
 	})
-	defer hung.Stop()
+	defer watchdog.Stop()
 	timer := time.NewTimer(0)
-	for s.alive.Err() == nil {
-		begun := time.Now()
-		t, pause := s.plan(begun)
+	for s.lifetime.Err() == nil {
+		startedAt := time.Now()
+		t, pause := s.plan(startedAt)
 		if pause > 0 {
 			timer.Reset(pause)
 			select {
 			case <-timer.C:
 			case <-s.wake:
-			case <-s.alive.Done():
+			case <-s.lifetime.Done():
 			}
 		} else if t.failure != nil {
 			s.fail(t.failure)
 		} else if t.overlaps {
-			overlapping.Go(func() { s.takeOverlapping(t) })
-		} else if err := s.take(s.alive, t); err != nil {
+			overlapping.Go(func() { s.runOverlapping(t) })
+		} else if err := s.runTurn(s.lifetime, t); err != nil {
 			s.fail(err)
 		} else if t.sweep || t.peek {
-			hung.Reset(s.leaseLeft())
-			s.yieldToReads(time.Since(begun))
+			watchdog.Reset(s.leaseLeft())
+			s.yieldToReads(time.Since(startedAt))
 		}
 	}
 }
 
 // yieldToReads puts off the next sweep by the time that the last one took. Slow sweeps would otherwise take every turn.
-func (s *session) yieldToReads(took time.Duration) {
+func (s *session) yieldToReads(duration time.Duration) {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	if at := time.Now().Add(min(took, s.b.lease()/6)); at.After(s.sweepAt) {
+	if at := time.Now().Add(min(duration, s.b.leaseDuration()/6)); at.After(s.sweepAt) {
 		s.sweepAt = at
 	}
 }
@@ -107,105 +111,112 @@ func (s *session) yieldToReads(took time.Duration) {
 func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	if t.overlaps = s.mayOverlap(now); s.overlap.turns > 1 || s.overlap.turns > 0 && !t.overlaps {
-		return t, sweepEvery // the end of a turn wakes the loop
+	t.overlaps = s.mayOverlap(now)
+	if s.overlap.turns > 1 || s.overlap.turns > 0 && !t.overlaps {
+		return t, sweepInterval // the end of a turn wakes the loop
 	}
-	if t.failure, s.overlap.failure = s.overlap.failure, nil; t.failure != nil {
+	t.failure, s.overlap.failure = s.overlap.failure, nil
+	if t.failure != nil {
 		return t, 0
 	}
-	due := !now.Before(s.sweepAt)
-	if t.peek = due && now.Before(s.restUntil); t.peek {
-		s.sweepAt = now.Add(min(peekEvery, s.b.lease()/4))
-	} else if t.sweep = due; t.sweep {
+	isSweepDue := !now.Before(s.sweepAt)
+	t.peek = isSweepDue && now.Before(s.restUntil)
+	t.sweep = isSweepDue && !t.peek
+	if t.peek {
+		s.sweepAt = now.Add(min(peekInterval, s.b.leaseDuration()/4))
+	} else if t.sweep {
 		s.startSweep(now)
-	} else if len(s.queue) > 0 && now.Before(s.flushAt) && !s.ripe() {
+	} else if len(s.queue) > 0 && now.Before(s.flushAt) && !s.shouldFlush() {
 		return t, s.flushAt.Sub(now)
 	}
 	if s.outage.Load() == nil {
-		t.want, t.owns = s.capacity(), s.leases.Len()+len(s.queue)
+		t.fetchLimit, t.maxPending = s.capacity(), s.leases.Len()+len(s.queue)
 	}
 	n := min(len(s.queue), maxBatch)
 	if t.overlaps {
-		n = s.halve(&t)
+		n = s.limitToHalf(&t)
 	}
-	t.claim = t.sweep || t.want > 0 && !now.Before(s.claimAt) && (!s.claimed || !s.unread)
-	t.read = !t.claim && t.want > 0 && s.unread
+	t.claim = t.sweep || t.fetchLimit > 0 && !now.Before(s.claimAt) && (!s.lastWasClaim || !s.mayHaveUnread)
+	t.read = !t.claim && t.fetchLimit > 0 && s.mayHaveUnread
 	if len(s.queue) == 0 && !t.claim && !t.read && !t.peek {
-		if pause = s.sweepAt.Sub(now); t.want > 0 {
+		pause = s.sweepAt.Sub(now)
+		if t.fetchLimit > 0 {
 			pause = min(pause, s.claimAt.Sub(now))
 		}
 		return t, pause
 	}
-	t.settle, s.queue = s.queue[:n:n], s.queue[n:]
-	if s.fetching += t.fetches(); t.fetches() > 0 {
-		s.claimed = t.claim
+	t.settlements, s.queue = s.queue[:n:n], s.queue[n:]
+	s.inTransit += t.fetchCount()
+	if t.fetchCount() > 0 {
+		s.lastWasClaim = t.claim
 	}
 	if t.overlaps {
-		s.overlap.turns, s.overlap.places = s.overlap.turns+1, s.overlap.places+t.places()
+		s.overlap.turns, s.overlap.reserved = s.overlap.turns+1, s.overlap.reserved+t.maxEntries()
 	}
 	return t, 0
 }
 
-// ripe says that the queued settlements should wait for no others. s.leases is locked.
-func (s *session) ripe() bool {
+// shouldFlush reports whether the queued settlements should be sent without waiting for more. s.leases is locked.
+func (s *session) shouldFlush() bool {
 	return s.leases.Active() < s.b.workers || len(s.queue) >= min(maxBatch, (s.leases.Places()-s.b.workers)/2)
 }
 
 // startSweep queues the renewals, or begins a rest. s.leases is locked.
 func (s *session) startSweep(now time.Time) {
-	s.sweepAt, s.flushAt, s.expired = now.Add(min(sweepEvery, s.b.lease()/6)), now, true
+	s.sweepAt, s.flushAt, s.mayHaveExpired = now.Add(min(sweepInterval, s.b.leaseDuration()/6)), now, true
 	s.renew(now)
 	if s.leases.Len() == 0 {
-		s.restUntil = now.Add(jitter(restFor))
+		s.restUntil = now.Add(jitter(maxRest))
 	}
 }
 
-// take carries out a turn. Settlements come first, so a session never owns more entries than its window allows.
-func (s *session) take(ctx context.Context, t turn) error {
+// runTurn carries out a turn. Settlements come first, so a session never owns more entries than its window allows.
+func (s *session) runTurn(ctx context.Context, t turn) error {
 	var (
-		asked   = time.Now()
-		pipe    = s.b.conn.Pipeline()
-		plain   = t.settle
-		settled *redis.Cmd
-		read    *redis.Cmd
-		entries []entry
+		requestedAt = time.Now()
+		pipe        = s.b.conn.Pipeline()
+		nonCopies   = t.settlements
+		settleCmd   *redis.Cmd
+		read        *redis.Cmd
+		entries     []entry
 	)
 	defer func() {
 		s.leases.Lock()
 		defer s.leases.Unlock()
-		s.admit(entries, asked)
-		if s.fetching -= t.fetches(); t.overlaps {
-			s.overlap.places -= t.places()
+		s.admit(entries, requestedAt)
+		s.inTransit -= t.fetchCount()
+		if t.overlaps {
+			s.overlap.reserved -= t.maxEntries()
 		}
 		s.leases.Changed.Broadcast()
 	}()
-	if slices.ContainsFunc(plain, settlement.isCopy) {
-		plain = slices.DeleteFunc(slices.Clone(plain), settlement.isCopy)
+	if slices.ContainsFunc(nonCopies, settlement.isCopy) {
+		nonCopies = slices.DeleteFunc(slices.Clone(nonCopies), settlement.isCopy)
 	}
-	if len(plain) > 0 {
+	if len(nonCopies) > 0 {
 		eval := settleScript.EvalSha
-		if !s.loaded {
-			eval, s.loaded = settleScript.Eval, true
+		if !s.isScriptLoaded {
+			eval, s.isScriptLoaded = settleScript.Eval, true
 		}
-		settled = eval(ctx, pipe, s.b.keys(), s.b.settleArgs(s.owner, t.owns, plain)...)
+		settleCmd = eval(ctx, pipe, s.b.keys(), s.b.settleArgs(s.owner, t.maxPending, nonCopies)...)
 	}
-	finishCopies := s.sendCopies(ctx, pipe, t.settle)
+	finishCopies := s.sendCopies(ctx, pipe, t.settlements)
 	if t.read {
-		read = s.sendRead(ctx, pipe, t.want)
+		read = s.sendRead(ctx, pipe, t.fetchLimit)
 	}
 	_, _ = pipe.Exec(ctx) // each command has its own error
 	err := finishCopies()
-	if settled != nil {
-		err = cmp.Or(s.finishSettle(ctx, plain, settled), err)
+	if settleCmd != nil {
+		err = cmp.Or(s.finishSettle(ctx, nonCopies, settleCmd), err)
 	}
 	if err == nil && t.read {
-		entries, err = s.finishRead(read, t.want)
+		entries, err = s.finishRead(read, t.fetchLimit)
 	}
 	if err == nil && t.sweep {
 		err = s.sweep(ctx)
 	}
 	if err == nil && t.claim {
-		entries, err = s.claim(ctx, t.want)
+		entries, err = s.claim(ctx, t.fetchLimit)
 	}
 	if err == nil && t.peek {
 		err = s.peek(ctx)
@@ -216,18 +227,18 @@ func (s *session) take(ctx context.Context, t turn) error {
 	return err
 }
 
-// sweep does the periodic work that needs no place in the window.
+// sweep does the periodic work that needs no capacity in the window.
 func (s *session) sweep(ctx context.Context) error {
-	err := cmp.Or(s.b.releaseOrphans(ctx), s.b.checkExpiry(ctx))
+	err := cmp.Or(s.b.releaseLeftovers(ctx), s.b.checkExpiry(ctx))
 	if err != nil || !s.b.trims() {
 		return err
 	}
 	q := s.b.queue.Redis
 	reply, err := trimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner,
 		time.Duration(q.KeepAcked).Milliseconds(), trimBatch, s.cleanedTo, fetchBytes).Slice()
-	s.cleanedTo = at[string](reply, 1)
-	s.b.pinned.Store(s.cleanedTo != "")
-	if at[string](reply, 0) == "more" {
+	s.cleanedTo = elementAt[string](reply, 1)
+	s.b.isTrimBlocked.Store(s.cleanedTo != "")
+	if elementAt[string](reply, 0) == "more" {
 		s.leases.Lock()
 		defer s.leases.Unlock()
 		s.sweepAt, s.restUntil = time.Now().Add(linger), time.Time{}

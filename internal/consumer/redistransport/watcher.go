@@ -15,10 +15,10 @@ import (
 const (
 	// maxReads is how many connections a watcher blocks at most.
 	maxReads = 3
-	// blockFor is how long one XREAD waits. The read on the last connection waits only blockBriefly, because no
+	// blockTime is how long one XREAD waits. The read on the last connection waits only shortBlockTime, because no
 	// further stream can be watched until a read ends.
-	blockFor     = 2 * time.Second
-	blockBriefly = 20 * time.Millisecond
+	blockTime      = 2 * time.Second
+	shortBlockTime = 20 * time.Millisecond
 )
 
 // watcher waits for new entries in all idle streams of a client with one XREAD. A blocked read cannot be changed, so
@@ -30,7 +30,7 @@ type watcher struct {
 	mu      sync.Mutex
 	waiters map[*waiter]struct{}
 	// reads are in flight.
-	reads []*read
+	reads []*blockingRead
 }
 
 // waiter waits for an entry after an id.
@@ -39,10 +39,10 @@ type waiter struct {
 	done          chan error
 }
 
-// read has the id after which it reads each stream.
-type read struct{ after map[string]string }
+// blockingRead has the id after which it reads each stream.
+type blockingRead struct{ after map[string]string }
 
-func (x *waiter) coveredBy(r *read) bool {
+func (x *waiter) coveredBy(r *blockingRead) bool {
 	id, found := r.after[x.stream]
 	return found && redisapi.CompareIDs(id, x.after) <= 0
 }
@@ -55,13 +55,13 @@ func newWatcher(conn *redisapi.Conn) *watcher {
 	return w
 }
 
-// await returns nil when a stream may have an entry after an id, and redis.Nil when ctx ends. Any other error may be
-// that of another stream.
+// await returns nil when a stream may have an entry after an id, and redis.Nil when ctx ends. Any other error may
+// concern another stream.
 func (w *watcher) await(ctx context.Context, stream, after string) error {
 	x := &waiter{stream, after, make(chan error, 1)}
 	w.mu.Lock()
 	w.waiters[x] = struct{}{}
-	w.cover() //nolint:contextcheck // a read serves other waiters too
+	w.ensureRead() //nolint:contextcheck // a read serves other waiters too
 	w.mu.Unlock()
 	select {
 	case err := <-x.done:
@@ -74,45 +74,46 @@ func (w *watcher) await(ctx context.Context, stream, after string) error {
 	}
 }
 
-// cover starts a read if a waiter has none. w.mu is held.
-func (w *watcher) cover() {
-	r, needed := &read{map[string]string{}}, false
+// ensureRead starts a read if no read in flight covers some waiter. w.mu is held.
+func (w *watcher) ensureRead() {
+	r, isNeeded := &blockingRead{map[string]string{}}, false
 	for x := range w.waiters {
-		needed = needed || !slices.ContainsFunc(w.reads, x.coveredBy)
+		isNeeded = isNeeded || !slices.ContainsFunc(w.reads, x.coveredBy)
 		if !x.coveredBy(r) {
 			r.after[x.stream] = x.after
 		}
 	}
-	if !needed || len(w.reads) == w.limit {
+	if !isNeeded || len(w.reads) == w.limit {
 		return
 	}
-	block := blockFor
-	if w.reads = append(w.reads, r); len(w.reads) == w.limit {
-		block = blockBriefly
+	block := blockTime
+	w.reads = append(w.reads, r)
+	if len(w.reads) == w.limit {
+		block = shortBlockTime
 	}
 	go w.run(r, block)
 }
 
-func (w *watcher) run(r *read, block time.Duration) {
+func (w *watcher) run(r *blockingRead, block time.Duration) {
 	var streams, ids []string
 	for stream, id := range r.after {
 		streams, ids = append(streams, stream), append(ids, id)
 	}
 	args := &redis.XReadArgs{Streams: append(streams, ids...), Count: 1, Block: block}
-	found, err := w.conn.XRead(context.Background(), args).Result()
-	failed := err != nil && !errors.Is(err, redis.Nil)
+	results, err := w.conn.XRead(context.Background(), args).Result()
+	hasFailed := err != nil && !errors.Is(err, redis.Nil)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for x := range w.waiters {
-		if failed || slices.ContainsFunc(found, func(s redis.XStream) bool { return s.Stream == x.stream }) {
+		if hasFailed || slices.ContainsFunc(results, func(s redis.XStream) bool { return s.Stream == x.stream }) {
 			x.done <- err
 			delete(w.waiters, x)
 		}
 	}
-	w.reads = slices.DeleteFunc(w.reads, func(other *read) bool { return other == r })
+	w.reads = slices.DeleteFunc(w.reads, func(other *blockingRead) bool { return other == r })
 	time.AfterFunc(linger, func() { // the streams that woke are often idle again by then, which saves a read
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.cover()
+		w.ensureRead()
 	})
 }
