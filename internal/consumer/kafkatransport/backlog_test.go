@@ -17,7 +17,7 @@ func filled(t *testing.T, window, metadataLimit int) *session {
 	t.Cleanup(func() { s.fail(errClosed) })
 	m, p := s.memberOf("g"), newPartition(source{}, 0, 0, "")
 	s.sequenced, m.metadataLimit, p.member = true, metadataLimit, m
-	m.partitions = map[position]*partition{{"t", 0}: p, {"t", 1}: {}}
+	m.partitions = map[topicPartition]*partition{{"t", 0}: p, {"t", 1}: {}}
 	fetch := kgo.FetchPartition{HighWatermark: 2000}
 	for offset := range fetch.HighWatermark {
 		fetch.Records = append(fetch.Records, &kgo.Record{Offset: offset, Key: []byte{"ab"[offset%2]}})
@@ -49,10 +49,10 @@ func TestSlowKeyDelaysNoPoll(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := filled(t, 10_000, progress.MaxMetadata)
-		if s.isHungry() {
+		if s.needsPoll() {
 			t.Error("a partition that has just filled asks for more records")
 		}
-		if time.Sleep(time.Second); !s.isHungry() {
+		if time.Sleep(time.Second); !s.needsPoll() {
 			t.Error("the other partition waits for the slow key")
 		}
 	})

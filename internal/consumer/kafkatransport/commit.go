@@ -14,56 +14,56 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// commitEvery is the pause between commits. A crash repeats the work of about this long.
-const commitEvery = 200 * time.Millisecond
+// commitInterval is the pause between commits. A crash repeats the work of about this long.
+const commitInterval = 200 * time.Millisecond
 
 // snapshot is the state of a partition at one version.
 type snapshot struct {
 	*partition
-	state progress.State
-	of    uint64
+	state        progress.State
+	stateVersion uint64
 }
 
 // commitRegularly commits the partitions that have changed, until the session ends.
 func (m *member) commitRegularly() {
 	s := m.s
-	ticker := time.NewTicker(commitEvery)
+	ticker := time.NewTicker(commitInterval)
 	defer ticker.Stop()
 	for {
 		select {
-		case <-s.alive.Done():
+		case <-s.lifetime.Done():
 			return
 		case <-ticker.C:
-		case <-m.urgent:
+		case <-m.commitRequests:
 		}
 		if err := m.commitChanges(); kafkaapi.IsDenied(err) {
 			s.fail(err)
 		} else if err != nil {
 			s.b.log.Debug("a commit failed; will try again", "group", m.group, "error", err)
-			_ = sleep.For(s.alive, commitEvery) // the next select sees the end
+			_ = sleep.For(s.lifetime, commitInterval) // the next select sees the end
 		}
 	}
 }
 
 func (m *member) commitChanges() error {
-	m.turn <- struct{}{}
-	defer func() { <-m.turn }()
+	m.commitLock <- struct{}{}
+	defer func() { <-m.commitLock }()
 	// The end of the session does not cancel the request, because it could then overtake the last commit.
 	ctx, cancel := context.WithTimeout(context.Background(), kafkaapi.RequestTimeout)
 	defer cancel()
-	var changed []snapshot
+	var snapshots []snapshot
 	m.s.mu.Lock()
 	m.endCommit = cancel
 	for _, p := range m.partitions {
-		if p.version != p.committed {
-			changed = append(changed, snapshot{p, p.state(false), p.version})
+		if p.version != p.committedVersion {
+			snapshots = append(snapshots, snapshot{p, p.state(false), p.version})
 		}
 	}
 	m.s.mu.Unlock()
-	err := m.commit(ctx, changed)
+	err := m.commit(ctx, snapshots)
 	m.s.mu.Lock()
 	defer m.s.mu.Unlock()
-	m.committing.note(err)
+	m.commitFailure.recordResult(err)
 	return err
 }
 
@@ -74,31 +74,31 @@ func (m *member) handOver(ctx context.Context, parts []*partition) {
 	}
 	m.s.change(func() {
 		for _, p := range parts {
-			p.phase.CompareAndSwap(owned, leaving)
+			p.phase.CompareAndSwap(phaseOwned, phaseLeaving)
 		}
 	})
 	defer context.AfterFunc(ctx, func() { m.s.change(func() { m.endCommit() }) })()
-	m.turn <- struct{}{}
-	defer func() { <-m.turn }()
-	var last []snapshot
+	m.commitLock <- struct{}{}
+	defer func() { <-m.commitLock }()
+	var finalSnapshots []snapshot
 	m.s.change(func() {
 		for _, p := range parts {
-			if p.phase.Load() == gone {
+			if p.phase.Load() == phaseGone {
 				continue
 			}
 			if p.version > 0 {
-				last = append(last, snapshot{p, p.state(true), p.version})
+				finalSnapshots = append(finalSnapshots, snapshot{p, p.state(true), p.version})
 			}
 			m.drop(p)
 		}
 	})
-	if err := m.commit(ctx, last); err != nil {
+	if err := m.commit(ctx, finalSnapshots); err != nil {
 		m.s.b.log.Warn("the last commit of some partitions failed, so their next consumer repeats some messages",
 			"group", m.group, "error", err)
 	}
 }
 
-// commit commits snapshots. The caller has the turn.
+// commit commits snapshots. The caller holds m.commitLock.
 func (m *member) commit(ctx context.Context, snapshots []snapshot) error {
 	if len(snapshots) == 0 {
 		return nil
@@ -116,18 +116,18 @@ func (m *member) commit(ctx context.Context, snapshots []snapshot) error {
 
 // send sends one request, and notes which snapshots the broker has.
 func (m *member) send(ctx context.Context, snapshots []snapshot) (failure error) {
-	type encoded struct {
+	type encodedSnapshot struct {
 		snapshot
-		metadata string
-		lowered  int64
+		metadata       string
+		omittedOffsets int64
 	}
-	sent, offsets := map[position]encoded{}, map[string]map[int32]kgo.EpochOffset{}
+	byPartition, offsets := map[topicPartition]encodedSnapshot{}, map[string]map[int32]kgo.EpochOffset{}
 	for _, x := range snapshots {
-		metadata, lowered := x.state.Encode(m.metadataLimit)
-		if lowered > 0 && !m.s.b.work { // a cursor's marks matter more than the handler's counts
-			metadata, lowered = x.state.WithoutHistory().Encode(m.metadataLimit)
+		metadata, omittedOffsets := x.state.Encode(m.metadataLimit)
+		if omittedOffsets > 0 && !m.s.b.isWorkQueue { // for dead letters, the settled offsets matter more than retry counts
+			metadata, omittedOffsets = x.state.WithoutHistory().Encode(m.metadataLimit)
 		}
-		sent[position{x.topic, x.number}] = encoded{x, metadata, lowered}
+		byPartition[topicPartition{x.topic, x.number}] = encodedSnapshot{x, metadata, omittedOffsets}
 		if offsets[x.topic] == nil {
 			offsets[x.topic] = map[int32]kgo.EpochOffset{}
 		}
@@ -136,7 +136,7 @@ func (m *member) send(ctx context.Context, snapshots []snapshot) (failure error)
 	ctx = kgo.PreCommitFnContext(ctx, func(request *kmsg.OffsetCommitRequest) error {
 		for _, t := range request.Topics {
 			for i, p := range t.Partitions {
-				t.Partitions[i].Metadata = new(sent[position{t.Topic, p.Partition}].metadata)
+				t.Partitions[i].Metadata = new(byPartition[topicPartition{t.Topic, p.Partition}].metadata)
 			}
 		}
 		return nil
@@ -153,14 +153,14 @@ func (m *member) send(ctx context.Context, snapshots []snapshot) (failure error)
 	defer m.s.mu.Unlock()
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
-			x, asked := sent[position{m.nameOf(t.Topic, t.TopicID), p.Partition}]
-			if err := kerr.ErrorForCode(p.ErrorCode); err == nil && asked {
-				x.committed, x.open, x.overflow = x.of, true, x.lowered > 0
+			x, wasSent := byPartition[topicPartition{m.nameOf(t.Topic, t.TopicID), p.Partition}]
+			if err := kerr.ErrorForCode(p.ErrorCode); err == nil && wasSent {
+				x.committedVersion, x.isMarkedOpen, x.hasOverflow = x.stateVersion, true, x.omittedOffsets > 0
 			} else if !errors.Is(failure, err) {
 				failure = errors.Join(failure, err)
 			}
 		}
 	}
-	m.announce()
+	m.broadcastChange()
 	return failure
 }

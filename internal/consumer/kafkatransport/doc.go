@@ -9,7 +9,7 @@
 //	member.go     the membership in one group: partitions come and go
 //	fetch.go      polling, and pausing full partitions
 //	commit.go     commits, one at a time
-//	watch.go      what a fetch does not report: deleted records and topics, and partitions without a leader
+//	watch.go      problems that no fetch reports: deleted records and topics, and partitions without a leader
 //	producer.go   confirmed writes to one topic
 //	publisher.go  copies for hold, dead-letter and parked queues
 //	sender.go     new messages
@@ -17,7 +17,7 @@
 //
 // # Crashes
 //
-// A partition's first commit marks it as open, and a clean handover clears the mark. An owner that finds the mark is
-// careful with the records that the last owner may have reached: it commits each handler call before the call begins.
-// A record that crashes the process thus collects a count, by which the engine isolates and finally dead-letters it.
+// A partition's first commit marks it as open, and a clean handover clears the mark. An owner that finds the mark
+// tracks the records that the previous owner may have reached: it commits each handler call before the call begins. A
+// record that crashes the process thus collects a count, by which the engine isolates and finally dead-letters it.
 package kafkatransport

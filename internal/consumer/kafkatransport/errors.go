@@ -14,8 +14,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// require checks that a topic exists and that the user may read or write it. It returns the topic's id.
-func require(ctx context.Context, client *kgo.Client, topic string, operation kmsg.ACLOperation) ([16]byte, error) {
+// requireTopic checks that a topic exists and that the user may read or write it. It returns the topic's id.
+func requireTopic(
+	ctx context.Context, client *kgo.Client, topic string, operation kmsg.ACLOperation,
+) ([16]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
 	request := kmsg.MetadataRequest{
@@ -26,7 +28,7 @@ func require(ctx context.Context, client *kgo.Client, topic string, operation km
 		return [16]byte{}, err
 	}
 	t := response.Topics[0]
-	if allowed := t.AuthorizedOperations; t.ErrorCode == 0 && allowed > 0 && allowed&(1<<operation) == 0 {
+	if operations := t.AuthorizedOperations; t.ErrorCode == 0 && operations > 0 && operations&(1<<operation) == 0 {
 		t.ErrorCode = kerr.TopicAuthorizationFailed.Code
 	}
 	if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
@@ -35,8 +37,8 @@ func require(ctx context.Context, client *kgo.Client, topic string, operation km
 	return t.TopicID, nil
 }
 
-// isRemovedHold reports whether the results of require say that an edit has removed a hold topic. If the user's ACLs
-// went with it, Kafka denies access and gives no id.
+// isRemovedHold reports whether the results of requireTopic say that an edit has removed a hold topic. If the user's
+// ACLs went with it, Kafka denies access and gives no id.
 func (cfg Config) isRemovedHold(topic string, id [16]byte, err error) bool {
 	for _, hold := range cfg.Manifest.HoldQueues {
 		if hold.Kafka.Topic == topic {
@@ -63,14 +65,14 @@ func requireGroup(ctx context.Context, client *kgo.Client, group string) error {
 
 // kindOf classifies an error as a kind of [redeliver.BindError].
 func kindOf(err error) error {
-	switch refusal, answered := errors.AsType[*kerr.Error](err); {
+	switch kafkaErr, isKafkaError := errors.AsType[*kerr.Error](err); {
 	case kafkaapi.IsDenied(err):
 		return redeliver.ErrPermission
 	case kafkaapi.IsMissing(err):
 		return redeliver.ErrQueueNotFound
 	case kafkaapi.IsCredentials(err):
 		return redeliver.ErrCredentials
-	case answered && !refusal.Retriable:
+	case isKafkaError && !kafkaErr.Retriable:
 		return redeliver.ErrRefused
 	default:
 		return redeliver.ErrUnreachable
@@ -95,8 +97,8 @@ func (cfg Config) BindError(topic string, err error) error {
 	return e
 }
 
-// lost says why a failure ends a session.
-func lost(err error) error {
+// lostError wraps a failure that ends a session in a [consumer.LostError].
+func lostError(err error) error {
 	reason := consumer.LostConnection
 	if kafkaapi.IsMissing(err) {
 		reason = consumer.LostQueueDeleted

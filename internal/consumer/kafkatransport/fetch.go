@@ -16,72 +16,72 @@ const (
 	// fetchMaxWait also bounds how long a resumed partition waits for the open fetch of others.
 	fetchMaxWait  = 500 * time.Millisecond
 	fetchMaxBytes = 16 << 20
-	// pollEvery is the longest time between two polls. A backlog in one partition thus delays no other.
-	pollEvery = 250 * time.Millisecond
+	// maxPollInterval is the longest time between two polls. A backlog in one partition thus delays no other.
+	maxPollInterval = 250 * time.Millisecond
 	// A partition is paused above pauseBytes of fetched records, or above its share of pauseAllBytes.
 	pauseBytes, pauseAllBytes = 2 << 20, 32 << 20
 )
 
 // fetch polls until the session ends. It polls at once if nothing is ready, so that fast consumers never pause a
-// partition: the client discards what it has prefetched for a paused one.
+// partition: the client discards the prefetched records of a paused partition.
 func (m *member) fetch() {
 	s := m.s
-	timer := time.NewTimer(pollEvery)
+	timer := time.NewTimer(maxPollInterval)
 	defer timer.Stop()
-	for s.alive.Err() == nil {
+	for s.lifetime.Err() == nil {
 		if m.poll() {
 			continue
 		}
-		timer.Reset(pollEvery)
+		timer.Reset(maxPollInterval)
 		select {
-		case <-s.alive.Done():
-		case <-m.hungry:
+		case <-s.lifetime.Done():
+		case <-m.pollRequests:
 		case <-timer.C:
 		}
 	}
 }
 
 // poll polls once, and reports whether the next poll should follow at once.
-func (m *member) poll() (again bool) {
+func (m *member) poll() (pollAgain bool) {
 	s := m.s
-	ctx, cancel := context.WithTimeout(s.alive, pollEvery)
+	ctx, cancel := context.WithTimeout(s.lifetime, maxPollInterval)
 	defer cancel()
-	taken := make(chan struct{})
-	defer close(taken)
-	full := map[string][]int32{}
+	pollDone := make(chan struct{})
+	defer close(pollDone)
+	fullPartitions := map[string][]int32{}
 	s.mu.Lock()
-	m.endPoll = func() { cancel(); <-taken }
+	m.endPoll = func() { cancel(); <-pollDone }
 	for _, p := range m.partitions {
-		if p.fetchedBytes > min(pauseBytes, pauseAllBytes/len(m.partitions)) {
-			full[p.topic] = append(full[p.topic], p.number)
+		if p.bufferBytes > min(pauseBytes, pauseAllBytes/len(m.partitions)) {
+			fullPartitions[p.topic] = append(fullPartitions[p.topic], p.number)
 		}
 	}
 	s.mu.Unlock()
-	m.pauseOnly(full)
+	m.pauseOnly(fullPartitions)
 
 	fetches := m.client.PollFetches(ctx)
-	now, records := time.Now(), false
+	now, hasRecords := time.Now(), false
 	for _, f := range fetches {
 		for _, t := range f.Topics {
 			for i := range t.Partitions {
-				records = m.take(t.Topic, &t.Partitions[i], now) || records
+				hasRecords = m.addFetch(t.Topic, &t.Partitions[i], now) || hasRecords
 			}
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	select {
-	case <-m.hungry: // that was before these records
+	case <-m.pollRequests: // discard a request that is older than these records
 	default:
 	}
-	return s.isHungry() || !records
+	return s.needsPoll() || !hasRecords
 }
 
 // pauseOnly pauses these partitions and resumes all others. The client's pauses outlive a rebalance.
-func (m *member) pauseOnly(full map[string][]int32) {
-	resume := m.client.PauseFetchPartitions(full)
+func (m *member) pauseOnly(fullPartitions map[string][]int32) {
+	resume := m.client.PauseFetchPartitions(fullPartitions)
 	for topic, numbers := range resume {
-		resume[topic] = slices.DeleteFunc(numbers, func(n int32) bool { return slices.Contains(full[topic], n) })
+		resume[topic] = slices.DeleteFunc(numbers, func(n int32) bool { return slices.Contains(fullPartitions[topic], n) })
 		if len(resume[topic]) == 0 {
 			delete(resume, topic)
 		}
@@ -91,47 +91,48 @@ func (m *member) pauseOnly(full map[string][]int32) {
 	}
 }
 
-// take takes a partition's part of a poll, and reports whether it has records.
-func (m *member) take(topic string, f *kgo.FetchPartition, now time.Time) bool {
+// addFetch buffers a partition's part of a poll, and reports whether it has records.
+func (m *member) addFetch(topic string, f *kgo.FetchPartition, now time.Time) bool {
 	s := m.s
 	var (
-		p         *partition
-		deleted   int64
-		fromFirst bool
+		p                   *partition
+		deletedOffsets      int64
+		startsWithoutOffset bool
 	)
-	loss, truncated := errors.AsType[*kgo.ErrDataLoss](f.Err)
+	loss, isTruncated := errors.AsType[*kgo.ErrDataLoss](f.Err)
 	s.change(func() {
-		if p = m.partitions[position{topic, f.Partition}]; p == nil || len(f.Records) == 0 && !truncated {
+		p = m.partitions[topicPartition{topic, f.Partition}]
+		if p == nil || len(f.Records) == 0 && !isTruncated {
 			return
 		}
 		if len(f.Records) > 0 {
-			fromFirst = p.noOffset && !p.checked
-			deleted = p.add(f, now)
+			startsWithoutOffset = p.noOffset && !p.hasFetched
+			deletedOffsets = p.add(f, now)
 		}
-		if truncated && loss.ResetTo < p.end {
+		if isTruncated && loss.ResetTo < p.end {
 			p.rewind(loss.ResetTo)
 		}
 		s.dequeue(p)
 		s.enqueue(p)
 	})
-	s.b.reportDeleted(p, deleted)
-	if fromFirst {
-		s.b.reportHistory(p, f)
+	s.b.reportDeleted(p, deletedOffsets)
+	if startsWithoutOffset {
+		s.b.warnNoOffset(p, f)
 	}
-	switch _, rejoins := errors.AsType[*kgo.ErrGroupSession](f.Err); {
-	case truncated:
+	switch _, isSessionError := errors.AsType[*kgo.ErrGroupSession](f.Err); {
+	case isTruncated:
 		s.b.log.Error("Kafka has lost the end of a partition; disable unclean leader election", "error", f.Err)
-	case rejoins && !kafkaapi.IsDenied(f.Err) && !kafkaapi.IsCredentials(f.Err):
+	case isSessionError && !kafkaapi.IsDenied(f.Err) && !kafkaapi.IsCredentials(f.Err):
 		s.b.log.Warn("the consumer has lost its partitions, and rejoins its group", "group", m.group, "error", f.Err)
 		s.change(func() {
-			if len(m.partitions) == 0 { // else it is back already
-				m.joining.note(f.Err)
+			if len(m.partitions) == 0 { // else it has already rejoined
+				m.joinFailure.recordResult(f.Err)
 			}
 		})
 	case f.Err == nil, errors.Is(f.Err, context.DeadlineExceeded), errors.Is(f.Err, context.Canceled):
-	case rejoins:
+	case isSessionError:
 		s.fail(fmt.Errorf("group %q: %w", m.group, f.Err))
-	case s.b.canDoWithout(topic, f.Err): // watch reports it
+	case s.b.isOptionalAndMissing(topic, f.Err): // watch reports it
 	default: // the client may never fetch this partition again
 		s.fail(fmt.Errorf("fetching partition %d of %q: %w", f.Partition, topic, f.Err))
 	}

@@ -16,35 +16,36 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// position names a partition.
-type position struct {
+// topicPartition names a partition.
+type topicPartition struct {
 	topic  string
 	number int32
 }
 
 // member is a session's client in one group.
 type member struct {
-	s       *session
-	group   string
-	sources map[string]source
-	names   map[[16]byte]string
-	client  *kgo.Client
-	// created is closed once client is set. disconnect ends all its requests.
-	created    chan struct{}
-	disconnect context.CancelFunc
-	// hungry asks for a poll, and urgent for a commit.
-	hungry, urgent chan struct{}
-	// turn is held from the snapshot of a commit until its answer. A change of metadataLimit needs the lock too.
-	turn          chan struct{}
+	s          *session
+	group      string
+	sources    map[string]source
+	topicNames map[[16]byte]string
+	client     *kgo.Client
+	// clientReady is closed once client is set. disconnect ends all its requests.
+	clientReady chan struct{}
+	disconnect  context.CancelFunc
+	// pollRequests asks for a poll, and commitRequests for a commit.
+	pollRequests, commitRequests chan struct{}
+	// commitLock is held from the snapshot of a commit until its answer. A change of metadataLimit also needs the
+	// session's lock.
+	commitLock    chan struct{}
 	metadataLimit int
 
-	// The rest belongs to the session's lock.
-	partitions map[position]*partition
+	// The session's lock guards the remaining fields.
+	partitions map[topicPartition]*partition
 	// changed is closed and replaced after a commit, and when a leaving partition has no running handler left.
 	changed chan struct{}
 	// endPoll interrupts the current poll, and waits until its records are taken. endCommit cancels the current commit.
-	endPoll, endCommit            func()
-	joining, committing, watching trouble
+	endPoll, endCommit                       func()
+	joinFailure, commitFailure, watchFailure failureStreak
 }
 
 // memberOf returns the member of a group, and adds it if necessary.
@@ -53,33 +54,35 @@ func (s *session) memberOf(group string) *member {
 		return s.members[i]
 	}
 	m := &member{
-		s: s, group: group, sources: map[string]source{}, names: map[[16]byte]string{}, created: make(chan struct{}),
-		hungry: make(chan struct{}, 1), urgent: make(chan struct{}, 1), turn: make(chan struct{}, 1),
-		metadataLimit: progress.MaxMetadata, partitions: map[position]*partition{}, changed: make(chan struct{}),
-		endPoll: func() {}, endCommit: func() {}, joining: trouble{since: time.Now()},
+		s: s, group: group, sources: map[string]source{}, topicNames: map[[16]byte]string{}, clientReady: make(chan struct{}),
+		pollRequests: make(chan struct{}, 1), commitRequests: make(chan struct{}, 1), commitLock: make(chan struct{}, 1),
+		metadataLimit: progress.MaxMetadata, partitions: map[topicPartition]*partition{}, changed: make(chan struct{}),
+		endPoll: func() {}, endCommit: func() {}, joinFailure: failureStreak{since: time.Now()},
 	}
 	s.members = append(s.members, m)
 	return m
 }
 
-func (m *member) add(from source, id [16]byte) { m.sources[from.topic], m.names[id] = from, from.topic }
+func (m *member) add(src source, id [16]byte) {
+	m.sources[src.topic], m.topicNames[id] = src, src.topic
+}
 
 func (m *member) topics() []string { return slices.Sorted(maps.Keys(m.sources)) }
 
 // nameOf returns the name of a topic in a response. Newer versions have only its id.
 func (m *member) nameOf(name string, id [16]byte) string {
 	if name == "" {
-		return m.names[id]
+		return m.topicNames[id]
 	}
 	return name
 }
 
 // join starts the client. serverSide says that the application has chosen KIP-848.
 func (m *member) join(serverSide bool) error {
-	defer close(m.created)
+	defer close(m.clientReady)
 	opts, err := m.s.b.cfg.withDefaults(
 		m.balancers(serverSide), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
-		kgo.MetadataMaxAge(watchEvery),     // added partitions wait that long
+		kgo.MetadataMaxAge(watchInterval),  // added partitions wait that long
 		kgo.HeartbeatInterval(time.Second), // the partitions of a member that has left wait that long
 	).Opts()
 	if err != nil {
@@ -92,8 +95,8 @@ func (m *member) join(serverSide bool) error {
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		// A transaction's marker has an offset, and the commit must pass it.
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
-		kgo.OnPartitionsAssigned(m.joined), kgo.OnOffsetsFetched(m.assigned),
-		kgo.OnPartitionsRevoked(m.revoked), kgo.OnPartitionsLost(m.lost),
+		kgo.OnPartitionsAssigned(m.onJoined), kgo.OnOffsetsFetched(m.onOffsetsFetched),
+		kgo.OnPartitionsRevoked(m.onRevoked), kgo.OnPartitionsLost(m.onLost),
 	)...)
 	if err != nil {
 		disconnect()
@@ -105,46 +108,47 @@ func (m *member) join(serverSide bool) error {
 	return nil
 }
 
-func (m *member) joined(context.Context, *kgo.Client, map[string][]int32) {
-	m.s.change(func() { m.joining.note(nil) })
+func (m *member) onJoined(context.Context, *kgo.Client, map[string][]int32) {
+	m.s.change(func() { m.joinFailure.recordResult(nil) })
 }
 
-// assigned takes over partitions. The client fetches them after it returns.
-func (m *member) assigned(_ context.Context, _ *kgo.Client, response *kmsg.OffsetFetchResponse) error {
+// onOffsetsFetched takes over partitions. The client fetches them after it returns.
+func (m *member) onOffsetsFetched(_ context.Context, _ *kgo.Client, response *kmsg.OffsetFetchResponse) error {
 	var endPoll func()
 	m.s.change(func() { endPoll = m.endPoll })
-	endPoll() // it may hold records of an earlier assignment, and they would skip those before them
-	var added []*partition
+	endPoll() // it may hold records of an earlier assignment, which would make the partition skip earlier offsets
+	var newPartitions []*partition
 	for _, t := range response.Groups[0].Topics {
-		from, known := m.sources[m.nameOf(t.Topic, t.TopicID)]
+		src, known := m.sources[m.nameOf(t.Topic, t.TopicID)]
 		if !known {
 			m.s.fail(errRecreated)
 			return errRecreated
 		}
 		for _, commit := range t.Partitions {
 			if commit.ErrorCode == 0 { // else the next poll has the error
-				added = append(added, newPartition(from, commit.Partition, commit.Offset, *cmp.Or(commit.Metadata, new(""))))
+				newPartitions = append(newPartitions,
+					newPartition(src, commit.Partition, commit.Offset, *cmp.Or(commit.Metadata, new(""))))
 			}
 		}
 	}
 	m.s.change(func() {
-		for _, p := range added {
-			at := position{p.topic, p.number}
-			if old := m.partitions[at]; old != nil {
+		for _, p := range newPartitions {
+			key := topicPartition{p.topic, p.number}
+			if old := m.partitions[key]; old != nil {
 				m.drop(old)
 			}
-			p.member, m.partitions[at] = m, p
+			p.member, m.partitions[key] = m, p
 		}
 	})
-	m.s.b.log.Debug("partitions assigned", "group", m.group, "partitions", len(added))
+	m.s.b.log.Debug("partitions assigned", "group", m.group, "partitions", len(newPartitions))
 	return nil
 }
 
-// find returns those of the partitions that the member has.
+// find returns the listed partitions that the member owns.
 func (m *member) find(topics map[string][]int32) (found []*partition) {
 	for topic, numbers := range topics {
 		for _, number := range numbers {
-			if p := m.partitions[position{topic, number}]; p != nil {
+			if p := m.partitions[topicPartition{topic, number}]; p != nil {
 				found = append(found, p)
 			}
 		}
@@ -152,19 +156,20 @@ func (m *member) find(topics map[string][]int32) (found []*partition) {
 	return found
 }
 
-// revoked hands partitions over. Their running handlers get the time of a shutdown, but the group must not time out.
-func (m *member) revoked(ctx context.Context, client *kgo.Client, topics map[string][]int32) {
-	<-m.created
+// onRevoked hands partitions over. Their running handlers get DrainTimeout, but at most half of the group's rebalance
+// timeout.
+func (m *member) onRevoked(ctx context.Context, client *kgo.Client, topics map[string][]int32) {
+	<-m.clientReady
 	s := m.s
 	rebalanceTimeout, _ := client.OptValue(kgo.RebalanceTimeout).(time.Duration)
-	grace, cancel := context.WithTimeout(s.alive, min(s.b.settings.DrainTimeout, rebalanceTimeout/2))
+	graceCtx, cancel := context.WithTimeout(s.lifetime, min(s.b.settings.DrainTimeout, rebalanceTimeout/2))
 	defer cancel()
 	s.mu.Lock()
 	parts := m.find(topics)
 	for _, p := range parts {
-		m.stop(p, leaving)
+		m.stop(p, phaseLeaving)
 	}
-	for slices.ContainsFunc(parts, func(p *partition) bool { return p.running > 0 }) && m.awaitChange(grace) {
+	for slices.ContainsFunc(parts, func(p *partition) bool { return p.running > 0 }) && m.awaitChange(graceCtx) {
 	}
 	s.mu.Unlock()
 	ctx, cancel = context.WithTimeout(ctx, kafkaapi.RequestTimeout)
@@ -172,42 +177,42 @@ func (m *member) revoked(ctx context.Context, client *kgo.Client, topics map[str
 	m.handOver(ctx, parts)
 }
 
-// lost drops partitions that the group has taken away. No commit for them may follow the next join, because Kafka
+// onLost drops partitions that the group has taken away. No commit for them may follow the next join, because Kafka
 // checks a commit's generation and not its partitions.
-func (m *member) lost(_ context.Context, _ *kgo.Client, topics map[string][]int32) {
+func (m *member) onLost(_ context.Context, _ *kgo.Client, topics map[string][]int32) {
 	m.s.change(func() {
 		for _, p := range m.find(topics) {
 			m.drop(p)
 		}
 		m.endCommit()
 	})
-	m.turn <- struct{}{}
-	<-m.turn
+	m.commitLock <- struct{}{}
+	<-m.commitLock
 }
 
-// stop ends the deliveries of a partition, and has the engine drop those that it has lost.
+// stop ends the deliveries of a partition, and has the engine drop the deliveries that are now lost.
 func (m *member) stop(p *partition, phase int32) {
 	s := m.s
 	p.phase.Store(phase)
 	s.dequeue(p)
-	s.returned = slices.DeleteFunc(s.returned, func(e *entry) bool { return e.partition == p })
-	s.revoked = true
+	s.requeuedEntries = slices.DeleteFunc(s.requeuedEntries, func(e *entry) bool { return e.partition == p })
+	s.hasRevoked = true
 	s.receivable.Signal()
 }
 
 // drop forgets a partition, and cancels its handlers.
 func (m *member) drop(p *partition) {
-	m.stop(p, gone)
-	delete(m.partitions, position{p.topic, p.number})
+	m.stop(p, phaseGone)
+	delete(m.partitions, topicPartition{p.topic, p.number})
 	m.s.unsettled.add(-p.unsettled.count, -p.unsettled.bytes)
 	m.s.b.leasesLost.Add(uint64(p.running)) //nolint:gosec // a number of handlers
-	p.fetched = nil
+	p.buffer = nil
 	if p.cancel != nil {
 		p.cancel(redeliver.ErrLeaseLost)
 	}
 }
 
-// awaitChange releases the session's lock until the next announcement. It returns false if ctx ends first.
+// awaitChange releases the session's lock until the next broadcastChange. It returns false if ctx ends first.
 func (m *member) awaitChange(ctx context.Context) bool {
 	changed := m.changed
 	m.s.mu.Unlock()
@@ -220,7 +225,7 @@ func (m *member) awaitChange(ctx context.Context) bool {
 	}
 }
 
-func (m *member) announce() {
+func (m *member) broadcastChange() {
 	close(m.changed)
 	m.changed = make(chan struct{})
 }

@@ -7,15 +7,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// MessageOf is a record as a handler gets it. The routing key is the record's key. The body of a tombstone is nil.
+// MessageOf converts a record to a handler's message. The routing key is the record's key. The body of a tombstone is
+// nil.
 func MessageOf(r *kgo.Record) (m redeliver.Message) {
-	fill(&m, r)
+	fillMessage(&m, r)
 	m.Tombstone = r.Value == nil
 	return m
 }
 
-// fill sets the fields that a record has. A message is too large to copy for each delivery.
-func fill(m *redeliver.Message, r *kgo.Record) {
+// fillMessage sets the fields that a record has. A message is too large to copy for each delivery.
+func fillMessage(m *redeliver.Message, r *kgo.Record) {
 	m.ID, m.Body, m.Headers = record.ID(r), r.Value, record.Headers(r)
 	m.RoutingKey, m.Timestamp = string(r.Key), r.Timestamp
 }

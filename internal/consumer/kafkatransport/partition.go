@@ -14,65 +14,69 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
 )
 
-// carefulSpan is how many offsets after the mark are handled carefully after a crash. If the record that caused it lies
+// crashTrackingSpan is how many offsets are tracked after a crash: their handler calls are committed before they begin.
+// The span starts at the committed Mark, the end of the delivered offsets. If the record that caused the crash lies
 // further on, the process crashes again, but each time this much closer.
-const carefulSpan = 1024
+const crashTrackingSpan = 1024
 
 // The phases of a partition.
 const (
-	owned int32 = iota
-	// leaving: running handlers may finish, and no other starts.
-	leaving
-	// gone: another consumer may have the partition.
-	gone
+	phaseOwned int32 = iota
+	// phaseLeaving: running handlers may finish, and no other starts.
+	phaseLeaving
+	// phaseGone: another consumer may have the partition.
+	phaseGone
 )
 
-// partition is one assignment of a partition to this consumer. Its fields belong to the session's lock.
+// partition is one assignment of a partition to this consumer. The session's lock guards its fields.
 //
-// Records pass from the log through fetched to the list of entries, in the order of their offsets. Below next, only the
-// entries are unsettled. From next on, inherited says what is.
+// Records pass from the log through buffer to the list of entries, in the order of their offsets. Below next, only the
+// entries are unsettled. From next on, priorState says which offsets are unsettled.
 type partition struct {
 	source
 	number int32
 	member *member
 	phase  atomic.Int32
 
-	// inherited is the state that the last owner committed. located is false while a new group has no position.
-	inherited progress.State
-	located   bool
+	// priorState is the state that the last owner committed. hasPosition is false while a new group has no position.
+	priorState  progress.State
+	hasPosition bool
 	// noOffset is true if no owner has committed.
 	noOffset bool
 	// next follows the last delivered offset, and end the last fetched one.
 	next, end int64
-	// newest is the highest timestamp of the delivered records, in milliseconds.
-	newest int64
-	// carefulTo ends the offsets that may have crashed the last owner. checked is true after the first fetch.
-	carefulTo int64
-	checked   bool
+	// maxTimestamp is the highest timestamp of the delivered records, in milliseconds.
+	maxTimestamp int64
+	// trackCrashesTo is the end of the offsets that may have crashed the last owner. hasFetched is true after the first
+	// fetch.
+	trackCrashesTo int64
+	hasFetched     bool
 
-	fetched      []fetched
-	fetchedBytes int
-	// queued is true while the partition is in the session's ready list, or timer will put it there.
-	queued bool
-	timer  *time.Timer
+	buffer      []bufferedRecord
+	bufferBytes int
+	// isQueued is true while the partition is in the session's ready list, or timer will put it there.
+	isQueued bool
+	timer    *time.Timer
 
-	// entries is the head of a ring.
+	// entries is the sentinel of a circular linked list.
 	entries   entry
 	unsettled load
 	backlog   backlog
 	running   int
 
-	// version counts the changes, and committed is the one that the broker has.
-	version, committed uint64
-	// open is true once a commit has said so. overflow is true if the last one could not list all entries.
-	open, overflow bool
+	// version counts the changes, and committedVersion is the version that the broker has.
+	version, committedVersion uint64
+	// isMarkedOpen is true once a commit has marked the partition as in use, so that the next owner can detect a crash.
+	// hasOverflow is true if the last commit could not list all entries.
+	isMarkedOpen, hasOverflow bool
 
-	ctx    context.Context //nolint:containedctx // it is that of the partition's handlers
+	ctx    context.Context //nolint:containedctx // the partition's handlers share it
 	cancel context.CancelCauseFunc
 }
 
-// fetched is a record that is not delivered yet. That of a hold queue is due at a time, in milliseconds since 1970.
-type fetched struct {
+// bufferedRecord is a record that is not delivered yet. In a hold queue, due is its delivery time, in milliseconds
+// since 1970.
+type bufferedRecord struct {
 	*kgo.Record
 	due int64
 }
@@ -83,19 +87,20 @@ type entry struct {
 	prev, succ *entry
 	record     *kgo.Record
 	history    progress.History
-	// taken is when it was delivered.
-	taken time.Time
-	// keptFrom is the timestamp from which its retention counts.
-	keptFrom int64
-	// seen is true if an earlier owner had it. careful is true if its handler calls are committed before they begin.
-	seen, careful bool
-	// detached is true if the record has its own memory.
-	detached bool
-	// reserved and failed are its part of the backlog.
-	reserved uint8
-	failed   bool
-	// begun is true from the start of a handler call until the record waits or is settled.
-	begun atomic.Bool
+	// deliveredAt is when it was delivered.
+	deliveredAt time.Time
+	// retentionStart is the timestamp from which its retention counts.
+	retentionStart int64
+	// isRedelivery is true if an earlier owner had it. tracksCrashes is true if its handler calls are committed before
+	// they begin.
+	isRedelivery, tracksCrashes bool
+	// isDetached is true if the record has its own memory.
+	isDetached bool
+	// reservedBytes and hasFailed are its part of the backlog.
+	reservedBytes uint8
+	hasFailed     bool
+	// isRunning is true from the start of a handler call until the record waits or is settled.
+	isRunning atomic.Bool
 }
 
 // load is a number of records and their size.
@@ -113,41 +118,41 @@ func sizeOf(r *kgo.Record) int {
 	return size
 }
 
-// newPartition continues from a commit. A negative offset is none.
-func newPartition(from source, number int32, offset int64, metadata string) *partition {
-	p := &partition{source: from, number: number, located: offset >= 0, noOffset: offset < 0}
+// newPartition continues from a commit. A negative offset means that there is no commit.
+func newPartition(src source, number int32, offset int64, metadata string) *partition {
+	p := &partition{source: src, number: number, hasPosition: offset >= 0, noOffset: offset < 0}
 	p.entries.prev, p.entries.succ = &p.entries, &p.entries
-	p.inherited, _ = progress.Decode(offset, metadata)
-	p.next, p.end = p.inherited.Offset(), p.inherited.Offset()
-	if p.inherited.Open {
-		p.carefulTo = p.inherited.Mark + carefulSpan
+	p.priorState, _ = progress.Decode(offset, metadata)
+	p.next, p.end = p.priorState.Offset(), p.priorState.Offset()
+	if p.priorState.Open {
+		p.trackCrashesTo = p.priorState.Mark + crashTrackingSpan
 	}
 	return p
 }
 
 // add takes the records of a fetch. It returns how many unsettled offsets are no longer in the log.
-func (p *partition) add(f *kgo.FetchPartition, now time.Time) (deleted int64) {
+func (p *partition) add(f *kgo.FetchPartition, now time.Time) (deletedOffsets int64) {
 	first := f.Records[0].Offset
 	if first < p.end {
 		p.rewind(first)
 	}
-	if !p.checked {
-		p.checked, p.carefulTo = true, min(p.carefulTo, f.HighWatermark)
-		p.inherited = truncate(p.inherited, f.HighWatermark)
+	if !p.hasFetched {
+		p.hasFetched, p.trackCrashesTo = true, min(p.trackCrashesTo, f.HighWatermark)
+		p.priorState = truncate(p.priorState, f.HighWatermark)
 	}
-	deleted = p.skipTo(min(first, f.LogStartOffset))
-	p.fetched = slices.Grow(p.fetched, len(f.Records))
+	deletedOffsets = p.skipTo(min(first, f.LogStartOffset))
+	p.buffer = slices.Grow(p.buffer, len(f.Records))
 	for _, r := range f.Records {
-		if p.end < r.Offset && p.end < p.inherited.Mark { // compaction removes records too
-			deleted += p.inherited.Count(p.end, min(r.Offset, p.inherited.Mark))
+		if p.end < r.Offset && p.end < p.priorState.Mark { // compaction removes records too
+			deletedOffsets += p.priorState.Count(p.end, min(r.Offset, p.priorState.Mark))
 		}
 		p.end = r.Offset + 1
-		if !r.Attrs.IsControl() && (r.Offset >= p.inherited.Mark || !p.inherited.Settled(r.Offset)) {
-			p.fetched, p.fetchedBytes = append(p.fetched, fetched{r, p.dueOf(r, now)}), p.fetchedBytes+sizeOf(r)
+		if !r.Attrs.IsControl() && (r.Offset >= p.priorState.Mark || !p.priorState.Settled(r.Offset)) {
+			p.buffer, p.bufferBytes = append(p.buffer, bufferedRecord{r, p.dueOf(r, now)}), p.bufferBytes+sizeOf(r)
 		}
 	}
 	p.catchUp()
-	return deleted
+	return deletedOffsets
 }
 
 // dueOf returns when a record may be delivered. A wrong clock or header cannot block a hold queue beyond its delay.
@@ -160,24 +165,24 @@ func (p *partition) dueOf(r *kgo.Record, now time.Time) int64 {
 }
 
 // skipTo continues at the start of the log, if that is further on. It returns how many unsettled offsets it passes.
-func (p *partition) skipTo(start int64) (deleted int64) {
-	if p.located && start <= p.end {
+func (p *partition) skipTo(start int64) (deletedOffsets int64) {
+	if p.hasPosition && start <= p.end {
 		return 0
 	}
-	if p.located {
-		deleted = p.inherited.Count(p.end, start)
+	if p.hasPosition {
+		deletedOffsets = p.priorState.Count(p.end, start)
 	}
-	p.located, p.end = true, max(p.end, start)
+	p.hasPosition, p.end = true, max(p.end, start)
 	p.version++
 	p.catchUp()
-	return deleted
+	return deletedOffsets
 }
 
-// catchUp passes the offsets after the last delivery that have nothing to deliver.
+// catchUp advances next past the offsets after the last delivery that have nothing to deliver.
 func (p *partition) catchUp() {
 	next := p.end
-	if len(p.fetched) > 0 {
-		next = p.fetched[0].Offset
+	if len(p.buffer) > 0 {
+		next = p.buffer[0].Offset
 	}
 	if next != p.next {
 		p.next = next
@@ -191,11 +196,11 @@ func (p *partition) rewind(offset int64) {
 	for e := p.entries.prev; e != &p.entries && e.record.Offset >= offset; e = p.entries.prev {
 		e.unlink()
 	}
-	for n := len(p.fetched); n > 0 && p.fetched[n-1].Offset >= offset; n-- {
-		p.fetched, p.fetchedBytes = p.fetched[:n-1], p.fetchedBytes-sizeOf(p.fetched[n-1].Record)
+	for n := len(p.buffer); n > 0 && p.buffer[n-1].Offset >= offset; n-- {
+		p.buffer, p.bufferBytes = p.buffer[:n-1], p.bufferBytes-sizeOf(p.buffer[n-1].Record)
 	}
-	p.inherited, p.next, p.end = truncate(p.inherited, offset), min(p.next, offset), offset
-	p.newest = 0
+	p.priorState, p.next, p.end = truncate(p.priorState, offset), min(p.next, offset), offset
+	p.maxTimestamp = 0
 	p.version++
 }
 
@@ -204,30 +209,33 @@ func truncate(s progress.State, end int64) progress.State {
 	if end >= s.Mark {
 		return s
 	}
-	cut := progress.State{Open: s.Open}
+	result := progress.State{Open: s.Open}
 	for _, r := range s.Unsettled {
 		r.To = min(r.To, end)
-		cut.Append(r)
+		result.Append(r)
 	}
-	cut.Mark = end
-	return cut
+	result.Mark = end
+	return result
 }
 
 // take turns the first fetched record into an entry.
 func (p *partition) take() *entry {
-	r := p.fetched[0].Record
-	p.fetched[0] = fetched{}
-	if p.fetched, p.fetchedBytes = p.fetched[1:], p.fetchedBytes-sizeOf(r); len(p.fetched) == 0 {
-		p.fetched = nil
+	r := p.buffer[0].Record
+	p.buffer[0] = bufferedRecord{}
+	p.buffer, p.bufferBytes = p.buffer[1:], p.bufferBytes-sizeOf(r)
+	if len(p.buffer) == 0 {
+		p.buffer = nil
 	}
-	e := &entry{partition: p, record: r, prev: p.entries.prev, succ: &p.entries, seen: r.Offset < p.inherited.Mark}
+	e := &entry{
+		partition: p, record: r, prev: p.entries.prev, succ: &p.entries, isRedelivery: r.Offset < p.priorState.Mark,
+	}
 	e.prev.succ, p.entries.prev = e, e
-	p.newest = max(p.newest, r.Timestamp.UnixMilli())
-	e.keptFrom = p.newest
-	if e.seen {
-		_, e.history = p.inherited.Next(r.Offset)
+	p.maxTimestamp = max(p.maxTimestamp, r.Timestamp.UnixMilli())
+	e.retentionStart = p.maxTimestamp
+	if e.isRedelivery {
+		_, e.history = p.priorState.Next(r.Offset)
 	}
-	e.careful = r.Offset < p.carefulTo || e.history.Crashes > 0
+	e.tracksCrashes = r.Offset < p.trackCrashesTo || e.history.Crashes > 0
 	p.catchUp()
 	return e
 }
@@ -239,36 +247,36 @@ func (e *entry) unlink() {
 	}
 }
 
-// lost reports whether the engine must drop the entry. It needs no lock.
-func (e *entry) lost() bool {
+// isLost reports whether the engine must drop the entry. It needs no lock.
+func (e *entry) isLost() bool {
 	phase := e.phase.Load()
-	return phase == gone || phase == leaving && !e.begun.Load()
+	return phase == phaseGone || phase == phaseLeaving && !e.isRunning.Load()
 }
 
-// detach copies the record. A fetched one keeps its whole fetch in memory.
+// detach copies the record. A fetched record keeps its whole fetch in memory.
 func (e *entry) detach() {
 	r := *e.record
 	r.Key, r.Value, r.Headers, r.Context = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers), nil
 	for i, h := range r.Headers {
 		r.Headers[i] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
 	}
-	e.record, e.detached = &r, true
+	e.record, e.isDetached = &r, true
 }
 
-// state returns what to commit. The last commit of a clean handover charges no running handler with a crash.
-func (p *partition) state(last bool) progress.State {
-	s := progress.State{Open: !last || p.next < p.carefulTo}
+// state returns the state to commit. The last commit of a clean handover charges no running handler with a crash.
+func (p *partition) state(isFinal bool) progress.State {
+	s := progress.State{Open: !isFinal || p.next < p.trackCrashesTo}
 	for e := p.entries.succ; e != &p.entries; e = e.succ {
 		h := e.history
-		if e.careful && e.begun.Load() && !last {
+		if e.tracksCrashes && e.isRunning.Load() && !isFinal {
 			h.Crashes++
 		}
 		s.Append(progress.Run{From: e.record.Offset, To: e.record.Offset + 1, History: h})
 	}
-	for _, r := range p.inherited.Unsettled {
+	for _, r := range p.priorState.Unsettled {
 		r.From = max(r.From, p.next)
 		s.Append(r)
 	}
-	s.Mark = max(p.next, p.inherited.Mark)
+	s.Mark = max(p.next, p.priorState.Mark)
 	return s
 }

@@ -18,9 +18,9 @@ import (
 // maxRecordBytes is just below the largest request that Kafka accepts by default.
 const maxRecordBytes = 99 << 20
 
-// aloneOptions are tried in turn for a record that is too large. A topic's limit applies after compression, and the
-// original may have had a better one than the client's.
-var aloneOptions = [...][]kgo.Opt{
+// oversizeOptions are tried in turn for a record that is too large. A topic's limit applies after compression, and the
+// original may have been compressed better than the client does by default.
+var oversizeOptions = [...][]kgo.Opt{
 	nil,
 	{kgo.ProducerBatchCompression(kgo.GzipCompression().WithLevel(gzip.BestCompression))},
 	{kafkaapi.BestZstd()},
@@ -29,16 +29,17 @@ var aloneOptions = [...][]kgo.Opt{
 // producer writes to one Kafka topic. A write is confirmed once all in-sync replicas have it.
 type producer struct {
 	cfg Config
-	// defaults are options that the application's own override.
+	// defaults are options that the application's options override.
 	defaults []kgo.Opt
-	// alone is held while single writes its one record.
-	alone sync.Mutex
+	// singleMu is held while one of singleClients writes, so that its batch has only one record.
+	singleMu sync.Mutex
 
 	mu sync.Mutex
-	// batching and single are nil until they are needed. single has a client for each of aloneOptions.
-	batching *kgo.Client
-	single   [len(aloneOptions)]*kgo.Client
-	closed   bool
+	// batchClient and singleClients are nil until they are needed. singleClients has a client for each of
+	// oversizeOptions.
+	batchClient   *kgo.Client
+	singleClients [len(oversizeOptions)]*kgo.Client
+	closed        bool
 }
 
 // checkWritable checks that Kafka topics exist, and that the user may write to them. Hold topics may be gone.
@@ -49,7 +50,7 @@ func (cfg Config) checkWritable(ctx context.Context, topics ...string) error {
 	}
 	defer client.Close()
 	for _, topic := range topics {
-		id, err := require(ctx, client, topic, kmsg.ACLOperationWrite)
+		id, err := requireTopic(ctx, client, topic, kmsg.ACLOperationWrite)
 		if err != nil && !cfg.isRemovedHold(topic, id, err) {
 			return cfg.BindError(topic, err)
 		}
@@ -81,7 +82,7 @@ func (p *producer) client(slot **kgo.Client, more ...kgo.Opt) (*kgo.Client, erro
 
 // produce writes a record and does not block. It calls done on another goroutine, which must not block after a success.
 func (p *producer) produce(r *kgo.Record, done func(error)) {
-	client, err := p.client(&p.batching)
+	client, err := p.client(&p.batchClient)
 	if err != nil {
 		go done(err)
 		return
@@ -95,7 +96,7 @@ func (p *producer) produce(r *kgo.Record, done func(error)) {
 			if isTooLarge(err) {
 				done(p.produceAlone(r))
 			} else {
-				done(p.reset(&p.batching, client, err))
+				done(p.discardIfMissing(&p.batchClient, client, err))
 			}
 		}()
 	})
@@ -103,16 +104,16 @@ func (p *producer) produce(r *kgo.Record, done func(error)) {
 
 // produceAlone writes a record in a batch of its own. The topic's size limit is unknown, and applies to whole batches.
 func (p *producer) produceAlone(r *kgo.Record) (err error) {
-	p.alone.Lock()
-	defer p.alone.Unlock()
-	for i, options := range aloneOptions {
+	p.singleMu.Lock()
+	defer p.singleMu.Unlock()
+	for i, options := range oversizeOptions {
 		var client *kgo.Client
 		options = append(slices.Clone(options), kgo.ProducerBatchMaxBytes(maxRecordBytes))
-		if client, err = p.client(&p.single[i], options...); err != nil {
+		if client, err = p.client(&p.singleClients[i], options...); err != nil {
 			return err
 		}
-		fresh := &kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers}
-		err = p.reset(&p.single[i], client, client.ProduceSync(context.Background(), fresh).FirstErr())
+		recordCopy := &kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers}
+		err = p.discardIfMissing(&p.singleClients[i], client, client.ProduceSync(context.Background(), recordCopy).FirstErr())
 		if !isTooLarge(err) {
 			break
 		}
@@ -124,8 +125,9 @@ func isTooLarge(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 }
 
-// reset discards a client whose topic is missing, because it would not write to a recreated one. It returns err.
-func (p *producer) reset(slot **kgo.Client, client *kgo.Client, err error) error {
+// discardIfMissing discards a client whose topic is missing, because it would not write to a recreated topic. It
+// returns err.
+func (p *producer) discardIfMissing(slot **kgo.Client, client *kgo.Client, err error) error {
 	if !kafkaapi.IsMissing(err) {
 		return err
 	}
@@ -141,9 +143,9 @@ func (p *producer) reset(slot **kgo.Client, client *kgo.Client, err error) error
 // close fails the writes that are not confirmed.
 func (p *producer) close() {
 	p.mu.Lock()
-	clients := append([]*kgo.Client{p.batching}, p.single[:]...)
-	p.batching, p.closed = nil, true
-	clear(p.single[:])
+	clients := append([]*kgo.Client{p.batchClient}, p.singleClients[:]...)
+	p.batchClient, p.closed = nil, true
+	clear(p.singleClients[:])
 	p.mu.Unlock()
 	for _, client := range clients {
 		if client != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Publisher writes a consumer's copies. Each target has its own producer, so a missing one delays no other.
+// Publisher writes a consumer's copies. Each target has its own producer, so a missing topic delays no other.
 type Publisher struct {
 	cfg       Config
 	producers map[string]*producer
@@ -29,20 +29,20 @@ var _ consumer.Publisher = (*Publisher)(nil)
 // retry, because a copy has its timestamp before it lingers.
 const holdLinger = 20 * time.Millisecond
 
-// NewPublisher connects to nothing.
+// NewPublisher returns a publisher for the targets. It does not connect.
 func NewPublisher(cfg Config, targets []*topology.ManifestTarget, settings redeliver.Config) *Publisher {
 	p := &Publisher{cfg: cfg, producers: map[string]*producer{}}
 	for _, target := range targets {
 		p.producers[target.Kafka.Topic] = &producer{cfg: cfg}
 	}
 	// If a hold topic is missing, the retry can wait in the consumer at once.
-	forHolds := []kgo.Opt{kgo.UnknownTopicRetries(0)}
+	holdOptions := []kgo.Opt{kgo.UnknownTopicRetries(0)}
 	if settings.Prefetch == 0 && settings.MaxHeld == 0 && !settings.NoPrefetch { // else new records wait for each copy
-		forHolds = append(forHolds, kgo.ProducerLinger(holdLinger))
+		holdOptions = append(holdOptions, kgo.ProducerLinger(holdLinger))
 	}
 	for _, hold := range cfg.Manifest.HoldQueues {
-		if one := p.producers[hold.Kafka.Topic]; one != nil {
-			one.defaults = forHolds
+		if topicProducer := p.producers[hold.Kafka.Topic]; topicProducer != nil {
+			topicProducer.defaults = holdOptions
 		}
 	}
 	return p
@@ -53,35 +53,37 @@ func (p *Publisher) Check(ctx context.Context, _ []*topology.ManifestTarget) err
 	return p.cfg.checkWritable(ctx, slices.Sorted(maps.Keys(p.producers))...)
 }
 
-// Publish implements consumer.Publisher. The copy is made from the record, so it keeps what a message cannot express.
+// Publish implements consumer.Publisher. The copy is made from the record, so it keeps the details that a message
+// cannot express.
 func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 	m, e, topic := &p.cfg.Manifest, c.Entry.(*entry), c.Target.Kafka.Topic
 	maps.DeleteFunc(c.Set, func(_ string, value any) bool { return value == "" })
 	if work := m.WorkQueue.Kafka; e.topic == work.Topic || !record.HasOrigin(e.record) {
 		record.SetOrigin(c.Set, e.record, work.Group, m.Convention)
 	}
-	waits := false
+	isHold := false
 	for _, hold := range m.HoldQueues {
-		if waits = waits || hold.Kafka.Topic == topic; m.Convention == topology.Spring && hold.Kafka.Topic == topic {
+		isHold = isHold || hold.Kafka.Topic == topic
+		if m.Convention == topology.Spring && hold.Kafka.Topic == topic {
 			c.Set[record.HeaderSpringDue] = time.Now().Add(time.Duration(hold.Delay)).UnixMilli()
 		}
 	}
-	made, err := record.Copy(e.record, topic, c.Set, c.Unset)
+	recordCopy, err := record.Copy(e.record, topic, c.Set, c.Unset)
 	if err != nil {
 		go done(fmt.Errorf("%w: %w", consumer.ErrUnpublishable, err))
 		return
 	}
 	r := e.record
 	e.member.s.countCopy(1)
-	p.producers[topic].produce(made, func(err error) {
+	p.producers[topic].produce(recordCopy, func(err error) {
 		defer e.member.s.countCopy(-1)
-		if isTooLarge(err) && !waits { // without our headers it is no larger than the original
+		if isTooLarge(err) && !isHold { // without our headers it is no larger than the original
 			err = p.producers[topic].produceAlone(&kgo.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: r.Headers})
 		}
 		switch {
-		case kafkaapi.IsMissing(err), errors.Is(err, kgo.ErrClientClosed) && waits: // the producer discarded its client
+		case kafkaapi.IsMissing(err), errors.Is(err, kgo.ErrClientClosed) && isHold: // the producer discarded its client
 			err = consumer.ErrNoQueue
-		case kafkaapi.IsDenied(err) && waits: // the ACLs of a removed hold topic may be gone too
+		case kafkaapi.IsDenied(err) && isHold: // the ACLs of a removed hold topic may be gone too
 			err = fmt.Errorf("%w: %w", consumer.ErrNoQueue, err)
 		case isTooLarge(err):
 			err = fmt.Errorf("%w: %w; raise the topic's max.message.bytes", consumer.ErrUnpublishable, err)
@@ -98,8 +100,8 @@ func (*Publisher) Blocked() (string, bool) { return "", false }
 
 // Close implements consumer.Publisher.
 func (p *Publisher) Close(context.Context) error {
-	for _, one := range p.producers {
-		one.close()
+	for _, topicProducer := range p.producers {
+		topicProducer.close()
 	}
 	return nil
 }

@@ -22,29 +22,30 @@ var _ publisher.Transport = (*Sender)(nil)
 
 // OpenSender checks that the topic exists, and that the user may write to it.
 func OpenSender(ctx context.Context, cfg Config) (*Sender, error) {
-	s := &Sender{producer{cfg: cfg, defaults: []kgo.Opt{kgo.RecordPartitioner(&spreader{})}}}
+	s := &Sender{producer{cfg: cfg, defaults: []kgo.Opt{kgo.RecordPartitioner(&roundRobinPartitioner{})}}}
 	return s, cfg.checkWritable(ctx, cfg.Manifest.WorkQueue.Kafka.Topic)
 }
 
-// spreader hashes keys as Kafka does, and gives records without a key to the partitions in turn. The client's default
-// writes 64 KiB to one partition, so a single consumer would get a whole burst of jobs.
-type spreader struct {
+// roundRobinPartitioner hashes keys as Kafka does, and gives records without a key to the partitions in turn. The
+// client's default writes 64 KiB to one partition, so a single consumer would get a whole burst of jobs.
+type roundRobinPartitioner struct {
 	kgo.TopicPartitioner
-	turn int
+	lastPartition int
 }
 
-// ForTopic implements kgo.Partitioner. The first turn is random, because a process may publish only one message.
-func (*spreader) ForTopic(topic string) kgo.TopicPartitioner {
-	return &spreader{kgo.StickyKeyPartitioner(nil).ForTopic(topic), rand.IntN(1 << 30)} //nolint:gosec // no secret
+// ForTopic implements kgo.Partitioner. The first partition is random, because a process may publish only one message.
+func (*roundRobinPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
+	sticky := kgo.StickyKeyPartitioner(nil).ForTopic(topic)
+	return &roundRobinPartitioner{sticky, rand.IntN(1 << 30)} //nolint:gosec // no secret
 }
 
 // Partition implements kgo.TopicPartitioner.
-func (s *spreader) Partition(r *kgo.Record, n int) int {
+func (s *roundRobinPartitioner) Partition(r *kgo.Record, n int) int {
 	if r.Key != nil {
 		return s.TopicPartitioner.Partition(r, n)
 	}
-	s.turn = (s.turn + 1) % n
-	return s.turn
+	s.lastPartition = (s.lastPartition + 1) % n
+	return s.lastPartition
 }
 
 // Send implements publisher.Transport.

@@ -18,9 +18,9 @@ import (
 // maxUnsettledBytes bounds the delivered records, whatever the window is.
 const maxUnsettledBytes = 96 << 20
 
-// maxCopying is how many records may wait outside the window for the confirm of their copy. Without them, fast handlers
-// would wait for each write.
-const maxCopying = 4096
+// maxPendingCopies is how many records may wait outside the window for the confirm of their copy. Without this
+// allowance, fast handlers would wait for each write.
+const maxPendingCopies = 4096
 
 // maxBatch is how many records Receive takes under one lock.
 const maxBatch = 64
@@ -29,8 +29,8 @@ const maxBatch = 64
 type batch struct {
 	entries []*entry
 	next    int
-	taken   time.Time
-	// tag is that of the last delivery.
+	takenAt time.Time
+	// tag is the tag of the last delivery.
 	tag uint64
 }
 
@@ -40,32 +40,34 @@ type session struct {
 	members []*member
 	// sequenced is true if records wait for earlier ones with their key.
 	sequenced bool
-	// absent are the hold and replay topics that the session does without.
-	absent []string
-	// alive ends with the session. Its cause says why.
-	alive     context.Context //nolint:containedctx // it is the session's lifetime
-	kill      context.CancelCauseFunc
-	retention atomic.Int64
-	closeOnce sync.Once
-	batch     batch
+	// missingTopics are the hold and replay topics that the session does without.
+	missingTopics []string
+	// lifetime ends with the session. Its cause says why.
+	lifetime    context.Context //nolint:containedctx // it is the session's lifetime
+	endLifetime context.CancelCauseFunc
+	retention   atomic.Int64
+	closeOnce   sync.Once
+	batch       batch
 
 	mu sync.Mutex
 	// receivable wakes Receive.
 	receivable sync.Cond
 	// ready are the partitions whose first record is due. They take turns.
-	ready []*partition
-	turn  int
-	// returned were handed back, and are delivered again.
-	returned  []*entry
-	unsettled load
-	// window bounds inWindow. A full window reopens at refillAt, so that deliveries come in bursts.
+	ready      []*partition
+	readyIndex int
+	// requeuedEntries are delivered again.
+	requeuedEntries []*entry
+	unsettled       load
+	// window is the prefetch limit, which applies to inWindow(). A full window reopens at refillAt, so that deliveries
+	// come in bursts.
 	window, refillAt int
-	// widest is the window when it is not narrowed. Sequenced partitions share it.
-	widest int
-	// copying counts the copies in flight, of which the window makes up for at most copyCredit.
-	copying, copyCredit int
-	// revoked is true until Receive has told the engine of lost deliveries.
-	revoked, stopped bool
+	// maxWindow is the window when it is not narrowed. Sequenced partitions share it.
+	maxWindow int
+	// pendingCopies counts the copies in flight. Up to maxExemptCopies of their records do not count towards the
+	// window.
+	pendingCopies, maxExemptCopies int
+	// hasRevoked is true until Receive has told the engine of lost deliveries.
+	hasRevoked, stopped bool
 }
 
 var (
@@ -77,10 +79,10 @@ var (
 var errClosed = errors.New("the session is closed")
 
 func newSession(b *Broker, prefetch int) *session {
-	s := &session{b: b, sequenced: b.work && b.cfg.Manifest.Sequence != nil}
+	s := &session{b: b, sequenced: b.isWorkQueue && b.cfg.Manifest.Sequence != nil}
 	s.receivable.L = &s.mu
-	s.alive, s.kill = context.WithCancelCause(context.Background())
-	context.AfterFunc(s.alive, func() { s.change(func() {}) })
+	s.lifetime, s.endLifetime = context.WithCancelCause(context.Background())
+	context.AfterFunc(s.lifetime, func() { s.change(func() {}) })
 	s.Resize(consumer.Window{Places: prefetch})
 	return s
 }
@@ -94,7 +96,7 @@ func (s *session) change(do func()) {
 }
 
 // fail ends the session. The engine opens another.
-func (s *session) fail(err error) { s.kill(lost(err)) }
+func (s *session) fail(err error) { s.endLifetime(lostError(err)) }
 
 // Receive implements consumer.Session.
 func (s *session) Receive(d *consumer.Delivery) error {
@@ -106,10 +108,10 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	}
 	e := b.entries[b.next]
 	b.entries[b.next], b.next, b.tag = nil, b.next+1, b.tag+1
-	d.Entry, d.Tag, d.Received = e, b.tag, b.taken
+	d.Entry, d.Tag, d.Received = e, b.tag, b.takenAt
 	d.Count, d.Retries, d.Due = int64(e.history.Crashes), e.history.Retries, e.history.Due
-	fill(&d.Message, e.record)
-	d.Message.Redelivered = e.seen
+	fillMessage(&d.Message, e.record)
+	d.Message.Redelivered = e.isRedelivery
 	return nil
 }
 
@@ -123,12 +125,14 @@ func (s *session) takeBatch() error {
 		return err
 	}
 	b := &s.batch
-	for b.entries, b.next, b.taken = b.entries[:0], 0, time.Now(); ; e = s.take() {
-		e.taken = b.taken
-		if !e.detached && (e.seen || e.delay > 0 || s.sequenced) { // it may wait before any call
+	b.entries, b.next, b.takenAt = b.entries[:0], 0, time.Now()
+	for ; ; e = s.take() {
+		e.deliveredAt = b.takenAt
+		if !e.isDetached && (e.isRedelivery || e.delay > 0 || s.sequenced) { // it may wait before any call
 			e.detach()
 		}
-		if b.entries = append(b.entries, e); e.seen || len(b.entries) == maxBatch || !s.mayTake() {
+		b.entries = append(b.entries, e)
+		if e.isRedelivery || len(b.entries) == maxBatch || !s.mayTake() {
 			return nil
 		}
 	}
@@ -138,16 +142,16 @@ func (s *session) takeBatch() error {
 func (s *session) await() (*entry, error) {
 	for ; ; s.receivable.Wait() {
 		switch {
-		case s.alive.Err() != nil:
-			return nil, context.Cause(s.alive)
-		case s.revoked:
-			s.revoked = false
+		case s.lifetime.Err() != nil:
+			return nil, context.Cause(s.lifetime)
+		case s.hasRevoked:
+			s.hasRevoked = false
 			return nil, consumer.ErrRevoked
 		case s.stopped:
 			return nil, io.EOF
-		case len(s.returned) > 0:
-			e := s.returned[0]
-			s.returned = s.returned[1:]
+		case len(s.requeuedEntries) > 0:
+			e := s.requeuedEntries[0]
+			s.requeuedEntries = s.requeuedEntries[1:]
 			return e, nil
 		case s.mayTake():
 			return s.take(), nil
@@ -155,19 +159,20 @@ func (s *session) await() (*entry, error) {
 	}
 }
 
-// mayTake reports whether a record is ready, and the window has a place for it.
+// mayTake reports whether a record is ready, and the window has capacity for it.
 func (s *session) mayTake() bool {
 	return s.inWindow() < s.window && slices.ContainsFunc(s.ready, func(p *partition) bool { return !s.isFull(p) }) &&
 		(s.unsettled.bytes < maxUnsettledBytes || s.unsettled.count < s.b.settings.Workers)
 }
 
-func (s *session) inWindow() int { return s.unsettled.count - min(s.copying, s.copyCredit) }
+func (s *session) inWindow() int { return s.unsettled.count - min(s.pendingCopies, s.maxExemptCopies) }
 
 // countCopy notes that a copy was sent (1), or that its write has ended (-1).
-func (s *session) countCopy(by int) {
+func (s *session) countCopy(delta int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.copying += by; by > 0 && s.inWindow() <= s.refillAt {
+	s.pendingCopies += delta
+	if delta > 0 && s.inWindow() <= s.refillAt {
 		s.receivable.Signal()
 	}
 }
@@ -176,41 +181,42 @@ func (s *session) countCopy(by int) {
 func (s *session) take() *entry {
 	var p *partition
 	for p == nil || s.isFull(p) {
-		if s.turn++; s.turn >= len(s.ready) {
-			s.turn = 0
+		s.readyIndex++
+		if s.readyIndex >= len(s.ready) {
+			s.readyIndex = 0
 		}
-		p = s.ready[s.turn]
+		p = s.ready[s.readyIndex]
 	}
 	e := p.take()
 	if s.sequenced {
 		e.reserve()
 	}
-	s.count(e, 1)
-	if len(p.fetched) == 0 || p.delay > 0 {
+	s.countUnsettled(e, 1)
+	if len(p.buffer) == 0 || p.delay > 0 {
 		s.dequeue(p)
 		s.enqueue(p)
 	}
-	if s.isHungry() {
+	if s.needsPoll() {
 		for _, m := range s.members {
-			signal(m.hungry)
+			signal(m.pollRequests)
 		}
 	}
 	return e
 }
 
-func (s *session) count(e *entry, by int) {
-	size := by * sizeOf(e.record)
-	s.unsettled.add(by, size)
-	e.unsettled.add(by, size)
+func (s *session) countUnsettled(e *entry, delta int) {
+	size := delta * sizeOf(e.record)
+	s.unsettled.add(delta, size)
+	e.unsettled.add(delta, size)
 }
 
 // enqueue makes a partition ready, as soon as its first record is due.
 func (s *session) enqueue(p *partition) {
-	if p.queued || len(p.fetched) == 0 || p.phase.Load() != owned {
+	if p.isQueued || len(p.buffer) == 0 || p.phase.Load() != phaseOwned {
 		return
 	}
-	p.queued = true
-	if wait := time.Until(time.UnixMilli(p.fetched[0].due)); wait > 0 {
+	p.isQueued = true
+	if wait := time.Until(time.UnixMilli(p.buffer[0].due)); wait > 0 {
 		p.timer = time.AfterFunc(wait, func() {
 			s.change(func() {
 				s.dequeue(p)
@@ -226,7 +232,7 @@ func (s *session) dequeue(p *partition) {
 	if p.timer != nil {
 		p.timer.Stop()
 	}
-	p.queued, p.timer = false, nil
+	p.isQueued, p.timer = false, nil
 	s.ready = slices.DeleteFunc(s.ready, func(other *partition) bool { return other == p })
 }
 
@@ -244,36 +250,37 @@ func (s *session) Begin(ctx context.Context, d *consumer.Delivery) error {
 	e := entryOf(d)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e.phase.Load() != owned {
+	if e.phase.Load() != phaseOwned {
 		return redeliver.ErrLeaseLost
 	}
 	if e.ctx == nil {
 		e.ctx, e.cancel = context.WithCancelCause(ctx)
 	}
-	e.begun.Store(true)
+	e.isRunning.Store(true)
 	e.running++
-	if e.open && !e.careful {
+	if e.isMarkedOpen && !e.tracksCrashes {
 		return nil
 	}
 	e.version++
-	signal(e.member.urgent)
-	for wanted := e.version; e.committed < wanted; {
+	signal(e.member.commitRequests)
+	for targetVersion := e.version; e.committedVersion < targetVersion; {
 		if !e.member.awaitChange(e.ctx) {
-			s.end(e)
+			s.endCall(e)
 			return context.Cause(e.ctx)
 		}
 	}
 	return nil
 }
 
-// end notes that an entry's handler call is over.
-func (s *session) end(e *entry) {
+// endCall notes that an entry's handler call is over.
+func (s *session) endCall(e *entry) {
 	e.version++
-	if !e.begun.Swap(false) {
+	if !e.isRunning.Swap(false) {
 		return
 	}
-	if e.running--; e.running == 0 && e.phase.Load() == leaving {
-		e.member.announce()
+	e.running--
+	if e.running == 0 && e.phase.Load() == phaseLeaving {
+		e.member.broadcastChange()
 	}
 }
 
@@ -283,7 +290,7 @@ func (s *session) Lease(_ context.Context, d *consumer.Delivery) (context.Contex
 }
 
 // Lost implements consumer.Leaser.
-func (s *session) Lost(d *consumer.Delivery) bool { return entryOf(d).lost() }
+func (s *session) Lost(d *consumer.Delivery) bool { return entryOf(d).isLost() }
 
 // Wait implements consumer.Journal.
 func (s *session) Wait(d *consumer.Delivery, retries int, due time.Time) {
@@ -291,13 +298,13 @@ func (s *session) Wait(d *consumer.Delivery, retries int, due time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := progress.History{Retries: retries, Due: due}
-	if !e.begun.Load() { // no call has shown that it is harmless
+	if !e.isRunning.Load() { // no call has shown that it is harmless
 		h.Crashes = e.history.Crashes
 	}
 	e.history = h
 	e.noteFailed()
-	s.end(e)
-	if !e.detached {
+	s.endCall(e)
+	if !e.isDetached {
 		e.detach()
 		d.Message.Body, d.Message.Headers = e.record.Value, record.Headers(e.record)
 	}
@@ -308,18 +315,19 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 	e := entryOf(d)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.end(e)
+	s.endCall(e)
 	switch phase := e.phase.Load(); {
-	case phase == gone, phase == leaving && verb != consumer.VerbAck:
+	case phase == phaseGone, phase == phaseLeaving && verb != consumer.VerbAck:
 		return redeliver.ErrLeaseLost
 	case verb != consumer.VerbAck:
-		e.seen, s.returned = true, append(s.returned, e)
+		e.isRedelivery, s.requeuedEntries = true, append(s.requeuedEntries, e)
 		s.receivable.Signal()
 		return nil
 	}
 	e.unlink()
 	e.release()
-	if s.count(e, -1); s.inWindow() <= s.refillAt {
+	s.countUnsettled(e, -1)
+	if s.inWindow() <= s.refillAt {
 		s.receivable.Signal()
 	}
 	return nil
@@ -330,10 +338,10 @@ func (s *session) Resize(w consumer.Window) {
 	const burst = 64
 	s.change(func() {
 		s.window = w.Places + w.Held
-		s.widest = max(s.widest, s.window)
-		s.refillAt, s.copyCredit = s.window-1, 0
-		if w.Slack > 0 { // else the window is fixed, or narrow for a reason
-			s.copyCredit = maxCopying
+		s.maxWindow = max(s.maxWindow, s.window)
+		s.refillAt, s.maxExemptCopies = s.window-1, 0
+		if w.Slack > 0 { // else the window is fixed, or deliberately small
+			s.maxExemptCopies = maxPendingCopies
 		}
 		if w.Slack > 0 && w.Held == 0 { // else waiting messages may keep the window above that
 			s.refillAt -= min(burst, max(0, w.Places-s.b.settings.Workers)/2)
@@ -348,7 +356,7 @@ func (s *session) Retention(d *consumer.Delivery) time.Duration {
 	if retention == 0 {
 		return 0
 	}
-	return retention + max(0, time.UnixMilli(entryOf(d).keptFrom).Sub(d.Message.FirstSeen))
+	return retention + max(0, time.UnixMilli(entryOf(d).retentionStart).Sub(d.Message.FirstSeen))
 }
 
 // Stop implements consumer.Session. The consumer keeps its partitions until Close.
@@ -362,12 +370,13 @@ func (s *session) Close(ctx context.Context) (err error) {
 	s.closeOnce.Do(func() {
 		s.fail(errClosed)
 		errs := make([]error, len(s.members))
-		var all sync.WaitGroup
+		var wg sync.WaitGroup
 		for i, m := range s.members {
-			all.Go(func() { errs[i] = m.leave(ctx) })
+			wg.Go(func() { errs[i] = m.leave(ctx) })
 		}
-		all.Wait()
-		if err = errors.Join(errs...); err == nil && !s.b.work {
+		wg.Wait()
+		err = errors.Join(errs...)
+		if err == nil && !s.b.isWorkQueue {
 			s.b.keepCursor(ctx)
 		}
 	})

@@ -28,7 +28,7 @@ func TestBatchEndsAtTheWindowOrARedelivery(t *testing.T) {
 				fetch.Records = append(fetch.Records, &kgo.Record{Offset: offset})
 			}
 			p := newPartition(source{}, 0, 0, "")
-			p.inherited = c.inherited
+			p.priorState = c.inherited
 			p.add(&fetch, time.Now())
 			s.enqueue(p)
 			if err := s.Receive(&consumer.Delivery{}); err != nil {

@@ -18,31 +18,31 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-const watchEvery = 5 * time.Second
+const watchInterval = 5 * time.Second
 
 var errRecreated = fmt.Errorf("a Kafka topic was deleted and created again: %w", kerr.UnknownTopicID)
 
-// watch checks the member's topics until the session ends. The client retries failed fetches without a word.
+// watch checks the member's topics until the session ends. The client retries failed fetches silently.
 func (m *member) watch() {
 	s := m.s
-	for sleep.For(s.alive, watchEvery) == nil {
+	for sleep.For(s.lifetime, watchInterval) == nil {
 		err := m.check()
 		if errors.Is(err, errRecreated) || kafkaapi.IsDenied(err) {
 			s.fail(err)
 		}
-		s.change(func() { m.watching.note(err) })
+		s.change(func() { m.watchFailure.recordResult(err) })
 		if m == s.members[0] && err == nil {
-			s.readRetention(s.alive, m.client)
+			s.readRetention(s.lifetime, m.client)
 		}
 	}
 }
 
 // check asks each partition's leader where the log starts.
 func (m *member) check() error {
-	ctx, cancel := context.WithTimeout(m.s.alive, patience)
+	ctx, cancel := context.WithTimeout(m.s.lifetime, failureTolerance)
 	defer cancel()
-	for _, topic := range m.s.absent {
-		if _, err := require(ctx, m.client, topic, kmsg.ACLOperationRead); err == nil {
+	for _, topic := range m.s.missingTopics {
+		if _, err := requireTopic(ctx, m.client, topic, kmsg.ACLOperationRead); err == nil {
 			return errRecreated
 		}
 	}
@@ -51,32 +51,35 @@ func (m *member) check() error {
 	if err != nil {
 		return err
 	}
-	var present []string
+	var existingTopics []string
 	for _, t := range topics.Sorted() {
 		if t.Err != nil {
 			err = cmp.Or(err, fmt.Errorf("topic %q: %w", t.Topic, t.Err))
-		} else if present = append(present, t.Topic); m.names[t.ID] == "" {
+			continue
+		}
+		existingTopics = append(existingTopics, t.Topic)
+		if m.topicNames[t.ID] == "" {
 			return errRecreated
 		}
 	}
-	if len(present) == 0 {
+	if len(existingTopics) == 0 {
 		return err
 	}
-	starts, failure := admin.ListStartOffsets(ctx, present...)
-	err = cmp.Or(err, failure)
-	deleted := map[*partition]int64{}
+	starts, listErr := admin.ListStartOffsets(ctx, existingTopics...)
+	err = cmp.Or(err, listErr)
+	deletedOffsets := map[*partition]int64{}
 	m.s.change(func() {
 		starts.Each(func(start kadm.ListedOffset) {
-			switch p := m.partitions[position{start.Topic, start.Partition}]; {
+			switch p := m.partitions[topicPartition{start.Topic, start.Partition}]; {
 			case p == nil:
 			case start.Err != nil:
 				err = cmp.Or(err, fmt.Errorf("partition %d of %q: %w", p.number, p.topic, start.Err))
 			default:
-				deleted[p] = p.skipTo(start.Offset)
+				deletedOffsets[p] = p.skipTo(start.Offset)
 			}
 		})
 	})
-	for p, n := range deleted {
+	for p, n := range deletedOffsets {
 		m.s.b.reportDeleted(p, n)
 	}
 	return err
@@ -84,17 +87,17 @@ func (m *member) check() error {
 
 // readRetention reads how long the work topic keeps a record that waits in place. A failure keeps the last value.
 func (s *session) readRetention(ctx context.Context, client *kgo.Client) {
-	if !s.b.work || s.b.cfg.Manifest.Retry.Strategy == topology.Republish {
+	if !s.b.isWorkQueue || s.b.cfg.Manifest.Retry.Strategy == topology.Republish {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
-	described, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, s.b.sources[0].topic)
-	if err != nil || len(described) == 0 || described[0].Err != nil {
+	resources, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, s.b.sources[0].topic)
+	if err != nil || len(resources) == 0 || resources[0].Err != nil {
 		return
 	}
 	configs := map[string]string{}
-	for _, c := range described[0].Configs {
+	for _, c := range resources[0].Configs {
 		configs[c.Key] = c.MaybeValue()
 	}
 	if configs[kafkatopology.CleanupPolicy] == "compact" {
