@@ -10,67 +10,67 @@ import (
 type activity struct {
 	mu sync.Mutex
 	n  int
-	// rest is closed when n becomes zero; nil if no goroutine waits.
-	rest chan struct{}
+	// idle is closed when n becomes zero; nil if no goroutine waits.
+	idle chan struct{}
 }
 
 func (a *activity) add(change int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.n += change
-	if a.n == 0 && a.rest != nil {
-		close(a.rest)
-		a.rest = nil
+	if a.n == 0 && a.idle != nil {
+		close(a.idle)
+		a.idle = nil
 	}
 }
 
-// wait blocks until the count is zero. It returns false if that takes longer than patience, in real time.
-func (a *activity) wait(patience time.Duration) bool {
+// wait blocks until the count is zero. It returns false if that takes longer than timeout, in real time.
+func (a *activity) wait(timeout time.Duration) bool {
 	a.mu.Lock()
 	if a.n == 0 {
 		a.mu.Unlock()
 		return true
 	}
-	if a.rest == nil {
-		a.rest = make(chan struct{})
+	if a.idle == nil {
+		a.idle = make(chan struct{})
 	}
-	rest := a.rest
+	idle := a.idle
 	a.mu.Unlock()
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
-	case <-rest:
+	case <-idle:
 		return true
 	case <-timer.C:
 		return false
 	}
 }
 
-// share is one participant's part of the activity. leave subtracts whatever remains of that part.
-type share struct {
-	all *activity
+// activityShare is one participant's part of the activity. leave subtracts whatever remains of that part.
+type activityShare struct {
+	total *activity
 
-	mu   sync.Mutex
-	n    int
-	left bool
+	mu      sync.Mutex
+	n       int
+	hasLeft bool
 }
 
-func (s *share) add(change int) {
+func (s *activityShare) add(change int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.left {
+	if s.hasLeft {
 		return
 	}
 	s.n += change
-	s.all.add(change)
+	s.total.add(change)
 }
 
-func (s *share) leave() {
+func (s *activityShare) leave() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.left {
+	if s.hasLeft {
 		return
 	}
-	s.left = true
-	s.all.add(-s.n)
+	s.hasLeft = true
+	s.total.add(-s.n)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// version is what tells the emulated RabbitMQ versions apart.
+// version is a range of RabbitMQ versions that behave alike.
 type version int
 
 const (
@@ -49,13 +49,13 @@ type Broker struct {
 	version  version
 	clock    *clock
 	activity activity
-	// consumerTimeout is RabbitMQ's; 0 is none.
+	// consumerTimeout is RabbitMQ's consumer_timeout; 0 is none.
 	consumerTimeout time.Duration
 
 	mu     sync.Mutex
 	queues map[string]*queue
-	// declared has a constructor for every queue that was ever provisioned, for Restore.
-	declared map[string]func() *queue
+	// constructors has a constructor for every queue that was ever provisioned, for Restore.
+	constructors map[string]func() *queue
 	// routes maps an exchange and a routing key to queue names. An exchange without routes does not exist.
 	routes map[string]map[string][]string
 	// holds describes each hold queue, for a model whose queues have no arguments.
@@ -66,27 +66,28 @@ type Broker struct {
 
 // hold is a hold queue's delay, and the work queue that it belongs to.
 type hold struct {
-	home  string
-	delay time.Duration
+	workQueue string
+	delay     time.Duration
 }
 
 // New makes a broker without queues. Its clock stands at start.
-func New(emulated string, start time.Time) (*Broker, error) {
-	v, err := parseVersion(emulated)
+func New(versionText string, start time.Time) (*Broker, error) {
+	v, err := parseVersion(versionText)
 	if err != nil {
 		return nil, err
 	}
 	return &Broker{
 		version: v, clock: &clock{now: start}, queues: make(map[string]*queue), holds: make(map[string]hold),
-		declared: make(map[string]func() *queue), routes: make(map[string]map[string][]string),
+		constructors: make(map[string]func() *queue), routes: make(map[string]map[string][]string),
 	}, nil
 }
 
-// NewRunning makes a broker whose clock is that of package time. emulated may be "" unless it is RabbitMQ.
-func NewRunning(emulated string, consumerTimeout time.Duration) (*Broker, error) {
-	b, err := New(cmp.Or(emulated, DefaultVersion), time.Time{})
+// NewRunning makes a broker that uses the clock of package time. versionText may be "" unless the broker emulates
+// RabbitMQ.
+func NewRunning(versionText string, consumerTimeout time.Duration) (*Broker, error) {
+	b, err := New(cmp.Or(versionText, DefaultVersion), time.Time{})
 	if err == nil {
-		b.clock.running, b.consumerTimeout = true, consumerTimeout
+		b.clock.isRealTime, b.consumerTimeout = true, consumerTimeout
 	}
 	return b, err
 }
@@ -95,7 +96,7 @@ func NewRunning(emulated string, consumerTimeout time.Duration) (*Broker, error)
 func (b *Broker) Provision(m topology.Manifest) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if m.Retry.Strategy == topology.BrokerDelayed && b.version < v43 && b.declared[m.WorkQueue.Name] == nil {
+	if m.Retry.Strategy == topology.BrokerDelayed && b.version < v43 && b.constructors[m.WorkQueue.Name] == nil {
 		return fmt.Errorf("topic %q has the strategy %s, which needs RabbitMQ %s: emulate that version", m.Topic, topology.BrokerDelayed, rmqtopology.BrokerDelayedSince)
 	}
 	if to := rmqtopology.RejectTarget(m); to != nil {
@@ -112,9 +113,9 @@ func (b *Broker) Provision(m topology.Manifest) error {
 		b.holds[q.Name] = hold{m.WorkQueue.Name, time.Duration(q.Delay)}
 		to := m.HoldTarget(q)
 		b.bind(to.Exchange, to.RoutingKey, q.Name)
-		home, _ := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
+		exchange, _ := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
 		key, _ := q.Arguments[rmqtopology.ArgDeadLetterKey].(string)
-		b.bind(home, key, key) // routes expired messages back to the work queue
+		b.bind(exchange, key, key) // routes expired messages back to the work queue
 	}
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 		if target != nil {
@@ -126,9 +127,9 @@ func (b *Broker) Provision(m topology.Manifest) error {
 }
 
 func (b *Broker) declare(kind string, q topology.ManifestQueue) {
-	if _, ok := b.declared[q.Name]; !ok {
-		b.declared[q.Name] = func() *queue { return newQueue(b, kind, q) }
-		b.queues[q.Name] = b.declared[q.Name]()
+	if _, ok := b.constructors[q.Name]; !ok {
+		b.constructors[q.Name] = func() *queue { return newQueue(b, kind, q) }
+		b.queues[q.Name] = b.constructors[q.Name]()
 	}
 }
 
@@ -151,13 +152,13 @@ func (b *Broker) route(exchange, key string) []*queue {
 	if exchange == "" {
 		names = []string{key}
 	}
-	var reached []*queue
+	var targets []*queue
 	for _, name := range names {
 		if q := b.queues[name]; q != nil {
-			reached = append(reached, q)
+			targets = append(targets, q)
 		}
 	}
-	return reached
+	return targets
 }
 
 // Publish puts messages into a queue, as if each had been published with its Exchange and RoutingKey or, if it has
@@ -169,14 +170,14 @@ func (b *Broker) Publish(queue string, msgs ...redeliver.Message) error {
 	if err != nil {
 		return err
 	}
-	made := make([]*message, len(msgs))
+	messages := make([]*message, len(msgs))
 	for i, m := range msgs {
-		if made[i], err = q.accept(m); err != nil {
+		if messages[i], err = q.accept(m); err != nil {
 			return fmt.Errorf("publishing message %q to queue %q: %w", m.ID, queue, err)
 		}
 	}
-	for _, m := range made {
-		b.arrive(q, m)
+	for _, m := range messages {
+		b.enqueue(q, m)
 	}
 	return nil
 }
@@ -198,7 +199,7 @@ func (b *Broker) Send(msg redeliver.Message, route topology.Destination) error {
 		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err)
 	}
 	m.delay = route.Delay
-	b.arrive(q, m)
+	b.enqueue(q, m)
 	return nil
 }
 
@@ -209,25 +210,25 @@ func (b *Broker) publish(c consumer.Copy) error {
 	if q := b.queues[c.Target.Name]; q != nil && q.unbound {
 		return consumer.ErrNoQueue
 	}
-	reached := b.route(c.Target.Exchange, c.Target.RoutingKey)
-	if len(reached) == 0 {
+	targets := b.route(c.Target.Exchange, c.Target.RoutingKey)
+	if len(targets) == 0 {
 		return consumer.ErrNoQueue
 	}
-	for _, q := range reached {
-		m, err := q.accept(q.copied(c))
+	for _, q := range targets {
+		m, err := q.accept(q.buildCopy(c))
 		if err != nil {
 			return err
 		}
-		b.arrive(q, m)
+		b.enqueue(q, m)
 	}
 	return nil
 }
 
-// arrive puts a message that was published, or dead-lettered, into a queue. b.mu is held.
-func (b *Broker) arrive(q *queue, m *message) {
+// enqueue puts a message that was published, or dead-lettered, into a queue. b.mu is held.
+func (b *Broker) enqueue(q *queue, m *message) {
 	b.arrivals++
 	m.arrival = b.arrivals
-	q.arrive(m)
+	q.enqueue(m)
 }
 
 // find returns the named queue. b.mu is held.
@@ -236,7 +237,7 @@ func (b *Broker) find(name string) (*queue, error) {
 		q.expire()
 		return q, nil
 	}
-	if _, ok := b.declared[name]; ok {
+	if _, ok := b.constructors[name]; ok {
 		return nil, fmt.Errorf("queue %q was removed", name)
 	}
 	return nil, fmt.Errorf("there is no queue %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(b.queues)), ", "))
@@ -250,7 +251,7 @@ func (b *Broker) Messages(queue string) ([]redeliver.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	return show(q, q.all()), nil
+	return snapshots(q, q.all()), nil
 }
 
 // Depth counts a queue's messages, including unacked ones.
@@ -264,7 +265,7 @@ func (b *Broker) Depth(queue string) (n int) {
 	for _, s := range q.sessions {
 		n += len(s.unsettled)
 	}
-	return n + len(q.ready) + len(q.returned) + len(q.waiting) + len(q.stuck)
+	return n + len(q.ready) + len(q.requeued) + len(q.waiting) + len(q.unroutable)
 }
 
 // Away returns a queue's unacked messages, and its requeued messages that wait for a delay.
@@ -275,15 +276,15 @@ func (b *Broker) Away(queue string) ([]redeliver.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	return show(q, q.away()), nil
+	return snapshots(q, q.inFlight()), nil
 }
 
-func show(q *queue, msgs []*message) []redeliver.Message {
-	shown := make([]redeliver.Message, len(msgs))
+func snapshots(q *queue, msgs []*message) []redeliver.Message {
+	result := make([]redeliver.Message, len(msgs))
 	for i, m := range msgs {
-		shown[i] = q.show(m)
+		result[i] = q.snapshot(m)
 	}
-	return shown
+	return result
 }
 
 // Remove deletes a queue with its messages, as an operator would.
@@ -315,13 +316,13 @@ func (b *Broker) Unbind(queue string) {
 func (b *Broker) Restore(queue string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	made, ok := b.declared[queue]
+	construct, ok := b.constructors[queue]
 	if !ok {
 		_, err := b.find(queue)
 		return err
 	}
 	if b.queues[queue] == nil {
-		b.queues[queue] = made()
+		b.queues[queue] = construct()
 	}
 	return nil
 }
@@ -335,13 +336,13 @@ func (b *Broker) disconnect(c *Client) {
 	defer b.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(b.queues)) {
 		q := b.queues[name]
-		var back []*message
+		var unsettled []*message
 		for _, s := range slices.Clone(q.sessions) {
 			if c == nil || s.client == c {
-				back = append(back, s.lose(&consumer.LostError{Reason: consumer.LostConnection})...)
+				unsettled = append(unsettled, s.lose(&consumer.LostError{Reason: consumer.LostConnection})...)
 			}
 		}
-		for _, m := range back {
+		for _, m := range unsettled {
 			q.lose(m)
 		}
 		q.dispatch()
@@ -351,13 +352,13 @@ func (b *Broker) disconnect(c *Client) {
 // Now is the broker's time.
 func (b *Broker) Now() time.Time { return b.clock.Now() }
 
-// Wait blocks until the broker and its clients are idle. It returns false if that takes longer than patience, in real
+// Wait blocks until the broker and its clients are idle. It returns false if that takes longer than timeout, in real
 // time.
-func (b *Broker) Wait(patience time.Duration) bool { return b.activity.wait(patience) }
+func (b *Broker) Wait(timeout time.Duration) bool { return b.activity.wait(timeout) }
 
 // Step moves the clock to the next event and fires it. If no event is due by limit, it moves the clock to limit and
 // returns false. Call Wait before and after Step.
 func (b *Broker) Step(limit time.Time) bool { return b.clock.step(limit) }
 
-// Next returns the time of the next event. any is false if there is no event.
-func (b *Broker) Next() (at time.Time, any bool) { return b.clock.next() }
+// Next returns the time of the next event. ok is false if there is no event.
+func (b *Broker) Next() (at time.Time, ok bool) { return b.clock.next() }

@@ -13,16 +13,16 @@ import (
 
 // Client is one consumer's connection to a broker.
 type Client struct {
-	broker *Broker
-	share  *share
-	// rejected are messages of SQS that this client rejected, until the redrive policy moves them.
-	rejected map[*message]bool
-	killed   atomic.Bool
+	broker   *Broker
+	activity *activityShare
+	// rejectedMessages are messages of SQS that this client rejected, until the redrive policy moves them.
+	rejectedMessages map[*message]bool
+	killed           atomic.Bool
 }
 
-// Client connects.
+// Client returns a new connection to the broker.
 func (b *Broker) Client() *Client {
-	return &Client{broker: b, share: &share{all: &b.activity}, rejected: make(map[*message]bool)}
+	return &Client{broker: b, activity: &activityShare{total: &b.activity}, rejectedMessages: make(map[*message]bool)}
 }
 
 // noJitter places a delay in the middle of its jitter, where it is as long as the
@@ -31,17 +31,18 @@ const noJitter = 0.5
 
 // Attach sets the options that run an engine on this broker and its clock.
 func (c *Client) Attach(o consumer.Options) consumer.Options {
-	if o.Connect = c.connect; c.broker.clock.running {
+	o.Connect = c.connect
+	if c.broker.clock.isRealTime {
 		return o
 	}
 	o.Clock = c.broker.clock
-	o.Moving = c.share.add
+	o.Moving = c.activity.add
 	o.Random = func() float64 { return noJitter }
 	return o
 }
 
 // Leave forgets a client whose engine has ended, so that its unfinished work does not block Wait.
-func (c *Client) Leave() { c.share.leave() }
+func (c *Client) Leave() { c.activity.leave() }
 
 // Disconnect ends the client's subscriptions as a lost connection does.
 func (c *Client) Disconnect() { c.broker.disconnect(c) }
@@ -116,13 +117,13 @@ type publisher struct {
 	client *Client
 }
 
-// Check implements consumer.Publisher: everybody may publish to everything.
+// Check implements consumer.Publisher: this broker checks no permissions.
 func (p *publisher) Check(context.Context, []*topology.ManifestTarget) error { return nil }
 
 // Publish implements consumer.Publisher. The copy is in its queue when it
 // returns, and confirmed later.
 func (p *publisher) Publish(c consumer.Copy, done func(error)) {
-	p.client.share.add(1)
+	p.client.activity.add(1)
 	err := errKilled
 	if !p.client.killed.Load() {
 		err = p.client.broker.publish(c)
@@ -132,7 +133,7 @@ func (p *publisher) Publish(c consumer.Copy, done func(error)) {
 	}
 	go func() {
 		done(err)
-		p.client.share.add(-1)
+		p.client.activity.add(-1)
 	}()
 }
 

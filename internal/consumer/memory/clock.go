@@ -11,23 +11,23 @@ type clock struct {
 	mu     sync.Mutex
 	now    time.Time
 	events eventHeap
-	// number is the latest event's sequence number. Events that are due at the same time fire in that order.
-	number uint64
-	// running makes it the clock of package time, which a test may have replaced with testing/synctest.
-	running bool
+	// sequence is the latest event's sequence number. Events that are due at the same time fire in that order.
+	sequence uint64
+	// isRealTime is true if the clock delegates to package time, which a test may have replaced with testing/synctest.
+	isRealTime bool
 }
 
-// event is something that happens at a time.
+// event is a scheduled call.
 type event struct {
-	at     time.Time
-	number uint64
-	fire   func()
+	at       time.Time
+	sequence uint64
+	fire     func()
 	// index is the event's place in the heap, -1 when it is no longer there.
 	index int
 }
 
 func (c *clock) Now() time.Time {
-	if c.running {
+	if c.isRealTime {
 		return time.Now()
 	}
 	c.mu.Lock()
@@ -37,14 +37,14 @@ func (c *clock) Now() time.Time {
 
 // at schedules a call of fire.
 func (c *clock) at(at time.Time, fire func()) *event {
-	if c.running {
+	if c.isRealTime {
 		time.AfterFunc(time.Until(at), fire)
 		return &event{index: -1}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.number++
-	e := &event{at: at, number: c.number, fire: fire}
+	c.sequence++
+	e := &event{at: at, sequence: c.sequence, fire: fire}
 	heap.Push(&c.events, e)
 	return e
 }
@@ -81,7 +81,7 @@ func (c *clock) step(limit time.Time) bool {
 }
 
 // next is when the next event happens.
-func (c *clock) next() (at time.Time, any bool) {
+func (c *clock) next() (at time.Time, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.events) == 0 {
@@ -102,7 +102,7 @@ type eventHeap []*event
 func (h eventHeap) Len() int { return len(h) }
 func (h eventHeap) Less(i, j int) bool {
 	if h[i].at.Equal(h[j].at) {
-		return h[i].number < h[j].number
+		return h[i].sequence < h[j].sequence
 	}
 	return h[i].at.Before(h[j].at)
 }

@@ -22,40 +22,40 @@ const kafkaPartitions = 4
 // take no time, and a hold queue moves its due records to the work queue.
 type kafka struct {
 	*queue
-	topic string
-	added int
-	// owners has each partition's session, and delivered its unsettled records.
-	owners    [kafkaPartitions]*session
-	delivered [kafkaPartitions]map[*message]*kafkaDelivery
+	topic       string
+	recordCount int
+	// owners has each partition's session, and deliveries its unsettled records.
+	owners     [kafkaPartitions]*session
+	deliveries [kafkaPartitions]map[*message]*kafkaDelivery
 }
 
-// kafkaRecord is what the model knows about a message besides its content.
+// kafkaRecord has a message's partition and retry state.
 type kafkaRecord struct {
 	partition, retries int
 	waitsUntil         time.Time
-	// careful is true once a session has been lost while handling the record. The record's handler calls are counted
-	// from then on.
-	careful bool
+	// tracksCrashes is true once a session has been lost while handling the record. The record's handler calls are
+	// counted from then on.
+	tracksCrashes bool
 }
 
 type kafkaDelivery struct {
 	*message
-	tag   uint64
-	begun bool
-	lost  atomic.Bool
+	tag       uint64
+	isRunning bool
+	isLost    atomic.Bool
 }
 
-func newKafka(q *queue, from topology.ManifestQueue) model {
-	k := &kafka{queue: q, topic: from.Kafka.Topic}
-	for p := range k.delivered {
-		k.delivered[p] = map[*message]*kafkaDelivery{}
+func newKafka(q *queue, spec topology.ManifestQueue) model {
+	k := &kafka{queue: q, topic: spec.Kafka.Topic}
+	for p := range k.deliveries {
+		k.deliveries[p] = map[*message]*kafkaDelivery{}
 	}
 	return k
 }
 
 func (q *kafka) accept(m redeliver.Message) (*message, error) {
 	stored := &message{Message: redeliver.Message{ID: m.ID, Body: bytes.Clone(m.Body), RoutingKey: m.RoutingKey}}
-	stored.Timestamp, stored.partition = m.Timestamp, q.added%kafkaPartitions
+	stored.Timestamp, stored.partition = m.Timestamp, q.recordCount%kafkaPartitions
 	if m.RoutingKey != "" {
 		stored.partition = int(crc32.ChecksumIEEE([]byte(m.RoutingKey)) % kafkaPartitions)
 	}
@@ -63,9 +63,9 @@ func (q *kafka) accept(m redeliver.Message) (*message, error) {
 		stored.Timestamp = q.broker.clock.Now()
 	}
 	if m.ID == "" {
-		stored.ID = fmt.Sprintf("%s:%d:%d", q.topic, stored.partition, q.added)
+		stored.ID = fmt.Sprintf("%s:%d:%d", q.topic, stored.partition, q.recordCount)
 	}
-	q.added++
+	q.recordCount++
 	for name, value := range m.Headers {
 		if name == topology.HeaderMessageID {
 			stored.ID = topology.HeaderText(value)
@@ -85,21 +85,21 @@ func (q *kafka) accept(m redeliver.Message) (*message, error) {
 
 // kafkaHeader turns a value into text, or a list of values into a list of texts.
 func kafkaHeader(value any) (any, bool) {
-	list, repeated := value.([]any)
-	if !repeated {
+	list, isList := value.([]any)
+	if !isList {
 		return topology.ScalarText(value)
 	}
 	texts := make([]any, len(list))
-	for i, one := range list {
+	for i, item := range list {
 		var ok bool
-		if texts[i], ok = topology.ScalarText(one); !ok {
+		if texts[i], ok = topology.ScalarText(item); !ok {
 			return nil, false
 		}
 	}
 	return texts, true
 }
 
-func (q *kafka) copied(c consumer.Copy) redeliver.Message {
+func (q *kafka) buildCopy(c consumer.Copy) redeliver.Message {
 	m, headers := c.Message, map[string]any{}
 	maps.Copy(headers, m.Headers)
 	for _, name := range c.Unset {
@@ -113,41 +113,41 @@ func (q *kafka) copied(c consumer.Copy) redeliver.Message {
 	return redeliver.Message{ID: m.ID, Body: m.Body, RoutingKey: m.RoutingKey, Headers: headers}
 }
 
-func (q *kafka) arrive(m *message) {
-	hold, holds := q.broker.holds[q.name]
-	if !holds {
+func (q *kafka) enqueue(m *message) {
+	hold, isHold := q.broker.holds[q.name]
+	if !isHold {
 		q.insert(m)
 		q.dispatch()
 		return
 	}
 	q.waiting[m] = true
-	q.at(q.broker.clock.Now().Add(hold.delay), m, func() {
-		if home := q.broker.queues[hold.home]; home != nil {
-			q.broker.arrive(home, m)
+	q.schedule(q.broker.clock.Now().Add(hold.delay), m, func() {
+		if workQueue := q.broker.queues[hold.workQueue]; workQueue != nil {
+			q.broker.enqueue(workQueue, m)
 		}
 	})
 }
 
 func (q *kafka) dispatch() {
-	var open [kafkaPartitions]bool
-	for p := range open {
-		open[p] = q.assign(p) && q.owners[p].ifRoom() != nil
+	var canDeliver [kafkaPartitions]bool
+	for p := range canDeliver {
+		canDeliver[p] = q.assign(p) && q.owners[p].ifAvailable() != nil
 	}
-	for i := 0; i < len(q.ready) && slices.Contains(open[:], true); i++ {
+	for i := 0; i < len(q.ready) && slices.Contains(canDeliver[:], true); i++ {
 		m := q.ready[i]
-		if s := q.owners[m.partition]; open[m.partition] && s.ifRoom() != nil {
+		if s := q.owners[m.partition]; canDeliver[m.partition] && s.ifAvailable() != nil {
 			q.ready = slices.Delete(q.ready, i, i+1)
 			i--
 			s.deliver(m)
-			q.delivered[m.partition][m] = &kafkaDelivery{message: m, tag: s.tags}
+			q.deliveries[m.partition][m] = &kafkaDelivery{message: m, tag: s.lastTag}
 		} else {
-			open[m.partition] = false
+			canDeliver[m.partition] = false
 		}
 	}
 }
 
-// assign moves a partition to the session that should have it, and reports whether that has it now. The old owner
-// loses its records at once, and keeps the partition until its running handlers have returned.
+// assign moves a partition to the session that should have it, and reports whether that session owns it now. The old
+// owner loses its records at once, and keeps the partition until its running handlers have returned.
 func (q *kafka) assign(p int) bool {
 	if len(q.sessions) == 0 {
 		return false
@@ -156,48 +156,49 @@ func (q *kafka) assign(p int) bool {
 	if old == next {
 		return true
 	}
-	for m, d := range q.delivered[p] {
-		if d.begun || old.lost != nil { // lose requeues the records of a lost session
+	for m, d := range q.deliveries[p] {
+		if d.isRunning || old.endErr != nil { // lose requeues the records of a lost session
 			continue
 		}
-		d.lost.Store(true)
+		d.isLost.Store(true)
 		old.revoke(d.tag)
-		delete(q.delivered[p], m)
-		m.delivered = true
+		delete(q.deliveries[p], m)
+		m.wasDelivered = true
 		q.insert(m)
 	}
-	if len(q.delivered[p]) == 0 {
+	if len(q.deliveries[p]) == 0 {
 		q.owners[p] = next
 	}
 	return q.owners[p] == next
 }
 
 func (q *kafka) settle(_ *session, m *message, verb consumer.Verb, _ time.Duration) {
-	if delete(q.delivered[m.partition], m); verb != consumer.VerbAck {
-		m.delivered = true
+	delete(q.deliveries[m.partition], m)
+	if verb != consumer.VerbAck {
+		m.wasDelivered = true
 		q.insert(m)
 	}
 }
 
 func (q *kafka) lose(m *message) {
-	if d := q.delivered[m.partition][m]; d.begun {
-		if m.careful {
+	if d := q.deliveries[m.partition][m]; d.isRunning {
+		if m.tracksCrashes {
 			m.count++
 		}
-		m.careful = true
+		m.tracksCrashes = true
 	}
 	q.settle(nil, m, consumer.VerbHandBack, 0)
 }
 
-func (q *kafka) show(m *message) redeliver.Message {
-	shown := m.Message
-	shown.Redelivered = m.delivered
-	return shown
+func (q *kafka) snapshot(m *message) redeliver.Message {
+	msg := m.Message
+	msg.Redelivered = m.wasDelivered
+	return msg
 }
 
-func (q *kafka) received(m *message) consumer.Delivery {
+func (q *kafka) deliveryOf(m *message) consumer.Delivery {
 	return consumer.Delivery{
-		Message: q.show(m), Count: m.count, Retries: m.retries, Due: m.waitsUntil, Entry: q.delivered[m.partition][m],
+		Message: q.snapshot(m), Count: m.count, Retries: m.retries, Due: m.waitsUntil, Entry: q.deliveries[m.partition][m],
 	}
 }
 
@@ -211,13 +212,13 @@ func kafkaDeliveryOf(d *consumer.Delivery) *kafkaDelivery { return d.Entry.(*kaf
 
 // Lost implements consumer.Leaser.
 func (s kafkaSession) Lost(d *consumer.Delivery) bool {
-	return s.alive.Err() != nil || kafkaDeliveryOf(d).lost.Load()
+	return s.lifetime.Err() != nil || kafkaDeliveryOf(d).isLost.Load()
 }
 
 // Lease implements consumer.Leaser. A running handler loses its record only with the session.
 func (s kafkaSession) Lease(ctx context.Context, _ *consumer.Delivery) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(s.alive, func() { cancel(redeliver.ErrLeaseLost) })
+	stop := context.AfterFunc(s.lifetime, func() { cancel(redeliver.ErrLeaseLost) })
 	return ctx, func() { stop(); cancel(nil) }
 }
 
@@ -228,7 +229,7 @@ func (s kafkaSession) Begin(_ context.Context, d *consumer.Delivery) error {
 	if s.Lost(d) {
 		return redeliver.ErrLeaseLost
 	}
-	kafkaDeliveryOf(d).begun = true
+	kafkaDeliveryOf(d).isRunning = true
 	return nil
 }
 
@@ -240,8 +241,9 @@ func (s kafkaSession) Wait(d *consumer.Delivery, retries int, due time.Time) {
 		return
 	}
 	k := kafkaDeliveryOf(d)
-	if k.retries, k.waitsUntil = retries, due; k.begun {
-		k.begun, k.count = false, 0
+	k.retries, k.waitsUntil = retries, due
+	if k.isRunning {
+		k.isRunning, k.count = false, 0
 		s.topic.dispatch()
 	}
 }
@@ -260,7 +262,7 @@ func (s kafkaSession) Settle(d *consumer.Delivery, verb consumer.Verb, after tim
 func (s kafkaSession) Close(ctx context.Context) error {
 	s.lock()
 	for _, m := range s.unsettled {
-		s.topic.delivered[m.partition][m].begun = false
+		s.topic.deliveries[m.partition][m].isRunning = false
 	}
 	s.unlock()
 	return s.session.Close(ctx)

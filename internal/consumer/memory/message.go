@@ -12,27 +12,27 @@ type message struct {
 	// routing key ever change.
 	redeliver.Message
 	kafkaRecord
-	// arrival is its place among all messages.
+	// arrival is its sequence number among all messages of the broker.
 	arrival uint64
-	// due is when it expires, and deliveredAt when a session last got it.
-	due, deliveredAt time.Time
-	// sent is when it was sent to SQS, and source the ARN of the queue that moved it to where it is.
-	sent   time.Time
-	source string
-	// visible is from when SQS can deliver it.
-	visible time.Time
+	// expiresAt is when it expires, and deliveredAt when a session last got it.
+	expiresAt, deliveredAt time.Time
+	// sentAt is when it was sent to SQS, and sourceARN the ARN of the queue that moved it to where it is.
+	sentAt    time.Time
+	sourceARN string
+	// visibleAt is the earliest time at which SQS can deliver it.
+	visibleAt time.Time
 	// delay is the delay that its publisher requested from SQS.
 	delay time.Duration
 
-	// delivered says that it was delivered before. count and acquired are its delivery count and acquired count in this
-	// quorum queue. lost is how many of those deliveries ended with a lost session.
-	delivered             bool
-	count, acquired, lost int64
+	// wasDelivered says that it was delivered before. count and acquiredCount are its delivery count and acquired count
+	// in this quorum queue. lostCount is how many of those deliveries ended with a lost session.
+	wasDelivered                    bool
+	count, acquiredCount, lostCount int64
 	// carriedCount and carriedAcquired are the counts from the previous queue. They are shown while this queue's counts
 	// are zero.
 	carriedCount, carriedAcquired int64
 
-	// deaths is the x-death history, newest first. first is the earliest death, if the broker reports it.
-	deaths []redeliver.Death
-	first  *redeliver.Death
+	// deaths is the x-death history, newest first. firstDeath is the earliest death, if the broker reports it.
+	deaths     []redeliver.Death
+	firstDeath *redeliver.Death
 }

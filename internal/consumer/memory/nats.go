@@ -18,8 +18,8 @@ type nats struct {
 	ackWait time.Duration
 }
 
-func newNATS(q *queue, from topology.ManifestQueue) model {
-	js := from.JetStream
+func newNATS(q *queue, spec topology.ManifestQueue) model {
+	js := spec.JetStream
 	q.retention = natstopology.DurationOf(js.StreamSettings, natstopology.MaxAge)
 	n := &nats{queue: q, subject: js.Stream, ackWait: cmp.Or(natstopology.DurationOf(js.ConsumerSettings, natstopology.AckWait), natstopology.DefaultAckWait)}
 	if len(js.Subjects) > 0 {
@@ -38,14 +38,14 @@ func (q *nats) accept(m redeliver.Message) (*message, error) {
 	return &message{Message: stored}, nil
 }
 
-func (q *nats) copied(c consumer.Copy) redeliver.Message {
+func (q *nats) buildCopy(c consumer.Copy) redeliver.Message {
 	m := c.Message
 	return redeliver.Message{Body: m.Body, Headers: natstopology.CopyHeaders(m.ID, m.Topic, m.Headers, c.Set, c.Unset)}
 }
 
-func (q *nats) arrive(m *message) {
+func (q *nats) enqueue(m *message) {
 	m.Timestamp = q.broker.clock.Now()
-	m.due = m.Timestamp.Add(q.retention)
+	m.expiresAt = m.Timestamp.Add(q.retention)
 	q.insert(m)
 	q.dispatch()
 }
@@ -53,7 +53,7 @@ func (q *nats) arrive(m *message) {
 func (q *nats) dispatch() {
 	q.expire()
 	for q.head() != nil {
-		s := q.receiver()
+		s := q.nextReceiver()
 		if s == nil {
 			return
 		}
@@ -72,14 +72,14 @@ func (q *nats) settle(_ *session, m *message, verb consumer.Verb, after time.Dur
 // lose redelivers a message after ack_wait, as after a crash.
 func (q *nats) lose(m *message) { q.hide(m, q.ackWait) }
 
-func (q *nats) show(m *message) redeliver.Message {
-	shown := m.Message
-	shown.Redelivered = m.count > 0
-	return shown
+func (q *nats) snapshot(m *message) redeliver.Message {
+	msg := m.Message
+	msg.Redelivered = m.count > 0
+	return msg
 }
 
-func (q *nats) received(m *message) consumer.Delivery {
-	shown := m.Message
-	shown.Redelivered = m.count > 1
-	return consumer.Delivery{Message: shown, Count: m.count - 1}
+func (q *nats) deliveryOf(m *message) consumer.Delivery {
+	msg := m.Message
+	msg.Redelivered = m.count > 1
+	return consumer.Delivery{Message: msg, Count: m.count - 1}
 }

@@ -15,50 +15,52 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// queue is what the queues of all brokers have in common. All of it is guarded by the broker's lock.
+// queue has the state that the queues of all brokers share. All of it is guarded by the broker's lock.
 type queue struct {
 	model
 	broker *Broker
 	name   string
 	kind   topology.QueueType
 
-	// returned has requeued messages, which are delivered before the messages in ready. Both are in delivery order.
-	returned, ready []*message
-	// waiting has delayed messages. stuck has dead letters that could not be routed.
-	waiting, stuck map[*message]bool
-	sessions       []*session
-	// turn is the index of the next session in the round robin.
-	turn int
+	// requeued has requeued messages, which are delivered before the messages in ready. Both are in delivery order.
+	requeued, ready []*message
+	// waiting has delayed messages. unroutable has dead letters that could not be routed.
+	waiting, unroutable map[*message]bool
+	sessions            []*session
+	// nextSession is the index of the next session in the round robin.
+	nextSession int
 	// events has the scheduled clock event of each message.
 	events map[*message]*event
 
 	// retention is the age at which a message is deleted; 0 is never.
-	retention  time.Duration
-	priorities uint8
-	// single is true if only the oldest consumer gets messages (single active consumer).
-	single bool
+	retention   time.Duration
+	maxPriority uint8
+	// isSingleActive is true if only the oldest consumer gets messages (single active consumer).
+	isSingleActive bool
 	// unbound is true if no copy reaches the queue.
 	unbound bool
 }
 
-// model is what one kind of broker does with the messages of a queue. The broker's lock is held in every method.
+// model is the behavior of a queue on one kind of broker. The broker's lock is held in every method.
 type model interface {
-	// accept converts a published message to its stored form. copied returns the message that is published for a copy.
+	// accept converts a published message to its stored form. buildCopy returns the message that is published for a
+	// copy.
 	accept(m redeliver.Message) (*message, error)
-	copied(c consumer.Copy) redeliver.Message
-	// arrive puts a published or dead-lettered message into the queue.
-	arrive(m *message)
+	buildCopy(c consumer.Copy) redeliver.Message
+	// enqueue puts a published or dead-lettered message into the queue.
+	enqueue(m *message)
 	// dispatch delivers ready messages to consumers that have capacity.
 	dispatch()
 	// settle settles a message that a session had; lose puts it back because its session was lost. The caller dispatches.
 	settle(s *session, m *message, verb consumer.Verb, after time.Duration)
 	lose(m *message)
-	// show returns a message as the next consumer would see it. received returns it as its current consumer sees it.
-	show(m *message) redeliver.Message
-	received(m *message) consumer.Delivery
+	// snapshot returns a message as the next consumer would see it. deliveryOf returns it as its current consumer sees
+	// it.
+	snapshot(m *message) redeliver.Message
+	deliveryOf(m *message) consumer.Delivery
 }
 
-// models make the model of a queue, by the kind of broker.
+// models has the constructor of each broker's model.
 var models = map[string]func(*queue, topology.ManifestQueue) model{
 	rmqtopology.Name:   newRabbitMQ,
 	sqstopology.Name:   newSQS,
@@ -67,44 +69,44 @@ var models = map[string]func(*queue, topology.ManifestQueue) model{
 	kafkatopology.Name: newKafka,
 }
 
-func newQueue(b *Broker, kind string, from topology.ManifestQueue) *queue {
+func newQueue(b *Broker, kind string, spec topology.ManifestQueue) *queue {
 	q := &queue{
-		broker: b, name: from.Name, kind: from.Type,
-		waiting: make(map[*message]bool), stuck: make(map[*message]bool), events: make(map[*message]*event),
+		broker: b, name: spec.Name, kind: spec.Type,
+		waiting: make(map[*message]bool), unroutable: make(map[*message]bool), events: make(map[*message]*event),
 	}
-	q.model = models[kind](q, from)
+	q.model = models[kind](q, spec)
 	return q
 }
 
-// at schedules do for the time due. It removes m from waiting and stuck just before do runs.
-func (q *queue) at(due time.Time, m *message, do func()) {
+// schedule schedules do for the time due. It removes m from waiting and unroutable just before do runs.
+func (q *queue) schedule(due time.Time, m *message, do func()) {
 	q.events[m] = q.broker.clock.at(due, func() {
 		q.broker.mu.Lock()
 		defer q.broker.mu.Unlock()
 		delete(q.events, m)
 		delete(q.waiting, m)
-		delete(q.stuck, m)
+		delete(q.unroutable, m)
 		do()
 	})
 }
 
 // hide makes a message invisible for a duration. The caller dispatches.
-func (q *queue) hide(m *message, while time.Duration) {
-	if while <= 0 {
+func (q *queue) hide(m *message, delay time.Duration) {
+	if delay <= 0 {
 		q.insert(m)
 		return
 	}
 	q.waiting[m] = true
-	q.at(q.broker.clock.Now().Add(while), m, func() {
+	q.schedule(q.broker.clock.Now().Add(delay), m, func() {
 		q.insert(m)
 		q.dispatch()
 	})
 }
 
-// expire deletes what is older than the retention.
+// expire deletes the ready messages that are older than the retention.
 func (q *queue) expire() {
 	if now := q.broker.clock.Now(); q.retention > 0 {
-		q.ready = slices.DeleteFunc(q.ready, func(m *message) bool { return !now.Before(m.due) })
+		q.ready = slices.DeleteFunc(q.ready, func(m *message) bool { return !now.Before(m.expiresAt) })
 	}
 }
 
@@ -119,7 +121,7 @@ func (q *queue) insert(m *message) {
 }
 
 func (q *queue) before(a, b *message) bool {
-	if p, o := min(a.Priority, q.priorities), min(b.Priority, q.priorities); p != o {
+	if p, o := min(a.Priority, q.maxPriority), min(b.Priority, q.maxPriority); p != o {
 		return p > o
 	}
 	return a.arrival < b.arrival
@@ -128,8 +130,8 @@ func (q *queue) before(a, b *message) bool {
 // head is the message that is delivered next, or nil if there is none.
 func (q *queue) head() *message {
 	switch {
-	case len(q.returned) > 0:
-		return q.returned[0]
+	case len(q.requeued) > 0:
+		return q.requeued[0]
 	case len(q.ready) > 0:
 		return q.ready[0]
 	default:
@@ -139,38 +141,38 @@ func (q *queue) head() *message {
 
 // pop takes the head out.
 func (q *queue) pop() *message {
-	from := &q.ready
-	if len(q.returned) > 0 {
-		from = &q.returned
+	list := &q.ready
+	if len(q.requeued) > 0 {
+		list = &q.requeued
 	}
-	m := (*from)[0]
-	(*from)[0] = nil
-	*from = (*from)[1:]
+	m := (*list)[0]
+	(*list)[0] = nil
+	*list = (*list)[1:]
 	return m
 }
 
-// receiver is the session that gets the next message, or nil if none can take one.
-func (q *queue) receiver() *session {
-	if q.single {
+// nextReceiver is the session that gets the next message, or nil if none can take one.
+func (q *queue) nextReceiver() *session {
+	if q.isSingleActive {
 		for _, s := range q.sessions {
 			if !s.stopped {
-				return s.ifRoom()
+				return s.ifAvailable()
 			}
 		}
 		return nil
 	}
 	for i := range q.sessions {
-		k := (q.turn + i) % len(q.sessions)
-		if s := q.sessions[k].ifRoom(); s != nil {
-			q.turn = k + 1
+		k := (q.nextSession + i) % len(q.sessions)
+		if s := q.sessions[k].ifAvailable(); s != nil {
+			q.nextSession = k + 1
 			return s
 		}
 	}
 	return nil
 }
 
-// away are the messages that are neither ready nor stuck.
-func (q *queue) away() []*message {
+// inFlight returns the unsettled and the delayed messages.
+func (q *queue) inFlight() []*message {
 	var all []*message
 	for _, s := range q.sessions {
 		for _, m := range s.unsettled {
@@ -180,19 +182,19 @@ func (q *queue) away() []*message {
 	for m := range q.waiting {
 		all = append(all, m)
 	}
-	return inOrder(all)
+	return sortByArrival(all)
 }
 
 func (q *queue) all() []*message {
-	all := append(q.away(), q.returned...)
+	all := append(q.inFlight(), q.requeued...)
 	all = append(all, q.ready...)
-	for m := range q.stuck {
+	for m := range q.unroutable {
 		all = append(all, m)
 	}
-	return inOrder(all)
+	return sortByArrival(all)
 }
 
-func inOrder(msgs []*message) []*message {
+func sortByArrival(msgs []*message) []*message {
 	slices.SortFunc(msgs, func(a, b *message) int { return cmp.Compare(a.arrival, b.arrival) })
 	return msgs
 }

@@ -15,22 +15,22 @@ const (
 	defaultLimit = 20
 	// unlimited is the limit of a queue that has none.
 	unlimited = -1
-	// keptFor is how long an unroutable dead letter is kept before the queue tries again.
-	keptFor = 180 * time.Second
+	// deadLetterRetryDelay is how long an unroutable dead letter is kept before the queue tries again.
+	deadLetterRetryDelay = 180 * time.Second
 )
 
 // The broker's reasons for dead-lettering a message.
 const (
-	rejected      = "rejected"
-	expired       = "expired"
-	deliveryLimit = "delivery_limit"
+	reasonRejected      = "rejected"
+	reasonExpired       = "expired"
+	reasonDeliveryLimit = "delivery_limit"
 )
 
-// way is how a message was requeued.
-type way uint8
+// requeueCause is how a message was requeued.
+type requeueCause uint8
 
 const (
-	byReject way = iota
+	byReject requeueCause = iota
 	byNack
 	byLoss
 )
@@ -42,46 +42,46 @@ type rabbitMQ struct {
 	quorum  bool
 	// ttl is how long a message stays; 0 is for ever.
 	ttl time.Duration
-	// deadExchange and deadKey are the dead-letter route, if deadLetters is true. With an empty key, a message keeps
+	// deadExchange and deadKey are the dead-letter route, if hasDeadRoute is true. With an empty key, a message keeps
 	// its routing key.
-	deadLetters  bool
+	hasDeadRoute bool
 	deadExchange string
 	deadKey      string
-	// keepsDead: a message that cannot be dead-lettered stays.
-	keepsDead bool
+	// isAtLeastOnce is true if a message that cannot be dead-lettered stays in the queue.
+	isAtLeastOnce bool
 	// limit is the delivery limit; unlimited is none.
 	limit int64
 	// requeuesLast is true if requeued messages go to the back of the queue.
 	requeuesLast bool
-	// delays is true if a requeued message waits for delayMin times its count, at most delayMax.
-	delays             bool
+	// delaysRequeues is true if a requeued message waits for delayMin times its count, at most delayMax.
+	delaysRequeues     bool
 	delayMin, delayMax time.Duration
 }
 
-func newRabbitMQ(q *queue, from topology.ManifestQueue) model {
-	args, v := from.Arguments, q.broker.version
-	r := &rabbitMQ{queue: q, version: v, quorum: from.Type == rmqtopology.Quorum, limit: unlimited}
+func newRabbitMQ(q *queue, spec topology.ManifestQueue) model {
+	args, v := spec.Arguments, q.broker.version
+	r := &rabbitMQ{queue: q, version: v, quorum: spec.Type == rmqtopology.Quorum, limit: unlimited}
 	r.ttl = milliseconds(args[rmqtopology.ArgMessageTTL])
-	r.deadExchange, r.deadLetters = args[rmqtopology.ArgDeadLetterExchange].(string)
+	r.deadExchange, r.hasDeadRoute = args[rmqtopology.ArgDeadLetterExchange].(string)
 	r.deadKey, _ = args[rmqtopology.ArgDeadLetterKey].(string)
-	r.keepsDead = args[rmqtopology.ArgDeadLetterStrategy] == "at-least-once"
-	q.single = args[rmqtopology.ArgSingleActiveConsumer] == true
-	if top, ok := args[rmqtopology.ArgMaxPriority].(int64); ok {
-		q.priorities = uint8(top) //nolint:gosec // the manifest's, at most 255
+	r.isAtLeastOnce = args[rmqtopology.ArgDeadLetterStrategy] == "at-least-once"
+	q.isSingleActive = args[rmqtopology.ArgSingleActiveConsumer] == true
+	if maxPriority, ok := args[rmqtopology.ArgMaxPriority].(int64); ok {
+		q.maxPriority = uint8(maxPriority) //nolint:gosec // the manifest's, at most 255
 	}
 	if !r.quorum {
 		return r
 	}
-	limit, limited := args[rmqtopology.ArgDeliveryLimit].(int64)
+	limit, hasLimit := args[rmqtopology.ArgDeliveryLimit].(int64)
 	switch {
-	case limited && (limit >= 0 || v == v3): // on 3.10 a negative limit does not mean unlimited
+	case hasLimit && (limit >= 0 || v == v3): // on 3.10 a negative limit does not mean unlimited
 		r.limit = max(0, limit)
-	case !limited && v >= v4:
+	case !hasLimit && v >= v4:
 		r.limit = defaultLimit
 	}
-	r.requeuesLast = v == v3 && !limited || v == v4 && r.limit == unlimited
+	r.requeuesLast = v == v3 && !hasLimit || v == v4 && r.limit == unlimited
 	if v >= v43 && args[rmqtopology.ArgDelayedRetryType] == "all" {
-		r.delays = true
+		r.delaysRequeues = true
 		r.delayMin, r.delayMax = milliseconds(args[rmqtopology.ArgDelayedRetryMin]), milliseconds(args[rmqtopology.ArgDelayedRetryMax])
 	}
 	return r
@@ -92,18 +92,18 @@ func milliseconds(value any) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-func (r *rabbitMQ) arrive(m *message) {
+func (r *rabbitMQ) enqueue(m *message) {
 	if r.ttl > 0 {
-		m.due = r.broker.clock.Now().Add(r.ttl)
+		m.expiresAt = r.broker.clock.Now().Add(r.ttl)
 	}
 	r.insert(m)
 	r.dispatch()
-	r.watch()
+	r.scheduleExpiry()
 }
 
 func (r *rabbitMQ) dispatch() {
 	for r.head() != nil {
-		s := r.receiver()
+		s := r.nextReceiver()
 		if s == nil {
 			return
 		}
@@ -111,16 +111,16 @@ func (r *rabbitMQ) dispatch() {
 	}
 }
 
-// watch schedules the expiry of the queue's first message. No other message expires before it.
-func (r *rabbitMQ) watch() {
+// scheduleExpiry schedules the expiry of the queue's first message. No other message expires before it.
+func (r *rabbitMQ) scheduleExpiry() {
 	m := r.head()
 	if r.ttl == 0 || m == nil || r.events[m] != nil {
 		return
 	}
-	r.at(m.due, m, func() {
+	r.schedule(m.expiresAt, m, func() {
 		if r.head() == m {
-			r.giveUp(r.pop(), expired)
-			r.watch()
+			r.deadLetter(r.pop(), reasonExpired)
+			r.scheduleExpiry()
 		}
 	})
 }
@@ -136,12 +136,12 @@ func (r *rabbitMQ) watchTimeout(s *session) {
 	b.clock.at(b.clock.Now().Add(time.Minute), func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		late, before := false, b.clock.Now().Add(-b.consumerTimeout)
+		isLate, cutoff := false, b.clock.Now().Add(-b.consumerTimeout)
 		for _, m := range s.unsettled {
-			late = late || m.deliveredAt.Before(before)
+			isLate = isLate || m.deliveredAt.Before(cutoff)
 		}
-		if !late {
-			if s.lost == nil {
+		if !isLate {
+			if s.endErr == nil {
 				r.watchTimeout(s)
 			}
 			return
@@ -160,36 +160,36 @@ func (r *rabbitMQ) settle(_ *session, m *message, verb consumer.Verb, _ time.Dur
 	case consumer.VerbHandBack:
 		r.requeue(m, byNack)
 	case consumer.VerbDeadLetter:
-		r.giveUp(m, rejected)
+		r.deadLetter(m, reasonRejected)
 	}
 }
 
 func (r *rabbitMQ) lose(m *message) { r.requeue(m, byLoss) }
 
 // requeue puts a message back that a consumer had, and counts that as the emulated version does.
-func (r *rabbitMQ) requeue(m *message, how way) {
-	m.delivered = true
+func (r *rabbitMQ) requeue(m *message, cause requeueCause) {
+	m.wasDelivered = true
 	if r.quorum {
-		m.acquired++
-		if how != byNack || r.version < v43 {
+		m.acquiredCount++
+		if cause != byNack || r.version < v43 {
 			m.count++
 		}
-		if how == byLoss {
-			m.lost++
+		if cause == byLoss {
+			m.lostCount++
 		}
 		if r.limit != unlimited && m.count > r.limit {
-			r.giveUp(m, deliveryLimit)
+			r.deadLetter(m, reasonDeliveryLimit)
 			return
 		}
 	}
-	if !r.delays {
+	if !r.delaysRequeues {
 		r.restore(m)
-		r.watch()
+		r.scheduleExpiry()
 		return
 	}
 	r.waiting[m] = true
 	delay := min(r.delayMin*time.Duration(max(1, m.count)), r.delayMax)
-	r.at(r.broker.clock.Now().Add(delay), m, func() {
+	r.schedule(r.broker.clock.Now().Add(delay), m, func() {
 		r.restore(m)
 		r.dispatch()
 	})
@@ -203,13 +203,13 @@ func (r *rabbitMQ) restore(m *message) {
 	case r.requeuesLast:
 		r.ready = append(r.ready, m)
 	default:
-		r.returned = append(r.returned, m)
+		r.requeued = append(r.requeued, m)
 	}
 }
 
-// giveUp dead-letters a message, or drops it if the queue has no dead-letter route.
-func (r *rabbitMQ) giveUp(m *message, reason string) {
-	if !r.deadLetters {
+// deadLetter dead-letters a message, or drops it if the queue has no dead-letter route.
+func (r *rabbitMQ) deadLetter(m *message, reason string) {
+	if !r.hasDeadRoute {
 		return
 	}
 	key := r.deadKey
@@ -218,19 +218,19 @@ func (r *rabbitMQ) giveUp(m *message, reason string) {
 	}
 	targets := r.broker.route(r.deadExchange, key)
 	if len(targets) == 0 {
-		if r.keepsDead { // it tries again later
-			r.stuck[m] = true
-			r.at(r.broker.clock.Now().Add(keptFor), m, func() { r.giveUp(m, reason) })
+		if r.isAtLeastOnce { // it tries again later
+			r.unroutable[m] = true
+			r.schedule(r.broker.clock.Now().Add(deadLetterRetryDelay), m, func() { r.deadLetter(m, reason) })
 		}
 		return
 	}
 	for _, target := range targets {
 		dead := *m // a copy for each, though there is one target in every topology of the contract
-		dead.die(redeliver.Death{
+		dead.recordDeath(redeliver.Death{
 			Queue: r.name, Reason: reason, Exchange: m.Exchange, RoutingKeys: []string{m.RoutingKey}, Time: r.broker.clock.Now().Truncate(time.Second),
 		}, r.version, r.quorum && target.kind == rmqtopology.Quorum)
 		dead.Exchange, dead.RoutingKey = r.deadExchange, key
-		r.broker.arrive(target, &dead)
+		r.broker.enqueue(target, &dead)
 	}
 }
 

@@ -18,11 +18,12 @@ func (r *rabbitMQ) accept(m redeliver.Message) (*message, error) {
 	if m.Exchange == "" && m.RoutingKey == "" {
 		m.RoutingKey = r.name
 	}
-	headers, err := sent(m.Headers)
+	headers, err := wireHeaders(m.Headers)
 	if err != nil {
 		return nil, err
 	}
-	if m.Headers = headers; !r.broker.clock.running { // a simulation shares its large bodies
+	m.Headers = headers
+	if !r.broker.clock.isRealTime { // a simulation shares its large bodies
 		m.Body = bytes.Clone(m.Body)
 	}
 	m.Topic, m.RetryCount, m.Redelivered, m.FirstSeen = "", 0, false, time.Time{} // AMQP does not carry these
@@ -31,7 +32,7 @@ func (r *rabbitMQ) accept(m redeliver.Message) (*message, error) {
 	return &message{Message: m}, nil
 }
 
-func (r *rabbitMQ) copied(c consumer.Copy) redeliver.Message {
+func (r *rabbitMQ) buildCopy(c consumer.Copy) redeliver.Message {
 	m := *c.Message
 	m.Exchange, m.RoutingKey = c.Target.Exchange, c.Target.RoutingKey
 	if c.Priority != nil {
@@ -41,13 +42,13 @@ func (r *rabbitMQ) copied(c consumer.Copy) redeliver.Message {
 	return m
 }
 
-// die adds an x-death entry. It carries the delivery count over to the next queue if both are quorum queues.
-func (m *message) die(d redeliver.Death, v version, carries bool) {
+// recordDeath adds an x-death entry. It carries the delivery count over to the next queue if both are quorum queues.
+func (m *message) recordDeath(d redeliver.Death, v version, keepsCount bool) {
 	if v < v4 && m.deaths == nil { // continue an x-death history that the publisher sent
 		m.deaths = consumer.ParseDead(m.Message, topology.Headers{}).Deaths
 	}
-	if m.first == nil && (v >= v4 || len(m.deaths) == 0) {
-		m.first = &d
+	if m.firstDeath == nil && (v >= v4 || len(m.deaths) == 0) {
+		m.firstDeath = &d
 	}
 	d.Count = 1
 	deaths := []redeliver.Death{d}
@@ -61,44 +62,46 @@ func (m *message) die(d redeliver.Death, v version, carries bool) {
 	}
 	m.deaths = deaths
 
-	counted := m.count
+	count := m.count
 	if v == v4 {
-		counted = m.lost // 4.0 does not carry over the count of individual requeues
+		count = m.lostCount // 4.0 does not carry over the count of individual requeues
 	}
-	if d.Reason == rejected {
-		counted++
+	if d.Reason == reasonRejected {
+		count++
 	}
-	m.count, m.acquired, m.lost, m.carriedCount, m.carriedAcquired = 0, 0, 0, 0, 0
+	m.count, m.acquiredCount, m.lostCount, m.carriedCount, m.carriedAcquired = 0, 0, 0, 0, 0
 	switch {
 	case v < v4:
-		m.delivered = false
+		m.wasDelivered = false
 	case v == v4:
-		m.delivered = carries && counted > 0
-		if carries {
-			m.carriedCount = counted
+		m.wasDelivered = keepsCount && count > 0
+		if keepsCount {
+			m.carriedCount = count
 		}
 	default:
-		m.delivered = m.delivered || d.Reason == rejected
-		if carries {
-			m.count, m.carriedAcquired = counted, counted
+		m.wasDelivered = m.wasDelivered || d.Reason == reasonRejected
+		if keepsCount {
+			m.count, m.carriedAcquired = count, count
 		}
 	}
 }
 
-func (r *rabbitMQ) received(m *message) consumer.Delivery {
-	shown := r.show(m)
-	return consumer.Delivery{Message: shown, Count: rmqtopology.DeliveryCount(shown.Headers, shown.Redelivered, r.quorum && r.version >= v43)}
+func (r *rabbitMQ) deliveryOf(m *message) consumer.Delivery {
+	msg := r.snapshot(m)
+	return consumer.Delivery{
+		Message: msg, Count: rmqtopology.DeliveryCount(msg.Headers, msg.Redelivered, r.quorum && r.version >= v43),
+	}
 }
 
-func (r *rabbitMQ) show(m *message) redeliver.Message {
-	shown := m.Message
-	shown.Redelivered = m.delivered
-	count, acquired := cmp.Or(m.count, m.carriedCount), cmp.Or(m.acquired, m.carriedAcquired)
+func (r *rabbitMQ) snapshot(m *message) redeliver.Message {
+	msg := m.Message
+	msg.Redelivered = m.wasDelivered
+	count, acquired := cmp.Or(m.count, m.carriedCount), cmp.Or(m.acquiredCount, m.carriedAcquired)
 	if !r.quorum || r.version < v43 {
 		acquired = 0
 	}
 	if len(m.deaths) == 0 && count == 0 && acquired == 0 {
-		return shown // the broker adds nothing to most messages
+		return msg // the broker adds nothing to most messages
 	}
 	headers := make(map[string]any, len(m.Headers)+8)
 	maps.Copy(headers, m.Headers)
@@ -108,13 +111,13 @@ func (r *rabbitMQ) show(m *message) redeliver.Message {
 	if acquired > 0 {
 		headers[topology.HeaderAcquiredCount] = acquired
 	}
-	m.showDeaths(headers, r.version)
-	shown.Headers = headers
-	return shown
+	m.addDeathHeaders(headers, r.version)
+	msg.Headers = headers
+	return msg
 }
 
-// showDeaths adds the headers that tell a message's history.
-func (m *message) showDeaths(headers map[string]any, v version) {
+// addDeathHeaders adds the headers that tell a message's history.
+func (m *message) addDeathHeaders(headers map[string]any, v version) {
 	if len(m.deaths) == 0 {
 		return
 	}
@@ -131,35 +134,35 @@ func (m *message) showDeaths(headers map[string]any, v version) {
 		list[i] = entry
 	}
 	headers[topology.HeaderDeath] = list
-	if m.first != nil {
-		showDeath(headers, topology.PrefixFirstDeath, *m.first)
+	if m.firstDeath != nil {
+		addDeathSummary(headers, topology.PrefixFirstDeath, *m.firstDeath)
 	}
 	if v >= v4 {
-		showDeath(headers, topology.PrefixLastDeath, m.deaths[0])
+		addDeathSummary(headers, topology.PrefixLastDeath, m.deaths[0])
 	}
 }
 
-func showDeath(headers map[string]any, prefix string, d redeliver.Death) {
+func addDeathSummary(headers map[string]any, prefix string, d redeliver.Death) {
 	headers[prefix+"queue"], headers[prefix+"reason"], headers[prefix+"exchange"] = d.Queue, d.Reason, d.Exchange
 }
 
-// sent returns a deep copy of a publisher's headers as AMQP delivers them. AMQP lacks some Go types, and its timestamps
-// have whole seconds.
-func sent(headers map[string]any) (map[string]any, error) {
+// wireHeaders returns a deep copy of a publisher's headers as AMQP delivers them. AMQP lacks some Go types, and its
+// timestamps have whole seconds.
+func wireHeaders(headers map[string]any) (map[string]any, error) {
 	if headers == nil {
 		return nil, nil
 	}
-	made := make(map[string]any, len(headers))
+	result := make(map[string]any, len(headers))
 	for key, value := range headers {
 		var err error
-		if made[key], err = sentValue(value); err != nil {
+		if result[key], err = wireValue(value); err != nil {
 			return nil, fmt.Errorf("header %q: %w", key, err)
 		}
 	}
-	return made, nil
+	return result, nil
 }
 
-func sentValue(value any) (any, error) {
+func wireValue(value any) (any, error) {
 	switch v := value.(type) {
 	case nil, bool, int8, uint8, int16, uint16, int32, uint32, int64, float32, float64, string:
 		return v, nil
@@ -173,16 +176,16 @@ func sentValue(value any) (any, error) {
 	case time.Time:
 		return v.Truncate(time.Second), nil
 	case map[string]any:
-		return sent(v)
+		return wireHeaders(v)
 	case []any:
-		made := make([]any, len(v))
+		result := make([]any, len(v))
 		for i, inner := range v {
 			var err error
-			if made[i], err = sentValue(inner); err != nil {
+			if result[i], err = wireValue(inner); err != nil {
 				return nil, err
 			}
 		}
-		return made, nil
+		return result, nil
 	default:
 		return nil, fmt.Errorf("AMQP cannot carry a %T", value)
 	}

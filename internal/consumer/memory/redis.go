@@ -14,22 +14,23 @@ import (
 // VerbHandBack does not raise the delivery count.
 type redis struct {
 	nats
-	bodyField string
-	added     int
+	bodyField  string
+	entryCount int
 }
 
-func newRedis(q *queue, from topology.ManifestQueue) model {
-	return &redis{nats: nats{queue: q, ackWait: time.Duration(from.Redis.Lease)}, bodyField: from.Redis.BodyField}
+func newRedis(q *queue, spec topology.ManifestQueue) model {
+	return &redis{nats: nats{queue: q, ackWait: time.Duration(spec.Redis.Lease)}, bodyField: spec.Redis.BodyField}
 }
 
 func (q *redis) accept(m redeliver.Message) (*message, error) {
 	fields, err := redistopology.Message{ID: m.ID, Body: m.Body, Headers: m.Headers}.Encode(q.bodyField)
-	stored := redistopology.Decode(fmt.Sprintf("%d-%d", q.broker.clock.Now().UnixMilli(), q.added), q.bodyField, fields)
-	q.added++
+	stored := redistopology.Decode(fmt.Sprintf("%d-%d", q.broker.clock.Now().UnixMilli(), q.entryCount),
+		q.bodyField, fields)
+	q.entryCount++
 	return &message{Message: redeliver.Message{ID: stored.ID, Body: stored.Body, Headers: stored.Headers}}, err
 }
 
-func (q *redis) copied(c consumer.Copy) redeliver.Message {
+func (q *redis) buildCopy(c consumer.Copy) redeliver.Message {
 	m := c.Message
 	return redeliver.Message{ID: m.ID, Body: m.Body, Headers: redistopology.CopyHeaders(m.Topic, m.Headers, c.Set)}
 }

@@ -16,39 +16,41 @@ type sqs struct {
 	arn               string
 	fifo              bool
 	visibility, delay time.Duration
-	// dead names the dead-letter queue, or is empty. most is maxReceiveCount: one more receive moves a message to dead.
-	dead string
-	most int64
+	// deadQueue names the dead-letter queue, or is empty. maxReceives is maxReceiveCount: one more receive moves a
+	// message to deadQueue.
+	deadQueue   string
+	maxReceives int64
 }
 
 // newSQS builds a queue from a manifest. Attributes that the manifest omits for a dead-letter or parked queue get the
 // provider's defaults.
-func newSQS(q *queue, from topology.ManifestQueue) model {
-	attributes := sqstopology.Attributes(from.Attributes)
+func newSQS(q *queue, spec topology.ManifestQueue) model {
+	attributes := sqstopology.Attributes(spec.Attributes)
 	s := &sqs{
-		queue: q, arn: from.ARN, fifo: from.Type == sqstopology.FIFO, delay: attributes.Delay(),
+		queue: q, arn: spec.ARN, fifo: spec.Type == sqstopology.FIFO, delay: attributes.Delay(),
 		visibility: cmp.Or(attributes.VisibilityTimeout(), sqstopology.DefaultVisibilityTimeout),
 	}
-	if q.retention = sqstopology.MaxRetention; len(attributes) > 0 {
+	q.retention = sqstopology.MaxRetention
+	if len(attributes) > 0 {
 		q.retention = attributes.Retention()
 	}
-	if arn, most, ok := attributes.RedriveTarget(); ok {
+	if arn, maxReceives, ok := attributes.RedriveTarget(); ok {
 		if _, name, err := sqstopology.ParseARN(arn); err == nil {
-			s.dead, s.most = name, int64(most)
+			s.deadQueue, s.maxReceives = name, int64(maxReceives)
 		}
 	}
 	return s
 }
 
-func (q *sqs) arrive(m *message) {
+func (q *sqs) enqueue(m *message) {
 	delay := max(q.delay, m.delay)
 	if m.count > 0 {
 		delay = 0
 	}
 	if m.count == 0 || q.fifo { // a standard queue's message keeps the time at which it was sent when it is moved
-		m.sent = q.broker.clock.Now()
+		m.sentAt = q.broker.clock.Now()
 	}
-	m.due = m.sent.Add(q.retention)
+	m.expiresAt = m.sentAt.Add(q.retention)
 	q.hide(m, delay)
 	q.dispatch()
 }
@@ -57,7 +59,7 @@ func (q *sqs) arrive(m *message) {
 func (q *sqs) dispatch() {
 	q.expire()
 	for len(q.ready) > 0 {
-		s := q.receiver()
+		s := q.nextReceiver()
 		if s == nil || !q.receive(s) {
 			return
 		}
@@ -66,54 +68,55 @@ func (q *sqs) dispatch() {
 
 // receive emulates one ReceiveMessage call, and reports whether it took any message.
 func (q *sqs) receive(s *session) bool {
-	most := min(sqstopology.MaxReceiveBatch, s.free())
-	if q.fifo && len(s.client.rejected) > 0 {
-		most = 1 // do not use up the receives of a rejected message's successors
+	limit := min(sqstopology.MaxReceiveBatch, s.freeCapacity())
+	if q.fifo && len(s.client.rejectedMessages) > 0 {
+		limit = 1 // do not use up the receives of a rejected message's successors
 	}
-	some, received := false, 0
-	for _, m := range q.inTurn() {
-		if received == most {
+	tookAny, receivedCount := false, 0
+	for _, m := range q.receivableMessages() {
+		if receivedCount == limit {
 			break
 		}
-		some = true
+		tookAny = true
 		q.ready = slices.DeleteFunc(q.ready, func(x *message) bool { return x == m })
-		if q.dead != "" && m.count >= q.most && q.redrive(m) {
+		if q.deadQueue != "" && m.count >= q.maxReceives && q.redrive(m) {
 			continue
 		}
 		m.count++
-		received++
+		receivedCount++
 		switch {
-		case !s.client.rejected[m]:
+		case !s.client.rejectedMessages[m]:
 			s.deliver(m)
-		case q.broker.queues[q.dead] == nil: // no dead-letter queue: it is redelivered for ever, so add a delay
+		case q.broker.queues[q.deadQueue] == nil: // no dead-letter queue: it is redelivered for ever, so add a delay
 			q.hide(m, q.visibility)
 		default: // its consumer made it visible again at once, for the redrive policy to move it
 			q.insert(m)
 		}
 	}
-	return some
+	return tookAny
 }
 
-// inTurn returns the messages that a receive can get, in order. A FIFO queue delivers a whole group before the next, up
-// to the group's first message in flight. It begins with the group whose first message has been visible longest.
-func (q *sqs) inTurn() []*message {
+// receivableMessages returns the messages that a receive can get, in order. A FIFO queue delivers a whole group before
+// the next, up to the group's first message in flight. It begins with the group whose first message has been visible
+// longest.
+func (q *sqs) receivableMessages() []*message {
 	if !q.fifo {
 		return slices.Clone(q.ready)
 	}
-	firstAway := make(map[string]*message)
-	for _, m := range q.away() {
-		if first := firstAway[m.RoutingKey]; first == nil || m.arrival < first.arrival {
-			firstAway[m.RoutingKey] = m
+	firstInFlight := make(map[string]*message)
+	for _, m := range q.inFlight() {
+		if first := firstInFlight[m.RoutingKey]; first == nil || m.arrival < first.arrival {
+			firstInFlight[m.RoutingKey] = m
 		}
 	}
 	var groups [][]*message
 	index := make(map[string]int)
 	for _, m := range q.ready {
-		away := firstAway[m.RoutingKey]
+		blocker := firstInFlight[m.RoutingKey]
 		// A consumer keeps a rejected message until it has settled the rest of the group.
-		keeps := func(s *session) bool { return s.client.rejected[m] }
-		if away != nil && (away.arrival < m.arrival || slices.ContainsFunc(q.sessions, keeps)) {
-			firstAway[m.RoutingKey] = m
+		hasRejected := func(s *session) bool { return s.client.rejectedMessages[m] }
+		if blocker != nil && (blocker.arrival < m.arrival || slices.ContainsFunc(q.sessions, hasRejected)) {
+			firstInFlight[m.RoutingKey] = m
 			continue
 		}
 		i, ok := index[m.RoutingKey]
@@ -124,27 +127,27 @@ func (q *sqs) inTurn() []*message {
 		groups[i] = append(groups[i], m)
 	}
 	slices.SortStableFunc(groups, func(a, b []*message) int {
-		return cmp.Or(a[0].visible.Compare(b[0].visible), cmp.Compare(a[0].count, b[0].count))
+		return cmp.Or(a[0].visibleAt.Compare(b[0].visibleAt), cmp.Compare(a[0].count, b[0].count))
 	})
 	return slices.Concat(groups...)
 }
 
-func (q *sqs) hide(m *message, while time.Duration) {
-	m.visible = q.broker.clock.Now().Add(while)
-	q.queue.hide(m, while)
+func (q *sqs) hide(m *message, delay time.Duration) {
+	m.visibleAt = q.broker.clock.Now().Add(delay)
+	q.queue.hide(m, delay)
 }
 
 // redrive moves a message to the dead-letter queue, with its receive count.
 func (q *sqs) redrive(m *message) bool {
-	target := q.broker.queues[q.dead]
+	target := q.broker.queues[q.deadQueue]
 	if target == nil {
 		return false
 	}
 	for _, s := range q.sessions {
-		delete(s.client.rejected, m)
+		delete(s.client.rejectedMessages, m)
 	}
-	m.source = q.arn
-	q.broker.arrive(target, m)
+	m.sourceARN = q.arn
+	q.broker.enqueue(target, m)
 	return true
 }
 
@@ -153,7 +156,7 @@ func (q *sqs) settle(s *session, m *message, verb consumer.Verb, after time.Dura
 	case consumer.VerbRequeue, consumer.VerbHandBack:
 		q.hide(m, after)
 	case consumer.VerbDeadLetter:
-		s.client.rejected[m] = true
+		s.client.rejectedMessages[m] = true
 		q.hide(m, 0)
 	}
 }

@@ -24,25 +24,25 @@ func (q *sqs) accept(m redeliver.Message) (*message, error) {
 	if len(m.Headers) > maxAttributes {
 		return nil, fmt.Errorf("a message of SQS has at most %d attributes, and this one has %d headers", maxAttributes, len(m.Headers))
 	}
-	sent := redeliver.Message{ID: m.ID, Body: bytes.Clone(m.Body), RoutingKey: m.RoutingKey}
-	if sent.ID == "" {
-		sent.ID = fmt.Sprintf("00000000-0000-4000-8000-%012x", q.broker.arrivals+1)
+	msg := redeliver.Message{ID: m.ID, Body: bytes.Clone(m.Body), RoutingKey: m.RoutingKey}
+	if msg.ID == "" {
+		msg.ID = fmt.Sprintf("00000000-0000-4000-8000-%012x", q.broker.arrivals+1)
 	}
 	for name, value := range m.Headers {
-		received, ok := attribute(value)
+		attrValue, ok := attribute(value)
 		if !ok {
 			return nil, fmt.Errorf("header %q: an attribute of SQS cannot hold the %T %v", name, value, value)
 		}
-		if sent.Headers == nil {
-			sent.Headers = make(map[string]any)
+		if msg.Headers == nil {
+			msg.Headers = make(map[string]any)
 		}
-		sent.Headers[name] = received
+		msg.Headers[name] = attrValue
 	}
-	return &message{Message: sent}, nil
+	return &message{Message: msg}, nil
 }
 
 // attribute is a header's value as it is received; ok is false if no attribute can hold the value.
-func attribute(value any) (received any, ok bool) {
+func attribute(value any) (attrValue any, ok bool) {
 	switch v := value.(type) {
 	case string:
 		return v, v != ""
@@ -67,8 +67,8 @@ func attribute(value any) (received any, ok bool) {
 	}
 }
 
-// copied keeps the routing key, which is the message group.
-func (q *sqs) copied(c consumer.Copy) redeliver.Message {
+// buildCopy keeps the routing key, which is the message group.
+func (q *sqs) buildCopy(c consumer.Copy) redeliver.Message {
 	m := *c.Message
 	m.ID, m.Headers = "", attributesOf(c)
 	return m
@@ -76,37 +76,37 @@ func (q *sqs) copied(c consumer.Copy) redeliver.Message {
 
 // attributesOf returns the headers of a copy that are valid attributes, up to maxAttributes.
 func attributesOf(c consumer.Copy) map[string]any {
-	made := make(map[string]any)
-	own := maps.Clone(c.Message.Headers)
+	attributes := make(map[string]any)
+	original := maps.Clone(c.Message.Headers)
 	for _, name := range append([]string{consumer.HeaderDeadLetterSource}, c.Unset...) {
-		delete(own, name)
+		delete(original, name)
 	}
-	for _, headers := range []map[string]any{own, c.Set} {
+	for _, headers := range []map[string]any{original, c.Set} {
 		for _, name := range topology.DetailsLast(headers) {
-			_, replaces := made[name]
-			if _, ok := attribute(headers[name]); ok && (replaces || len(made) < maxAttributes) {
-				made[name] = headers[name]
+			_, replaces := attributes[name]
+			if _, ok := attribute(headers[name]); ok && (replaces || len(attributes) < maxAttributes) {
+				attributes[name] = headers[name]
 			}
 		}
 	}
-	return made
+	return attributes
 }
 
-func (q *sqs) received(m *message) consumer.Delivery {
-	shown := q.show(m)
-	shown.Redelivered = m.count > 1
-	return consumer.Delivery{Message: shown, Count: m.count - 1}
+func (q *sqs) deliveryOf(m *message) consumer.Delivery {
+	msg := q.snapshot(m)
+	msg.Redelivered = m.count > 1
+	return consumer.Delivery{Message: msg, Count: m.count - 1}
 }
 
-func (q *sqs) show(m *message) redeliver.Message {
-	shown := m.Message
-	shown.Timestamp, shown.Redelivered = m.sent.Truncate(time.Millisecond), m.count > 0
-	if m.source != "" {
-		shown.Headers = maps.Clone(m.Headers)
-		if shown.Headers == nil {
-			shown.Headers = make(map[string]any)
+func (q *sqs) snapshot(m *message) redeliver.Message {
+	msg := m.Message
+	msg.Timestamp, msg.Redelivered = m.sentAt.Truncate(time.Millisecond), m.count > 0
+	if m.sourceARN != "" {
+		msg.Headers = maps.Clone(m.Headers)
+		if msg.Headers == nil {
+			msg.Headers = make(map[string]any)
 		}
-		shown.Headers[consumer.HeaderDeadLetterSource] = m.source
+		msg.Headers[consumer.HeaderDeadLetterSource] = m.sourceARN
 	}
-	return shown
+	return msg
 }
