@@ -10,9 +10,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-const unbatched = "a batch handler gets one message at a time; set Config.Batch.Size"
+const unbatchedWarning = "a batch handler gets one message at a time; set Config.Batch.Size"
 
-// newBatchHost returns what a batch handler needs from the engine.
+// newBatchHost returns the limits, the clock and the callbacks for a batch handler.
 func (c *Consumer) newBatchHost() *batching.Host {
 	b := c.cfg.Batch
 	return &batching.Host{
@@ -20,31 +20,33 @@ func (c *Consumer) newBatchHost() *batching.Host {
 		AfterFunc: c.clock.AfterFunc, Moving: c.activity.add, Call: c.callBatch, IsStarved: c.isStarved,
 		OnUnconfigured: func() {
 			if !c.isUnbatched.Swap(true) {
-				c.log.Warn(unbatched)
+				c.log.Warn(unbatchedWarning)
 			}
 		},
 	}
 }
 
-// isStarved reports whether the messages that could fill a batch of n are waiting for its end. Suspects take turns, and
-// so do the messages of one key.
-func (c *Consumer) isStarved(n int) (is bool) {
+// isStarved reports whether a batch of n messages cannot grow, because the messages that could join it wait for it to
+// finish. This happens to messages that run one at a time: suspected causes of a crash, and messages with the same key.
+func (c *Consumer) isStarved(n int) (starved bool) {
 	q, keys, successors := c.scheduler, 0, 0
 	if c.lanes != nil {
 		keys, successors = c.lanes.activeKeys(), c.lanes.waiting()
 	}
-	q.read(func() { is = q.suspects.running != nil || successors >= n && keys-q.held.len()-q.overtaken.len() <= n })
-	return is
+	q.read(func() {
+		starved = q.suspects.running != nil || successors >= n && keys-q.held.len()-q.postponed.len() <= n
+	})
+	return starved
 }
 
-// callBatch is [Consumer.handleWithin] for a batch.
+// callBatch is [Consumer.handleWithTimeout] for a batch.
 func (c *Consumer) callBatch(ctx context.Context, call func(context.Context) error) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
-			panicked := &redeliver.PanicError{Value: value, Stack: debug.Stack()}
+			panicErr := &redeliver.PanicError{Value: value, Stack: debug.Stack()}
 			c.counters.panicked.Add(1)
-			c.log.Error("the batch handler panicked", "error", panicked, "stack", string(panicked.Stack))
-			err = panicked
+			c.log.Error("the batch handler panicked", "error", panicErr, "stack", string(panicErr.Stack))
+			err = panicErr
 		}
 	}()
 	if c.cfg.HandlerTimeout == 0 {
@@ -54,7 +56,7 @@ func (c *Consumer) callBatch(ctx context.Context, call func(context.Context) err
 	ctx, cancel := context.WithTimeoutCause(ctx, cause.Timeout, cause)
 	defer cancel()
 	err = call(ctx)
-	if timedOut, _ := errors.AsType[*redeliver.TimeoutError](context.Cause(ctx)); timedOut != cause {
+	if timeoutErr, _ := errors.AsType[*redeliver.TimeoutError](context.Cause(ctx)); timeoutErr != cause {
 		return err
 	}
 	c.counters.timedOut.Add(1)
@@ -64,7 +66,7 @@ func (c *Consumer) callBatch(ctx context.Context, call func(context.Context) err
 	return batchTimeoutError{fmt.Errorf("%w: %w", cause, err), c.cfg.TimeoutOutcome}
 }
 
-// batchTimeoutError gives Config.TimeoutOutcome to a message that times out alone.
+// batchTimeoutError gives Config.TimeoutOutcome to a message that times out in a batch of its own.
 type batchTimeoutError struct {
 	error
 	outcome redeliver.Outcome

@@ -11,9 +11,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Batches handles deliveries that another program receives, one batch for each call of [Batches.Handle]. It calls the
-// handler, decides and copies as a [Consumer] does. It has no intake, and nothing runs between calls. Its broker must
-// be able to delay a requeue.
+// Batches handles deliveries that another program receives, such as the AWS Lambda runtime, one batch for each call of
+// [Batches.Handle]. It calls the handler, decides and copies as a [Consumer] does. It does not prefetch, and nothing
+// runs between calls. Its broker must be able to delay a requeue.
 type Batches struct {
 	c *Consumer
 	// workers is 0 if all messages of a batch start at once.
@@ -42,8 +42,8 @@ func OpenBatches(o Options) (*Batches, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.health.connect(c.clock.Now())
-	c.health.enter("")
+	c.health.markConnected(c.clock.Now())
+	c.health.setPhase("")
 	c.startTelemetry()
 	return &Batches{c: c, workers: o.Config.Workers}, nil
 }
@@ -60,105 +60,106 @@ func (b *Batches) CheckTargets(ctx context.Context) error {
 func (b *Batches) Stats() redeliver.Stats { return b.c.Stats() }
 
 const (
-	// The last quarter before a deadline, and at most longestReserve, is reserved for settling.
-	reservePart    = 4
-	longestReserve = 3 * time.Second
-	// pausePart limits how long lanes are postponed: at most 1/pausePart of the time for handlers.
-	pausePart = 4
-	// longestBatch replaces the deadline of a context that has none.
-	longestBatch = 15 * time.Minute
+	// The last quarter before a deadline, and at most maxReserve, is reserved for settling.
+	reserveDivisor = 4
+	maxReserve     = 3 * time.Second
+	// pauseDivisor limits how long lanes are postponed: at most 1/pauseDivisor of the time for handlers. A lane is a
+	// list of messages that must be handled in order.
+	pauseDivisor = 4
+	// defaultBatchTimeout replaces the deadline of a context that has none.
+	defaultBatchTimeout = 15 * time.Minute
 )
 
 // batch is one call of Handle. Its contexts end in the order of their fields.
 type batch struct {
 	*Consumer
-	// handling ends when handlers are cancelled, and no more start. returning ends when a handler that has not returned
-	// counts as hung. copying ends when an unconfirmed copy counts as failed.
-	handling, returning, copying context.Context //nolint:containedctx // they end with the call
-	// begun, cutoff and deadline are the start of the call, the end of handling, and the caller's deadline.
-	begun, cutoff, deadline time.Time
+	// handleCtx ends when handlers are cancelled, and no more start. returnCtx ends when a handler that has not
+	// returned counts as hung. copyCtx ends when an unconfirmed copy counts as failed.
+	handleCtx, returnCtx, copyCtx context.Context //nolint:containedctx // they end with the call
+	// startedAt, cutoff and deadline are the start of the call, the end of handling, and the caller's deadline.
+	startedAt, cutoff, deadline time.Time
 
 	workers chan struct{}
 	// handlers counts the calls of the handler, which may outlast their lanes.
 	handlers sync.WaitGroup
 
-	mu       sync.Mutex
-	finished []string
+	mu          sync.Mutex
+	finishedIDs []string
 }
 
 // Handle handles all deliveries of a session and closes it before the deadline of ctx. It returns the ids of the
 // messages that may be deleted. All others must stay with the broker.
 //
 // If a handler hangs, Handle settles the batch and then blocks until ctx is done, so that the caller's supervisor ends
-// the process. The handler would otherwise run on beside later messages.
-func (b *Batches) Handle(ctx context.Context, from BatchSession) (finished []string) {
-	if _, limited := ctx.Deadline(); !limited {
+// the process. The handler would otherwise keep running concurrently with later messages.
+func (b *Batches) Handle(ctx context.Context, batchSession BatchSession) (finishedIDs []string) {
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, longestBatch)
+		ctx, cancel = context.WithTimeout(ctx, defaultBatchTimeout)
 		defer cancel()
 	}
-	lanes := b.lanesOf(newSession(from, 0, time.Now()))
-	r := &batch{Consumer: b.c, begun: time.Now(), workers: make(chan struct{}, cmp.Or(b.workers, len(lanes)))}
+	lanes := b.lanesOf(newSession(batchSession, 0, time.Now()))
+	r := &batch{Consumer: b.c, startedAt: time.Now(), workers: make(chan struct{}, cmp.Or(b.workers, len(lanes)))}
 	r.deadline, _ = ctx.Deadline()
-	reserve := max(0, min(r.deadline.Sub(r.begun)/reservePart, longestReserve))
+	reserve := max(0, min(r.deadline.Sub(r.startedAt)/reserveDivisor, maxReserve))
 	r.cutoff = r.deadline.Add(-reserve)
 	var stop [3]context.CancelFunc
-	timeout := &redeliver.TimeoutError{Timeout: r.cutoff.Sub(r.begun)}
-	r.handling, stop[0] = context.WithDeadlineCause(ctx, r.cutoff, timeout)
-	r.returning, stop[1] = context.WithDeadline(ctx, r.cutoff.Add(reserve/4))
-	r.copying, stop[2] = context.WithDeadline(ctx, r.cutoff.Add(reserve/2))
+	timeout := &redeliver.TimeoutError{Timeout: r.cutoff.Sub(r.startedAt)}
+	r.handleCtx, stop[0] = context.WithDeadlineCause(ctx, r.cutoff, timeout)
+	r.returnCtx, stop[1] = context.WithDeadline(ctx, r.cutoff.Add(reserve/4))
+	r.copyCtx, stop[2] = context.WithDeadline(ctx, r.cutoff.Add(reserve/2))
 	for _, cancel := range stop {
 		defer cancel()
 	}
 
-	first, second := r.split(lanes)
+	first, postponed := r.split(lanes)
 	running := []*sync.WaitGroup{r.start(first)}
-	if len(second) > 0 {
-		pause, cancel := context.WithTimeout(r.handling, r.cutoff.Sub(r.begun)/pausePart)
-		awaitGroup(pause, running[0])
-		from.Flush(pause)
+	if len(postponed) > 0 {
+		pauseCtx, cancel := context.WithTimeout(r.handleCtx, r.cutoff.Sub(r.startedAt)/pauseDivisor)
+		awaitGroup(pauseCtx, running[0])
+		batchSession.Flush(pauseCtx)
 		cancel()
-		running = append(running, r.start(second))
+		running = append(running, r.start(postponed))
 	}
 	for _, lanes := range running {
 		lanes.Wait()
 	}
 
-	left := time.Until(r.deadline) - reserve/10
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(left, closeTimeout))
+	remaining := time.Until(r.deadline) - reserve/10
+	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, closeTimeout))
 	defer cancel()
-	if r.returning.Err() != nil { // the call may outlast its deadline, and then returns nothing
-		from.Flush(closing)
+	if r.returnCtx.Err() != nil { // the call may outlast its deadline, and then returns nothing
+		batchSession.Flush(closeCtx)
 	}
-	_ = from.Close(closing) // the session logs what it could not settle
+	_ = batchSession.Close(closeCtx) // the session logs what it could not settle
 
 	awaitGroup(ctx, &r.handlers)
-	return r.finished
+	return r.finishedIDs
 }
 
 // split postpones a random half of the lanes whose messages may have crashed a process. The other lanes can then finish
 // first. Otherwise the whole batch would be redelivered and crash again until the broker dead-letters it.
-func (r *batch) split(lanes [][]*task) (first, second [][]*task) {
+func (r *batch) split(lanes [][]*task) (first, postponed [][]*task) {
 	for _, lane := range lanes {
-		if r.policy().losses(&lane[0].Delivery) > 0 && r.random() < 0.5 {
-			second = append(second, lane)
+		if r.policy().lostDeliveries(&lane[0].Delivery) > 0 && r.random() < 0.5 {
+			postponed = append(postponed, lane)
 		} else {
 			first = append(first, lane)
 		}
 	}
-	return first, second
+	return first, postponed
 }
 
 // start starts each lane when a worker is free.
 func (r *batch) start(lanes [][]*task) *sync.WaitGroup {
 	running := new(sync.WaitGroup)
 	for _, lane := range lanes {
-		hasWorker := r.acquire()
+		hasWorker := r.acquireWorker()
 		running.Go(func() {
 			ids := r.run(lane, hasWorker)
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			r.finished = append(r.finished, ids...)
+			r.finishedIDs = append(r.finishedIDs, ids...)
 		})
 	}
 	return running
@@ -171,8 +172,8 @@ func awaitGroup(ctx context.Context, group *sync.WaitGroup) {
 	await(ctx, done)
 }
 
-// lanesOf receives a session's deliveries, and groups those that must stay in order. The lanes with the fewest
-// deliveries left come first, because the deadline may keep the last ones from starting.
+// lanesOf receives a session's deliveries, and groups the deliveries that must stay in order into lanes. The lanes with
+// the fewest deliveries left come first, because the deadline may keep the last ones from starting.
 func (b *Batches) lanesOf(s *session) (lanes [][]*task) {
 	c, index := b.c, map[string]int{}
 	for {
@@ -181,7 +182,7 @@ func (b *Batches) lanesOf(s *session) (lanes [][]*task) {
 			break
 		}
 		c.counters.delivered.Add(1)
-		c.complete(&t.Message)
+		c.completeMessage(&t.Message)
 		if i, ok := index[t.Message.RoutingKey]; ok && c.policy().Sequenced {
 			lanes[i] = append(lanes[i], t) // its retry count is 0: it spent its earlier deliveries behind the first one
 			continue
@@ -194,12 +195,12 @@ func (b *Batches) lanesOf(s *session) (lanes [][]*task) {
 	return lanes
 }
 
-// acquire waits for a worker. It returns false if no handler may start any more.
-func (r *batch) acquire() bool {
+// acquireWorker waits for a worker. It returns false if no handler may start any more.
+func (r *batch) acquireWorker() bool {
 	select {
 	case r.workers <- struct{}{}:
 		return true
-	case <-r.handling.Done():
+	case <-r.handleCtx.Done():
 		return false
 	}
 }

@@ -16,11 +16,11 @@ var (
 	errPredecessor = errors.New("an earlier message of its group is not finished")
 )
 
-// run handles a lane in order. If a message must be redelivered, run also requeues its successors. It returns the ids
-// of the messages that may be deleted.
-func (r *batch) run(lane []*task, hasWorker bool) (finished []string) {
+// run handles a lane, the messages of one group, in order. If a message must be redelivered, run also requeues its
+// successors. It returns the ids of the messages that may be deleted.
+func (r *batch) run(lane []*task, hasWorker bool) (finishedIDs []string) {
 	l := &batchLane{batch: r, hasWorker: hasWorker}
-	defer l.release()
+	defer l.releaseWorker()
 	for len(lane) > 0 {
 		t := lane[0]
 		lane = lane[1:]
@@ -29,15 +29,15 @@ func (r *batch) run(lane []*task, hasWorker bool) (finished []string) {
 			break
 		}
 		if a.Fate.waits() {
-			a.After = max(a.After, l.hungFor())
+			a.After = max(a.After, l.hungTimeLeft())
 		}
 		if !r.settle(t, a) || a.Fate.waits() {
 			break
 		}
 		if a.Verb != VerbDeadLetter { // else the broker still has to move it
-			finished = append(finished, t.Message.ID)
+			finishedIDs = append(finishedIDs, t.Message.ID)
 		}
-		if l.hung {
+		if l.isHung {
 			break
 		}
 	}
@@ -48,47 +48,48 @@ func (r *batch) run(lane []*task, hasWorker bool) (finished []string) {
 	for _, t := range slices.Backward(lane) {
 		l.handBack(t, errPredecessor, 0)
 	}
-	return finished
+	return finishedIDs
 }
 
 // batchLane is the state of the goroutine that runs one lane.
 type batchLane struct {
 	*batch
 	hasWorker bool
-	// hung is true once a handler of the lane has failed to return.
-	hung bool
+	// isHung is true once a handler of the lane has failed to return.
+	isHung bool
 }
 
-func (l *batchLane) release() {
+func (l *batchLane) releaseWorker() {
 	if l.hasWorker {
 		l.hasWorker = false
 		<-l.workers
 	}
 }
 
-// hungFor is how long the lane's hung handler may still run, or 0.
-func (l *batchLane) hungFor() time.Duration {
-	if !l.hung {
+// hungTimeLeft is how long the lane's hung handler may still run, or 0.
+func (l *batchLane) hungTimeLeft() time.Duration {
+	if !l.isHung {
 		return 0
 	}
 	return max(0, time.Until(l.deadline))
 }
 
 // handBack requeues a task that has no outcome to carry out.
-func (l *batchLane) handBack(t *task, why error, after time.Duration) {
-	if err := t.session.settle(t, VerbHandBack, max(after, l.hungFor())); err != nil {
+func (l *batchLane) handBack(t *task, reason error, after time.Duration) {
+	if err := t.session.settle(t, VerbHandBack, max(after, l.hungTimeLeft())); err != nil {
 		l.drop(t, err)
 		return
 	}
-	l.noteHandedBack(t, why)
+	l.noteHandedBack(t, reason)
 }
 
-// resolve returns the action that settles a task; its copy is confirmed. If ok is false, the broker has the task again.
+// resolve returns the action that settles a task. Any copy is confirmed by then. If ok is false, the task was already
+// requeued or lost.
 func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
-	counted := l.policy().RetryCount(&t.Delivery)
+	brokerRetries := l.policy().RetryCount(&t.Delivery)
 	// Wait in this process if a requeue would cost the successors a delivery, or would charge this task for the retries
 	// that its predecessors have used.
-	waitsHere := hasSuccessors || counted > t.retries()
+	waitsInProcess := hasSuccessors || brokerRetries > t.retries()
 	for {
 		o, ok := l.outcome(t)
 		if !ok {
@@ -97,22 +98,22 @@ func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
 		l.noteUndecodable(o)
 		f := l.facts(t)
 		a = l.policy().Decide(f, o)
-		holds := a.Verb == VerbAgain || a.Verb == VerbRenew
+		wantsHold := a.Verb == VerbAgain || a.Verb == VerbRenew
 		switch {
-		case holds && waitsHere && l.canWait(a.Hold):
+		case wantsHold && waitsInProcess && l.canWait(a.Hold):
 			l.noteWait(t, a)
 			l.wait(a.Hold)
 			t.setRetries(a.RetryCount)
 			continue
-		case holds && counted >= l.policy().MaxRetries && !l.policy().PublishFinal && l.policy().NativeDeadLetter:
+		case wantsHold && brokerRetries >= l.policy().MaxRetries && !l.policy().PublishFinal && l.policy().NativeDeadLetter:
 			// The broker would dead-letter it after a requeue, and its successors with it.
-			f.RetryCount = counted
+			f.RetryCount = brokerRetries
 			a = l.policy().Decide(f, o)
-		case holds:
+		case wantsHold:
 			a = l.policy().requeueWithDelay(f, a, a.Hold+a.Rest)
 		}
 		if a.Verb == VerbPublish {
-			return l.copy(t, a, hasSuccessors)
+			return l.publishCopy(t, a, hasSuccessors)
 		}
 		if a.Fate.waits() {
 			l.noteWait(t, a)
@@ -124,47 +125,48 @@ func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
 // canWait reports whether a wait takes at most half of the time left.
 func (l *batchLane) canWait(d time.Duration) bool { return d <= time.Until(l.cutoff)/2 }
 
-// wait waits without a worker. Afterwards the lane has one, unless no handler may start any more.
+// wait waits without a worker. Afterwards the lane has a worker again, unless no handler may start any more.
 func (l *batchLane) wait(d time.Duration) {
-	l.release()
-	if sleep.For(l.handling, d) == nil {
-		l.hasWorker = l.acquire()
+	l.releaseWorker()
+	if sleep.For(l.handleCtx, d) == nil {
+		l.hasWorker = l.acquireWorker()
 	}
 }
 
-// outcome calls the handler. If ok is false, the task got no fair attempt, and the broker has it again.
+// outcome calls the handler. If ok is false, the task was lost, or was requeued because its handler had too little
+// time.
 func (l *batchLane) outcome(t *task) (o redeliver.Outcome, ok bool) {
-	if t.lost() {
+	if t.isLost() {
 		l.drop(t, redeliver.ErrLeaseLost)
 		return o, false
 	}
-	if l.handling.Err() != nil {
+	if l.handleCtx.Err() != nil {
 		l.log.Warn("message requeued before it started, and the broker counts that as a retry; "+
 			"lower the batch size, or raise Workers or the function's timeout", messageAttrs(t)...)
 		l.handBack(t, errNoTimeLeft, 0)
 		return o, false
 	}
-	started := time.Now()
+	startedAt := time.Now()
 	o, panicked := l.attempt(t)
 	kind := o.Kind()
-	retries := kind == redeliver.OutcomeNone ||
+	isRetry := kind == redeliver.OutcomeNone ||
 		kind == redeliver.OutcomeRetry && !errors.Is(o.Err(), redeliver.ErrPermanent)
-	interrupted := retries || kind == redeliver.OutcomeDefer && o.Delay() == 0 ||
+	mayBeInterrupted := isRetry || kind == redeliver.OutcomeDefer && o.Delay() == 0 ||
 		errors.Is(o.Err(), context.DeadlineExceeded)
 	switch {
-	case t.lost():
+	case t.isLost():
 		l.drop(t, redeliver.ErrLeaseLost)
 		return o, false
-	case l.handling.Err() == nil || panicked || !interrupted:
+	case l.handleCtx.Err() == nil || panicked || !mayBeInterrupted:
 		return o, true
-	case time.Since(started) < l.cutoff.Sub(l.begun)/2: // other messages used most of the time
+	case time.Since(startedAt) < l.cutoff.Sub(l.startedAt)/2: // other messages used most of the time
 		l.handBack(t, errNoTimeLeft, 0)
 		return o, false
-	case !retries:
+	case !isRetry:
 		return o, true
 	default:
 		l.counters.timedOut.Add(1)
-		return timeoutOutcome(l.cfg.TimeoutOutcome, context.Cause(l.handling), o.Err()), true
+		return timeoutOutcome(l.cfg.TimeoutOutcome, context.Cause(l.handleCtx), o.Err()), true
 	}
 }
 
@@ -172,35 +174,35 @@ var errIgnoresContext = errors.New("the handler ignored its context and has not 
 
 // attempt calls the handler on its own goroutine, which is left behind if it hangs.
 func (l *batchLane) attempt(t *task) (o redeliver.Outcome, panicked bool) {
-	own := &task{Delivery: t.Delivery, session: t.session}
-	own.setRetries(t.retries())
+	taskCopy := &task{Delivery: t.Delivery, session: t.session}
+	taskCopy.setRetries(t.retries())
 	result := make(chan redeliver.Outcome, 1)
 	l.handlers.Go(func() {
 		o := redeliver.Retry(&redeliver.PanicError{}) // the result if the handler calls runtime.Goexit
 		defer func() { result <- o }()
-		o = l.handle(l.batches.With(l.handling), own)
+		o = l.handle(l.batches.With(l.handleCtx), taskCopy)
 	})
 	select {
 	case o = <-result:
-		t.ctx = own.ctx
+		t.ctx = taskCopy.ctx
 		_, panicked = errors.AsType[*redeliver.PanicError](o.Err())
 		return o, panicked
-	case <-l.returning.Done():
-		l.hung = true
+	case <-l.returnCtx.Done():
+		l.isHung = true
 		l.log.Error("a handler ignores its context; the batch will run into its deadline", messageAttrs(t)...)
 		return redeliver.Retry(errIgnoresContext), false
 	}
 }
 
-// copy publishes a task's copy. If that fails, the original stays with the broker.
-func (l *batchLane) copy(t *task, a Action, hasSuccessors bool) (_ Action, ok bool) {
+// publishCopy publishes a task's copy. If that fails, the original stays with the broker.
+func (l *batchLane) publishCopy(t *task, a Action, hasSuccessors bool) (_ Action, ok bool) {
 	for {
-		confirmed := make(chan error, 1)
-		l.publisher.Publish(l.copyOf(t, a, time.Now()), func(err error) { confirmed <- err })
+		confirm := make(chan error, 1)
+		l.publisher.Publish(l.copyOf(t, a, time.Now()), func(err error) { confirm <- err })
 		var err error
 		select {
-		case err = <-confirmed:
-		case <-l.copying.Done():
+		case err = <-confirm:
+		case <-l.copyCtx.Done():
 			err = fmt.Errorf("the copy is not confirmed: %w", errNoTimeLeft)
 		}
 		if err == nil {
@@ -208,8 +210,8 @@ func (l *batchLane) copy(t *task, a Action, hasSuccessors bool) (_ Action, ok bo
 		}
 		f := l.facts(t)
 		next := l.policy().DecideUnpublished(f, a, err)
-		later := l.policy().requeueWithDelay(f, Action{Fate: FateRetried}, next.Hold)
-		if l.policy().NativeDeadLetter && !l.policy().withinRetention(f, later).Fate.waits() {
+		delayedRequeue := l.policy().requeueWithDelay(f, Action{Fate: FateRetried}, next.Hold)
+		if l.policy().NativeDeadLetter && !l.policy().withinRetention(f, delayedRequeue).Fate.waits() {
 			// The message would expire while it waits.
 			next = l.policy().reject(a.Cause, a.Reason)
 		}
@@ -218,8 +220,8 @@ func (l *batchLane) copy(t *task, a Action, hasSuccessors bool) (_ Action, ok bo
 		switch {
 		case a.Verb == VerbDeadLetter:
 			return a, true
-		case a.Verb != VerbPublish || !hasSuccessors || !l.canWait(a.Hold) || t.lost():
-			l.handBack(t, err, later.After)
+		case a.Verb != VerbPublish || !hasSuccessors || !l.canWait(a.Hold) || t.isLost():
+			l.handBack(t, err, delayedRequeue.After)
 			return a, false
 		}
 		l.wait(a.Hold)

@@ -13,71 +13,72 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// maxReason limits a copy's error text, in characters, if the convention sets no limit. All headers together must fit
-// into one AMQP frame.
-const maxReason = 1024
+// maxReasonLength limits a copy's error text, in characters, if the convention sets no limit. All headers together must
+// fit into one AMQP frame.
+const maxReasonLength = 1024
 
 // copyOf builds the copy of a task's message that an action publishes.
 func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
-	made := Copy{Message: &t.Message, Receipt: t.Receipt, Entry: t.Entry, Set: make(map[string]any), Target: a.Target}
+	msgCopy := Copy{Message: &t.Message, Receipt: t.Receipt, Entry: t.Entry, Set: make(map[string]any), Target: a.Target}
 	if c.policy().copiesReject(a) {
 		route := topology.Route{Exchange: t.Message.Exchange, RoutingKey: t.Message.RoutingKey}
-		rmqtopology.RecordReject(made.Set, t.Message.Headers, c.queue.Name, t.Message.Expiration, route, now)
-		return made
+		rmqtopology.RecordReject(msgCopy.Set, t.Message.Headers, c.queue.Name, t.Message.Expiration, route, now)
+		return msgCopy
 	}
 	h := c.policy().Headers
 	if c.policy().republishes() || c.policy().Strategy == topology.DeadLetterLoop {
-		c.setHistory(&made, t, a, now)
+		c.setHistory(&msgCopy, t, a, now)
 	}
 	if c.policy().Routes {
-		topology.Route{Exchange: t.Message.OriginalExchange, RoutingKey: t.Message.OriginalRoutingKey}.Record(made.Set)
+		topology.Route{Exchange: t.Message.OriginalExchange, RoutingKey: t.Message.OriginalRoutingKey}.Record(msgCopy.Set)
 	}
 	if !a.Fate.waits() {
 		h = h.OfDeadLetter()
-		made.Set[topology.HeaderCause] = string(a.Cause)
+		msgCopy.Set[topology.HeaderCause] = string(a.Cause)
 	}
 	switch a.Fate {
 	case FateDeferred:
-		made.raisePriority(&c.policy().MaxPriority)
+		msgCopy.raisePriority(&c.policy().MaxPriority)
 	case FateHopped:
 	default:
-		made.restorePriority()
-		setReason(made.Set, h, t, a, c.manifest.WorkQueue.Name, now)
-		made.Unset = append(made.Unset, c.manifest.Convention.ErrorDetails()...)
+		msgCopy.restorePriority()
+		setReason(msgCopy.Set, h, t, a, c.manifest.WorkQueue.Name, now)
+		msgCopy.Unset = append(msgCopy.Unset, c.manifest.Convention.ErrorDetails()...)
 	}
-	// The convention's header keeps the queue of the first failure, which may be another one.
-	first := topology.HeaderText(t.Message.Headers[h.OriginalQueue])
-	if !a.Fate.waits() && (h.OriginalQueue == "" || first != "" && first != c.manifest.WorkQueue.Name ||
+	// The convention's header keeps the queue of the first failure, which may not be this work queue.
+	firstQueue := topology.HeaderText(t.Message.Headers[h.OriginalQueue])
+	if !a.Fate.waits() && (h.OriginalQueue == "" || firstQueue != "" && firstQueue != c.manifest.WorkQueue.Name ||
 		t.Message.Headers[topology.HeaderFailedIn] != nil) {
-		made.Set[topology.HeaderFailedIn] = c.manifest.WorkQueue.Name
+		msgCopy.Set[topology.HeaderFailedIn] = c.manifest.WorkQueue.Name
 	}
 	if a.Hops {
-		made.Set[topology.HeaderNotBefore] = a.Until.Add(time.Millisecond - 1).UnixMilli() // never early
+		msgCopy.Set[topology.HeaderNotBefore] = a.Until.Add(time.Millisecond - 1).UnixMilli() // rounded up
 	} else {
-		made.Unset = append(made.Unset, topology.HeaderNotBefore)
+		msgCopy.Unset = append(msgCopy.Unset, topology.HeaderNotBefore)
 	}
 	if c.probe != nil {
-		c.probe.Copy(t.context(), a.Target.Name, made.Set)
+		c.probe.Copy(t.context(), a.Target.Name, msgCopy.Set)
 	}
-	return made
+	return msgCopy
 }
 
 // raisePriority gives a copy the top priority of a priority queue, and saves the original priority in a header.
-func (c *Copy) raisePriority(top *uint8) {
-	if *top > 0 && *top != c.Message.Priority {
-		c.Priority, c.Set[topology.HeaderOriginalPriority] = top, int32(c.Message.Priority)
+func (c *Copy) raisePriority(maxPriority *uint8) {
+	if *maxPriority > 0 && *maxPriority != c.Message.Priority {
+		c.Priority, c.Set[topology.HeaderOriginalPriority] = maxPriority, int32(c.Message.Priority)
 	}
 }
 
 // restorePriority undoes raisePriority: a message that fails does not overtake the backlog because it was deferred once.
 func (c *Copy) restorePriority() {
-	if own, ok := topology.HeaderInteger(c.Message.Headers[topology.HeaderOriginalPriority]); ok && own >= 0 && own <= math.MaxUint8 {
-		c.Priority, c.Unset = new(uint8(own)), append(c.Unset, topology.HeaderOriginalPriority)
+	original, ok := topology.HeaderInteger(c.Message.Headers[topology.HeaderOriginalPriority])
+	if ok && original >= 0 && original <= math.MaxUint8 {
+		c.Priority, c.Unset = new(uint8(original)), append(c.Unset, topology.HeaderOriginalPriority)
 	}
 }
 
 // setHistory sets the convention's headers for the retry count and the first-seen time.
-func (c *Consumer) setHistory(made *Copy, t *task, a Action, now time.Time) {
+func (c *Consumer) setHistory(msgCopy *Copy, t *task, a Action, now time.Time) {
 	h := c.policy().Headers
 	if h.RetryCount != "" {
 		count := t.retries()
@@ -85,15 +86,15 @@ func (c *Consumer) setHistory(made *Copy, t *task, a Action, now time.Time) {
 			count = a.RetryCount
 		}
 		// acemq and rabbitkit write 32-bit integers. shove reads any integer, but no string.
-		made.Set[h.RetryCount] = int32(count + h.RetryCountFrom) //nolint:gosec // at most max_retries + 1
-		made.Unset = append(made.Unset, h.RetryCountAlso...)
+		msgCopy.Set[h.RetryCount] = int32(count + h.RetryCountFrom) //nolint:gosec // at most max_retries + 1
+		msgCopy.Unset = append(msgCopy.Unset, h.RetryCountAlso...)
 	}
 	if h.FirstSeen != "" && c.policy().republishes() {
-		seen := t.Message.FirstSeen
-		if seen.IsZero() {
-			seen = now
+		seenAt := t.Message.FirstSeen
+		if seenAt.IsZero() {
+			seenAt = now
 		}
-		made.Set[h.FirstSeen] = seen.UnixMilli()
+		msgCopy.Set[h.FirstSeen] = seenAt.UnixMilli()
 	}
 }
 
@@ -105,35 +106,35 @@ func setReason(set map[string]any, h topology.Headers, t *task, a Action, queue 
 			set[name] = value
 		}
 	}
-	putFirst := func(name string, value any) {
+	putIfAbsent := func(name string, value any) {
 		if _, ok := t.Message.Headers[name]; !ok {
 			put(name, value)
 		}
 	}
 	limit := h.ErrorMax
 	if limit <= 0 {
-		limit = maxReason
+		limit = maxReasonLength
 	}
-	put(h.Error, cutText(failure(a).Error(), limit))
+	put(h.Error, truncateText(failureError(a).Error(), limit))
 	if h.ErrorType != "" { // most conventions lack this header and the next two; skip the work on each retry
 		put(h.ErrorType, errorType(a))
 	}
 	if h.FirstFailedAt != "" || h.LastFailedAt != "" {
 		at := now.UTC().Format(time.RFC3339)
-		putFirst(h.FirstFailedAt, at)
+		putIfAbsent(h.FirstFailedAt, at)
 		put(h.LastFailedAt, at)
 	}
-	putFirst(h.OriginalExchange, t.Message.OriginalExchange)
-	putFirst(h.OriginalRoutingKey, t.Message.OriginalRoutingKey)
-	putFirst(h.OriginalQueue, queue)
+	putIfAbsent(h.OriginalExchange, t.Message.OriginalExchange)
+	putIfAbsent(h.OriginalRoutingKey, t.Message.OriginalRoutingKey)
+	putIfAbsent(h.OriginalQueue, queue)
 	put(h.Attempts, int64(t.retries()+1))
 }
 
 // errNoReason stands for the error of a retry that has none.
 var errNoReason = errors.New("the handler gave no reason")
 
-// failure returns the handler's error, prefixed with the cause if the failure is final.
-func failure(a Action) error {
+// failureError returns the handler's error, prefixed with the cause if the failure is final.
+func failureError(a Action) error {
 	switch {
 	case a.Cause == "" && a.Reason == nil:
 		return errNoReason
@@ -151,11 +152,11 @@ func errorType(a Action) string {
 	if a.Reason == nil {
 		return string(a.Cause)
 	}
-	return cutText(redeliver.ErrorType(a.Reason), maxReason)
+	return truncateText(redeliver.ErrorType(a.Reason), maxReasonLength)
 }
 
-// cutText makes text valid UTF-8 of at most limit characters.
-func cutText(text string, limit int) string {
+// truncateText makes text valid UTF-8 of at most limit characters.
+func truncateText(text string, limit int) string {
 	text = strings.ToValidUTF8(text, string(utf8.RuneError))
 	n := 0
 	for i := range text {

@@ -66,7 +66,7 @@ func TestReasonIsBoundedAndValid(t *testing.T) {
 		h := convention.Headers()
 		limit := h.ErrorMax
 		if limit == 0 {
-			limit = maxReason
+			limit = maxReasonLength
 		}
 		a := Action{Cause: CauseRejected, Reason: errors.New(strings.Repeat("é\xff", 5000))}
 		for name, value := range reasonSet(h, &task{}, a, time.Now()) {
@@ -76,7 +76,7 @@ func TestReasonIsBoundedAndValid(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{"": "", "abc": "abc", "abcd": "abcd", "abcde": "abcd", "ééééé": "éééé", "\xff": "\uFFFD"} {
-		if got := cutText(text, 4); got != want {
+		if got := truncateText(text, 4); got != want {
 			t.Errorf("cut %q: %q, want %q", text, got, want)
 		}
 	}
@@ -91,7 +91,7 @@ func TestCopyDropsDetailsOfAnEarlierError(t *testing.T) {
 	} {
 		c := &Consumer{}
 		c.manifest.Convention = convention
-		c.inForce.Store(&Policy{Headers: convention.Headers()})
+		c.currentPolicy.Store(&Policy{Headers: convention.Headers()})
 		for fate, want := range map[Fate]bool{FateRetried: true, FateDeadLettered: true, FateDeferred: false} {
 			a := Action{Fate: fate, Reason: errors.New("declined"), Target: &topology.ManifestTarget{}}
 			made := c.copyOf(&task{}, a, time.Now())

@@ -18,8 +18,8 @@ import (
 // reports that queue (Amazon SQS: its ARN). Publishers cannot use this prefix for their attributes.
 const HeaderDeadLetterSource = "AWS.DeadLetterQueueSourceArn"
 
-// deathMoved is the reason of a message that the broker dead-lettered because of its receive count.
-const deathMoved = "max_receives"
+// reasonMaxReceives is the reason of a message that the broker dead-lettered because of its receive count.
+const reasonMaxReceives = "max_receives"
 
 // ParseDead reads why a message is in a dead-letter or parked queue. Its latest failure decides. Publishers can put
 // anything in these headers, so nothing is trusted.
@@ -28,9 +28,9 @@ func ParseDead(m redeliver.Message, h topology.Headers) redeliver.DeadMessage {
 }
 
 // ParseDeadOf is [ParseDead] for a topic's queue. It finds the queue of a message that names only a stream and a group.
-func ParseDeadOf(doc topology.Manifest, m redeliver.Message) redeliver.DeadMessage {
+func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.DeadMessage {
 	m.ID = idOf(&m)
-	h := doc.Headers.OfDeadLetter()
+	h := manifest.Headers.OfDeadLetter()
 	d := redeliver.DeadMessage{Message: m}
 	for _, death := range rmqtopology.Deaths(m.Headers) {
 		d.Deaths = append(d.Deaths, redeliver.Death(death))
@@ -41,14 +41,15 @@ func ParseDeadOf(doc topology.Manifest, m redeliver.Message) redeliver.DeadMessa
 	}
 	f := rmqtopology.LatestFailure(m.Headers, m.Body, h)
 	if source, ok := m.Headers[HeaderDeadLetterSource].(string); ok { // no copy has it, so the redrive came last
-		own := topology.HeaderText(m.Headers[h.Error])
-		retried := topology.RetryError(topology.WithBodyStamps(m.Headers, m.Body))
-		f.Failure = topology.Failure{Error: cmp.Or(own, retried), Origin: f.Origin}
-		f.Reason = cmp.Or(own, deathMoved)
+		headerError := topology.HeaderText(m.Headers[h.Error])
+		retryError := topology.RetryError(topology.WithBodyStamps(m.Headers, m.Body))
+		f.Failure = topology.Failure{Error: cmp.Or(headerError, retryError), Origin: f.Origin}
+		f.Reason = cmp.Or(headerError, reasonMaxReceives)
 		f.Queue, f.RoutingKey = source[strings.LastIndex(source, ":")+1:], m.RoutingKey
 	}
 	d.Reason, d.LastError, d.Cause, d.FailedAt = f.Reason, f.Error, f.Cause, f.At
-	d.OriginalQueue, d.OriginalExchange, d.OriginalRoutingKey = brokers.All.QueueOf(doc, f.Origin), f.Exchange, f.RoutingKey
+	d.OriginalQueue = brokers.All.QueueOf(manifest, f.Origin)
+	d.OriginalExchange, d.OriginalRoutingKey = f.Exchange, f.RoutingKey
 	d.Message.OriginalExchange, d.Message.OriginalRoutingKey = d.OriginalExchange, d.OriginalRoutingKey
 	d.Attempts = attemptsOf(m.Headers, h)
 	if d.Attempts > 0 {
@@ -97,12 +98,12 @@ func DeadOptions(m topology.Manifest, cfg redeliver.Config, handle redeliver.Dea
 	return Options{Manifest: m, Queue: m.DeadLetter.ManifestQueue, Dead: true, Handler: handler, Config: cfg}, nil
 }
 
-// deadHandler passes dead letters to handle, with their failure details. Those of other topics stay in the queue unless
-// others is set.
-func deadHandler(m topology.Manifest, handle redeliver.DeadHandler, others bool) redeliver.Handler {
+// deadHandler passes dead letters to handle, with their failure details. Dead letters of other topics stay in the queue
+// unless includeOthers is set.
+func deadHandler(m topology.Manifest, handle redeliver.DeadHandler, includeOthers bool) redeliver.Handler {
 	return redeliver.HandlerFunc(func(ctx context.Context, msg *redeliver.Message) redeliver.Outcome {
 		dead := ParseDeadOf(m, *msg)
-		if !others && !m.Owns(dead.OriginalQueue) {
+		if !includeOthers && !m.Owns(dead.OriginalQueue) {
 			return redeliver.Retry(fmt.Errorf("queue %q: %w", dead.OriginalQueue, errOtherTopic))
 		}
 		if dead.OriginalQueue == "" && m.Sequence == nil { // assume that the copy came from this topic's work queue

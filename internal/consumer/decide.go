@@ -144,7 +144,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		a := Action{Fate: FateRetried, Verb: VerbAgain, RetryCount: f.RetryCount + 1, Reason: o.Err()}
 		count := f.RetryCount
 		if errors.Is(o.Err(), errOtherTopic) { // it is for another consumer, if there is one
-			count = max(count, othersTier)
+			count = max(count, otherTopicTier)
 			if p.Requeues {
 				a.Verb = VerbHandBack
 			}
@@ -159,18 +159,18 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	case redeliver.OutcomeAck:
 		return Action{Fate: FateAcked, Verb: VerbAck}
 	case redeliver.OutcomeReject:
-		return p.final(CauseRejected, o.Err())
+		return p.finalAction(CauseRejected, o.Err())
 	case redeliver.OutcomePark:
 		if p.Parked != nil { // if sequenced, the key stays blocked until the copy is confirmed, even between attempts
 			return Action{Fate: FateParked, Verb: VerbPublish, Target: p.Parked, Reason: o.Err(), Cause: CauseUnreadable}
 		}
-		return p.final(CauseUnreadable, o.Err())
+		return p.finalAction(CauseUnreadable, o.Err())
 	case redeliver.OutcomeDefer:
 		switch {
 		case p.Sequenced:
 			o = redeliver.RetryAfter(o.Delay(), redeliver.ErrSequencedDefer)
 		case p.DeferCounts() && f.RetryCount >= p.MaxRetries: // its next delivery would be one too many
-			return p.final(CauseExhausted, redeliver.ErrDeferCounts)
+			return p.finalAction(CauseExhausted, redeliver.ErrDeferCounts)
 		default:
 			return p.withinRetention(f, p.wait(f, o, Action{Fate: FateDeferred, RetryCount: f.RetryCount}, 0))
 		}
@@ -179,11 +179,11 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	}
 	switch err := o.Err(); {
 	case errors.Is(err, redeliver.ErrPermanent):
-		return p.final(CausePermanent, err)
+		return p.finalAction(CausePermanent, err)
 	case f.RetryCount >= p.MaxRetries:
-		return p.final(CauseExhausted, err)
+		return p.finalAction(CauseExhausted, err)
 	case topology.GivesUp(f.Age, f.AgeKnown, p.GiveUpAfter):
-		return p.final(CauseTooOld, err)
+		return p.finalAction(CauseTooOld, err)
 	default:
 		retry := Action{Fate: FateRetried, RetryCount: f.RetryCount + 1, Reason: err}
 		return p.withinRetention(f, p.wait(f, o, retry, f.RetryCount))
@@ -195,17 +195,18 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 func (p *Policy) withinRetention(f Facts, a Action) Action {
 	retention := cmp.Or(f.Retention, p.Retention)
 	if retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > topology.WaitsUntil(retention)-a.Delay {
-		return p.final(CauseRetention, a.Reason)
+		return p.finalAction(CauseRetention, a.Reason)
 	}
 	return a
 }
 
-// CrashLoop dead-letters a message that is past the delivery limit, without calling its handler. ok is false for others.
+// CrashLoop dead-letters a message that is past the delivery limit, without calling its handler. ok is false if the
+// message is within the limit.
 func (p *Policy) CrashLoop(deliveries int64) (a Action, ok bool) {
 	if p.DeliveryLimit == 0 || deliveries <= p.DeliveryLimit {
 		return a, false
 	}
-	return p.final(CauseDeliveryLimit, fmt.Errorf("the message was delivered %d times without a final outcome; "+
+	return p.finalAction(CauseDeliveryLimit, fmt.Errorf("the message was delivered %d times without a final outcome; "+
 		"check whether it crashes the consumer", deliveries)), true
 }
 
@@ -240,21 +241,24 @@ const maxCopyTries = 50
 //     the broker dead-letters it after maxCopyTries attempts, or when no time is left.
 //
 // A message that waits to be published again is requeued when the consumer timeout is near.
-func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
-	never := errors.Is(why, ErrUnpublishable)
+func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
+	isUnpublishable := errors.Is(publishErr, ErrUnpublishable)
 	// Once the route was missing or has refused a copy, only a confirmed copy shows that it works again.
-	wouldDrop := p.DropsDeadLetters && (a.Tries > 0 || errors.Is(why, ErrNoQueue) || errors.Is(why, redeliver.ErrRefused))
+	wouldDrop := p.DropsDeadLetters &&
+		(a.Tries > 0 || errors.Is(publishErr, ErrNoQueue) || errors.Is(publishErr, redeliver.ErrRefused))
 	switch {
-	case p.Rejects != nil && a.Target == p.Rejects && a.Fate == FateRetried && (never || errors.Is(why, ErrNoRejectCopy)):
+	case p.Rejects != nil && a.Target == p.Rejects && a.Fate == FateRetried &&
+		(isUnpublishable || errors.Is(publishErr, ErrNoRejectCopy)):
 		a.Verb, a.Target, a.Hold = VerbDeadLetter, nil, 0
 		if p.DropsDeadLetters {
 			return p.inPlace(f, a, p.Delays[0])
 		}
 		return a
-	case p.NativeDeadLetter && !a.Fate.waits() && (never || !wouldDrop && (p.republishes() || p.copiesReject(a))):
+	case p.NativeDeadLetter && !a.Fate.waits() &&
+		(isUnpublishable || !wouldDrop && (p.republishes() || p.copiesReject(a))):
 		return p.reject(a.Cause, a.Reason)
 	case p.NativeDeadLetter && a.Fate == FateParked && p.republishes():
-		return p.final(a.Cause, a.Reason)
+		return p.finalAction(a.Cause, a.Reason)
 	case !a.Fate.waits():
 		a.Tries++
 		delay := p.delay(f.RetryCount, f.Random)
@@ -265,7 +269,8 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, why error) Action {
 			return p.reject(a.Cause, a.Reason)
 		}
 		return p.hold(f, a, delay)
-	case !never && !errors.Is(why, ErrNoQueue) && a.Asked > p.remainingHold(f): // only a copy can wait that long
+	case !isUnpublishable && !errors.Is(publishErr, ErrNoQueue) && a.Asked > p.remainingHold(f):
+		// only a copy can wait that long
 		return p.hold(f, a, a.Delay)
 	default:
 		a.Target, a.Hops = nil, false
@@ -280,31 +285,33 @@ func (p *Policy) remainingHold(f Facts) time.Duration { return max(0, p.MaxUnack
 // delay above the broker's maximum is shortened.
 func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action {
 	remaining := p.remainingHold(f)
-	asked := min(o.Delay(), maxNotBefore)
+	requestedDelay := min(o.Delay(), maxRequestedDelay)
 	if len(p.Holds) == 0 && (p.DelayStep > 0 || p.Journals) {
-		asked = min(asked, p.MaxUnacked)
+		requestedDelay = min(requestedDelay, p.MaxUnacked)
 	}
 	if p.Sequenced && p.NativeLimit > 0 && f.Count > p.NativeLimit/2 { // long waits spend its successors' deliveries
-		asked = min(asked, p.delay(count, f.Random))
+		requestedDelay = min(requestedDelay, p.delay(count, f.Random))
 	}
-	inBroker := p.delaysRequeue() && (a.Fate != FateDeferred || p.Defers != topology.DefersInConsumer)
+	waitsInBroker := p.delaysRequeue() && (a.Fate != FateDeferred || p.Defers != topology.DefersInConsumer)
 	switch {
-	case asked > 0 && len(p.Holds) > 0 && (asked >= p.HoldFrom || asked > remaining):
-		return p.viaHoldQueue(f, asked, a)
-	case p.Strategy == topology.DeadLetterLoop && a.Fate == FateRetried && asked-p.Delays[0] <= remaining:
+	case requestedDelay > 0 && len(p.Holds) > 0 && (requestedDelay >= p.HoldFrom || requestedDelay > remaining):
+		return p.viaHoldQueue(f, requestedDelay, a)
+	case p.Strategy == topology.DeadLetterLoop && a.Fate == FateRetried && requestedDelay-p.Delays[0] <= remaining:
 		// The hold queue's delay follows the wait here.
-		a.Verb, a.Target, a.Hold, a.Delay = VerbPublish, p.Rejects, max(0, asked-p.Delays[0]), max(asked, p.Delays[0])
+		a.Verb, a.Target = VerbPublish, p.Rejects
+		a.Hold, a.Delay = max(0, requestedDelay-p.Delays[0]), max(requestedDelay, p.Delays[0])
 		return a
-	case asked > 0 && inBroker:
-		return p.requeueWithDelay(f, a, asked)
-	case asked > 0 && asked <= remaining && p.Strategy == topology.BrokerDelayed && a.Fate == FateRetried:
+	case requestedDelay > 0 && waitsInBroker:
+		return p.requeueWithDelay(f, a, requestedDelay)
+	case requestedDelay > 0 && requestedDelay <= remaining &&
+		p.Strategy == topology.BrokerDelayed && a.Fate == FateRetried:
 		// The broker adds its own delay after the hold. The sum is at least the requested delay.
-		own := p.brokerDelay(f.RetryCount + 1)
-		a.Verb, a.Hold, a.Delay = VerbRequeue, max(0, asked-own), max(asked, own)
+		brokerDelay := p.brokerDelay(f.RetryCount + 1)
+		a.Verb, a.Hold, a.Delay = VerbRequeue, max(0, requestedDelay-brokerDelay), max(requestedDelay, brokerDelay)
 		return a
-	case asked > 0:
-		a.Asked = asked
-		return p.inPlace(f, a, asked)
+	case requestedDelay > 0:
+		a.Asked = requestedDelay
+		return p.inPlace(f, a, requestedDelay)
 	case p.Strategy == topology.BrokerDelayed:
 		a.Verb, a.Delay = VerbRequeue, p.brokerDelay(f.RetryCount+1)
 		if a.Fate == FateDeferred {
@@ -313,7 +320,7 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 		return a
 	}
 	delay := p.delay(count, f.Random)
-	if inBroker {
+	if waitsInBroker {
 		return p.requeueWithDelay(f, a, delay)
 	}
 	if shard, ok := p.holdShard(count, f.MessageID, delay > remaining); ok {
@@ -342,11 +349,11 @@ func (p *Policy) requeueWithDelay(f Facts, a Action, delay time.Duration) Action
 
 // viaHoldQueue sends a message to the next hold queue for a delay that the handler requested.
 func (p *Policy) viaHoldQueue(f Facts, delay time.Duration, a Action) Action {
-	shard, last, ok := p.hop(delay)
+	shard, isLastHop, ok := p.nextHop(delay)
 	if !ok {
 		return p.inPlace(f, a, delay)
 	}
-	a.Verb, a.Target, a.Delay, a.Asked, a.Hops = VerbPublish, shard.target, shard.delay, delay, !last
+	a.Verb, a.Target, a.Delay, a.Asked, a.Hops = VerbPublish, shard.target, shard.delay, delay, !isLastHop
 	return a
 }
 
@@ -379,8 +386,8 @@ func (p *Policy) hold(f Facts, a Action, delay time.Duration) Action {
 	return a
 }
 
-// final returns the action for a message that has failed permanently.
-func (p *Policy) final(cause Cause, err error) Action {
+// finalAction returns the action for a message that has failed permanently.
+func (p *Policy) finalAction(cause Cause, err error) Action {
 	a := p.reject(cause, err)
 	switch {
 	case p.DeadLetter == nil:

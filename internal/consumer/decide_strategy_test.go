@@ -286,8 +286,8 @@ func TestDecideDead(t *testing.T) {
 			}
 			pause = a.Hold
 		}
-		if pause != deadPauseLast {
-			t.Errorf("the pauses grow to %s, want %s", pause, deadPauseLast)
+		if pause != maxDeadPause {
+			t.Errorf("the pauses grow to %s, want %s", pause, maxDeadPause)
 		}
 		if a := p.Decide(Facts{RetryCount: 9, Held: time.Hour}, o); a.Verb != VerbHandBack || !a.Early {
 			t.Errorf("%s near the consumer timeout: %+v", o, a)

@@ -219,7 +219,7 @@ func TestDecideWithoutDelays(t *testing.T) {
 	if got := p.Decide(Facts{}, redeliver.Retry(errBoom)); got.Cause != CauseExhausted {
 		t.Errorf("retry: %+v", got)
 	}
-	if got := p.Decide(Facts{}, redeliver.Defer()); got.Hold != deferWithoutDelays || got.Verb != VerbAgain {
+	if got := p.Decide(Facts{}, redeliver.Defer()); got.Hold != fallbackDeferDelay || got.Verb != VerbAgain {
 		t.Errorf("defer: %+v", got)
 	}
 }

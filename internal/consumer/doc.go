@@ -2,13 +2,13 @@
 // from a transport, passes them to a handler, and settles them as the topic's manifest says.
 //
 // Two pure parts make the decisions. [intake] decides which message runs next and how many the broker may deliver, and
-// [Policy.Decide] what an outcome leads to. The other files carry that out:
+// [Policy.Decide] decides how an outcome is settled. The other files execute those decisions:
 //
 //	transport.go   what the engine needs from a broker; a folder for each broker, and memory/, implement it
 //	leases/        the unsettled deliveries of a session on NATS or Redis
 //	intake*.go     the order of handler calls, the window, outages, and messages that may crash the process
 //	scheduler.go   the intake's lock, timer and idle workers
-//	review.go      shrinking the window and requeuing its surplus
+//	review.go      shrinking the prefetch window and requeuing its surplus
 //	policy.go      the manifest and the configuration, as the decisions need them
 //	decide.go      outcome -> action, under every strategy
 //	engine.go      the Consumer: bind, run, close
@@ -22,7 +22,7 @@
 //	settle.go      from an action to the broker
 //	copy.go        the headers of a copy
 //	hold.go        deliveries that wait for a delay
-//	migration.go   requeuing those while their queue is recreated
+//	migration.go   requeuing waiting deliveries while their queue is recreated
 //	lanes.go       sequenced topics: one message of a key at a time
 //	health.go      what is wrong, in words for an operator
 //	drain.go       shutdown under one deadline
@@ -44,7 +44,6 @@
 //
 // # What this package must not do
 //
-// It does not know a broker's protocol, and it neither spells nor computes a
-// queue's name or an argument: the manifest says them. It imports no broker
-// client, no management client and nothing of Terraform.
+// It does not know a broker's protocol, and it takes every queue name and argument from the manifest. It imports no
+// broker client, no management client and nothing of Terraform.
 package consumer

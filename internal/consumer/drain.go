@@ -10,44 +10,44 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// closeReserve is the part of the drain timeout that is kept for closing the
-// connections, at most closeReserveMax.
+// 1/closeReserveDivisor of the drain timeout, and at most maxCloseReserve, is reserved for closing the connections.
 const (
-	closeReserve    = 10 // a tenth
-	closeReserveMax = time.Second
+	closeReserveDivisor = 10 // a tenth
+	maxCloseReserve     = time.Second
 )
 
-// finishPart is the part of the drain timeout in which prefetched messages are still handled, if a requeue would count.
-const finishPart = 4
+// finishDivisor limits the handling of prefetched messages to the first 1/finishDivisor of the drain timeout. They are
+// handled only if a requeue would count as a retry.
+const finishDivisor = 4
 
 // drain shuts down within Config.DrainTimeout, whatever handlers do. The order matters: a message that is requeued
 // before the subscription is cancelled comes back at once.
 //
-//  1. Workers start no more messages, except those that a requeue would cost a retry.
+//  1. Workers start no more messages, unless a requeue would cost the message a retry.
 //  2. The subscription is cancelled, and the deliveries in transit are received. Open long polls run to their end.
 //  3. Messages that wait, for a delay or a worker, are requeued.
 //  4. Handlers and confirms finish. A message that would now wait is requeued.
-//  5. The error names what is left, and the connections are closed.
+//  5. The error names the unfinished messages, and the connections are closed.
 func (c *Consumer) drain() error {
-	begun, handedBack := time.Now(), c.counters.handedBack.Load()
+	startedAt, requeuedBefore := time.Now(), c.counters.handedBack.Load()
 	timeout := c.cfg.DrainTimeout
-	deadline := begun.Add(timeout)
-	reserve := min(timeout/closeReserve, closeReserveMax)
+	deadline := startedAt.Add(timeout)
+	reserve := min(timeout/closeReserveDivisor, maxCloseReserve)
 	ctx, cancel := context.WithDeadline(context.Background(), deadline.Add(-reserve))
 	defer cancel()
 	closeCtx, cancelClose := context.WithDeadline(context.Background(), deadline)
 	defer cancelClose()
 	cancelAfter := timeout * 3 / 4
-	hurry := time.AfterFunc(cancelAfter, func() { c.cancelHandlers(redeliver.ErrDraining) })
-	defer hurry.Stop()
+	cancelTimer := time.AfterFunc(cancelAfter, func() { c.cancelHandlers(redeliver.ErrDraining) })
+	defer cancelTimer.Stop()
 
 	q, stats := c.scheduler, c.Stats()
 	c.log.Info("shutting down", "timeout", timeout, "running", stats.Running, "held", stats.Held)
-	c.health.enter(phaseDraining)
+	c.health.setPhase(phaseDraining)
 	c.draining.Store(true)
 	q.change(func(now time.Time) {
 		q.stoppedAt, q.cancelAt = now, now.Add(cancelAfter)
-		q.stop(now.Add(timeout / finishPart))
+		q.stop(now.Add(timeout / finishDivisor))
 	})
 
 	c.batches.Flush()
@@ -59,17 +59,17 @@ func (c *Consumer) drain() error {
 		// in flight.
 		s := c.current
 		if s != nil && (!c.policy().Sequenced || c.policy().StopKeepsOrder) && s.Stop(ctx) == nil {
-			await(ctx, s.received)
+			await(ctx, s.receiveDone)
 		}
 		q.close()
 		if ctx.Err() != nil {
 			return // the connection hangs
 		}
 		if s != nil {
-			c.requeueAll(s, redeliver.ErrDraining, q.finishes)
+			c.requeueAll(s, redeliver.ErrDraining, q.runsInShutdown)
 		}
 		c.workers.Wait()
-		c.publishing.Wait()
+		c.pendingCopies.Wait()
 		if s := c.current; s != nil {
 			c.requeueAll(s, redeliver.ErrDraining, nil) // a wait that ended in between made its task ready
 		}
@@ -77,23 +77,23 @@ func (c *Consumer) drain() error {
 	}()
 	await(ctx, finished) // work that still hangs at the deadline ends when the session is closed
 
-	stranded := c.unconfirmed.list()
+	stranded := c.unconfirmedCopies.list()
 	q.read(func() {
 		for worker, t := range q.running {
 			if t != nil {
-				stranded = append(stranded, strandedOf(t, "handler", t.started))
+				stranded = append(stranded, strandedOf(t, "handler", t.startedAt))
 			} else if q.settling[worker].State != "" {
 				stranded = append(stranded, q.settling[worker])
 			}
 		}
 	})
-	if s := c.current; s != nil && ctx.Err() != nil && !s.dead.Load() && !c.policy().Sequenced {
+	if s := c.current; s != nil && ctx.Err() != nil && !s.hasEnded.Load() && !c.policy().Sequenced {
 		queued, waiting := q.remove(s, nil)
 		for _, x := range waiting {
 			queued = append(queued, x.task)
 		}
 		for _, t := range queued {
-			stranded = append(stranded, strandedOf(t, "connection", begun))
+			stranded = append(stranded, strandedOf(t, "connection", startedAt))
 		}
 	}
 	slices.SortFunc(stranded, func(a, b redeliver.Stranded) int { return cmp.Compare(a.DeliveryTag, b.DeliveryTag) })
@@ -109,30 +109,30 @@ func (c *Consumer) drain() error {
 			c.log.Debug("closing the publisher", "error", err)
 		}
 	}
-	retired := make(chan struct{})
+	sessionsClosed := make(chan struct{})
 	go func() {
-		defer close(retired)
-		c.retired.Wait()
+		defer close(sessionsClosed)
+		c.closingSessions.Wait()
 	}()
-	await(closeCtx, retired)
+	await(closeCtx, sessionsClosed)
 	c.cancelHandlers(redeliver.ErrDraining)
 	if len(stranded) > 0 {
 		err := &redeliver.DrainError{Topic: c.manifest.Topic, Timeout: timeout, Stranded: stranded}
 		c.log.Error("shut down with unfinished messages", "stranded", len(stranded), "error", err)
 		return err
 	}
-	c.log.Info("shut down", "took", time.Since(begun), "handed_back", c.counters.handedBack.Load()-handedBack)
+	c.log.Info("shut down", "took", time.Since(startedAt), "handed_back", c.counters.handedBack.Load()-requeuedBefore)
 	return nil
 }
 
 // requeueAll requeues a session's waiting tasks, except those that keep selects for the workers.
-func (c *Consumer) requeueAll(s *session, why error, keep func(*task, time.Time) bool) {
+func (c *Consumer) requeueAll(s *session, reason error, keep func(*task, time.Time) bool) {
 	queued, waiting := c.scheduler.remove(s, keep)
 	for _, t := range queued {
-		c.requeue(t, why, 0)
+		c.requeue(t, reason, 0)
 	}
 	for _, x := range waiting {
-		c.requeue(x.task, why, x.next.waitLeft(x.due.Sub(c.clock.Now())))
+		c.requeue(x.task, reason, x.next.waitLeft(x.due.Sub(c.clock.Now())))
 	}
 }
 

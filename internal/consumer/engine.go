@@ -41,7 +41,7 @@ type Options struct {
 	// all are idle.
 	Moving func(change int)
 
-	// A [Follower] sets these.
+	// A [Follower] sets these. poller fetches new manifests, and paused is true if the manifest pauses the topic.
 	poller *follow.Poller
 	paused bool
 }
@@ -61,49 +61,50 @@ func (o Options) policy() Policy {
 type Consumer struct {
 	manifest topology.Manifest
 	queue    topology.ManifestQueue
-	// inForce is replaced if a followed manifest changes delays or retry limits.
-	inForce atomic.Pointer[Policy]
-	// poller and paused are those of the options.
+	// currentPolicy is replaced if a followed manifest changes delays or retry limits.
+	currentPolicy atomic.Pointer[Policy]
+	// poller and paused are copied from the options.
 	poller *follow.Poller
 	paused bool
-	// predecessor is nil unless the engine replaces another one.
-	predecessor *vacancies
-	vacancies   *vacancies
-	cfg         redeliver.Config
-	handler     redeliver.Handler
-	transport   Transport
-	publisher   Publisher       // nil where the manifest publishes nothing
-	probe       redeliver.Probe // nil without telemetry
-	clock       Clock
-	random      func() float64
-	activity    activity
-	log         *slog.Logger
+	// predecessor signals the free workers of the engine that this engine replaces, or is nil. workerHandoff sends the
+	// same signals to this engine's replacement.
+	predecessor   *workerHandoff
+	workerHandoff *workerHandoff
+	cfg           redeliver.Config
+	handler       redeliver.Handler
+	transport     Transport
+	publisher     Publisher       // nil if the manifest publishes nothing
+	probe         redeliver.Probe // nil without telemetry
+	clock         Clock
+	random        func() float64
+	activity      activity
+	log           *slog.Logger
 
 	counters  counters
 	health    *healthState
 	scheduler *scheduler
-	lanes     *lanes // nil where the topic is not sequenced
+	lanes     *lanes // nil if the topic is not sequenced
 
 	batches *batching.Host
 	// isUnbatched is true once a batch handler has run without Config.Batch.
 	isUnbatched atomic.Bool
 
 	// workers are the goroutines that call the handler.
-	workers sync.WaitGroup
-	free    freeTasks
-	// publishing counts the copies that wait for their confirm; unconfirmed names them.
-	publishing  sync.WaitGroup
-	unconfirmed strandedSet
+	workers  sync.WaitGroup
+	taskPool taskPool
+	// pendingCopies counts the copies that wait for their confirm. unconfirmedCopies lists them for the drain error.
+	pendingCopies     sync.WaitGroup
+	unconfirmedCopies strandedSet
 
 	// handlerCtx is the handlers' context. It has the values of Run's context.
 	handlerCtx     context.Context
 	cancelHandlers context.CancelCauseFunc
 
-	// current is the session that is served, nil while there is none; sessions counts them. Only Bind and then the
+	// current is the session that is served, nil while there is none; sessionCount counts them. Only Bind and then the
 	// goroutine of Run (or of a Close without Run) touch them.
-	current  *session
-	sessions int
-	retired  sync.WaitGroup // sessions that are being closed
+	current         *session
+	sessionCount    int
+	closingSessions sync.WaitGroup // sessions that are being closed
 
 	closing  chan struct{} // Close was called
 	draining atomic.Bool   // a shutdown has begun
@@ -154,8 +155,8 @@ func New(o Options) (*Consumer, error) {
 		health:  newHealthState(),
 		closing: make(chan struct{}), done: make(chan struct{}),
 	}
-	c.inForce.Store(&policy)
-	c.vacancies = &vacancies{make(chan struct{}, c.cfg.Workers), c.done}
+	c.currentPolicy.Store(&policy)
+	c.workerHandoff = &workerHandoff{make(chan struct{}, c.cfg.Workers), c.done}
 	c.log = c.cfg.Logger.With("topic", manifest.Topic, "queue", c.queue.Name)
 	if manifest.VHost != "" {
 		c.log = c.log.With("vhost", manifest.VHost)
@@ -182,18 +183,19 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 	p, workers := c.policy(), c.cfg.Workers
 	isDefault := o.Config.Prefetch == 0 && o.Config.MaxHeld == 0
 	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || isDefault && p.StopKeepsOrder && !p.Journals)
-	q := &scheduler{clock: c.clock, activity: c.activity, due: c.perform, settling: make([]redeliver.Stranded, workers), intake: intake{
+	settling := make([]redeliver.Stranded, workers)
+	q := &scheduler{clock: c.clock, activity: c.activity, onDue: c.perform, settling: settling, intake: intake{
 		workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers), batchWait: c.cfg.Batch.Wait,
-		resizable: resizable, adapts: resizable && isDefault, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,
-		outage:   outage{Outage: c.cfg.Outage, workers: workers, failed: map[uint64]struct{}{}},
-		suspects: suspects{narrow: resizable},
-		limit:    pacer{rate: c.cfg.RateLimit},
+		isResizable: resizable, isAdaptive: resizable && isDefault, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,
+		outage:    outage{Outage: c.cfg.Outage, workers: workers, failedKeys: map[uint64]struct{}{}},
+		suspects:  suspects{singleDelivery: resizable},
+		rateLimit: pacer{rate: c.cfg.RateLimit},
 	}}
 	q.setPolicy(p, o.Manifest.Retry.MaxRetries)
 	if o.Clock == nil {
 		q.onReview = c.review
 	}
-	q.work.L = &q.mu
+	q.workAvailable.L = &q.mu
 	return q
 }
 
@@ -219,7 +221,7 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 	if p.Sequenced && !p.StopKeepsOrder && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
 		cfg.Prefetch = max(sequencedPrefetch, cfg.Workers+redeliver.DefaultMaxHeld)
 	}
-	if cfg.Batch.Size > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 { // many workers become free at once
+	if cfg.Batch.Size > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 { // a batch frees many workers at once
 		cfg.Prefetch = min(cfg.Workers+maxSlack, math.MaxUint16)
 	}
 	cfg = cfg.WithDefaults()
@@ -255,11 +257,11 @@ func sequenceOf(p Policy, s *redeliver.Sequence) *redeliver.Sequence {
 	if !p.NativeOrderKey {
 		return s
 	}
-	grouped := redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}
+	sequence := redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}
 	if s != nil {
-		grouped.OnFailure = s.OnFailure
+		sequence.OnFailure = s.OnFailure
 	}
-	return &grouped
+	return &sequence
 }
 
 // Bind checks the manifest's publish targets, and subscribes to the work queue. The broker may then deliver up to
@@ -279,7 +281,7 @@ func (c *Consumer) Bind(ctx context.Context) error {
 	}
 	c.startTelemetry()
 	c.activity.add(1)
-	c.start(s)
+	c.startSession(s)
 	c.mu.Lock()
 	c.state = stateBound
 	c.mu.Unlock()
@@ -298,17 +300,17 @@ func (c *Consumer) startTelemetry() {
 // subscribeWhenUp subscribes, and tries again for Config.WaitForBroker while the broker cannot be reached.
 func (c *Consumer) subscribeWhenUp(ctx context.Context) (Session, error) {
 	deadline := time.Now().Add(c.cfg.WaitForBroker)
-	for pause := backoffFirst; ; pause = min(2*pause, openBackoffMax) {
+	for pause := initialBackoff; ; pause = min(2*pause, maxOpenBackoff) {
 		s, err := c.subscribe(ctx)
-		left := time.Until(deadline)
+		remaining := time.Until(deadline)
 		if !errors.Is(err, redeliver.ErrUnreachable) || c.cfg.WaitForBroker == 0 {
 			return s, err
 		}
-		if left <= 0 {
+		if remaining <= 0 {
 			return nil, fmt.Errorf("after waiting %s for the broker: %w", c.cfg.WaitForBroker, err)
 		}
-		c.log.Warn("the broker cannot be reached; will try again", "next_pause", min(pause, left), "error", err)
-		if sleep.For(ctx, min(pause, left)) != nil {
+		c.log.Warn("the broker cannot be reached; will try again", "next_pause", min(pause, remaining), "error", err)
+		if sleep.For(ctx, min(pause, remaining)) != nil {
 			return nil, fmt.Errorf("waiting for the broker: %w: %w", ctx.Err(), err)
 		}
 	}
@@ -317,16 +319,16 @@ func (c *Consumer) subscribeWhenUp(ctx context.Context) (Session, error) {
 func (c *Consumer) subscribe(ctx context.Context) (Session, error) {
 	if targets := c.policy().Targets(); len(targets) > 0 && !c.paused {
 		err := c.publisher.Check(ctx, targets)
-		if errors.Is(err, redeliver.ErrExchangeNotFound) { // an edit may have removed the ladder; retries then wait here
-			others := *c.policy()
-			others.Holds = nil
-			err = c.publisher.Check(ctx, others.Targets())
+		if errors.Is(err, redeliver.ErrExchangeNotFound) { // an edit may have removed the hold queues; retries wait here
+			withoutHolds := *c.policy()
+			withoutHolds.Holds = nil
+			err = c.publisher.Check(ctx, withoutHolds.Targets())
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	return c.transport.Subscribe(ctx, c.scheduler.firstPrefetch())
+	return c.transport.Subscribe(ctx, c.scheduler.initialPrefetch())
 }
 
 var (
@@ -339,15 +341,15 @@ var (
 // within Config.DrainTimeout. It returns a *redeliver.DrainError if messages were unfinished, and nil after a clean
 // shutdown.
 func (c *Consumer) Run(ctx context.Context) error {
-	if err := c.enter(stateRunning); err != nil {
+	if err := c.transitionTo(stateRunning); err != nil {
 		return err
 	}
-	c.health.enter("")
+	c.health.setPhase("")
 	c.handlerCtx, c.cancelHandlers = context.WithCancelCause(c.batches.With(context.WithoutCancel(ctx)))
-	c.current.handleUnder(c.handlerCtx)
+	c.current.deriveHandlerContext(c.handlerCtx)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stopWatching := c.whenClosing(cancel)
+	stopWatching := c.onClose(cancel)
 	defer stopWatching()
 
 	c.scheduler.change(func(time.Time) { c.scheduler.started = true })
@@ -366,7 +368,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 	} else if drainErr != nil {
 		err = errors.Join(err, drainErr)
 	}
-	c.leave(err)
+	c.markClosed(err)
 	return err
 }
 
@@ -386,14 +388,14 @@ func (c *Consumer) Close() error {
 	c.mu.Unlock()
 	if neverRan {
 		c.handlerCtx, c.cancelHandlers = context.WithCancelCause(context.Background())
-		c.leave(c.drain())
+		c.markClosed(c.drain())
 	}
 	<-c.done
 	return c.result
 }
 
-// enter moves from stateBound to next. It fails in any other state.
-func (c *Consumer) enter(next state) error {
+// transitionTo moves from stateBound to next. It fails in any other state.
+func (c *Consumer) transitionTo(next state) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch c.state {
@@ -409,12 +411,12 @@ func (c *Consumer) enter(next state) error {
 	}
 }
 
-// leave marks the consumer as closed and stores its result.
-func (c *Consumer) leave(result error) {
+// markClosed marks the consumer as closed and stores its result.
+func (c *Consumer) markClosed(result error) {
 	c.mu.Lock()
 	c.state, c.result = stateClosed, result
 	c.mu.Unlock()
-	c.health.enter(phaseClosed)
+	c.health.setPhase(phaseClosed)
 	if c.probe != nil {
 		c.probe.Close()
 	}
@@ -431,15 +433,15 @@ func (c *Consumer) Resume() { c.scheduler.change(func(time.Time) { c.scheduler.p
 // had not failed.
 func (c *Consumer) ResetSequence(key string) bool { return c.lanes != nil && c.lanes.reset(key) }
 
-// whenClosing calls do when Close is called. The returned function stops
+// onClose calls do when Close is called. The returned function stops
 // waiting for that.
-func (c *Consumer) whenClosing(do func()) (stop func()) {
+func (c *Consumer) onClose(callback func()) (stop func()) {
 	quit, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
 		select {
 		case <-c.closing:
-			do()
+			callback()
 		case <-quit:
 		}
 	}()

@@ -29,7 +29,7 @@ func (q *fifo) pop() *task {
 	return t
 }
 
-// promote puts a task that matches first, and reports whether there is one.
+// promote swaps the first matching task to the front, and reports whether any task matches.
 func (q *fifo) promote(match func(*task) bool) bool {
 	i := slices.IndexFunc(q.tasks[q.head:], match)
 	if i > 0 {

@@ -16,15 +16,16 @@ import (
 // can. Otherwise it starts new engines and then drains the old ones, as a rolling deploy does.
 type Follower struct {
 	options Options
-	// running has the runs of all shards. done is closed after them.
-	running sync.WaitGroup
-	done    chan struct{}
+	// runs counts the Run calls of current and draining shards. done is closed after they have returned.
+	runs sync.WaitGroup
+	done chan struct{}
 
 	mu      sync.Mutex
 	current *Shards
-	// draining were replaced, and ended has the counters of those that have drained.
-	draining []*Shards
-	ended    redeliver.Stats
+	// draining has the replaced shards that are still shutting down. drainedStats sums the counters of the shards that
+	// have finished.
+	draining     []*Shards
+	drainedStats redeliver.Stats
 	// stop ends Run, and stopCurrent only the current shards. Both are nil before Run.
 	stop, stopCurrent context.CancelFunc
 	// paused is set by Pause, and not by the manifest.
@@ -74,7 +75,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	}
 	defer close(f.done)
 	f.options.poller.Run(ctx, f.options.Config.WithDefaults().Logger, f.apply)
-	f.running.Wait()
+	f.runs.Wait()
 	return f.result
 }
 
@@ -92,17 +93,17 @@ func (f *Follower) begin(ctx context.Context, stop context.CancelFunc) error {
 	return nil
 }
 
-// start runs the current shards. Their end is that of Run, unless they were replaced. f.mu is held.
+// start runs the current shards. Run ends when they end, unless they were replaced. f.mu is held.
 func (f *Follower) start(ctx context.Context) {
 	s := f.current
-	own, stop := context.WithCancel(ctx)
+	shardsCtx, stop := context.WithCancel(ctx)
 	f.stopCurrent = stop
 	for _, e := range s.engines {
-		e.health.enter("") // or health would be down until the goroutine runs
+		e.health.setPhase("") // otherwise health would be down until the goroutine runs
 	}
-	f.running.Go(func() {
+	f.runs.Go(func() {
 		defer stop()
-		err := s.Run(own)
+		err := s.Run(shardsCtx)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if s == f.current {
@@ -110,10 +111,10 @@ func (f *Follower) start(ctx context.Context) {
 			f.stop()
 		} else {
 			f.draining = slices.DeleteFunc(f.draining, func(other *Shards) bool { return other == s })
-			f.ended = f.ended.Add(CountersOf(s.Stats()))
+			f.drainedStats = f.drainedStats.Add(CountersOf(s.Stats()))
 		}
 		switch {
-		case err == nil, ctx.Err() == nil: // an engine logs what its drain has left
+		case err == nil, ctx.Err() == nil: // an engine logs its own unfinished messages
 		case f.result == nil:
 			f.result = err
 		default:
@@ -128,7 +129,7 @@ func CountersOf(s redeliver.Stats) redeliver.Stats {
 	return s
 }
 
-// apply changes nothing if it fails.
+// apply switches to a new manifest. It changes nothing if it fails.
 func (f *Follower) apply(ctx context.Context, m redeliver.Manifest) error {
 	o, old := f.optionsFor(m), f.shards()
 	if e := old.engines[0]; e.paused == o.paused && brokers.All.SameSubscription(e.manifest, o.Manifest) &&
@@ -143,7 +144,7 @@ func (f *Follower) apply(ctx context.Context, m redeliver.Manifest) error {
 		return err
 	}
 	for i := range min(len(old.engines), len(next.engines)) {
-		next.engines[i].predecessor = old.engines[i].vacancies
+		next.engines[i].predecessor = old.engines[i].workerHandoff
 	}
 	if !f.replace(ctx, next) {
 		return next.Close()
@@ -190,14 +191,14 @@ func (f *Follower) shards() *Shards {
 // Manifest returns the manifest in use.
 func (f *Follower) Manifest() redeliver.Manifest { return f.options.poller.Manifest() }
 
-// Health is that of the current shards.
+// Health returns the health of the current shards.
 func (f *Follower) Health() redeliver.Health { return f.shards().Health() }
 
 // Stats are the counters of all shards so far.
 func (f *Follower) Stats() redeliver.Stats {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	sum := f.ended.Add(f.current.Stats())
+	sum := f.drainedStats.Add(f.current.Stats())
 	for _, s := range f.draining {
 		sum = sum.Add(s.Stats())
 	}
@@ -220,5 +221,5 @@ func (f *Follower) Resume() {
 	f.current.Resume()
 }
 
-// ResetSequence is that of the current shards.
+// ResetSequence unblocks a failed key in the current shards.
 func (f *Follower) ResetSequence(key string) bool { return f.shards().ResetSequence(key) }

@@ -8,7 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-func (c *Consumer) policy() *Policy { return c.inForce.Load() }
+func (c *Consumer) policy() *Policy { return c.currentPolicy.Load() }
 
 // setPolicy applies the delays and retry limits of a new manifest. Waiting messages keep their counts and due times.
 func (c *Consumer) setPolicy(o Options) {
@@ -19,59 +19,61 @@ func (c *Consumer) setPolicy(o Options) {
 	}
 	var s *session
 	c.scheduler.change(func(time.Time) {
-		c.inForce.Store(&p)
+		c.currentPolicy.Store(&p)
 		c.scheduler.setPolicy(&p, o.Manifest.Retry.MaxRetries)
 		s = c.scheduler.session
 	})
-	s.stale.mu.Lock()
-	defer s.stale.mu.Unlock()
-	s.stale.uncounted, s.stale.undelayed, s.stale.requeues = false, false, nil // they contradicted the old manifest
+	s.staleCheck.mu.Lock()
+	defer s.staleCheck.mu.Unlock()
+	// These findings contradicted the old manifest.
+	s.staleCheck.failedToCount, s.staleCheck.failedToDelay, s.staleCheck.requeues = false, false, nil
 	s.policy.Store(nil)
 	c.health.markStale("")
 }
 
-// vacancies pass the workers of a draining engine to its successor, so that both together keep Config.Workers.
-type vacancies struct {
-	// free gets a value from each worker that ends. all is closed when the engine has ended.
-	free chan struct{}
-	all  <-chan struct{}
+// workerHandoff passes the workers of a draining engine to its successor, so that both together stay within
+// Config.Workers.
+type workerHandoff struct {
+	// workerDone gets a value from each worker that ends. engineDone is closed when the engine has ended.
+	workerDone chan struct{}
+	engineDone <-chan struct{}
 }
 
-func (v *vacancies) await() {
+func (v *workerHandoff) await() {
 	if v != nil {
 		select {
-		case <-v.free:
-		case <-v.all:
+		case <-v.workerDone:
+		case <-v.engineDone:
 		}
 	}
 }
 
-// idle is the transport and the session of a paused topic. It connects to nothing, so a pause of any length neither
-// holds a message nor spends a retry.
-type idle struct {
+// idleTransport is the transport and the session of a paused topic. It connects to nothing, so a pause of any length
+// neither holds a message nor spends a retry.
+type idleTransport struct {
 	stopped <-chan struct{}
 	stop    context.CancelFunc
 }
 
 func connectIdle(topology.Manifest, topology.ManifestQueue, []*topology.ManifestTarget) (Transport, Publisher, error) {
 	ctx, stop := context.WithCancel(context.Background())
-	return idle{ctx.Done(), stop}, nil, nil
+	return idleTransport{ctx.Done(), stop}, nil, nil
 }
 
-func (i idle) Subscribe(context.Context, int) (Session, error) { return i, nil }
+func (i idleTransport) Subscribe(context.Context, int) (Session, error) { return i, nil }
 
-func (i idle) Receive(*Delivery) error {
+func (i idleTransport) Receive(*Delivery) error {
 	<-i.stopped
 	return io.EOF
 }
 
-func (idle) Settle(*Delivery, Verb, time.Duration) error { return errSessionEnded }
+func (idleTransport) Settle(*Delivery, Verb, time.Duration) error { return errSessionEnded }
 
-func (idle) Resize(Window) {}
+func (idleTransport) Resize(Window) {}
 
-func (i idle) Stop(context.Context) error {
+func (i idleTransport) Stop(context.Context) error {
 	i.stop()
 	return nil
 }
 
-func (i idle) Close(ctx context.Context) error { return i.Stop(ctx) }
+func (i idleTransport) Close(ctx context.Context) error { return i.Stop(ctx) }

@@ -23,27 +23,28 @@ const missingHoldFix = "deploy the current manifest, or apply the topic's ladder
 // healthState is the state that [Consumer.Health] reports.
 type healthState struct {
 	mu sync.Mutex
-	// connected is true while there is a session. since is its last change, and lost is the latest error.
+	// connected is true while there is a session. since is its last change, and lastErr is the latest error.
 	connected bool
 	since     time.Time
-	lost      error
+	lastErr   error
 	attempts  int
 	// phase says why the consumer is not running: not started yet, shutting down or closed. It is "" while it runs.
 	phase string
-	// missing maps each missing hold queue to the time of its next check.
-	missing map[string]time.Time
+	// missingQueues maps each missing hold queue to the time of its next check.
+	missingQueues map[string]time.Time
 	// failedCopies has the publish failures of each target queue.
 	failedCopies map[string]*copyFailures
-	// stale describes how the work queue contradicts the manifest. It is "" if this session has seen no difference.
-	stale string
-	// loggedFull is when the max_held warning was last logged.
-	loggedFull time.Time
+	// staleReason describes how the work queue contradicts the manifest. It is "" if this session has seen no
+	// difference.
+	staleReason string
+	// fullLoggedAt is when the max_held warning was last logged.
+	fullLoggedAt time.Time
 }
 
 type copyFailures struct {
-	count uint64
-	last  time.Time
-	err   error
+	count  uint64
+	lastAt time.Time
+	err    error
 }
 
 const (
@@ -54,38 +55,40 @@ const (
 )
 
 func newHealthState() *healthState {
-	return &healthState{phase: phaseNew, missing: make(map[string]time.Time), failedCopies: make(map[string]*copyFailures)}
+	return &healthState{
+		phase: phaseNew, missingQueues: make(map[string]time.Time), failedCopies: make(map[string]*copyFailures),
+	}
 }
 
-func (v *healthState) connect(now time.Time) {
+func (v *healthState) markConnected(now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.connected, v.since, v.lost, v.attempts, v.stale = true, now, nil, 0, ""
+	v.connected, v.since, v.lastErr, v.attempts, v.staleReason = true, now, nil, 0, ""
 	if v.phase == phaseNew {
 		v.phase = phaseOpened
 	}
 }
 
-func (v *healthState) lose(now time.Time, why error) {
+func (v *healthState) markDisconnected(now time.Time, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.connected, v.since, v.lost = false, now, why
+	v.connected, v.since, v.lastErr = false, now, err
 }
 
-func (v *healthState) fail(attempt int, why error) {
+func (v *healthState) markConnectFailed(attempt int, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.attempts, v.lost = attempt, why
+	v.attempts, v.lastErr = attempt, err
 }
 
 func (v *healthState) markStale(finding string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.stale = finding
+	v.staleReason = finding
 }
 
-// enter sets the phase. "" means running.
-func (v *healthState) enter(phase string) {
+// setPhase sets the phase. "" means running.
+func (v *healthState) setPhase(phase string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.phase = phase
@@ -95,8 +98,8 @@ func (v *healthState) enter(phase string) {
 func (v *healthState) markMissing(queue string, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if _, known := v.missing[queue]; !known {
-		v.missing[queue] = now.Add(recheckMissingAfter)
+	if _, known := v.missingQueues[queue]; !known {
+		v.missingQueues[queue] = now.Add(recheckMissingAfter)
 	}
 }
 
@@ -104,9 +107,9 @@ func (v *healthState) markMissing(queue string, now time.Time) {
 func (v *healthState) markHealthy(queue string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	delete(v.missing, queue)
-	if t := v.failedCopies[queue]; t != nil {
-		t.last = time.Time{}
+	delete(v.missingQueues, queue)
+	if failures := v.failedCopies[queue]; failures != nil {
+		failures.lastAt = time.Time{}
 	}
 }
 
@@ -115,14 +118,14 @@ func (v *healthState) markHealthy(queue string) {
 func (v *healthState) isMissing(queue string, now time.Time) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	again, missing := v.missing[queue]
-	if !missing {
+	recheckAt, isKnown := v.missingQueues[queue]
+	if !isKnown {
 		return false
 	}
-	if now.Before(again) {
+	if now.Before(recheckAt) {
 		return true
 	}
-	v.missing[queue] = now.Add(recheckMissingAfter)
+	v.missingQueues[queue] = now.Add(recheckMissingAfter)
 	return false
 }
 
@@ -130,13 +133,13 @@ func (v *healthState) isMissing(queue string, now time.Time) bool {
 func (v *healthState) countCopyFailure(target string, now time.Time, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	t := v.failedCopies[target]
-	if t == nil {
-		t = &copyFailures{}
-		v.failedCopies[target] = t
+	failures := v.failedCopies[target]
+	if failures == nil {
+		failures = &copyFailures{}
+		v.failedCopies[target] = failures
 	}
-	t.count++
-	t.last, t.err = now, err
+	failures.count++
+	failures.lastAt, failures.err = now, err
 }
 
 // copyFailureCounts returns the number of failures for each target, or nil if there are none.
@@ -147,8 +150,8 @@ func (v *healthState) copyFailureCounts() map[string]uint64 {
 		return nil
 	}
 	counts := make(map[string]uint64, len(v.failedCopies))
-	for target, t := range v.failedCopies {
-		counts[target] = t.count
+	for target, failures := range v.failedCopies {
+		counts[target] = failures.count
 	}
 	return counts
 }
@@ -159,11 +162,11 @@ func (c *Consumer) Health() redeliver.Health {
 	h := redeliver.Health{
 		Status: redeliver.HealthOK, Topic: c.manifest.Topic, Policy: c.policy().digest, Paused: c.paused,
 	}
-	down := func(format string, args ...any) {
+	reportDown := func(format string, args ...any) {
 		h.Status = redeliver.HealthDown
 		h.Reasons = append(h.Reasons, fmt.Sprintf(format, args...))
 	}
-	degraded := func(format string, args ...any) {
+	reportDegraded := func(format string, args ...any) {
 		if h.Status == redeliver.HealthOK {
 			h.Status = redeliver.HealthDegraded
 		}
@@ -174,111 +177,116 @@ func (c *Consumer) Health() redeliver.Health {
 	defer v.mu.Unlock()
 	h.Since = v.since
 	if v.phase != "" {
-		down("%s", v.phase)
+		reportDown("%s", v.phase)
 	}
 	if !v.connected && v.phase != phaseClosed && v.phase != phaseNew {
-		down("the consumer is not subscribed to queue %q and is reconnecting (failed attempts: %d): %v", c.queue.Name, v.attempts, v.lost)
+		reportDown("the consumer is not subscribed to queue %q and is reconnecting (failed attempts: %d): %v",
+			c.queue.Name, v.attempts, v.lastErr)
 	}
-	for queue, again := range v.missing {
-		if now.Sub(again) > degradedFor { // no message has needed the queue recently
-			delete(v.missing, queue)
+	for queue, recheckAt := range v.missingQueues {
+		if now.Sub(recheckAt) > degradedFor { // no message has needed the queue recently
+			delete(v.missingQueues, queue)
 			continue
 		}
-		degraded("hold queue %q is missing or not bound, so its retries wait in the consumer; "+missingHoldFix, queue)
+		reportDegraded("hold queue %q is missing or not bound, so its retries wait in the consumer; "+missingHoldFix, queue)
 	}
-	for target, t := range v.failedCopies {
-		if now.Sub(t.last) < degradedFor {
-			degraded("messages could not be published to queue %q (%d so far): %v", target, t.count, t.err)
+	for target, failures := range v.failedCopies {
+		if now.Sub(failures.lastAt) < degradedFor {
+			reportDegraded("messages could not be published to queue %q (%d so far): %v", target, failures.count, failures.err)
 		}
 	}
 	c.poller.Degrade(&h)
 	if c.isUnbatched.Load() {
-		degraded(unbatched)
+		reportDegraded(unbatchedWarning)
 	}
 	if c.paused && c.poller.Manifest().PollInterval() == 0 {
-		degraded("the manifest pauses the topic, and is not followed; to resume, remove paused and deploy the manifest")
+		reportDegraded("the manifest pauses the topic, and is not followed; to resume, remove paused and deploy the manifest")
 	} else if c.paused {
-		degraded("the manifest pauses the topic; to resume, remove paused and apply")
+		reportDegraded("the manifest pauses the topic; to resume, remove paused and apply")
 	}
-	if v.stale != "" {
-		degraded("the manifest is out of date: queue %q %s; deploy the consumer with the current manifest", c.queue.Name, v.stale)
+	if v.staleReason != "" {
+		reportDegraded("the manifest is out of date: queue %q %s; deploy the consumer with the current manifest",
+			c.queue.Name, v.staleReason)
 	}
-	c.scheduler.read(func() { c.intakeHealth(now, degraded) })
+	c.scheduler.read(func() { c.intakeHealth(now, reportDegraded) })
 	if c.lanes != nil {
 		if n := c.lanes.failedKeys(); n > 0 {
-			degraded("%d keys failed: their messages are dead-lettered until the keys are reset", n)
+			reportDegraded("%d keys failed: their messages are dead-lettered until the keys are reset", n)
 		}
 	}
-	m := c.monitored()
+	m := c.monitorReport()
 	for _, reason := range m.Down {
-		down("%s", reason)
+		reportDown("%s", reason)
 	}
 	for _, reason := range m.Degraded {
-		degraded("%s", reason)
+		reportDegraded("%s", reason)
 	}
 	if c.publisher != nil {
 		if reason, blocked := c.publisher.Blocked(); blocked {
-			degraded("the broker blocks publishing (%s): messages that must be republished wait", reason)
+			reportDegraded("the broker blocks publishing (%s): messages that must be republished wait", reason)
 		}
 	}
 	return h
 }
 
 // stuckAfter is the least time for which every worker must be in one call before health is degraded.
-// firstStuckAfter applies until a handler has returned.
-const stuckAfter, firstStuckAfter = time.Minute, 3 * time.Minute
+// initialStuckAfter applies until a handler has returned.
+const stuckAfter, initialStuckAfter = time.Minute, 3 * time.Minute
 
 // intakeHealth reports why messages do not flow. The scheduler's lock is held.
-func (c *Consumer) intakeHealth(now time.Time, degraded func(format string, args ...any)) {
+func (c *Consumer) intakeHealth(now time.Time, reportDegraded func(format string, args ...any)) {
 	in := &c.scheduler.intake
 	if in.paused {
-		degraded("the consumer is paused: no message is handled until Resume is called")
+		reportDegraded("the consumer is paused: no message is handled until Resume is called")
 	}
 	switch u := &in.outage; {
-	case u.active && (u.isFailing(now) || in.overtaken.len()+in.held.len() > 0 || now.Sub(u.lastFailed) < degradedFor):
-		degraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies (%v)",
-			u.since.Format(time.RFC3339), u.lastError)
+	case u.active && (u.isFailing(now) || in.postponed.len()+in.held.len() > 0 || now.Sub(u.lastFailedAt) < degradedFor):
+		reportDegraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies (%v)",
+			u.failingSince.Format(time.RFC3339), u.lastError)
 	case u.isFailing(now):
-		degraded("every message has failed since %s (%d calls); check the handler and its dependencies (%v)",
-			u.since.Format(time.RFC3339), u.calls, u.lastError)
+		reportDegraded("every message has failed since %s (%d calls); check the handler and its dependencies (%v)",
+			u.failingSince.Format(time.RFC3339), u.failedCalls, u.lastError)
 	}
-	stuckLimit := firstStuckAfter
-	if in.measured {
+	stuckLimit := initialStuckAfter
+	if in.hasMeasured {
 		stuckLimit = max(stuckAfter, 3*in.handlerTime)
 	}
-	if in.busy == in.workers && now.Sub(in.moved) > stuckLimit {
-		degraded("no handler has returned since %s, and all %d workers are busy; check whether they hang, and set HandlerTimeout",
-			in.moved.Format(time.RFC3339), in.workers)
+	if in.busy == in.workers && now.Sub(in.lastProgress) > stuckLimit {
+		reportDegraded("no handler has returned since %s, and all %d workers are busy; "+
+			"check whether they hang, and set HandlerTimeout",
+			in.lastProgress.Format(time.RFC3339), in.workers)
 	}
-	isStuck := func(t *task) bool { return t != nil && now.Sub(t.started) > stuckLimit+in.batchWait }
+	isStuck := func(t *task) bool { return t != nil && now.Sub(t.startedAt) > stuckLimit+in.batchWait }
 	if in.batchWait > 0 && in.busy < in.workers && slices.ContainsFunc(in.running, isStuck) { // it blocks free workers too
-		degraded("a batch has not ended for %s; check whether its handler hangs, and set HandlerTimeout", stuckLimit)
+		reportDegraded("a batch has not ended for %s; check whether its handler hangs, and set HandlerTimeout", stuckLimit)
 	}
 	if t := in.suspects.running; in.suspects.isolates(t) {
-		degraded("message %q may have crashed a consumer, so it has been isolated since %s; check why consumers ended",
-			t.Message.ID, t.started.Format(time.RFC3339))
+		reportDegraded("message %q may have crashed a consumer, so it has been isolated since %s; check why consumers ended",
+			t.Message.ID, t.startedAt.Format(time.RFC3339))
 	}
-	if !in.adapts && c.waiting() > c.cfg.Prefetch/2 {
-		degraded("%d of %d prefetched messages wait behind others with the same key, "+
+	if !in.isAdaptive && c.waitingInLanes() > c.cfg.Prefetch/2 {
+		reportDegraded("%d of %d prefetched messages wait behind others with the same key, "+
 			"which blocks delivery for other keys; raise Prefetch, or check why the first ones fail",
-			c.waiting(), c.cfg.Prefetch)
+			c.waitingInLanes(), c.cfg.Prefetch)
 	}
-	waiting, deferred := in.held.len()+in.overtaken.len(), in.held.deferred
-	full := !in.adapts && in.held.len() >= cmp.Or(c.cfg.MaxHeld, in.workers)
+	waiting, deferred := in.held.len()+in.postponed.len(), in.held.deferred
+	isAtLimit := !in.isAdaptive && in.held.len() >= cmp.Or(c.cfg.MaxHeld, in.workers)
 	switch {
 	case in.isFull() && c.policy().delaysRequeue() && deferred > 0:
-		degraded("%d deferred messages wait in the consumer, which is the limit: new messages are delivered only as these finish; "+
+		reportDegraded("%d deferred messages wait in the consumer, which is the limit: "+
+			"new messages are delivered only as these finish; "+
 			"use RetryAfter, which waits in the broker, or Reject messages that wait too long", deferred)
 	case in.isFull():
-		degraded("%d messages wait for a retry, which is the limit (%d deferred): "+
+		reportDegraded("%d messages wait for a retry, which is the limit (%d deferred): "+
 			"new messages are delivered only as these finish; %s", waiting, deferred, c.fullRemedy())
-	case full && c.cfg.MaxHeld == 0:
-		degraded("waiting messages fill the prefetch of %d, and block the others; set NoPrefetch instead", c.cfg.Prefetch)
-	case full && deferred > 0:
-		degraded("the limit of waiting messages is reached (max_held %d), %d of them deferred: "+
+	case isAtLimit && c.cfg.MaxHeld == 0:
+		reportDegraded("waiting messages fill the prefetch of %d, and block the others; set NoPrefetch instead",
+			c.cfg.Prefetch)
+	case isAtLimit && deferred > 0:
+		reportDegraded("the limit of waiting messages is reached (max_held %d), %d of them deferred: "+
 			"they may depend on messages behind them in the queue; raise MaxHeld, or Reject messages that wait too long", c.cfg.MaxHeld, deferred)
-	case full:
-		degraded("the limit of waiting messages is reached (max_held %d): further retries block workers; "+
+	case isAtLimit:
+		reportDegraded("the limit of waiting messages is reached (max_held %d): further retries block workers; "+
 			"raise MaxHeld, or check why messages fail", c.cfg.MaxHeld)
 	}
 }
@@ -296,16 +304,16 @@ func (c *Consumer) noteFull() {
 	c.counters.heldFull.Add(1)
 	now := c.clock.Now()
 	c.health.mu.Lock()
-	shouldLog := now.Sub(c.health.loggedFull) >= time.Minute
+	shouldLog := now.Sub(c.health.fullLoggedAt) >= time.Minute
 	if shouldLog {
-		c.health.loggedFull = now
+		c.health.fullLoggedAt = now
 	}
 	c.health.mu.Unlock()
 	if !shouldLog {
 		return
 	}
 	limit, deferred := c.cfg.MaxHeld, 0
-	if c.scheduler.adapts {
+	if c.scheduler.isAdaptive {
 		limit = redeliver.DefaultMaxWaiting
 	}
 	c.scheduler.read(func() { deferred = c.scheduler.held.deferred })

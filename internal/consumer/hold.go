@@ -6,31 +6,32 @@ import (
 	"time"
 )
 
-// held is a task that waits, and the action that follows when it is due.
-type held struct {
+// heldTask is a task that waits, and the action that follows when it is due.
+type heldTask struct {
 	*task
 	next Action
 	due  time.Time
-	// blocking is true if it exceeds Config.MaxHeld, and therefore takes the place of a worker.
-	blocking bool
+	// blocksWorker is true if it exceeds Config.MaxHeld, and therefore counts as a busy worker.
+	blocksWorker bool
 }
 
-// holds are the tasks that wait, ordered by their due times.
-type holds struct {
+// heldTasks are the tasks that wait, ordered by their due times.
+type heldTasks struct {
 	heap heldHeap
-	// deferred and blocking count those kinds of tasks, and bytes is the size of all bodies.
+	// deferred and blocking count the deferred tasks and the tasks that block a worker. bytes is the size of all
+	// bodies.
 	deferred, blocking, bytes int
 }
 
-func (h *holds) len() int { return len(h.heap) }
+func (h *heldTasks) len() int { return len(h.heap) }
 
-func (h *holds) add(x *held) {
+func (h *heldTasks) add(x *heldTask) {
 	heap.Push(&h.heap, x)
-	h.count(x, 1)
+	h.updateTotals(x, 1)
 }
 
-// next returns the first due time, or zero.
-func (h *holds) next() time.Time {
+// nextDue returns the first due time, or zero.
+func (h *heldTasks) nextDue() time.Time {
 	if len(h.heap) == 0 {
 		return time.Time{}
 	}
@@ -38,7 +39,7 @@ func (h *holds) next() time.Time {
 }
 
 // takeDue removes the tasks that are due.
-func (h *holds) takeDue(now time.Time) (due []*held) {
+func (h *heldTasks) takeDue(now time.Time) (due []*heldTask) {
 	for len(h.heap) > 0 && !h.heap[0].due.After(now) {
 		due = append(due, h.pop())
 	}
@@ -46,19 +47,19 @@ func (h *holds) takeDue(now time.Time) (due []*held) {
 }
 
 // pop removes the task that is due first.
-func (h *holds) pop() *held {
-	x := heap.Pop(&h.heap).(*held)
-	h.count(x, -1)
+func (h *heldTasks) pop() *heldTask {
+	x := heap.Pop(&h.heap).(*heldTask)
+	h.updateTotals(x, -1)
 	return x
 }
 
 // take removes the tasks that match.
-func (h *holds) take(match func(*task) bool) (taken []*held) {
-	h.heap = slices.DeleteFunc(h.heap, func(x *held) bool {
+func (h *heldTasks) take(match func(*task) bool) (taken []*heldTask) {
+	h.heap = slices.DeleteFunc(h.heap, func(x *heldTask) bool {
 		if !match(x.task) {
 			return false
 		}
-		h.count(x, -1)
+		h.updateTotals(x, -1)
 		taken = append(taken, x)
 		return true
 	})
@@ -66,7 +67,7 @@ func (h *holds) take(match func(*task) bool) (taken []*held) {
 	return taken
 }
 
-func (h *holds) tasks() []*task {
+func (h *heldTasks) tasks() []*task {
 	tasks := make([]*task, len(h.heap))
 	for i, x := range h.heap {
 		tasks[i] = x.task
@@ -74,22 +75,22 @@ func (h *holds) tasks() []*task {
 	return tasks
 }
 
-func (h *holds) count(x *held, by int) {
-	h.bytes += by * len(x.Message.Body)
-	if x.blocking {
-		h.blocking += by
+func (h *heldTasks) updateTotals(x *heldTask, delta int) {
+	h.bytes += delta * len(x.Message.Body)
+	if x.blocksWorker {
+		h.blocking += delta
 	} else if x.next.Fate == FateDeferred {
-		h.deferred += by
+		h.deferred += delta
 	}
 }
 
 // heldHeap implements heap.Interface.
-type heldHeap []*held
+type heldHeap []*heldTask
 
 func (h heldHeap) Len() int           { return len(h) }
 func (h heldHeap) Less(i, j int) bool { return h[i].due.Before(h[j].due) }
 func (h heldHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *heldHeap) Push(x any)        { *h = append(*h, x.(*held)) }
+func (h *heldHeap) Push(x any)        { *h = append(*h, x.(*heldTask)) }
 
 func (h *heldHeap) Pop() any {
 	old := *h

@@ -19,91 +19,93 @@ import (
 //	intake_history.go   what this process knows about messages that it has requeued or lost
 type intake struct {
 	policy *Policy
-	// workers and prefetch are the configuration's.
+	// workers and prefetch come from the configuration.
 	workers, prefetch int
-	// resizable is true if the transport follows the window. adapts is true if the configuration leaves its size open.
-	resizable, adapts bool
+	// isResizable is true if the transport applies changes of the prefetch window. isAdaptive is true if the
+	// configuration does not fix the window's size.
+	isResizable, isAdaptive bool
 	// countsHandBack is true if a message spends a retry when it is requeued unhandled.
 	countsHandBack bool
 	// requeuesFreely is true if an unhandled requeue costs nothing, and lets another instance take the message.
 	requeuesFreely bool
-	// noPrefetch is the configuration's.
+	// noPrefetch is Config.NoPrefetch.
 	noPrefetch bool
-	// batchWait is the configuration's. handlerTime includes it, but a shutdown does not wait.
+	// batchWait is Config.Batch.Wait. handlerTime includes it, but a shutdown does not wait.
 	batchWait time.Duration
 	// lanes has the messages that wait behind others of their key. It is nil unless the topic is sequenced.
 	lanes *lanes
 
-	// A waiting task is in one of these fields, or in suspects.waiting. overtaken has the retries that are postponed
-	// during an outage, so that new messages overtake them.
+	// A waiting task is in one of these fields, or in suspects.waiting. postponed has the retries that are postponed
+	// during an outage, so that new messages overtake them. held has the tasks that wait for a delay.
 	ready     fifo
-	overtaken holds
-	held      holds
+	postponed heldTasks
+	held      heldTasks
 	// running has each worker's task, or nil. busy counts them.
 	running []*task
 	busy    int
 
-	outage   outage
-	suspects suspects
-	history  history
-	limit    pacer
-	buffer   buffer
-	// handlerTime and bodySize are moving averages. measured is false until a handler has returned.
+	outage    outage
+	suspects  suspects
+	history   history
+	rateLimit pacer
+	buffer    prefetchBuffer
+	// handlerTime and bodySize are moving averages. hasMeasured is false until a handler has returned.
 	handlerTime time.Duration
 	bodySize    int
-	measured    bool
-	// moved is when a handler was last called or returned.
-	moved time.Time
+	hasMeasured bool
+	// lastProgress is when a handler was last called or returned.
+	lastProgress time.Time
 
 	paused bool
-	// stopping is true during a shutdown. Workers then get only the tasks that a requeue would cost a retry.
+	// stopping is true during a shutdown. Workers then get only the tasks that would lose a retry if they were
+	// requeued.
 	stopping bool
-	// finishBy is when a shutdown stops starting tasks. A task whose retry count has reached lastDelivery starts even
-	// after that.
-	finishBy     time.Time
-	lastDelivery int
+	// finishBy is when a shutdown stops starting tasks. A task whose retry count has reached lastRetryCount starts even
+	// after that, because the broker would dead-letter it after a requeue.
+	finishBy       time.Time
+	lastRetryCount int
 	// stoppedAt is when the shutdown began, and cancelAt when it cancels the handlers.
 	stoppedAt, cancelAt time.Time
 }
 
-// setPolicy sets the policy. allowed is the number of retries that the queue allows.
-func (in *intake) setPolicy(p *Policy, allowed int) {
-	in.policy, in.suspects.policy, in.lastDelivery = p, p, math.MaxInt
+// setPolicy sets the policy. queueRetries is the number of retries that the queue allows.
+func (in *intake) setPolicy(p *Policy, queueRetries int) {
+	in.policy, in.suspects.policy, in.lastRetryCount = p, p, math.MaxInt
 	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !p.NeverGivesUp {
-		in.lastDelivery = allowed // the broker dead-letters the next one
-		if !p.PublishFinal {      // else the queue has spare deliveries
-			in.suspects.lastFrom = int64(max(2, allowed-1))
+		in.lastRetryCount = queueRetries // the broker dead-letters the next delivery
+		if !p.PublishFinal {             // else the queue has spare deliveries
+			in.suspects.nearLimitCount = int64(max(2, queueRetries-1))
 		}
 	}
 }
 
 // add takes a task that is due for its handler.
 func (in *intake) add(t *task, now time.Time) {
-	t.queued = now
+	t.queuedAt = now
 	switch {
 	case in.stopping:
 		in.ready.push(t)
-	case t.suspect:
+	case t.isSuspect:
 		in.suspects.add(t, now)
 		if in.suspects.len() > in.prefetch { // one crash cannot affect that many messages
-			in.clearExplained(now)
+			in.releaseRetriedSuspects(now)
 		}
 	case in.outage.active && !in.runsInOutage(t):
-		in.overtake(t)
+		in.postpone(t)
 	default:
 		in.ready.push(t)
 	}
 }
 
-// overtake postpones a retry. The fewer attempts it has left, the longer it waits for the outage to end.
-func (in *intake) overtake(t *task) {
-	left := max(1, in.policy.MaxRetries+1-t.retries())
-	in.overtaken.add(&held{task: t, due: t.queued.Add(in.outage.MaxDelay / time.Duration(left))})
+// postpone postpones a retry. The fewer attempts it has left, the longer it waits for the outage to end.
+func (in *intake) postpone(t *task) {
+	attemptsLeft := max(1, in.policy.MaxRetries+1-t.retries())
+	in.postponed.add(&heldTask{task: t, due: t.queuedAt.Add(in.outage.MaxDelay / time.Duration(attemptsLeft))})
 }
 
-// isPlain reports whether tasks start in order, as soon as a worker is free. The time does not matter then.
-func (in *intake) isPlain() bool {
-	return !in.outage.active && !in.stopping && in.limit.rate == 0 && in.suspects.len() == 0
+// startsImmediately reports whether tasks start in order, as soon as a worker is free. The time does not matter then.
+func (in *intake) startsImmediately() bool {
+	return !in.outage.active && !in.stopping && in.rateLimit.rate == 0 && in.suspects.len() == 0
 }
 
 // source is where the next task comes from.
@@ -112,98 +114,98 @@ type source uint8
 const (
 	fromNone source = iota
 	fromReady
-	fromOvertaken
+	fromPostponed
 	fromSuspects
 )
 
-// plan returns where the next task comes from, and its earliest start. A zero time is at once.
-func (in *intake) plan() (from source, at time.Time) {
+// planNext returns where the next task comes from, and its earliest start. A zero time is at once.
+func (in *intake) planNext() (from source, at time.Time) {
 	if in.paused || in.busy+in.held.blocking >= in.workers {
 		return fromNone, at
 	}
 	if in.ready.len() > 0 {
 		from = fromReady
-	} else if in.overtaken.len() > 0 {
-		from, at = fromOvertaken, in.overtaken.next()
-		retries := in.overtaken.heap[0].retries()
+	} else if in.postponed.len() > 0 {
+		from, at = fromPostponed, in.postponed.nextDue()
+		retries := in.postponed.heap[0].retries()
 		isLast := retries > 0 && retries >= in.policy.MaxRetries
-		if u := &in.outage; !isLast && u.mayProbe() && u.retryAt.Before(at) {
-			at = u.retryAt
+		if u := &in.outage; !isLast && u.mayProbe() && u.nextProbeAt.Before(at) {
+			at = u.nextProbeAt
 		}
 	}
 	// With a window of one, the other tasks soon run out, so they go before the suspects. A crash would cost each of
 	// them a delivery.
 	if s := &in.suspects; len(s.waiting) > 0 && s.running == nil {
-		isDue := !s.startAt.After(in.moved) && (!in.resizable || !s.isNarrow())
+		isDue := !s.startAt.After(in.lastProgress) && (!in.isResizable || !s.wantsSingleDelivery())
 		if from == fromNone || isDue || s.startAt.Before(at) {
 			from, at = fromSuspects, s.startAt
 		}
 	}
-	return from, later(at, in.limit.next)
+	return from, later(at, in.rateLimit.next)
 }
 
 // start returns the task for a free worker, or nil.
 func (in *intake) start(worker int, now time.Time) *task {
-	from, at := in.plan()
+	from, at := in.planNext()
 	var t *task
 	switch {
 	case in.stopping:
-		t = in.startLast(now)
+		t = in.popForShutdown(now)
 	case from == fromNone || at.After(now):
 	case from == fromReady:
 		t = in.ready.pop()
-	case from == fromOvertaken:
-		t = in.overtaken.pop().task
+	case from == fromPostponed:
+		t = in.postponed.pop().task
 	default:
 		t = in.suspects.start()
 	}
 	if t == nil {
 		return nil
 	}
-	t.probe = in.outage.active && from == fromOvertaken
-	if t.probe {
+	t.isProbe = in.outage.active && from == fromPostponed
+	if t.isProbe {
 		in.outage.startProbe(now, in.handlerTime)
 	}
-	in.limit.take(now)
-	in.running[worker], in.busy, t.started, in.moved = t, in.busy+1, now, now
+	in.rateLimit.take(now)
+	in.running[worker], in.busy, t.startedAt, in.lastProgress = t, in.busy+1, now, now
 	return t
 }
 
-// finish notes the end of a worker's task. o is nil if no handler has decided it.
+// finish notes the end of a worker's task. o is nil if the task has no outcome.
 func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	t := in.running[worker]
-	in.running[worker], in.busy, in.moved = nil, in.busy-1, now
+	in.running[worker], in.busy, in.lastProgress = nil, in.busy-1, now
 	if t == in.suspects.running {
 		in.suspects.endTurn(now)
 	}
-	if t.probe {
+	if t.isProbe {
 		in.outage.finishProbe()
 	}
 	if o == nil {
 		return
 	}
-	in.measure(now.Sub(t.started), len(t.Message.Body))
+	in.measure(now.Sub(t.startedAt), len(t.Message.Body))
 	var firstFailed time.Time
 	if o.Kind() != redeliver.OutcomeAck {
-		r := in.history.of(t.key())
-		if !t.tried {
-			r.firstFailed, t.tried = now, true
+		r := in.history.findOrCreate(t.key())
+		if !t.wasAttempted {
+			r.firstFailedAt, t.wasAttempted = now, true
 		}
-		firstFailed = r.firstFailed
+		firstFailed = r.firstFailedAt
 	}
 	if o.Kind() == redeliver.OutcomeRetry {
-		in.clearExplained(now)
+		in.releaseRetriedSuspects(now)
 	}
-	switch was := in.outage.active; {
+	switch wasInOutage := in.outage.active; {
 	case in.policy.NeverGivesUp, in.stopping:
-	case in.outage.observe(t, *o, firstFailed, now) == was:
-	case was:
-		for in.overtaken.len() > 0 {
-			in.add(in.overtaken.pop().task, now)
+	case in.outage.observe(t, *o, firstFailed, now) == wasInOutage:
+	case wasInOutage:
+		for in.postponed.len() > 0 {
+			in.add(in.postponed.pop().task, now)
 		}
 	default:
 		for _, t := range in.ready.take(func(t *task) bool { return !in.runsInOutage(t) }) {
-			in.overtake(t)
+			in.postpone(t)
 		}
 	}
 }
@@ -211,55 +213,56 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 // runsInOutage reports whether a task may run during an outage: it is a first attempt, and not the last. A single lost
 // delivery may not have been an attempt.
 func (in *intake) runsInOutage(t *task) bool {
-	retries, most := t.retries(), in.policy.MaxRetries
-	return retries == 0 && most > 0 || retries == 1 && most > 2 && t.Message.Redelivered && !t.tried
+	retries, maxRetries := t.retries(), in.policy.MaxRetries
+	return retries == 0 && maxRetries > 0 || retries == 1 && maxRetries > 2 && t.Message.Redelivered && !t.wasAttempted
 }
 
-// stop begins a shutdown. Tasks that a requeue would cost a retry are still handled, if they can end by finishBy.
+// stop begins a shutdown. Tasks that would lose a retry by a requeue are still handled, if they can end by finishBy.
 func (in *intake) stop(finishBy time.Time) {
 	in.stopping, in.finishBy = true, finishBy
-	for _, t := range slices.Concat(in.overtaken.tasks(), in.suspects.waiting) {
+	for _, t := range slices.Concat(in.postponed.tasks(), in.suspects.waiting) {
 		in.ready.push(t)
 	}
-	in.overtaken, in.suspects.waiting, in.outage.active = holds{}, nil, false
+	in.postponed, in.suspects.waiting, in.outage.active = heldTasks{}, nil, false
 }
 
-// finishes reports whether a shutdown handles a task instead of requeuing it.
-func (in *intake) finishes(t *task, now time.Time) bool {
-	if t.declined {
+// runsInShutdown reports whether a shutdown handles a task instead of requeuing it.
+func (in *intake) runsInShutdown(t *task, now time.Time) bool {
+	if t.wasDeclined {
 		return false
 	}
-	if t.retries() >= in.lastDelivery {
+	if t.retries() >= in.lastRetryCount {
 		return true
 	}
-	takes := max(0, in.handlerTime-in.batchWait)
+	expectedTime := max(0, in.handlerTime-in.batchWait)
 	if in.policy.Polls() && t.Received.After(in.stoppedAt) { // an open poll took it from the other replicas
-		stalled := in.busy >= in.workers && now.Sub(in.moved) >= bufferTime
-		return !stalled && now.Add(takes).Before(in.cancelAt) &&
-			!in.paused && in.limit.next.Sub(now) < bufferTime && !in.suspects.isolates(t)
+		isStalled := in.busy >= in.workers && now.Sub(in.lastProgress) >= bufferTime
+		return !isStalled && now.Add(expectedTime).Before(in.cancelAt) &&
+			!in.paused && in.rateLimit.next.Sub(now) < bufferTime && !in.suspects.isolates(t)
 	}
-	inTime := in.measured && now.Add(2*takes).Before(in.finishBy)
+	inTime := in.hasMeasured && now.Add(2*expectedTime).Before(in.finishBy)
 	return inTime && in.countsHandBack && t.retries() < in.policy.MaxRetries &&
-		!in.paused && in.limit.rate == 0 && !in.suspects.isolates(t)
+		!in.paused && in.rateLimit.rate == 0 && !in.suspects.isolates(t)
 }
 
-func (in *intake) startLast(now time.Time) *task {
-	if !in.ready.promote(func(t *task) bool { return in.finishes(t, now) }) {
+// popForShutdown removes and returns a ready task that may still run during a shutdown, or nil.
+func (in *intake) popForShutdown(now time.Time) *task {
+	if !in.ready.promote(func(t *task) bool { return in.runsInShutdown(t, now) }) {
 		return nil
 	}
 	return in.ready.pop()
 }
 
-// hurry makes postponed retries ready if they were received before the given time. The consumer timeout would soon
-// force a requeue that the broker counts, which spends a retry without an attempt. Retries near the delivery limit
+// expediteRetries makes postponed retries ready if they were received before the given time. The consumer timeout would
+// soon force a requeue that the broker counts, which spends a retry without an attempt. Retries near the delivery limit
 // become ready for the same reason.
-func (in *intake) hurry(before time.Time) {
+func (in *intake) expediteRetries(before time.Time) {
 	limit := in.policy.NativeLimit
-	late := func(t *task) bool {
+	isLate := func(t *task) bool {
 		return in.countsHandBack && t.Received.Before(before) && t.retries() < in.policy.MaxRetries ||
-			limit > 0 && t.Count > limit/2 && in.policy.losses(&t.Delivery) > 0
+			limit > 0 && t.Count > limit/2 && in.policy.lostDeliveries(&t.Delivery) > 0
 	}
-	for _, t := range in.take(func(t *task) bool { return !t.suspect && late(t) }) {
+	for _, t := range in.take(func(t *task) bool { return !t.isSuspect && isLate(t) }) {
 		in.ready.push(t)
 	}
 }
@@ -267,7 +270,7 @@ func (in *intake) hurry(before time.Time) {
 // take removes the tasks that wait for a worker and match.
 func (in *intake) take(match func(*task) bool) []*task {
 	taken := in.ready.take(match)
-	for _, x := range in.overtaken.take(match) {
+	for _, x := range in.postponed.take(match) {
 		taken = append(taken, x.task)
 	}
 	in.suspects.waiting = slices.DeleteFunc(in.suspects.waiting, func(t *task) bool {
@@ -282,16 +285,16 @@ func (in *intake) take(match func(*task) bool) []*task {
 
 // queued returns the tasks that wait for a worker.
 func (in *intake) queued() []*task {
-	return slices.Concat(in.ready.tasks[in.ready.head:], in.overtaken.tasks(), in.suspects.waiting)
+	return slices.Concat(in.ready.tasks[in.ready.head:], in.postponed.tasks(), in.suspects.waiting)
 }
 
 // lastDeliveries counts the queued and running tasks that the broker would dead-letter after a requeue.
 func (in *intake) lastDeliveries() (n int) {
-	if in.lastDelivery == math.MaxInt {
+	if in.lastRetryCount == math.MaxInt {
 		return 0
 	}
 	for _, t := range append(in.queued(), in.running...) {
-		if t != nil && t.retries() >= in.lastDelivery {
+		if t != nil && t.retries() >= in.lastRetryCount {
 			n++
 		}
 	}
@@ -300,11 +303,11 @@ func (in *intake) lastDeliveries() (n int) {
 
 // nextEvent returns when the state next changes by itself, or zero.
 func (in *intake) nextEvent(now time.Time) (at time.Time) {
-	_, start := in.plan()
+	_, start := in.planNext()
 	if !start.After(now) || in.stopping {
 		start = time.Time{}
 	}
-	for _, next := range []time.Time{start, in.held.next(), in.suspects.turnEnds()} {
+	for _, next := range []time.Time{start, in.held.nextDue(), in.suspects.turnDeadline()} {
 		if at.IsZero() || !next.IsZero() && next.Before(at) {
 			at = next
 		}
@@ -318,17 +321,17 @@ type pacer struct {
 	next time.Time
 }
 
-// pacerSlack is the largest lag that the pacer catches up on. Timers are too coarse for a high rate.
-const pacerSlack = 5 * time.Millisecond
+// maxPacerLag is the largest lag that the pacer catches up on. Timers are too coarse for a high rate.
+const maxPacerLag = 5 * time.Millisecond
 
 func (p *pacer) take(now time.Time) {
 	if p.rate == 0 {
 		return
 	}
-	if now.Sub(p.next) > pacerSlack {
+	if now.Sub(p.next) > maxPacerLag {
 		p.next = now
 	}
-	p.next = p.next.Add(time.Duration(min(float64(time.Second)/p.rate, float64(maxNotBefore))))
+	p.next = p.next.Add(time.Duration(min(float64(time.Second)/p.rate, float64(maxRequestedDelay))))
 }
 
 func later(a, b time.Time) time.Time {

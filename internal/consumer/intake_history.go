@@ -9,86 +9,88 @@ import (
 const historySize = 1 << 14
 
 // history has a record of each message that this process has tried without success, by [task.key].
-type history struct{ recent, older map[uint64]*record }
+type history struct{ recent, older map[uint64]*historyRecord }
 
-// record has the facts about a redelivered message that the broker does not keep.
-type record struct {
+// historyRecord has the facts about a redelivered message that the broker does not keep.
+type historyRecord struct {
 	// retries is the count that its next delivery continues with, and due is when its wait ends.
 	retries int
 	due     time.Time
-	// firstFailed is when its first call here ended.
-	firstFailed time.Time
-	// hung is true if a call has run into the broker's consumer timeout. limit is then its handler's deadline, or 0.
-	hung  bool
-	limit time.Duration
+	// firstFailedAt is when its first handler call in this process ended.
+	firstFailedAt time.Time
+	// hasHung is true if a call has run into the broker's consumer timeout. hangTimeout is then its handler's time
+	// limit, or 0.
+	hasHung     bool
+	hangTimeout time.Duration
 }
 
-func (h *history) find(key uint64) *record {
+func (h *history) find(key uint64) *historyRecord {
 	if r := h.recent[key]; r != nil {
 		return r
 	}
 	return h.older[key]
 }
 
-// of returns a message's record, and creates it if necessary.
-func (h *history) of(key uint64) *record {
+// findOrCreate returns a message's record, and creates it if necessary.
+func (h *history) findOrCreate(key uint64) *historyRecord {
 	r := h.find(key)
 	if r == nil {
-		r = &record{}
+		r = &historyRecord{}
 	}
 	if h.recent == nil || len(h.recent) >= historySize {
-		h.older, h.recent = h.recent, map[uint64]*record{}
+		h.older, h.recent = h.recent, map[uint64]*historyRecord{}
 	}
 	h.recent[key] = r
 	return r
 }
 
-// recognize applies the history to a new delivery. It returns the message's record, and clears the stored retry count
-// and due time.
-func (in *intake) recognize(t *task) (known record) {
+// applyHistory applies the history to a new delivery. It returns the message's record, and clears the stored retry
+// count and due time.
+func (in *intake) applyHistory(t *task) (saved historyRecord) {
 	if t.Message.Redelivered || t.retries() > 0 {
 		if r := in.history.find(t.key()); r != nil {
-			known, *r = *r, record{firstFailed: r.firstFailed, hung: r.hung, limit: r.limit}
-			t.tried, t.limit = true, known.limit
+			saved, *r = *r, historyRecord{firstFailedAt: r.firstFailedAt, hasHung: r.hasHung, hangTimeout: r.hangTimeout}
+			t.wasAttempted, t.hangTimeout = true, saved.hangTimeout
 		}
 	}
-	in.suspects.judge(t, &in.outage)
-	return known
+	in.suspects.classify(t, &in.outage)
+	return saved
 }
 
-// hang is a handler call that was running when its session ended.
-type hang struct {
+// hungCall is a handler call that was running when its session ended.
+type hungCall struct {
 	key     uint64
 	retries int
-	// unacked is the age of its delivery.
-	unacked time.Duration
+	// deliveryAge is the age of its delivery.
+	deliveryAge time.Duration
 }
 
-// hangs returns the running calls whose deliveries are the session's oldest, and have spent most of that time in the
-// handler. If a consumer timeout ended the session, these calls caused it.
-func (in *intake) hangs(s *session, now time.Time) (hangs []hang) {
-	var oldest time.Duration
+// hungCalls returns the running calls whose deliveries are the session's oldest, and have spent most of that time in
+// the handler. If a consumer timeout ended the session, these calls caused it.
+func (in *intake) hungCalls(s *session, now time.Time) (hungCalls []hungCall) {
+	var maxAge time.Duration
 	for _, t := range slices.Concat(in.queued(), in.held.tasks(), in.running) {
 		if t != nil && t.session == s {
-			oldest = max(oldest, now.Sub(t.Received))
+			maxAge = max(maxAge, now.Sub(t.Received))
 		}
 	}
 	for _, t := range in.running {
-		if t != nil && t.session == s && now.Sub(t.Received) > oldest/20*19 && now.Sub(t.started) > oldest/4*3 {
-			hangs = append(hangs, hang{t.key(), t.retries(), oldest})
+		if t != nil && t.session == s && now.Sub(t.Received) > maxAge/20*19 && now.Sub(t.startedAt) > maxAge/4*3 {
+			hungCalls = append(hungCalls, hungCall{t.key(), t.retries(), maxAge})
 		}
 	}
-	return hangs
+	return hungCalls
 }
 
-// blame counts a hang as a failure. Later calls get a deadline, so that the other messages keep their deliveries. A
-// timeout that is shorter than the manifest's may have been a cancel for another reason, so it has to happen twice.
-func (in *intake) blame(h hang) {
-	r := in.history.of(h.key)
-	if h.unacked >= in.policy.MaxUnacked || r.hung {
-		r.retries, r.limit = h.retries+1, h.unacked/10*9
+// recordHang counts a hang as a failure. Later calls get a deadline, so that another consumer timeout does not cost the
+// other messages a delivery. A timeout that is shorter than the manifest's may have been a cancel for another reason,
+// so it has to happen twice.
+func (in *intake) recordHang(h hungCall) {
+	r := in.history.findOrCreate(h.key)
+	if h.deliveryAge >= in.policy.MaxUnacked || r.hasHung {
+		r.retries, r.hangTimeout = h.retries+1, h.deliveryAge/10*9
 	}
-	r.hung = true
+	r.hasHung = true
 }
 
 // stillHangs reports whether an earlier call for the task's message has not returned.

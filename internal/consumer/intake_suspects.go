@@ -8,7 +8,8 @@ import (
 
 // A suspect is a message that may have crashed a process. A crash costs every unacked message a delivery. Messages that
 // are always delivered with the crashing message would reach the delivery limit with it. Suspects therefore run one at
-// a time.
+// a time; each such run is called a turn. A suspect that has lost many deliveries is also isolated: the broker delivers
+// nothing else meanwhile.
 
 const (
 	// suspectLosses is how many deliveries a message must have lost, beyond its retries, to be isolated.
@@ -16,43 +17,43 @@ const (
 	// A suspect waits for transitWait, so that the deliveries in transit run before it. If the transport pulls, an
 	// isolated suspect waits for pullTransitWait, so that the open requests end.
 	transitWait, pullTransitWait = 250 * time.Millisecond, 5 * time.Second
-	// ackTime is the pause between two suspects, so that a crash does not lose the previous ack.
-	ackTime = 50 * time.Millisecond
-	// longestTurn keeps a suspect that hangs from stopping the consumer permanently.
-	longestTurn = time.Hour
+	// ackPause is the pause between two suspects, so that a crash does not lose the previous ack.
+	ackPause = 50 * time.Millisecond
+	// maxTurnDuration keeps a suspect that hangs from stopping the consumer permanently.
+	maxTurnDuration = time.Hour
 )
 
 type suspects struct {
 	policy *Policy
-	// lastFrom is the delivery count at which a message's last two deliveries begin, or 0 if the broker has spare
+	// nearLimitCount is the delivery count at which a message's last two deliveries begin, or 0 if the broker has spare
 	// deliveries. Ordinary retries may explain such a count. These suspects therefore run one at a time, but
 	// concurrently with other messages.
-	lastFrom int64
-	// explained is the time of the latest evidence that retries do explain such counts.
-	explained time.Time
+	nearLimitCount int64
+	// retrySeenAt is the time of the latest evidence that retries do explain such counts.
+	retrySeenAt time.Time
 
 	waiting []*task
 	running *task
 	// startAt is the earliest start of the next suspect.
 	startAt time.Time
-	// narrow limits the window to one delivery. It is set at startup and by an isolated message, and cleared when an
-	// ordinary message is delivered.
-	narrow bool
+	// singleDelivery limits the window to one delivery. It is set at startup and by an isolated message, and cleared
+	// when an ordinary message is delivered.
+	singleDelivery bool
 }
 
-// judge decides whether a new delivery is a suspect. A message that this process has already handled is not.
-func (s *suspects) judge(t *task, u *outage) {
+// classify decides whether a new delivery is a suspect. A message that this process has already handled is not.
+func (s *suspects) classify(t *task, u *outage) {
 	// In an outage that outlasts the consumer timeout, the other instances requeue their retries.
-	requeued := u.active && t.Received.Sub(u.since) > s.policy.MaxUnacked
-	isLast := s.lastFrom > 0 && t.Count >= s.lastFrom && t.Received.Sub(s.explained) > degradedFor
-	t.suspect = t.Message.Redelivered && !t.tried && !requeued && !s.policy.NeverGivesUp &&
-		(isLast || s.policy.losses(&t.Delivery) >= suspectLosses)
-	s.narrow = s.narrow && s.isolates(t)
+	mayBeRequeued := u.active && t.Received.Sub(u.failingSince) > s.policy.MaxUnacked
+	isNearLimit := s.nearLimitCount > 0 && t.Count >= s.nearLimitCount && t.Received.Sub(s.retrySeenAt) > degradedFor
+	t.isSuspect = t.Message.Redelivered && !t.wasAttempted && !mayBeRequeued && !s.policy.NeverGivesUp &&
+		(isNearLimit || s.policy.lostDeliveries(&t.Delivery) >= suspectLosses)
+	s.singleDelivery = s.singleDelivery && s.isolates(t)
 }
 
 // isolates reports whether the broker should deliver nothing else while a task waits or runs.
 func (s *suspects) isolates(t *task) bool {
-	return t != nil && t.suspect && s.policy.losses(&t.Delivery) >= suspectLosses
+	return t != nil && t.isSuspect && s.policy.lostDeliveries(&t.Delivery) >= suspectLosses
 }
 
 func (s *suspects) len() int {
@@ -62,20 +63,20 @@ func (s *suspects) len() int {
 	return len(s.waiting)
 }
 
-// isNarrow reports whether the consumer wants only one delivery.
-func (s *suspects) isNarrow() bool {
-	return s.narrow || s.isolates(s.running) || slices.ContainsFunc(s.waiting, s.isolates)
+// wantsSingleDelivery reports whether the consumer wants only one delivery.
+func (s *suspects) wantsSingleDelivery() bool {
+	return s.singleDelivery || s.isolates(s.running) || slices.ContainsFunc(s.waiting, s.isolates)
 }
 
 func (s *suspects) add(t *task, now time.Time) {
 	switch {
-	case s.isNarrow():
+	case s.wantsSingleDelivery():
 	case s.isolates(t) && s.policy.DelayStep > 0:
 		s.startAt = now.Add(pullTransitWait)
 	case s.len() == 0:
 		s.startAt = now.Add(transitWait)
 	}
-	s.waiting, s.narrow = append(s.waiting, t), s.isolates(t)
+	s.waiting, s.singleDelivery = append(s.waiting, t), s.isolates(t)
 }
 
 // start takes the next suspect. Each delivery reverses the order of any two messages, so a harmless message runs before
@@ -95,37 +96,37 @@ func (s *suspects) start() *task {
 
 // endTurn lets the next suspect run.
 func (s *suspects) endTurn(now time.Time) {
-	s.running.suspect, s.running = false, nil
+	s.running.isSuspect, s.running = false, nil
 	if len(s.waiting) > 0 {
-		s.startAt = later(s.startAt, now.Add(ackTime))
+		s.startAt = later(s.startAt, now.Add(ackPause))
 	}
 }
 
-// turnEnds returns when the running suspect's turn ends at the latest, or zero.
-func (s *suspects) turnEnds() time.Time {
+// turnDeadline returns when the running suspect's turn ends at the latest, or zero.
+func (s *suspects) turnDeadline() time.Time {
 	if s.running == nil {
 		return time.Time{}
 	}
-	return s.running.started.Add(longestTurn)
+	return s.running.startedAt.Add(maxTurnDuration)
 }
 
-// release ends a turn that is over, or whose delivery is gone.
-func (s *suspects) release(now time.Time) {
-	if s.running != nil && (!s.turnEnds().After(now) || s.running.session.dead.Load()) {
+// endExpiredTurn ends a turn that is over, or whose delivery is gone.
+func (s *suspects) endExpiredTurn(now time.Time) {
+	if s.running != nil && (!s.turnDeadline().After(now) || s.running.session.hasEnded.Load()) {
 		s.endTurn(now)
-		s.narrow = false
+		s.singleDelivery = false
 	}
 }
 
-// clearExplained turns suspects into ordinary tasks if retries can explain their delivery counts.
-func (in *intake) clearExplained(now time.Time) {
+// releaseRetriedSuspects turns suspects into ordinary tasks if retries can explain their delivery counts.
+func (in *intake) releaseRetriedSuspects(now time.Time) {
 	s := &in.suspects
-	s.explained = now
+	s.retrySeenAt = now
 	s.waiting = slices.DeleteFunc(s.waiting, func(t *task) bool {
-		t.suspect = s.isolates(t)
-		if !t.suspect {
+		t.isSuspect = s.isolates(t)
+		if !t.isSuspect {
 			in.add(t, now)
 		}
-		return !t.suspect
+		return !t.isSuspect
 	})
 }

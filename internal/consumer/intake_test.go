@@ -161,7 +161,7 @@ func TestSuspectsTakeTurnsToGoFirst(t *testing.T) {
 	first := func(countA, countB int64) string {
 		s := suspects{policy: &Policy{}}
 		for id, count := range map[string]int64{"a": countA, "b": countB} {
-			s.waiting = append(s.waiting, &task{Delivery: Delivery{Message: message(id), Count: count}, suspect: true})
+			s.waiting = append(s.waiting, &task{Delivery: Delivery{Message: message(id), Count: count}, isSuspect: true})
 		}
 		return s.start().Message.ID
 	}

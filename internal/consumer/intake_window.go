@@ -11,57 +11,60 @@ import (
 const (
 	// MaxWaitingBytes limits the total body size of the waiting messages for which the window grows.
 	MaxWaitingBytes = 64 << 20
-	// bufferTime and bufferBytes bound the messages that are prefetched for busy workers. A kill costs each of them a
-	// delivery, and another instance could handle them sooner. A call that is shorter than bufferTime is quick.
+	// bufferTime and bufferBytes bound the messages that are prefetched for busy workers. A killed process costs each
+	// of them a delivery, and another instance could handle them sooner. A call that is shorter than bufferTime is
+	// quick.
 	bufferTime  = time.Second
 	bufferBytes = 8 << 20
 	// maxSlack bounds [Window].Slack.
 	maxSlack = 128
 )
 
-// buffer is how many messages are worth prefetching for busy workers.
-type buffer struct {
-	// quick counts the recent quick calls. Each review halves it, so it is about their number in one bufferTime.
-	quick int
+// prefetchBuffer is how many messages are worth prefetching for busy workers.
+type prefetchBuffer struct {
+	// quickCalls counts the recent quick calls. [Consumer.review] halves it periodically, so it is about their number
+	// in one bufferTime.
+	quickCalls int
 	// size is 0 or a power of two, so it seldom changes. Only a review lowers it for a lack of quick calls.
 	size int
 }
 
 // measure updates the moving averages and the buffer after a handler call.
-func (in *intake) measure(took time.Duration, size int) {
-	if !in.measured {
-		in.handlerTime, in.bodySize, in.measured = took, size, true
+func (in *intake) measure(duration time.Duration, size int) {
+	if !in.hasMeasured {
+		in.handlerTime, in.bodySize, in.hasMeasured = duration, size, true
 	}
 	const weight = 8
-	in.handlerTime += (took - in.handlerTime) / weight
+	in.handlerTime += (duration - in.handlerTime) / weight
 	in.bodySize += (size - in.bodySize) / weight
-	if took < bufferTime {
-		in.buffer.quick = min(in.buffer.quick+1, 8*maxSlack)
+	if duration < bufferTime {
+		in.buffer.quickCalls = min(in.buffer.quickCalls+1, 8*maxSlack)
 	}
 	in.resizeBuffer(in.buffer.size)
 }
 
 // resizeBuffer sizes the buffer for a quarter of the quick calls. That covers a round trip to the broker.
-func (in *intake) resizeBuffer(least int) {
-	n := min(max(least, in.buffer.quick/4), bufferBytes/max(1, in.bodySize), maxSlack)
-	if rate := in.limit.rate; rate > 0 {
+func (in *intake) resizeBuffer(minSize int) {
+	n := min(max(minSize, in.buffer.quickCalls/4), bufferBytes/max(1, in.bodySize), maxSlack)
+	if rate := in.rateLimit.rate; rate > 0 {
 		n = int(min(float64(n), rate*bufferTime.Seconds()))
 	}
 	in.buffer.size = 1 << bits.Len(uint(n)) >> 1 //nolint:gosec // n is not negative
 }
 
-// ageBuffer lowers the buffer. It drops to 0 if no call starts or ends for bufferTime, or a task waits that long.
-func (in *intake) ageBuffer(now time.Time) {
-	if now.Sub(in.moved) >= bufferTime || in.ready.len() > 0 && now.Sub(in.ready.first().queued) >= bufferTime {
-		in.buffer.quick = 0
+// decayBuffer lowers the buffer. It drops to 0 if no call starts or ends for bufferTime, or a task waits that long.
+func (in *intake) decayBuffer(now time.Time) {
+	if now.Sub(in.lastProgress) >= bufferTime || in.ready.len() > 0 && now.Sub(in.ready.first().queuedAt) >= bufferTime {
+		in.buffer.quickCalls = 0
 	}
 	in.resizeBuffer(0)
-	in.buffer.quick /= 2
+	in.buffer.quickCalls /= 2
 }
 
-// surplus counts the tasks that wait for a worker beyond the window, if another instance can have them for free.
+// surplus counts the tasks that wait for a worker beyond the window, if another instance can take them without a
+// counted delivery.
 func (in *intake) surplus() int {
-	if !in.requeuesFreely || !in.adapts || in.limit.rate > 0 || in.suspects.isNarrow() {
+	if !in.requeuesFreely || !in.isAdaptive || in.rateLimit.rate > 0 || in.suspects.wantsSingleDelivery() {
 		return 0
 	}
 	w := in.window()
@@ -76,7 +79,8 @@ func (in *intake) surplus() int {
 func (in *intake) takeSurplus(now time.Time) []*task {
 	n, p := in.surplus(), in.policy
 	return in.ready.take(func(t *task) bool {
-		if n <= 0 || max(now.Sub(t.queued), now.Sub(in.moved)) < bufferTime || p.RetryCount(&t.Delivery) < t.retries() {
+		if n <= 0 || max(now.Sub(t.queuedAt), now.Sub(in.lastProgress)) < bufferTime ||
+			p.RetryCount(&t.Delivery) < t.retries() {
 			return false
 		}
 		n--
@@ -87,23 +91,23 @@ func (in *intake) takeSurplus(now time.Time) []*task {
 // window returns the deliveries that the consumer wants.
 func (in *intake) window() Window {
 	w := Window{Places: in.prefetch}
-	if in.adapts {
+	if in.isAdaptive {
 		size := in.buffer.size
-		w = Window{Places: in.workers, Held: in.credit(), Exact: size < in.workers}
+		w = Window{Places: in.workers, Held: in.waitingCapacity(), Exact: size < in.workers}
 		if !in.noPrefetch { // a large pool has some slack, or the transport would resize for each message
 			w.Places, w.Slack, w.Exact = min(in.prefetch, in.workers+size), max(size, min(in.workers/16, maxSlack)), size == 0
 		}
-		if rate := in.limit.rate; rate > 0 && rate < float64(in.workers) { // idle workers could not start more
+		if rate := in.rateLimit.rate; rate > 0 && rate < float64(in.workers) { // idle workers could not start more
 			w.Places, w.Slack, w.Exact = min(w.Places, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0, false
 		}
-		w.Places += in.overtakingPlaces()
+		w.Places += in.outageCapacity()
 		if in.paused { // AMQP has no window of 0
 			w.Places, w.Slack, w.Exact = 1, 0, true
 		}
 	}
-	if in.suspects.isNarrow() {
+	if in.suspects.wantsSingleDelivery() {
 		w.Places, w.Slack = 1, 0
-		if !in.adapts {
+		if !in.isAdaptive {
 			w.Held = min(in.held.len(), in.prefetch-w.Places)
 		}
 	}
@@ -111,23 +115,23 @@ func (in *intake) window() Window {
 	return w
 }
 
-// overtakingPlaces returns the extra places that let new messages overtake retries in an outage. A worker does not
+// outageCapacity returns the extra capacity that lets new messages overtake retries in an outage. A worker does not
 // wait for a delivery. So if retries are slow, its next new message must have arrived before it is free.
-func (in *intake) overtakingPlaces() int {
+func (in *intake) outageCapacity() int {
 	n := min(1, in.outage.probes)
 	if in.handlerTime >= bufferTime && in.policy.MaxRetries > 0 && !in.noPrefetch {
-		n = max(n, min(in.workers, in.overtaken.len()))
+		n = max(n, min(in.workers, in.postponed.len()))
 	}
 	return n
 }
 
-// waiting counts the messages that wait for something other than a worker, and their bodies.
+// waiting counts the messages that wait for something other than a worker, and the bytes of their bodies.
 func (in *intake) waiting() (n, bytes int) {
 	n, bytes = in.held.len(), in.held.bytes
 	if in.policy.MaxRetries > 0 { // else no first attempt could overtake them
-		n, bytes = n+in.overtaken.len(), bytes+in.overtaken.bytes
+		n, bytes = n+in.postponed.len(), bytes+in.postponed.bytes
 	}
-	if !in.suspects.isNarrow() {
+	if !in.suspects.wantsSingleDelivery() {
 		for _, t := range in.suspects.waiting {
 			n, bytes = n+1, bytes+len(t.Message.Body)
 		}
@@ -138,19 +142,19 @@ func (in *intake) waiting() (n, bytes int) {
 	return n, bytes
 }
 
-// credit returns how much the window grows for waiting messages, within the limits on their number and size.
-func (in *intake) credit() int {
+// waitingCapacity returns how much the window grows for waiting messages, within the limits on their number and size.
+func (in *intake) waitingCapacity() int {
 	n, bytes := in.waiting()
-	return min(n, mostWaiting(n, bytes))
+	return min(n, maxWaiting(n, bytes))
 }
 
-// mostWaiting returns how many messages may wait, if n of them have this many bytes.
-func mostWaiting(n, bytes int) int {
+// maxWaiting returns how many messages may wait, if n of them have this many bytes.
+func maxWaiting(n, bytes int) int {
 	return int(min(redeliver.DefaultMaxWaiting, int64(n)*MaxWaitingBytes/int64(max(1, bytes))))
 }
 
-// isFull reports whether the waiting messages have reached the bounds of a window that adapts.
+// isFull reports whether the waiting messages have reached the limits of an adaptive window.
 func (in *intake) isFull() bool {
 	n, bytes := in.waiting()
-	return in.adapts && (n >= redeliver.DefaultMaxWaiting || bytes >= MaxWaitingBytes)
+	return in.isAdaptive && (n >= redeliver.DefaultMaxWaiting || bytes >= MaxWaitingBytes)
 }

@@ -23,12 +23,12 @@ type lanes struct {
 
 	mu    sync.Mutex
 	lanes map[string]*lane
-	// retried are, by key, the messages that were being retried when the session was renewed last.
-	retried map[string]retried
+	// savedRetries has, by key, the messages that were being retried when the session was renewed last.
+	savedRetries map[string]savedRetry
 }
 
-// retried has a message's retry count, and the id and size that identify its redelivery.
-type retried struct {
+// savedRetry has a message's retry count, and the id and size that identify its redelivery.
+type savedRetry struct {
 	id          string
 	size, count int
 }
@@ -40,8 +40,8 @@ type lane struct {
 	head *task
 	// waiting has its successors, in order of arrival.
 	waiting []*task
-	// failed is true if a message failed permanently, so that its successors fail too.
-	failed bool
+	// hasFailed is true if a message failed permanently, so that its successors fail too.
+	hasFailed bool
 }
 
 func newLanes(s *redeliver.Sequence) *lanes {
@@ -63,24 +63,24 @@ func (l *lanes) keyOf(m *redeliver.Message) (key string, err error) {
 func (l *lanes) enter(t *task, key string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	in := l.lanes[key]
-	if in == nil {
-		in = &lane{key: key}
-		l.lanes[key] = in
+	keyLane := l.lanes[key]
+	if keyLane == nil {
+		keyLane = &lane{key: key}
+		l.lanes[key] = keyLane
 	}
-	t.lane = in
-	if was, ok := l.retried[key]; ok {
-		delete(l.retried, key) // it is the first of its key to come again, unless another consumer has settled it
-		if t.Message.Redelivered && was.id == t.Message.ID && was.size == len(t.Message.Body) {
-			t.setRetries(max(t.retries(), was.count))
+	t.lane = keyLane
+	if saved, ok := l.savedRetries[key]; ok {
+		delete(l.savedRetries, key) // it is the first of its key to come again, unless another consumer has settled it
+		if t.Message.Redelivered && saved.id == t.Message.ID && saved.size == len(t.Message.Body) {
+			t.setRetries(max(t.retries(), saved.count))
 		}
 	}
-	if in.head != nil {
-		in.waiting = append(in.waiting, t)
-		l.note(t, 1)
+	if keyLane.head != nil {
+		keyLane.waiting = append(keyLane.waiting, t)
+		l.updateTotals(t, 1)
 		return false
 	}
-	in.head = t
+	keyLane.head = t
 	return true
 }
 
@@ -88,18 +88,18 @@ func (l *lanes) enter(t *task, key string) bool {
 func (l *lanes) leave(t *task) (next *task) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	in := t.lane
-	for len(in.waiting) > 0 {
-		next, in.waiting = in.waiting[0], in.waiting[1:]
-		l.note(next, -1)
-		if !next.session.dead.Load() {
-			in.head = next
+	keyLane := t.lane
+	for len(keyLane.waiting) > 0 {
+		next, keyLane.waiting = keyLane.waiting[0], keyLane.waiting[1:]
+		l.updateTotals(next, -1)
+		if !next.session.hasEnded.Load() {
+			keyLane.head = next
 			return next
 		}
 	}
-	in.head, in.waiting = nil, nil
-	if !in.failed {
-		delete(l.lanes, in.key)
+	keyLane.head, keyLane.waiting = nil, nil
+	if !keyLane.hasFailed {
+		delete(l.lanes, keyLane.key)
 	}
 	return nil
 }
@@ -108,79 +108,80 @@ func (l *lanes) leave(t *task) (next *task) {
 func (l *lanes) fail(t *task) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t.lane.failed = l.failAll
+	t.lane.hasFailed = l.failAll
 }
 
-// failed reports whether an earlier message with the task's key failed permanently.
-func (l *lanes) failed(t *task) bool {
+// hasFailed reports whether an earlier message with the task's key failed permanently.
+func (l *lanes) hasFailed(t *task) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return t.lane.failed
+	return t.lane.hasFailed
 }
 
 // reset forgets that a message of a key failed. It returns false when none did.
 func (l *lanes) reset(key string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	in := l.lanes[key]
-	if in == nil || !in.failed {
+	keyLane := l.lanes[key]
+	if keyLane == nil || !keyLane.hasFailed {
 		return false
 	}
-	in.failed = false
-	if in.head == nil {
+	keyLane.hasFailed = false
+	if keyLane.head == nil {
 		delete(l.lanes, key)
 	}
 	return true
 }
 
-// remember saves the retry counts before a session is renewed, since they would be lost with its deliveries. A message
-// whose attempts outlast the consumer timeout would otherwise restart at 0 each time, and block its key forever.
-func (l *lanes) remember() {
+// saveRetries saves the retry counts before a session is renewed, since they would be lost with its deliveries. A
+// message whose attempts outlast the consumer timeout would otherwise restart at 0 each time, and block its key
+// forever.
+func (l *lanes) saveRetries() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.retried = make(map[string]retried)
-	for key, in := range l.lanes {
-		if t := in.head; t != nil && t.retries() > 0 {
-			l.retried[key] = retried{id: t.Message.ID, size: len(t.Message.Body), count: t.retries()}
+	l.savedRetries = make(map[string]savedRetry)
+	for key, keyLane := range l.lanes {
+		if t := keyLane.head; t != nil && t.retries() > 0 {
+			l.savedRetries[key] = savedRetry{id: t.Message.ID, size: len(t.Message.Body), count: t.retries()}
 		}
 	}
 }
 
-// forget removes a session's waiting tasks from their lanes. It also resets the failed keys, because another consumer
-// may have continued with them after a failover.
-func (l *lanes) forget(s *session) (waited int) {
+// removeSession removes a session's waiting tasks from their lanes. It also resets the failed keys, because another
+// consumer may have continued with them after a failover.
+func (l *lanes) removeSession(s *session) (removedCount int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for key, in := range l.lanes {
-		kept := in.waiting[:0]
-		for _, t := range in.waiting {
+	for key, keyLane := range l.lanes {
+		kept := keyLane.waiting[:0]
+		for _, t := range keyLane.waiting {
 			if t.session != s {
 				kept = append(kept, t)
 			} else {
-				l.note(t, -1)
+				l.updateTotals(t, -1)
 			}
 		}
-		waited += len(in.waiting) - len(kept)
-		clear(in.waiting[len(kept):])
-		in.waiting, in.failed = kept, false
-		if in.head == nil {
+		removedCount += len(keyLane.waiting) - len(kept)
+		clear(keyLane.waiting[len(kept):])
+		keyLane.waiting, keyLane.hasFailed = kept, false
+		if keyLane.head == nil {
 			delete(l.lanes, key)
 		}
 	}
-	return waited
+	return removedCount
 }
 
 // take removes the tasks that wait behind others and match.
 func (l *lanes) take(match func(*task) bool) (taken []*task) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, in := range l.lanes {
-		in.waiting = slices.DeleteFunc(in.waiting, func(t *task) bool {
+	for _, keyLane := range l.lanes {
+		keyLane.waiting = slices.DeleteFunc(keyLane.waiting, func(t *task) bool {
 			if !match(t) {
 				return false
 			}
 			taken = append(taken, t)
-			l.note(t, -1)
+			l.updateTotals(t, -1)
 			return true
 		})
 	}
@@ -191,8 +192,8 @@ func (l *lanes) take(match func(*task) bool) (taken []*task) {
 func (l *lanes) hasOlder(before time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, in := range l.lanes {
-		if len(in.waiting) > 0 && in.waiting[0].Received.Before(before) {
+	for _, keyLane := range l.lanes {
+		if len(keyLane.waiting) > 0 && keyLane.waiting[0].Received.Before(before) {
 			return true
 		}
 	}
@@ -209,9 +210,9 @@ func (l *lanes) activeKeys() int {
 	return len(l.lanes)
 }
 
-func (l *lanes) note(t *task, by int64) {
-	l.count.Add(by)
-	l.bytes.Add(by * int64(len(t.Message.Body)))
+func (l *lanes) updateTotals(t *task, delta int64) {
+	l.count.Add(delta)
+	l.bytes.Add(delta * int64(len(t.Message.Body)))
 }
 
 // failedKeys counts the keys whose messages are dead-lettered.
@@ -219,8 +220,8 @@ func (l *lanes) failedKeys() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := 0
-	for _, in := range l.lanes {
-		if in.failed {
+	for _, keyLane := range l.lanes {
+		if keyLane.hasFailed {
 			n++
 		}
 	}

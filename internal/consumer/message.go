@@ -9,8 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// complete fills in the fields of a delivered message that the manifest and the headers decide.
-func (c *Consumer) complete(m *redeliver.Message) {
+// completeMessage fills in the fields of a delivered message that the manifest and the headers decide.
+func (c *Consumer) completeMessage(m *redeliver.Message) {
 	m.Topic, m.ID, m.FirstSeen = c.manifest.Topic, idOf(m), c.policy().FirstSeen(m)
 	m.Tombstone = m.Body == nil && c.policy().Journals
 	m.OriginalExchange, m.OriginalRoutingKey = m.Exchange, m.RoutingKey
@@ -23,11 +23,11 @@ func (c *Consumer) complete(m *redeliver.Message) {
 	}
 }
 
-// idOf returns a message's id: the property, or else shove's header.
+// idOf returns a message's id: the property, or else the header that the shove library sets.
 func idOf(m *redeliver.Message) string {
-	const longest = 255 // a copy has the id as a property
+	const maxIDLength = 255 // a copy has the id as a property
 	if m.ID == "" {
-		if id := topology.HeaderText(m.Headers[topology.HeaderMessageID]); len(id) <= longest {
+		if id := topology.HeaderText(m.Headers[topology.HeaderMessageID]); len(id) <= maxIDLength {
 			return id
 		}
 	}

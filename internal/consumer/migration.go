@@ -14,11 +14,11 @@ func (c *Consumer) releaseForMigrations(s *session) {
 		return
 	}
 	q := c.scheduler
-	hasWaiting := func() (has bool) {
-		q.read(func() { has = q.held.len()+q.ready.len()+q.overtaken.len()+len(q.suspects.waiting) > 0 })
-		return has
+	hasWaiting := func() (found bool) {
+		q.read(func() { found = q.held.len()+q.ready.len()+q.postponed.len()+len(q.suspects.waiting) > 0 })
+		return found
 	}
-	for watcher.AwaitMigration(s.alive, hasWaiting) {
+	for watcher.AwaitMigration(s.lifetime, hasWaiting) {
 		c.log.Info("the queue is being migrated: requeuing the waiting messages", "session", s.number)
 		c.requeueAll(s, errMigrating, nil)
 	}

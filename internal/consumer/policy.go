@@ -9,18 +9,18 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// deferWithoutDelays is how long a deferred message waits under a policy that
+// fallbackDeferDelay is how long a deferred message waits under a policy that
 // has no delays, which is only possible with max_retries = 0.
-const deferWithoutDelays = time.Second
+const fallbackDeferDelay = time.Second
 
-// maxNotBefore limits a requested delay, and how far in the future a due time may be. A header with a later time was
-// not written by a consumer.
-const maxNotBefore = 366 * 24 * time.Hour
+// maxRequestedDelay limits a requested delay, and how far in the future a due time may be. A header with a later time
+// was not written by a consumer.
+const maxRequestedDelay = 366 * 24 * time.Hour
 
 // Policy has the rules for settling messages, from a topic's manifest and the consumer's configuration. It is
 // immutable.
 type Policy struct {
-	// Capabilities are the broker's.
+	// Capabilities describe the broker's features.
 	topology.Capabilities
 	// Strategy says where a message waits; "" is in_place.
 	Strategy topology.Strategy
@@ -64,7 +64,7 @@ type Policy struct {
 	digest string
 }
 
-// holdTier are the hold queues of one tier.
+// holdTier has the hold queues of one tier.
 type holdTier []holdShard
 
 // holdShard is a hold queue and its delay.
@@ -74,9 +74,9 @@ type holdShard struct {
 }
 
 // NewPolicy derives the policy.
-func NewPolicy(m topology.Manifest, can topology.Capabilities, cfg redeliver.Config) Policy {
+func NewPolicy(m topology.Manifest, capabilities topology.Capabilities, cfg redeliver.Config) Policy {
 	p := Policy{
-		Capabilities: can,
+		Capabilities: capabilities,
 		Strategy:     m.Retry.Strategy,
 		Queue:        m.WorkQueue.Name,
 		MaxRetries:   cfg.EffectiveMaxRetries(m.Retry.MaxRetries),
@@ -106,24 +106,27 @@ func NewPolicy(m topology.Manifest, can topology.Capabilities, cfg redeliver.Con
 
 // These bound the pause before a dead letter is handled again.
 const (
-	deadPauseFirst = time.Second
-	deadPauseLast  = 5 * time.Minute
-	// othersTier is the tier of the first pause for another topic's message: half a minute.
-	othersTier = 5
+	initialDeadPause = time.Second
+	maxDeadPause     = 5 * time.Minute
+	// otherTopicTier is the tier of the first pause for another topic's message: half a minute.
+	otherTopicTier = 5
 )
 
 // DeadPolicy is the policy for a dead-letter or parked queue. A failed message is retried in this process, after pauses
 // that double, and is requeued when the consumer timeout is near. Immediate requeues would quickly exhaust the queue's
 // delivery limit. If the broker can delay a requeued message, the message waits in the broker.
-func DeadPolicy(m topology.Manifest, can topology.Capabilities) Policy {
-	p := Policy{Capabilities: can, NeverGivesUp: true, MaxRetries: math.MaxInt32, Jitter: topology.DefaultJitter, Headers: m.Headers}
-	if m.DeadLetter != nil && !can.Journals {
+func DeadPolicy(m topology.Manifest, capabilities topology.Capabilities) Policy {
+	p := Policy{
+		Capabilities: capabilities, NeverGivesUp: true, MaxRetries: math.MaxInt32,
+		Jitter: topology.DefaultJitter, Headers: m.Headers,
+	}
+	if m.DeadLetter != nil && !capabilities.Journals {
 		p.Requeues = rmqtopology.DeliveriesOf(m.DeadLetter.ManifestQueue).Check("4") == nil
 	}
-	for pause := deadPauseFirst; pause < deadPauseLast; pause *= 2 {
+	for pause := initialDeadPause; pause < maxDeadPause; pause *= 2 {
 		p.Delays = append(p.Delays, pause)
 	}
-	p.Delays = append(p.Delays, deadPauseLast)
+	p.Delays = append(p.Delays, maxDeadPause)
 	return p
 }
 
@@ -184,20 +187,21 @@ func (p *Policy) RetryCount(d *Delivery) int {
 	}
 	// A sequenced topic retries in this process, so the broker's requeue count only reflects ended sessions. But a
 	// broker that counts every delivery also dead-letters by that count, so the handler has to know it.
-	counted := p.Counts == topology.CountsDeliveries || p.Counts == topology.CountsRequeues && !p.Sequenced
-	if counted && p.Strategy != topology.Republish {
+	usesBrokerCount := p.Counts == topology.CountsDeliveries || p.Counts == topology.CountsRequeues && !p.Sequenced
+	if usesBrokerCount && p.Strategy != topology.Republish {
 		count += clamp(d.Count, p.MaxRetries) // each is bounded, so that the sum cannot overflow
 	}
 	return int(clamp(max(count, int64(d.Retries)), p.MaxRetries))
 }
 
-// losses returns how many of a message's deliveries have certainly ended without an outcome.
-func (p *Policy) losses(d *Delivery) int64 {
+// lostDeliveries returns how many of a message's deliveries have certainly ended without an outcome.
+func (p *Policy) lostDeliveries(d *Delivery) int64 {
 	if p.Journals {
 		return d.Count
 	}
 	if p.Strategy == topology.Republish || p.Strategy == topology.DeadLetterLoop || p.Sequenced && p.Counts == topology.CountsRequeues {
-		// Retries do not requeue here, but deploys and renewals do. Only deliveries near the limit suggest a crash.
+		// Retries do not requeue here, but deploys and replaced sessions do. Only deliveries near the limit suggest a
+		// crash.
 		return d.Count - max(0, p.NativeLimit-topology.DeliveryHeadroom)
 	}
 	return d.Count - int64(p.MaxRetries)
@@ -209,7 +213,7 @@ func (p *Policy) countsHandBack(s Session) bool {
 		return false
 	}
 	if counter, ok := s.(Counter); ok {
-		return p.trustsBroker() && counter.CountsHandBack()
+		return p.reliesOnBroker() && counter.CountsHandBack()
 	}
 	return p.Counts == topology.CountsDeliveries && p.Defers != topology.DefersByHandBack
 }
@@ -222,11 +226,11 @@ func (p *Policy) limitsRequeues(s Session) bool {
 
 // requeuesFreely reports whether another instance can take a requeued message at once, and at no cost.
 func (p *Policy) requeuesFreely(s Session) bool {
-	isBound := p.Journals || p.Sequenced || p.Strategy == topology.BrokerDelayed
-	return !isBound && !p.countsHandBack(s) && !p.limitsRequeues(s)
+	isRestricted := p.Journals || p.Sequenced || p.Strategy == topology.BrokerDelayed
+	return !isRestricted && !p.countsHandBack(s) && !p.limitsRequeues(s)
 }
 
-func clamp(count int64, most int) int64 { return max(0, min(count, int64(most))) }
+func clamp(count int64, limit int) int64 { return max(0, min(count, int64(limit))) }
 
 // headerCount returns the retry count in the convention's header, or 0 if the header is malformed.
 func (p *Policy) headerCount(headers map[string]any) int64 {
@@ -257,7 +261,7 @@ func (p *Policy) Remaining(m *redeliver.Message, now time.Time) time.Duration {
 		return 0
 	}
 	ms, ok := topology.HeaderInteger(m.Headers[topology.HeaderNotBefore])
-	if !ok || ms <= 0 || ms > now.Add(maxNotBefore+time.Hour).UnixMilli() {
+	if !ok || ms <= 0 || ms > now.Add(maxRequestedDelay+time.Hour).UnixMilli() {
 		return 0
 	}
 	return max(0, time.UnixMilli(ms).Sub(now))
@@ -269,7 +273,7 @@ func (p *Policy) delay(retryCount int, r float64) time.Duration {
 	case p.Strategy == topology.BrokerDelayed:
 		return p.brokerDelay(retryCount + 1)
 	case len(p.Delays) == 0:
-		return deferWithoutDelays
+		return fallbackDeferDelay
 	default:
 		return topology.Jitter(p.Delays[topology.TierFor(retryCount, len(p.Delays))], p.Jitter, r)
 	}
@@ -298,10 +302,10 @@ func (p *Policy) holdShard(retryCount int, messageID string, exceedsHold bool) (
 	return tier[rmqtopology.ShardOf(messageID, len(tier))], true
 }
 
-// hop returns the next hold queue for a message that must still wait for remaining. last is true if the wait ends after
-// that queue. It uses a tier's first shard, because only that shard has the tier's exact delay, and a requested delay
-// must not end early.
-func (p *Policy) hop(remaining time.Duration) (shard holdShard, last, ok bool) {
+// nextHop returns the next hold queue for a message that must still wait for remaining. last is true if the wait ends
+// after that queue. It uses a tier's first shard, because only that shard has the tier's exact delay, and a requested
+// delay must not end early.
+func (p *Policy) nextHop(remaining time.Duration) (shard holdShard, last, ok bool) {
 	if len(p.Holds) == 0 {
 		return holdShard{}, false, false
 	}

@@ -18,7 +18,7 @@ type Replay[M any] struct {
 	Log      *slog.Logger
 	// Open connects to the queue that is replayed. The caller closes the connection.
 	Open func(context.Context, topology.ManifestQueue) (transfer.Queue[M], error)
-	// Message is a stored message of that queue as a handler would get it.
+	// Message converts a stored message of that queue to the form that a handler gets.
 	Message func(topology.ManifestQueue, M) redeliver.Message
 	// KeyIsQueue says that the options' RoutingKey names a queue if there is no Exchange.
 	KeyIsQueue bool
@@ -26,50 +26,52 @@ type Replay[M any] struct {
 
 // Run replays, and logs the result.
 func (r Replay[M]) Run(ctx context.Context, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
-	doc := r.Manifest
-	source, err := replayedQueue(doc, o.From)
+	manifest := r.Manifest
+	source, err := sourceQueue(manifest, o.From)
 	if err != nil {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", err)
 	}
-	reportOf := func(moved transfer.Report) redeliver.ReplayReport {
-		report := redeliver.ReplayReport{DryRun: o.DryRun, From: source.Name, Exchange: moved.Exchange, RoutingKey: moved.RoutingKey}
-		if moved.Exchange == "" {
-			report.RoutingKey = cmp.Or(moved.RoutingKey, doc.WorkQueue.Name)
+	reportOf := func(result transfer.Report) redeliver.ReplayReport {
+		report := redeliver.ReplayReport{
+			DryRun: o.DryRun, From: source.Name, Exchange: result.Exchange, RoutingKey: result.RoutingKey,
 		}
-		fillReplay(&report, moved)
+		if result.Exchange == "" {
+			report.RoutingKey = cmp.Or(result.RoutingKey, manifest.WorkQueue.Name)
+		}
+		fillReplay(&report, result)
 		return report
 	}
-	to := transfer.Target{
+	target := transfer.Target{
 		Exchange: o.Exchange, RoutingKey: o.RoutingKey, Replay: true, KeepCount: o.KeepCount,
 		OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss,
 	}
-	if r.KeyIsQueue && to.Exchange == "" {
-		to.Queue, to.RoutingKey = to.RoutingKey, ""
+	if r.KeyIsQueue && target.Exchange == "" {
+		target.Queue, target.RoutingKey = target.RoutingKey, ""
 	}
 	queue, err := r.Open(ctx, source)
 	if err == nil {
-		err = checkAbilities(queue.Abilities(), to)
+		err = checkAbilities(queue.Abilities(), target)
 	}
 	if err != nil {
 		return reportOf(transfer.Report{Left: -1}), fmt.Errorf("replaying queue %q: %w", source.Name, err)
 	}
-	chosen := r.selection(source, o)
+	selection := r.selection(source, o)
 	if o.Progress != nil {
-		chosen.Progress = func(moved transfer.Report) { o.Progress(reportOf(moved)) }
+		selection.Progress = func(result transfer.Report) { o.Progress(reportOf(result)) }
 	}
-	log := r.Log.With("topic", doc.Topic, "queue", source.Name)
+	log := r.Log.With("topic", manifest.Topic, "queue", source.Name)
 	log.Info("replaying", "dry_run", o.DryRun, "limit", o.Limit)
-	moved, err := queue.Run(ctx, to, chosen)
-	for _, warning := range moved.Warnings {
+	result, err := queue.Run(ctx, target, selection)
+	for _, warning := range result.Warnings {
 		log.Warn(warning)
 	}
-	report := reportOf(moved)
+	report := reportOf(result)
 	logReplay(log, report)
-	if err == nil && moved.Missed > 0 {
-		err = errors.New(moved.Advice)
+	if err == nil && result.Missed > 0 {
+		err = errors.New(result.Advice)
 	}
 	if err != nil {
-		return report, fmt.Errorf("replaying queue %q of topic %q: %w", source.Name, doc.Topic, err)
+		return report, fmt.Errorf("replaying queue %q of topic %q: %w", source.Name, manifest.Topic, err)
 	}
 	return report, nil
 }
@@ -80,53 +82,54 @@ func (r Replay[M]) selection(source topology.ManifestQueue, o redeliver.ReplayOp
 		dead.Topic = r.Manifest.Topic
 		return &dead
 	}
-	chosen := transfer.Selection[M]{Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun}
+	selection := transfer.Selection[M]{Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun}
 	if !o.OtherTopics {
-		chosen.Own = func(m M) bool { return r.Manifest.Owns(parse(m).OriginalQueue) }
+		selection.Own = func(m M) bool { return r.Manifest.Owns(parse(m).OriginalQueue) }
 	}
 	if o.Filter != nil {
-		chosen.Filter = func(m M) bool { return o.Filter(parse(m)) }
+		selection.Filter = func(m M) bool { return o.Filter(parse(m)) }
 	}
-	return chosen
+	return selection
 }
 
 // checkAbilities returns an error if the target uses an option that the broker lacks.
-func checkAbilities(can transfer.Abilities, to transfer.Target) error {
-	switch can.Lacks(to) {
+func checkAbilities(abilities transfer.Abilities, target transfer.Target) error {
+	switch abilities.Lacks(target) {
 	case transfer.OptionExchange:
-		return fmt.Errorf("%s has no exchanges: leave Exchange empty", can.Broker)
+		return fmt.Errorf("%s has no exchanges: leave Exchange empty", abilities.Broker)
 	case transfer.OptionRoutingKey:
-		return fmt.Errorf("a replay on %s goes to the topic's work queue: leave RoutingKey empty", can.Broker)
+		return fmt.Errorf("a replay on %s goes to the topic's work queue: leave RoutingKey empty", abilities.Broker)
 	case transfer.OptionKeepCount:
-		return fmt.Errorf("a replayed message starts with a new delivery count on %s: leave KeepCount unset", can.Broker)
+		return fmt.Errorf("a replayed message starts with a new delivery count on %s: leave KeepCount unset",
+			abilities.Broker)
 	default:
 		return nil
 	}
 }
 
-// replayedQueue is the queue that a replay takes messages from.
-func replayedQueue(doc topology.Manifest, from redeliver.ReplayFrom) (topology.ManifestQueue, error) {
+// sourceQueue is the queue that a replay takes messages from.
+func sourceQueue(manifest topology.Manifest, from redeliver.ReplayFrom) (topology.ManifestQueue, error) {
 	var target *topology.ManifestTarget
 	switch from {
 	case redeliver.ReplayDead, "":
-		from, target = redeliver.ReplayDead, doc.DeadLetter
+		from, target = redeliver.ReplayDead, manifest.DeadLetter
 	case redeliver.ReplayParked:
-		target = doc.Parked
+		target = manifest.Parked
 	default:
 		return topology.ManifestQueue{}, fmt.Errorf("from %q is not valid; use %q or %q", from, redeliver.ReplayDead, redeliver.ReplayParked)
 	}
 	if target == nil {
-		return topology.ManifestQueue{}, fmt.Errorf("topic %q has no %s in its manifest", doc.Topic, from)
+		return topology.ManifestQueue{}, fmt.Errorf("topic %q has no %s in its manifest", manifest.Topic, from)
 	}
 	return target.ManifestQueue, nil
 }
 
 // fillReplay copies the counts and failures of a move into a replay's report.
-func fillReplay(report *redeliver.ReplayReport, moved transfer.Report) {
-	report.Found, report.Replayed, report.Skipped = max(0, moved.Found), moved.Moved, moved.Skipped
-	report.Failed, report.Doubtful, report.Left = moved.Failed, moved.Doubtful, moved.Left
-	report.Lost, report.Failures = moved.Lost, nil
-	for _, f := range moved.Failures {
+func fillReplay(report *redeliver.ReplayReport, result transfer.Report) {
+	report.Found, report.Replayed, report.Skipped = max(0, result.Found), result.Moved, result.Skipped
+	report.Failed, report.Doubtful, report.Left = result.Failed, result.Doubtful, result.Left
+	report.Lost, report.Failures = result.Lost, nil
+	for _, f := range result.Failures {
 		report.Failures = append(report.Failures, redeliver.ReplayFailure{Err: f.Err, MessageID: f.MessageID, Count: f.Count, Unknown: f.Unknown})
 	}
 }

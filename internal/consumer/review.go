@@ -7,27 +7,28 @@ import (
 
 var errSurplus = errors.New("every worker is busy, so another consumer may take the message")
 
-// scheduleReview sets the timer of the next review, if one is needed. q.mu is held.
+// scheduleReview sets the timer of the next review, if the prefetch window may have to shrink or has surplus messages.
+// q.mu is held.
 func (q *scheduler) scheduleReview() {
-	if q.reviewing || q.onReview == nil || !q.started || q.stopping {
+	if q.isReviewScheduled || q.onReview == nil || !q.started || q.stopping {
 		return
 	}
-	q.reviewing = q.adapts && q.buffer != (buffer{}) || q.surplus() > 0
-	if q.reviewing {
+	q.isReviewScheduled = q.isAdaptive && q.buffer != (prefetchBuffer{}) || q.surplus() > 0
+	if q.isReviewScheduled {
 		q.clock.AfterFunc(bufferTime/2, q.onReview)
 	}
 }
 
-// review adapts the window to the recent handler calls, and requeues the messages that exceed it.
+// review adapts the prefetch window to the recent handler calls, and requeues the messages that exceed it.
 func (c *Consumer) review() {
 	q := c.scheduler
-	q.firing.Lock()
-	defer q.firing.Unlock()
+	q.callbackMu.Lock()
+	defer q.callbackMu.Unlock()
 	var surplus []*task
 	q.change(func(now time.Time) {
-		q.reviewing = false
+		q.isReviewScheduled = false
 		if !q.stopping {
-			q.ageBuffer(now)
+			q.decayBuffer(now)
 			surplus = q.takeSurplus(now)
 		}
 	})

@@ -78,8 +78,8 @@ func TestBadTenantBesideLightTrafficIsNoOutage(t *testing.T) {
 			}
 			pass(9 * time.Second)
 			r.scheduler.read(func() {
-				if u := &r.scheduler.outage; u.logged || u.active && round > 7 {
-					t.Errorf("round %d: active %t, logged %t", round, u.active, u.logged)
+				if u := &r.scheduler.outage; u.shouldLog || u.active && round > 7 {
+					t.Errorf("round %d: active %t, logged %t", round, u.active, u.shouldLog)
 				}
 			})
 		}

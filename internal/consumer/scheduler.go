@@ -12,38 +12,40 @@ import (
 type scheduler struct {
 	clock    Clock
 	activity activity
-	// due continues with a task whose wait is over.
-	due func(*task, Action)
+	// onDue continues with a task whose wait is over.
+	onDue func(*task, Action)
 	// onReview is called twice in each bufferTime, while the window may need a change. It is nil on a clock that a test
 	// moves, because such a test would see the timer.
 	onReview func()
 
 	mu sync.Mutex
 	intake
-	// work wakes idle workers. waking is true while one has been woken and has no task yet. It wakes the next one if
-	// there is more to do, so that a burst of short tasks does not wake them all.
-	work   sync.Cond
-	idle   int
-	waking bool
+	// workAvailable wakes idle workers. isWaking is true while a worker has been woken and has no task yet. That worker
+	// wakes the next worker if there is more to do, so that a burst of short tasks does not wake them all.
+	workAvailable sync.Cond
+	idleWorkers   int
+	isWaking      bool
 	// started is true once there are workers. Until then the window stays as it began.
 	started bool
 	// closed is true once no further task can come.
 	closed bool
 
-	// settling has each worker's last message, from the end of its handler until the worker asks for the next.
+	// settling has each worker's last message, from the end of its handler until the worker asks for the next task. A
+	// shutdown that times out names these messages.
 	settling []redeliver.Stranded
 
 	timerAt   time.Time
 	stopTimer func() bool
-	// reviewing is true while a call of onReview is scheduled.
-	reviewing bool
-	// firing is held while due or onReview is called.
-	firing sync.Mutex
+	// isReviewScheduled is true while a call of onReview is scheduled.
+	isReviewScheduled bool
+	// callbackMu is held while onDue or onReview is called.
+	callbackMu sync.Mutex
 
-	// session is the current one, and wanted its window. resizing keeps the calls to the transport in order.
-	session  *session
-	wanted   Window
-	resizing sync.Mutex
+	// session is the current session, and wantedWindow is its prefetch window. resizeMu keeps the calls to the
+	// transport in order.
+	session      *session
+	wantedWindow Window
+	resizeMu     sync.Mutex
 }
 
 // change runs a transition of the intake.
@@ -61,13 +63,13 @@ func (q *scheduler) read(f func()) {
 	f()
 }
 
-// unlock ends a transition.
+// unlock ends a transition: it updates the timer and the window, wakes a worker if needed, and releases q.mu.
 func (q *scheduler) unlock(now time.Time) {
 	q.setTimer(now)
 	resize := false
-	if q.resizable && q.started && !q.stopping {
+	if q.isResizable && q.started && !q.stopping {
 		w := q.window()
-		resize, q.wanted = w != q.wanted, w
+		resize, q.wantedWindow = w != q.wantedWindow, w
 	}
 	q.wakeAndUnlock(now)
 	if resize {
@@ -78,43 +80,43 @@ func (q *scheduler) unlock(now time.Time) {
 // wakeAndUnlock ends a transition that has changed neither the next event nor the window.
 func (q *scheduler) wakeAndUnlock(now time.Time) {
 	q.scheduleReview()
-	wake := q.idle > 0 && !q.waking && q.mayStart(now)
+	wake := q.idleWorkers > 0 && !q.isWaking && q.mayStart(now)
 	if wake {
-		q.waking = true
+		q.isWaking = true
 		q.activity.add(1)
 	}
 	q.mu.Unlock()
 	if wake {
-		q.work.Signal()
+		q.workAvailable.Signal()
 	}
 }
 
 // isSteady reports whether tasks can be added and started without a change of the next event or the window.
 func (q *scheduler) isSteady() bool {
-	return q.isPlain() && !q.suspects.narrow
+	return q.startsImmediately() && !q.suspects.singleDelivery
 }
 
 func (q *scheduler) mayStart(now time.Time) bool {
 	if q.stopping {
 		return q.ready.len() > 0
 	}
-	from, at := q.plan()
+	from, at := q.planNext()
 	return from != fromNone && !at.After(now)
 }
 
 func (q *scheduler) resize() {
-	q.resizing.Lock()
-	defer q.resizing.Unlock()
+	q.resizeMu.Lock()
+	defer q.resizeMu.Unlock()
 	q.mu.Lock()
-	s, w := q.session, q.wanted
+	s, w := q.session, q.wantedWindow
 	q.mu.Unlock()
 	s.Resize(w)
 }
 
 // setTimer moves the timer to the intake's next event. q.mu is held.
 func (q *scheduler) setTimer(now time.Time) {
-	at := q.held.next()
-	if !q.isPlain() {
+	at := q.held.nextDue()
+	if !q.startsImmediately() {
 		at = q.nextEvent(now)
 	}
 	if q.closed {
@@ -128,42 +130,42 @@ func (q *scheduler) setTimer(now time.Time) {
 	}
 	q.timerAt, q.stopTimer = at, nil
 	if !at.IsZero() {
-		q.stopTimer = q.clock.AfterFunc(at.Sub(now), q.fire)
+		q.stopTimer = q.clock.AfterFunc(at.Sub(now), q.onTimer)
 	}
 }
 
-func (q *scheduler) fire() {
-	q.firing.Lock()
-	defer q.firing.Unlock()
-	var due []*held
+func (q *scheduler) onTimer() {
+	q.callbackMu.Lock()
+	defer q.callbackMu.Unlock()
+	var due []*heldTask
 	now := q.clock.Now()
 	q.mu.Lock()
 	q.timerAt = time.Time{}
 	if !q.closed {
 		due = q.held.takeDue(now)
 	}
-	q.suspects.release(now)
+	q.suspects.endExpiredTurn(now)
 	q.unlock(now)
 	for _, x := range due {
-		q.due(x.task, x.next)
+		q.onDue(x.task, x.next)
 	}
 }
 
-// firstPrefetch returns the prefetch that a new session begins with.
-func (q *scheduler) firstPrefetch() (prefetch int) {
+// initialPrefetch returns the prefetch that a new session begins with.
+func (q *scheduler) initialPrefetch() (prefetch int) {
 	q.read(func() {
 		prefetch = q.prefetch
-		if q.resizable {
+		if q.isResizable {
 			prefetch = q.window().Places
 		}
 	})
 	return prefetch
 }
 
-// follow makes s the session whose window is resized.
-func (q *scheduler) follow(s *session) {
+// setSession makes s the session whose window is resized.
+func (q *scheduler) setSession(s *session) {
 	q.change(func(time.Time) {
-		q.session, q.wanted, q.countsHandBack = s, Window{}, q.policy.countsHandBack(s.Session)
+		q.session, q.wantedWindow, q.countsHandBack = s, Window{}, q.policy.countsHandBack(s.Session)
 		q.requeuesFreely = q.policy.requeuesFreely(s.Session)
 	})
 }
@@ -171,17 +173,17 @@ func (q *scheduler) follow(s *session) {
 // push adds a task that is due for its handler.
 func (q *scheduler) push(t *task) { q.change(func(now time.Time) { q.add(t, now) }) }
 
-// pushNew is [intake.recognize] and push for the first delivery of a message.
+// pushNew is [intake.applyHistory] and push for the first delivery of a message.
 func (q *scheduler) pushNew(t *task) {
 	q.mu.Lock()
 	if q.isSteady() {
-		t.queued = t.Received
+		t.queuedAt = t.Received
 		q.ready.push(t)
 		q.wakeAndUnlock(t.Received)
 		return
 	}
 	now := q.clock.Now()
-	q.suspects.judge(t, &q.outage)
+	q.suspects.classify(t, &q.outage)
 	q.add(t, now)
 	q.unlock(now)
 }
@@ -201,36 +203,36 @@ func (q *scheduler) next(worker int) *task {
 			return t
 		}
 		q.setTimer(now)
-		q.idle++
+		q.idleWorkers++
 		q.activity.add(-1)
-		q.work.Wait()
-		q.idle--
-		q.waking, now = false, q.clock.Now()
+		q.workAvailable.Wait()
+		q.idleWorkers--
+		q.isWaking, now = false, q.clock.Now()
 	}
 }
 
-// done ends a worker's task. It reports whether the beginning or the end of an outage is to be logged.
-func (q *scheduler) done(worker int, o *redeliver.Outcome) (began, ended bool) {
+// finishTask ends a worker's task. It reports whether the beginning or the end of an outage is to be logged.
+func (q *scheduler) finishTask(worker int, o *redeliver.Outcome) (outageBegan, outageEnded bool) {
 	now := q.clock.Now()
 	q.mu.Lock()
-	was, wasPlain := q.outage.logged, q.isPlain()
+	wasLogged, wasImmediate := q.outage.shouldLog, q.startsImmediately()
 	q.settling[worker] = strandedOf(q.running[worker], "connection", now)
 	q.finish(worker, o, now)
-	is := q.outage.logged
-	if wasPlain && q.isSteady() && (!q.resizable || q.window() == q.wanted) {
+	isLogged := q.outage.shouldLog
+	if wasImmediate && q.isSteady() && (!q.isResizable || q.window() == q.wantedWindow) {
 		q.scheduleReview()
 		q.mu.Unlock() // the worker itself takes the next task
 		return false, false
 	}
 	q.unlock(now)
-	return is && !was, was && !is
+	return isLogged && !wasLogged, wasLogged && !isLogged
 }
 
 // holdResult is the result of [scheduler.hold].
 type holdResult uint8
 
 const (
-	holdTaken holdResult = iota
+	holdAccepted holdResult = iota
 	// holdFull: the task waits, although the limit of waiting messages is reached.
 	holdFull
 	// holdClosed: a shutdown has begun.
@@ -241,20 +243,20 @@ const (
 	holdRevoked
 )
 
-// hold keeps a task until its action is due. Beyond limit tasks, it takes the place of a worker.
+// hold keeps a task until its action is due. If limit tasks are already held, the task counts as a busy worker.
 func (q *scheduler) hold(t *task, a Action, limit int) (result holdResult) {
 	q.change(func(now time.Time) {
 		switch {
 		case q.closed:
 			result = holdClosed
-		case t.session.dead.Load(): // it is set before the session's tasks are removed, so none slips in after that
+		case t.session.hasEnded.Load(): // set before the session's tasks are removed, so no task is added later
 			result = holdEnded
-		case t.session.journal != nil && t.lost(): // the same for a revoked one
+		case t.session.journal != nil && t.isLost(): // likewise for a revoked delivery
 			result = holdRevoked
 		default:
 			blocking := q.held.len()-q.held.blocking >= limit
-			q.held.add(&held{task: t, next: a, due: now.Add(a.Hold), blocking: blocking})
-			result = holdTaken
+			q.held.add(&heldTask{task: t, next: a, due: now.Add(a.Hold), blocksWorker: blocking})
+			result = holdAccepted
 			if blocking || q.isFull() {
 				result = holdFull
 			}
@@ -266,17 +268,17 @@ func (q *scheduler) hold(t *task, a Action, limit int) (result holdResult) {
 // close ends the waits, and lets the workers return once they have nothing to finish.
 func (q *scheduler) close() {
 	q.change(func(time.Time) { q.closed = true })
-	q.work.Broadcast()
-	q.firing.Lock()
-	defer q.firing.Unlock()
+	q.workAvailable.Broadcast()
+	q.callbackMu.Lock()
+	defer q.callbackMu.Unlock()
 }
 
-// remove takes out a session's held tasks, and those that wait for a worker unless keep says otherwise.
-func (q *scheduler) remove(s *session, keep func(*task, time.Time) bool) (queued []*task, waiting []*held) {
+// remove takes out a session's held tasks, and its tasks that wait for a worker unless keep returns true for them.
+func (q *scheduler) remove(s *session, keep func(*task, time.Time) bool) (queued []*task, waiting []*heldTask) {
 	q.change(func(now time.Time) {
 		queued = q.take(func(t *task) bool { return t.session == s && (keep == nil || !keep(t, now)) })
 		waiting = q.held.take(func(t *task) bool { return t.session == s })
-		q.suspects.release(now)
+		q.suspects.endExpiredTurn(now)
 	})
 	return queued, waiting
 }

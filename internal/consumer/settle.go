@@ -19,18 +19,18 @@ import (
 // decide continues with an outcome other than Ack.
 func (c *Consumer) decide(t *task, o redeliver.Outcome) {
 	c.noteUndecodable(o)
-	if t.session.dead.Load() {
+	if t.session.hasEnded.Load() {
 		c.drop(t, errSessionEnded)
 		return
 	}
 	limit := c.cfg.MaxHeld
-	if c.scheduler.adapts { // its window bounds them
+	if c.scheduler.isAdaptive { // the adaptive window already limits the held tasks
 		limit = noLimit
 	}
 	c.begin(t, c.policyOf(t).Decide(c.facts(t), o), limit)
 }
 
-// noLimit is the limit for a task that waits without having had a worker.
+// noLimit is a limit on held tasks that is never reached, so that the task does not block a worker.
 const noLimit = math.MaxInt
 
 // facts returns what the policy needs to know about a task.
@@ -45,7 +45,7 @@ func (c *Consumer) facts(t *task) Facts {
 	return f
 }
 
-// begin counts an action and starts its wait. limit is passed to [scheduler.hold].
+// begin counts an action and starts its wait. If limit tasks are already held, the task blocks a worker.
 func (c *Consumer) begin(t *task, a Action, limit int) {
 	if a.Fate.waits() {
 		c.noteWait(t, a)
@@ -93,15 +93,15 @@ func (c *Consumer) perform(t *task, a Action) {
 	case VerbRenew:
 		t.setRetries(max(t.retries(), a.RetryCount))
 		if a.Target == nil {
-			c.remember(t, a.RetryCount, a.Rest)
+			c.saveRetryState(t, a.RetryCount, a.Rest)
 		}
 		c.renew(t.session)
 		c.drop(t, errSessionEnded)
 	case VerbRequeue, VerbHandBack:
 		if a.Early && a.Target == nil && !c.policy().NeverGivesUp {
-			c.remember(t, a.RetryCount, a.Rest)
+			c.saveRetryState(t, a.RetryCount, a.Rest)
 		}
-		c.expect(t, a)
+		c.recordRequeue(t, a)
 		c.settle(t, a)
 	default:
 		c.settle(t, a)
@@ -115,30 +115,31 @@ var errStillHangs = errors.New("its handler ran into the broker's consumer timeo
 // second worker while an earlier call for it ignores its context.
 func (c *Consumer) enqueue(t *task) {
 	if !t.Due.IsZero() {
-		rest := t.Due.Sub(c.clock.Now())
+		waitLeft := t.Due.Sub(c.clock.Now())
 		t.Due = time.Time{}
-		if rest > 0 {
-			again := Action{Fate: FateHopped, Verb: VerbAgain, RetryCount: t.retries()}
-			c.hold(t, c.policy().hold(c.facts(t), again, rest), noLimit)
+		if waitLeft > 0 {
+			action := Action{Fate: FateHopped, Verb: VerbAgain, RetryCount: t.retries()}
+			c.hold(t, c.policy().hold(c.facts(t), action, waitLeft), noLimit)
 			return
 		}
 	}
-	hangs := false
-	if t.limit > 0 {
-		c.scheduler.read(func() { hangs = c.scheduler.stillHangs(t) })
+	isHanging := false
+	if t.hangTimeout > 0 {
+		c.scheduler.read(func() { isHanging = c.scheduler.stillHangs(t) })
 	}
-	if hangs {
+	if isHanging {
 		c.decide(t, redeliver.Retry(errStillHangs))
 		return
 	}
 	c.scheduler.push(t)
 }
 
-// remember keeps the retry count and the rest of the wait of a task that the consumer timeout forces back to the broker.
-func (c *Consumer) remember(t *task, retries int, rest time.Duration) {
+// saveRetryState keeps the retry count and the rest of the wait of a task that the consumer timeout forces back to the
+// broker.
+func (c *Consumer) saveRetryState(t *task, retries int, waitLeft time.Duration) {
 	c.scheduler.change(func(now time.Time) {
-		r := c.scheduler.history.of(t.key())
-		r.retries, r.due = retries, now.Add(rest)
+		r := c.scheduler.history.findOrCreate(t.key())
+		r.retries, r.due = retries, now.Add(waitLeft)
 	})
 }
 
@@ -176,29 +177,29 @@ func (c *Consumer) nextInLane(t *task, a Action) {
 
 // requeue returns an unfinished task to the broker, uncounted if the broker allows that. If the broker can delay a
 // requeue, the rest of the wait happens there, so that the next restart does not requeue the message again.
-func (c *Consumer) requeue(t *task, why error, rest time.Duration) {
-	if c.policy().Sequenced && !t.session.dead.Load() && !t.lost() {
+func (c *Consumer) requeue(t *task, reason error, waitLeft time.Duration) {
+	if c.policy().Sequenced && !t.session.hasEnded.Load() && !t.isLost() {
 		return // it would come back behind its successors; closing the session requeues them all, in order
 	}
 	if !c.policy().delaysRequeue() {
-		rest = 0
-	} else if rest > 0 {
-		rest = topology.RoundUp(rest, c.policy().DelayStep)
+		waitLeft = 0
+	} else if waitLeft > 0 {
+		waitLeft = topology.RoundUp(waitLeft, c.policy().DelayStep)
 	}
-	if err := t.session.settle(t, VerbHandBack, rest); err != nil {
+	if err := t.session.settle(t, VerbHandBack, waitLeft); err != nil {
 		c.drop(t, err)
 		return
 	}
-	c.noteHandedBack(t, why)
+	c.noteHandedBack(t, reason)
 }
 
 // publish publishes a task's copy. The task waits for the confirm.
 func (c *Consumer) publish(t *task, a Action) {
-	if t.session.dead.Load() {
+	if t.session.hasEnded.Load() {
 		c.drop(t, errSessionEnded) // the broker redelivers the message, so a copy would be a duplicate
 		return
 	}
-	if t.lost() {
+	if t.isLost() {
 		c.drop(t, redeliver.ErrLeaseLost)
 		return
 	}
@@ -207,27 +208,27 @@ func (c *Consumer) publish(t *task, a Action) {
 		a.Until = now.Add(a.Asked)
 	}
 	if a.Fate.waits() && c.policy().republishes() && c.health.isMissing(a.Target.Name, now) {
-		c.unpublished(t, a, ErrNoQueue)
+		c.handleCopyFailure(t, a, ErrNoQueue)
 		return
 	}
-	c.publishing.Add(1)
-	c.unconfirmed.add(t, now)
+	c.pendingCopies.Add(1)
+	c.unconfirmedCopies.add(t, now)
 	c.publisher.Publish(c.copyOf(t, a, now), func(err error) {
-		defer c.publishing.Done()
-		c.unconfirmed.remove(t)
+		defer c.pendingCopies.Done()
+		c.unconfirmedCopies.remove(t)
 		switch {
 		case errors.Is(err, redeliver.ErrLeaseLost):
 			c.drop(t, err)
 		case err != nil:
-			c.unpublished(t, a, err)
+			c.handleCopyFailure(t, a, err)
 		default:
 			c.settle(t, a)
 		}
 	})
 }
 
-// unpublished continues with a task whose copy was not accepted.
-func (c *Consumer) unpublished(t *task, a Action, err error) {
+// handleCopyFailure continues with a task whose copy was not accepted.
+func (c *Consumer) handleCopyFailure(t *task, a Action, err error) {
 	next := c.policyOf(t).DecideUnpublished(c.facts(t), a, err)
 	c.noteUnpublished(t, a, next, err)
 	c.hold(t, next, noLimit)

@@ -12,7 +12,7 @@ import (
 type Shards struct {
 	topic   string
 	engines []*Consumer
-	run     redeliver.Runner
+	runner  redeliver.Runner
 }
 
 var _ redeliver.Runner = (*Shards)(nil)
@@ -28,27 +28,27 @@ func Open(ctx context.Context, o Options, queues ...topology.ManifestQueue) (*Sh
 			err = engine.Bind(ctx)
 		}
 		if err != nil {
-			for _, bound := range s.engines {
-				_ = bound.Close() // it has handled nothing
+			for _, boundEngine := range s.engines {
+				_ = boundEngine.Close() // it has handled nothing
 			}
 			return nil, err
 		}
 		s.engines = append(s.engines, engine)
 		runners = append(runners, engine)
 	}
-	s.run = runners[0]
+	s.runner = runners[0]
 	if len(runners) > 1 {
-		s.run = redeliver.NewGroup(runners...)
+		s.runner = redeliver.NewGroup(runners...)
 	}
 	return s, nil
 }
 
 // Run runs all engines until ctx is done, Close is called or one of them gives
 // up.
-func (s *Shards) Run(ctx context.Context) error { return s.run.Run(ctx) }
+func (s *Shards) Run(ctx context.Context) error { return s.runner.Run(ctx) }
 
 // Close shuts all engines down and returns what Run returns.
-func (s *Shards) Close() error { return s.run.Close() }
+func (s *Shards) Close() error { return s.runner.Close() }
 
 // Stats are the counters of all engines together.
 func (s *Shards) Stats() redeliver.Stats {
@@ -90,9 +90,9 @@ func (s *Shards) Resume() {
 // ResetSequence unblocks a key whose message failed permanently under redeliver.FailAll. It returns false if the key
 // had not failed.
 func (s *Shards) ResetSequence(key string) bool {
-	reset := false
+	wasReset := false
 	for _, engine := range s.engines {
-		reset = engine.ResetSequence(key) || reset
+		wasReset = engine.ResetSequence(key) || wasReset
 	}
-	return reset
+	return wasReset
 }

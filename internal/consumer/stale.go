@@ -8,7 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// maxRequeues bounds how many requeued messages a session remembers. Those that go to other consumers never return.
+// maxRequeues bounds how many requeued messages a session remembers. Messages that go to other consumers never return.
 const maxRequeues = 4096
 
 // staleCheck notices that the work queue no longer does what the manifest says, because it was changed while the
@@ -16,9 +16,9 @@ const maxRequeues = 4096
 type staleCheck struct {
 	mu       sync.Mutex
 	seed     maphash.Seed
-	requeues map[requeueKey]requeue
-	// uncounted and undelayed are true once the queue has failed to count or to delay a requeue.
-	uncounted, undelayed bool
+	requeues map[requeueKey]requeueRecord
+	// failedToCount and failedToDelay are true once the queue has failed to count or to delay a requeue.
+	failedToCount, failedToDelay bool
 }
 
 // requeueKey identifies a message by its content, since an id is optional, and by the count that it should return with.
@@ -27,16 +27,17 @@ type requeueKey struct {
 	count int64
 }
 
-type requeue struct {
+type requeueRecord struct {
 	at time.Time
 	// delay is how long the broker should wait before the redelivery.
 	delay time.Duration
-	// twins: identical messages were requeued at the same time, so a redelivery says nothing about either.
-	twins bool
+	// hasDuplicate is true if identical messages were requeued at the same time, so a redelivery says nothing about
+	// either.
+	hasDuplicate bool
 }
 
-// trustsBroker reports whether retries depend on the broker to count or delay a requeue.
-func (p *Policy) trustsBroker() bool {
+// reliesOnBroker reports whether retries depend on the broker to count or delay a requeue.
+func (p *Policy) reliesOnBroker() bool {
 	return p.Counts == topology.CountsRequeues && !p.Sequenced && !p.NeverGivesUp && p.Strategy != topology.Republish
 }
 
@@ -44,12 +45,12 @@ func (s *staleCheck) key(d *Delivery, count int64) requeueKey {
 	return requeueKey{maphash.String(s.seed, d.Message.ID) ^ maphash.Bytes(s.seed, d.Message.Body), count}
 }
 
-// expect remembers a message that is about to be requeued.
-func (c *Consumer) expect(t *task, a Action) {
-	if !c.policy().trustsBroker() || a.Early {
+// recordRequeue remembers a message that is about to be requeued.
+func (c *Consumer) recordRequeue(t *task, a Action) {
+	if !c.policy().reliesOnBroker() || a.Early {
 		return
 	}
-	s, next, count := &t.session.stale, requeue{at: c.clock.Now()}, t.Count
+	s, next, count := &t.session.staleCheck, requeueRecord{at: c.clock.Now()}, t.Count
 	if a.Verb == VerbRequeue {
 		count++
 	}
@@ -62,48 +63,49 @@ func (c *Consumer) expect(t *task, a Action) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.requeues == nil || len(s.requeues) >= maxRequeues {
-		s.requeues = make(map[requeueKey]requeue)
+		s.requeues = make(map[requeueKey]requeueRecord)
 	}
-	last, known := s.requeues[key]
-	next.twins = known && (last.twins || next.at.Before(last.at.Add(last.delay)))
+	last, found := s.requeues[key]
+	next.hasDuplicate = found && (last.hasDuplicate || next.at.Before(last.at.Add(last.delay)))
 	s.requeues[key] = next
 }
 
-// checkRedelivery looks at a redelivered message. It restores a retry count that the broker lost, and returns how much
-// of the message's delay is left.
+// checkRedelivery compares a redelivered message with its recorded requeue. It restores a retry count that the broker
+// lost, and returns how much of the message's delay is left.
 func (c *Consumer) checkRedelivery(t *task) (remaining time.Duration) {
-	s := &t.session.stale
+	s := &t.session.staleCheck
 	key := s.key(&t.Delivery, t.Count)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	last, known := s.requeues[key]
-	uncounted := false
-	if !known && t.Count == 0 && t.Message.Headers[topology.HeaderAcquiredCount] == nil {
+	last, found := s.requeues[key]
+	failedToCount := false
+	if !found && t.Count == 0 && t.Message.Headers[topology.HeaderAcquiredCount] == nil {
 		key.count = 1
-		last, known = s.requeues[key]
-		uncounted = known
+		last, found = s.requeues[key]
+		failedToCount = found
 	}
-	if !known || last.twins && !uncounted {
+	if !found || last.hasDuplicate && !failedToCount {
 		return 0
 	}
 	delete(s.requeues, key)
-	if uncounted {
+	if failedToCount {
 		t.setRetries(min(t.retries()+1, c.policy().MaxRetries))
 	}
 	if waited := c.clock.Now().Sub(last.at); waited < last.delay/2 {
 		remaining = last.delay - waited
 	}
-	if uncounted && !s.uncounted || remaining > 0 && !s.undelayed {
-		s.uncounted, s.undelayed = s.uncounted || uncounted, s.undelayed || remaining > 0
-		c.distrust(t.session)
+	if failedToCount && !s.failedToCount || remaining > 0 && !s.failedToDelay {
+		s.failedToCount, s.failedToDelay = s.failedToCount || failedToCount, s.failedToDelay || remaining > 0
+		c.takeOverRetries(t.session)
 	}
 	return remaining
 }
 
-// distrust makes a session count or delay retries itself, because its queue does not. The session's stale.mu is held.
-func (c *Consumer) distrust(s *session) {
+// takeOverRetries makes a session count or delay retries itself, because its queue does not. The session's
+// staleCheck.mu is held.
+func (c *Consumer) takeOverRetries(s *session) {
 	p, finding := *c.policy(), "does not delay requeued messages, so retries wait in the consumer"
-	if s.stale.uncounted {
+	if s.staleCheck.failedToCount {
 		p.Counts, finding = topology.CountsNothing, "does not count deliveries, so retries are counted in the consumer"
 	}
 	if p.Strategy == topology.BrokerDelayed {

@@ -22,11 +22,11 @@ type counters struct {
 
 // Stats reads the counters.
 func (c *Consumer) Stats() redeliver.Stats {
-	n, m, q := &c.counters, c.monitored(), c.scheduler
-	var held, running, last int
+	n, m, q := &c.counters, c.monitorReport(), c.scheduler
+	var held, running, lastDeliveries int
 	q.read(func() {
-		held, running = q.held.len()-q.held.blocking+q.overtaken.len(), q.busy+q.held.blocking
-		last = q.lastDeliveries()
+		held, running = q.held.len()-q.held.blocking+q.postponed.len(), q.busy+q.held.blocking
+		lastDeliveries = q.lastDeliveries()
 	})
 	return redeliver.Stats{
 		Delivered: n.delivered.Load(), Handled: n.handled.Load(),
@@ -38,21 +38,21 @@ func (c *Consumer) Stats() redeliver.Stats {
 		SetAsideFailed: n.setAsideFailed.Load(), SetAsideFailures: c.health.copyFailureCounts(),
 		HeldFull: n.heldFull.Load(), HandedBack: n.handedBack.Load(), Dropped: n.dropped.Load(),
 		SessionsLost: n.sessionsLost.Load(), Reconnects: n.reconnects.Load(),
-		Held: held, Waiting: c.waiting(), Running: running, LastDeliveries: last,
+		Held: held, Waiting: c.waitingInLanes(), Running: running, LastDeliveries: lastDeliveries,
 		InFlight: m.InFlight, LeasesLost: m.LeasesLost, Throttled: m.Throttled, RequestsFailed: m.RequestsFailed,
 	}
 }
 
-// monitored returns the transport's counters and problems. It is zero if the transport is not a [Monitor].
-func (c *Consumer) monitored() Monitored {
+// monitorReport returns the transport's counters and problems. It is zero if the transport is not a [Monitor].
+func (c *Consumer) monitorReport() Monitored {
 	if monitor, ok := c.transport.(Monitor); ok {
 		return monitor.Monitor()
 	}
 	return Monitored{}
 }
 
-// waiting is how many messages wait behind another of their key.
-func (c *Consumer) waiting() int {
+// waitingInLanes is how many messages wait behind another of their key.
+func (c *Consumer) waitingInLanes() int {
 	if c.lanes == nil {
 		return 0
 	}
@@ -89,23 +89,23 @@ func messageAttrs(t *task, more ...any) []any {
 
 // noteUndecodable counts an outcome that parks a message because its body does not decode.
 func (c *Consumer) noteUndecodable(o redeliver.Outcome) {
-	if _, is := errors.AsType[*redeliver.DecodeError](o.Err()); is && o.Kind() == redeliver.OutcomePark {
+	if _, ok := errors.AsType[*redeliver.DecodeError](o.Err()); ok && o.Kind() == redeliver.OutcomePark {
 		c.counters.undecodable.Add(1)
 	}
 }
 
 // noteWait counts, logs and emits an event for a message that begins to wait.
 func (c *Consumer) noteWait(t *task, a Action) {
-	debug := c.log.Enabled(context.Background(), slog.LevelDebug)
+	isDebug := c.log.Enabled(context.Background(), slog.LevelDebug)
 	switch a.Fate {
 	case FateHopped:
 		c.counters.hopped.Add(1)
-		if debug {
+		if isDebug {
 			c.log.Debug("message keeps waiting: its requested delay has not passed", messageAttrs(t, "delay", a.Delay)...)
 		}
 	case FateDeferred:
 		c.counters.deferred.Add(1)
-		if debug {
+		if isDebug {
 			c.log.Debug("message deferred", messageAttrs(t, "delay", a.Delay)...)
 		}
 		c.emitFor(t, redeliver.Event{Kind: redeliver.EventDeferred, Delay: a.Delay})
@@ -155,16 +155,16 @@ func (c *Consumer) noteSettled(t *task, a Action) {
 		c.counters.deadLettered.Add(1)
 		c.log.Warn("message dead-lettered",
 			messageAttrs(t, "dead_letter_queue", c.policy().DeadLetter.Name, "cause", string(a.Cause), "error", a.Reason)...)
-		c.emitFor(t, redeliver.Event{Kind: redeliver.EventDeadLettered, Err: failure(a)})
+		c.emitFor(t, redeliver.Event{Kind: redeliver.EventDeadLettered, Err: failureError(a)})
 	case FateParked:
 		c.counters.parked.Add(1)
 		c.log.Warn("message parked", messageAttrs(t, "parked_queue", a.Target.Name, "cause", string(a.Cause), "error", a.Reason)...)
-		c.emitFor(t, redeliver.Event{Kind: redeliver.EventParked, Err: failure(a)})
+		c.emitFor(t, redeliver.Event{Kind: redeliver.EventParked, Err: failureError(a)})
 	case FateDiscarded:
 		c.noteCause(a)
 		c.counters.discarded.Add(1)
 		c.log.Warn("message discarded: the topic has no dead-letter queue", messageAttrs(t, "cause", string(a.Cause), "error", a.Reason)...)
-		c.emitFor(t, redeliver.Event{Kind: redeliver.EventDiscarded, Err: failure(a)})
+		c.emitFor(t, redeliver.Event{Kind: redeliver.EventDiscarded, Err: failureError(a)})
 	}
 }
 
@@ -178,9 +178,9 @@ func (c *Consumer) noteCause(a Action) {
 }
 
 // noteHandedBack counts a message that was requeued unfinished.
-func (c *Consumer) noteHandedBack(t *task, why error) {
+func (c *Consumer) noteHandedBack(t *task, reason error) {
 	c.counters.handedBack.Add(1)
-	c.emitFor(t, redeliver.Event{Kind: redeliver.EventHandedBack, Err: why})
+	c.emitFor(t, redeliver.Event{Kind: redeliver.EventHandedBack, Err: reason})
 }
 
 // noteUnpublished counts, logs and emits an event for a copy that could not be published.
@@ -209,29 +209,29 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 
 // noteUnsent counts and logs the batched acks that were still unsent when their session ended.
 func (c *Consumer) noteUnsent(s *session) {
-	batching, ok := s.Session.(Batcher)
+	batcher, ok := s.Session.(Batcher)
 	if !ok {
 		return
 	}
-	if n := batching.Unsent(); n > 0 {
+	if n := batcher.Unsent(); n > 0 {
 		c.counters.dropped.Add(uint64(n)) //nolint:gosec // a number of messages
 		c.log.Info("acknowledgements did not reach the broker before the session ended; their messages will be redelivered", "session", s.number, "messages", n)
 	}
 }
 
-// drop forgets a message that the broker will redeliver. why is the transport's error. Unless the lease was lost,
+// drop forgets a message that the broker will redeliver. reason is the transport's error. Unless the lease was lost,
 // errSessionEnded replaces it, because its details are useless once the session has ended.
-func (c *Consumer) drop(t *task, why error) {
+func (c *Consumer) drop(t *task, reason error) {
 	c.counters.dropped.Add(1)
-	if errors.Is(why, redeliver.ErrLeaseLost) {
-		why = redeliver.ErrLeaseLost
+	if errors.Is(reason, redeliver.ErrLeaseLost) {
+		reason = redeliver.ErrLeaseLost
 		c.log.Warn("outcome dropped: the message's lease was lost, and it will be redelivered", messageAttrs(t)...)
 	} else {
-		why = errSessionEnded
+		reason = errSessionEnded
 		if c.log.Enabled(context.Background(), slog.LevelDebug) {
 			c.log.Debug("outcome dropped: the session of its delivery has ended", messageAttrs(t)...)
 		}
 	}
-	c.emitFor(t, redeliver.Event{Kind: redeliver.EventDropped, Err: why})
+	c.emitFor(t, redeliver.Event{Kind: redeliver.EventDropped, Err: reason})
 	c.nextInLane(t, Action{})
 }

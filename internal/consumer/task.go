@@ -20,16 +20,17 @@ type task struct {
 	// retryCount is the count with which the handler is called next. It is atomic because a shutdown names tasks that it
 	// does not own.
 	retryCount atomic.Int32
-	// sum is the result of key, or 0.
-	sum atomic.Uint64
-	// These belong to the intake. tried is true if this process has handled the message before. probe is true if the
-	// retry tests whether an outage has ended. suspect is true if the message may have crashed a process. queued is
-	// when it began to wait for a worker. limit is its handler's deadline after an earlier call hung.
-	tried, probe, suspect bool
-	queued, started       time.Time
-	limit                 time.Duration
-	// declined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
-	declined bool
+	// cachedKey is the result of key, or 0.
+	cachedKey atomic.Uint64
+	// These belong to the intake. wasAttempted is true if this process has handled the message before. isProbe is true if
+	// the retry tests whether an outage has ended. isSuspect is true if the message may have crashed a process.
+	// queuedAt is when it began to wait for a worker. hangTimeout is the handler's time limit if an earlier call hung,
+	// and otherwise 0.
+	wasAttempted, isProbe, isSuspect bool
+	queuedAt, startedAt              time.Time
+	hangTimeout                      time.Duration
+	// wasDeclined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
+	wasDeclined bool
 	// lane is the queue of the task's key. It is nil unless the topic is sequenced.
 	lane *lane
 	// ctx is the handler's context as telemetry returned it. It is nil without telemetry.
@@ -46,25 +47,25 @@ func (t *task) handlerMessage() *redeliver.Message {
 
 // key identifies the task's message across deliveries and processes. Messages need not have ids.
 func (t *task) key() uint64 {
-	if sum := t.sum.Load(); sum != 0 {
+	if sum := t.cachedKey.Load(); sum != 0 {
 		return sum
 	}
 	const prefix, mix = 4096, 0x9E3779B97F4A7C15
 	m := &t.Message
-	hashed := m.Body
+	hashInput := m.Body
 	if m.ID != "" {
-		hashed = hashed[:min(len(hashed), prefix)]
+		hashInput = hashInput[:min(len(hashInput), prefix)]
 	}
-	body := crc32.ChecksumIEEE(hashed) ^ uint32(len(m.Body)) //nolint:gosec // a hash
+	body := crc32.ChecksumIEEE(hashInput) ^ uint32(len(m.Body)) //nolint:gosec // a hash
 	sum := (uint64(crc32.ChecksumIEEE([]byte(m.ID)))<<32|uint64(body))*mix | 1
-	t.sum.Store(sum)
+	t.cachedKey.Store(sum)
 	return sum
 }
 
 func (t *task) is(other *task) bool { return t == other }
 
-// lost says that the broker may have given the message to another consumer.
-func (t *task) lost() bool {
+// isLost reports whether the broker may have given the message to another consumer.
+func (t *task) isLost() bool {
 	return t.session.leaser != nil && t.session.leaser.Lost(&t.Delivery)
 }
 
@@ -77,10 +78,10 @@ func (t *task) context() context.Context {
 	return t.ctx
 }
 
-// freeTasks pools acked tasks for reuse. After the ack, only its worker refers to a task.
-type freeTasks struct{ pool sync.Pool }
+// taskPool pools acked tasks for reuse. After the ack, only its worker refers to a task.
+type taskPool struct{ pool sync.Pool }
 
-func (f *freeTasks) get(s *session) *task {
+func (f *taskPool) get(s *session) *task {
 	t, _ := f.pool.Get().(*task)
 	if t == nil {
 		t = new(task)
@@ -89,7 +90,7 @@ func (f *freeTasks) get(s *session) *task {
 	return t
 }
 
-func (f *freeTasks) put(t *task) {
+func (f *taskPool) put(t *task) {
 	*t = task{}
 	f.pool.Put(t)
 }
@@ -101,60 +102,60 @@ type session struct {
 	leaser  Leaser
 	holder  Holder
 	journal Journal
-	// number tells sessions apart in logs, from 1; since is when it began.
-	number int
-	since  time.Time
+	// number tells sessions apart in logs, from 1; startedAt is when it began.
+	number    int
+	startedAt time.Time
 
-	// policy replaces the consumer's once stale has found the manifest out of date.
-	stale  staleCheck
-	policy atomic.Pointer[Policy]
+	// policy replaces the consumer's once staleCheck has found the manifest out of date.
+	staleCheck staleCheck
+	policy     atomic.Pointer[Policy]
 
-	// received is closed when nothing more is received from it; lost then says why, and is nil after Stop.
-	received chan struct{}
-	lost     error
+	// receiveDone is closed when nothing more is received from it; lossErr then says why, and is nil after Stop.
+	receiveDone chan struct{}
+	lossErr     error
 
-	// renewed says that the consumer itself ended it, and renewing is closed then.
-	renewed  atomic.Bool
-	renewing chan struct{}
-	// retireOnce closes it once only.
-	retireOnce sync.Once
+	// isRenewed is true if the consumer itself ended the session. renewRequested is closed at that point.
+	isRenewed      atomic.Bool
+	renewRequested chan struct{}
+	// closeOnce ensures that a lost session is closed only once.
+	closeOnce sync.Once
 
-	// dead is true, and alive is done, when the session has ended. Nothing can be settled then.
-	dead  atomic.Bool
-	alive context.Context //nolint:containedctx // it is the session's lifetime
-	kill  context.CancelFunc
-	// handlerCtx is the consumer's, and also ends with the session.
-	handlerCtx context.Context //nolint:containedctx // the same
+	// hasEnded is true, and lifetime is done, when the session has ended. Nothing can be settled then.
+	hasEnded    atomic.Bool
+	lifetime    context.Context //nolint:containedctx // it is the session's lifetime
+	endLifetime context.CancelFunc
+	// handlerCtx derives from the consumer's handler context, and also ends with the session.
+	handlerCtx context.Context //nolint:containedctx // it has the session's lifetime
 }
 
 func newSession(s Session, number int, now time.Time) *session {
 	leaser, _ := s.(Leaser)
 	holder, _ := s.(Holder)
 	journal, _ := s.(Journal)
-	alive, kill := context.WithCancel(context.Background())
+	lifetime, endLifetime := context.WithCancel(context.Background())
 	return &session{
-		Session: s, leaser: leaser, holder: holder, journal: journal, number: number, since: now,
-		stale:    staleCheck{seed: maphash.MakeSeed()},
-		received: make(chan struct{}), renewing: make(chan struct{}), alive: alive, kill: kill,
+		Session: s, leaser: leaser, holder: holder, journal: journal, number: number, startedAt: now,
+		staleCheck:  staleCheck{seed: maphash.MakeSeed()},
+		receiveDone: make(chan struct{}), renewRequested: make(chan struct{}), lifetime: lifetime, endLifetime: endLifetime,
 	}
 }
 
-// handleUnder derives the context of the session's handlers.
-func (s *session) handleUnder(parent context.Context) {
+// deriveHandlerContext derives the context of the session's handlers.
+func (s *session) deriveHandlerContext(parent context.Context) {
 	ctx, cancel := context.WithCancelCause(parent)
 	s.handlerCtx = ctx
-	context.AfterFunc(s.alive, func() { cancel(redeliver.ErrLeaseLost) })
+	context.AfterFunc(s.lifetime, func() { cancel(redeliver.ErrLeaseLost) })
 }
 
 // end marks the session as ended, and cancels its handlers.
 func (s *session) end() {
-	s.dead.Store(true)
-	s.kill()
+	s.hasEnded.Store(true)
+	s.endLifetime()
 }
 
 // settle is [Session.Settle]. A failure ends the session, so that the next message of the task's key does not start.
 func (s *session) settle(t *task, verb Verb, after time.Duration) error {
-	if s.dead.Load() {
+	if s.hasEnded.Load() {
 		return errSessionEnded
 	}
 	err := s.Settle(&t.Delivery, verb, after)

@@ -42,17 +42,17 @@ type Session interface {
 	Close(ctx context.Context) error
 }
 
-// Window is how many unsettled deliveries the consumer wants: Places plus Held.
+// Window is the prefetch window. It says how many unsettled deliveries the consumer wants: Places plus Held.
 type Window struct {
 	// Places is the capacity for messages that a worker is handling or takes next.
 	Places int
 	// Held counts the messages that wait for something other than a worker, such as the end of their delay.
 	Held int
-	// Slack is how many more places a transport may take while messages wait, if resizing is slow.
+	// Slack is how many extra deliveries a transport may prefetch while messages wait, if resizing is slow.
 	Slack int
 	// Exact is true if handlers may be slow, so that a delivery beyond Slack would wait long for a worker.
 	Exact bool
-	// Paused is true if a transport that polls is to start no poll.
+	// Paused is true if a polling transport must not start another poll.
 	Paused bool
 }
 
@@ -99,14 +99,15 @@ type Leaser interface {
 }
 
 // Journal is a session that stores the history of unsettled messages, for the consumer that gets them next. Its broker
-// has the capability Journals. It is a [Leaser] whose Lost takes no lock, and its Receive may return [ErrRevoked].
+// has the capability Journals (Kafka). It is a [Leaser] whose Lost takes no lock, and its Receive may return
+// [ErrRevoked].
 type Journal interface {
 	// Begin comes before each call of the handler, and may wait for the broker. If the process ends before Wait or
 	// Settle, the next delivery may have a higher Count. After an error the handler is not called.
 	Begin(ctx context.Context, d *Delivery) error
 
-	// Wait stores the retry count with which a delivery continues, and when. It may replace the message's body and
-	// headers by equal ones.
+	// Wait stores the retry count with which a delivery continues, and its due time. It may replace the message's body
+	// and headers with copies.
 	Wait(d *Delivery, retries int, due time.Time)
 }
 

@@ -13,11 +13,11 @@ import (
 
 // work is one worker. It handles one task at a time, until the scheduler is closed.
 func (c *Consumer) work(worker int) {
-	var handling *task
+	var current *task
 	defer func() {
-		if handling == nil {
-			if c.cfg.Batch.Size == 0 { // else the successor could exceed Batch.Concurrency
-				c.vacancies.free <- struct{}{}
+		if current == nil {
+			if c.cfg.Batch.Size == 0 { // with batches, a replacement engine could then exceed Batch.Concurrency
+				c.workerHandoff.workerDone <- struct{}{}
 			}
 			c.workers.Done()
 			return
@@ -25,55 +25,55 @@ func (c *Consumer) work(worker int) {
 		go func() { // the handler has called runtime.Goexit, as testing's FailNow does
 			err := &redeliver.PanicError{}
 			c.counters.panicked.Add(1)
-			c.log.Error("the handler ended its goroutine; the message will be retried", messageAttrs(handling, "error", err)...)
-			c.handled(worker, handling, redeliver.Retry(err))
+			c.log.Error("the handler ended its goroutine; the message will be retried", messageAttrs(current, "error", err)...)
+			c.applyOutcome(worker, current, redeliver.Retry(err))
 			c.work(worker)
 		}()
 	}()
 	for t := c.scheduler.next(worker); t != nil; t = c.scheduler.next(worker) {
 		switch {
-		case t.session.dead.Load():
-			c.scheduler.done(worker, nil)
-			c.nextInLane(t, Action{}) // the broker has it again, and no handler has seen it
-		case t.lost():
-			c.scheduler.done(worker, nil)
+		case t.session.hasEnded.Load():
+			c.scheduler.finishTask(worker, nil)
+			c.nextInLane(t, Action{}) // the broker has requeued it, and no handler has seen it
+		case t.isLost():
+			c.scheduler.finishTask(worker, nil)
 			c.drop(t, redeliver.ErrLeaseLost)
-		case c.lanes != nil && c.lanes.failed(t):
-			c.scheduler.done(worker, nil)
+		case c.lanes != nil && c.lanes.hasFailed(t):
+			c.scheduler.finishTask(worker, nil)
 			c.decide(t, redeliver.Reject(redeliver.ErrSequenceFailed))
 		case t.session.journal != nil && t.session.journal.Begin(c.handlerCtx, &t.Delivery) != nil:
-			c.scheduler.done(worker, nil)
+			c.scheduler.finishTask(worker, nil)
 			c.requeue(t, redeliver.ErrDraining, 0)
 		default:
-			handling = t
+			current = t
 			outcome := c.handle(c.handlerCtx, t)
-			handling = nil
-			c.handled(worker, t, outcome)
+			current = nil
+			c.applyOutcome(worker, t, outcome)
 		}
 	}
 }
 
-// handled continues with a task whose handler has returned.
-func (c *Consumer) handled(worker int, t *task, o redeliver.Outcome) {
+// applyOutcome continues with a task whose handler has returned.
+func (c *Consumer) applyOutcome(worker int, t *task, o redeliver.Outcome) {
 	if o.Kind() != redeliver.OutcomeAck && c.wasInterrupted(t, o) {
-		c.scheduler.done(worker, nil)
+		c.scheduler.finishTask(worker, nil)
 		c.requeue(t, redeliver.ErrDraining, 0)
 		return
 	}
 	if errors.Is(o.Err(), ErrNotAttempted) {
-		c.putBack(worker, t)
+		c.reschedule(worker, t)
 		return
 	}
-	switch began, ended := c.scheduler.done(worker, &o); {
-	case began:
+	switch outageBegan, outageEnded := c.scheduler.finishTask(worker, &o); {
+	case outageBegan:
 		c.log.Error("every message fails: retries are slowed down until one succeeds", "error", o.Err())
-	case ended:
+	case outageEnded:
 		c.log.Info("a message succeeded: retries run at their normal pace")
 	}
 	if o.Kind() != redeliver.OutcomeAck {
 		c.decide(t, o)
 	} else if c.settle(t, Action{Fate: FateAcked, Verb: VerbAck}) {
-		c.free.put(t)
+		c.taskPool.put(t)
 	}
 }
 
@@ -81,29 +81,29 @@ func (c *Consumer) handled(worker int, t *task, o redeliver.Outcome) {
 // nothing is counted. The handler must pause the consumer first, or it gets the message again at once.
 var ErrNotAttempted = errors.New("the message was not attempted")
 
-// putBack makes a task wait as if no worker had taken it.
-func (c *Consumer) putBack(worker int, t *task) {
-	c.scheduler.done(worker, nil)
+// reschedule makes a task wait as if no worker had taken it.
+func (c *Consumer) reschedule(worker int, t *task) {
+	c.scheduler.finishTask(worker, nil)
 	if journal := t.session.journal; journal != nil {
 		journal.Wait(&t.Delivery, t.retries(), time.Time{})
 	}
 	c.scheduler.change(func(now time.Time) {
-		t.declined = c.scheduler.stopping
+		t.wasDeclined = c.scheduler.stopping
 		c.scheduler.add(t, now)
 	})
 }
 
 // wasInterrupted reports whether a handler failed because of a shutdown or a lost delivery, and not because of its message.
 func (c *Consumer) wasInterrupted(t *task, o redeliver.Outcome) bool {
-	if t.session.dead.Load() || t.lost() {
+	if t.session.hasEnded.Load() || t.isLost() {
 		return true
 	}
 	if !c.draining.Load() || o.Kind() == redeliver.OutcomeDefer {
 		return false
 	}
-	retries := o.Kind() == redeliver.OutcomeRetry && !errors.Is(o.Err(), redeliver.ErrPermanent)
+	isRetry := o.Kind() == redeliver.OutcomeRetry && !errors.Is(o.Err(), redeliver.ErrPermanent)
 	return errors.Is(o.Err(), context.Canceled) || errors.Is(o.Err(), redeliver.ErrDraining) ||
-		retries && c.handlerCtx.Err() != nil
+		isRetry && c.handlerCtx.Err() != nil
 }
 
 // handle returns the outcome for a task. If the session is a [Leaser], the handler's context derives from parent.
@@ -116,39 +116,41 @@ func (c *Consumer) handle(parent context.Context, t *task) redeliver.Outcome {
 	c.counters.handled.Add(1)
 	ctx := t.session.handlerCtx
 	if leaser := t.session.leaser; leaser != nil {
-		leased, release := leaser.Lease(parent, &t.Delivery)
+		leaseCtx, release := leaser.Lease(parent, &t.Delivery)
 		defer release()
-		ctx = leased
+		ctx = leaseCtx
 	}
 	timeout := c.cfg.HandlerTimeout
-	if c.cfg.Batch.Size > 0 { // it applies to each call of a batch, without the wait
+	if c.cfg.Batch.Size > 0 { // the timeout applies to the batch handler's call, not to the wait for a full batch
 		timeout = 0
 	}
-	if t.limit > 0 { // the consumer timeout runs from the delivery
-		left := max(t.limit-t.started.Sub(t.Received), t.limit/16)
-		timeout = min(cmp.Or(timeout, left), left)
+	if t.hangTimeout > 0 { // the consumer timeout runs from the delivery
+		remaining := max(t.hangTimeout-t.startedAt.Sub(t.Received), t.hangTimeout/16)
+		timeout = min(cmp.Or(timeout, remaining), remaining)
 	}
 	if c.probe == nil {
-		return c.handleWithin(ctx, msg, timeout)
+		return c.handleWithTimeout(ctx, msg, timeout)
 	}
-	begun := c.clock.Now()
+	startedAt := c.clock.Now()
 	t.ctx = c.probe.Begin(ctx, msg)
-	outcome := c.handleWithin(t.ctx, msg, timeout)
-	c.probe.End(t.ctx, msg, outcome, c.clock.Now().Sub(begun))
+	outcome := c.handleWithTimeout(t.ctx, msg, timeout)
+	c.probe.End(t.ctx, msg, outcome, c.clock.Now().Sub(startedAt))
 	return outcome
 }
 
-// handleWithin calls the handler under a timeout. 0 is none.
-func (c *Consumer) handleWithin(ctx context.Context, msg *redeliver.Message, timeout time.Duration) redeliver.Outcome {
+// handleWithTimeout calls the handler under a timeout. 0 is none.
+func (c *Consumer) handleWithTimeout(
+	ctx context.Context, msg *redeliver.Message, timeout time.Duration,
+) redeliver.Outcome {
 	if timeout == 0 {
-		outcome, _ := c.call(ctx, msg)
+		outcome, _ := c.callHandler(ctx, msg)
 		return outcome
 	}
 	cause := &redeliver.TimeoutError{Timeout: timeout}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, cause)
 	defer cancel()
-	outcome, panicked := c.call(ctx, msg)
-	if timedOut, _ := errors.AsType[*redeliver.TimeoutError](context.Cause(ctx)); timedOut != cause {
+	outcome, panicked := c.callHandler(ctx, msg)
+	if timeoutErr, _ := errors.AsType[*redeliver.TimeoutError](context.Cause(ctx)); timeoutErr != cause {
 		return outcome
 	}
 	c.counters.timedOut.Add(1)
@@ -159,12 +161,12 @@ func (c *Consumer) handleWithin(ctx context.Context, msg *redeliver.Message, tim
 }
 
 // timeoutOutcome returns the configured outcome of a timeout. Its default reason is the timeout and the handler's error.
-func timeoutOutcome(configured redeliver.Outcome, timedOut, returned error) redeliver.Outcome {
+func timeoutOutcome(configured redeliver.Outcome, timeoutErr, handlerErr error) redeliver.Outcome {
 	err := configured.Err()
 	if err == nil {
-		err = timedOut
-		if returned != nil {
-			err = fmt.Errorf("%w: %w", timedOut, returned)
+		err = timeoutErr
+		if handlerErr != nil {
+			err = fmt.Errorf("%w: %w", timeoutErr, handlerErr)
 		}
 	}
 	switch configured.Kind() {
@@ -179,8 +181,8 @@ func timeoutOutcome(configured redeliver.Outcome, timedOut, returned error) rede
 	}
 }
 
-// call calls the handler. A panic becomes a Retry.
-func (c *Consumer) call(ctx context.Context, msg *redeliver.Message) (outcome redeliver.Outcome, panicked bool) {
+// callHandler calls the handler. A panic becomes a Retry.
+func (c *Consumer) callHandler(ctx context.Context, msg *redeliver.Message) (outcome redeliver.Outcome, panicked bool) {
 	defer func() {
 		value := recover()
 		if value == nil {
@@ -193,13 +195,13 @@ func (c *Consumer) call(ctx context.Context, msg *redeliver.Message) (outcome re
 		outcome, panicked = redeliver.Retry(err), true
 	}()
 	outcome = c.handler.Handle(ctx, msg)
-	inspect(outcome.Err())
+	callErrorMethods(outcome.Err())
 	return outcome, false
 }
 
-// inspect calls the methods of a handler's error that the engine calls later. A typed nil pointer panics in some of
-// them, and here that counts as the handler's panic.
-func inspect(err error) {
+// callErrorMethods calls the methods of a handler's error that the engine calls later. A typed nil pointer panics in
+// some of them, and here that counts as the handler's panic.
+func callErrorMethods(err error) {
 	if err == nil {
 		return
 	}

@@ -12,10 +12,11 @@ import (
 
 // Host has the limits and the batches of one engine.
 type Host struct {
-	// The limits are those of redeliver.BatchConfig. Size is 0 if the consumer has none.
+	// The limits are those of redeliver.BatchConfig. Size is 0 if batching is not configured.
 	Size, Bytes, Concurrency int
 	Wait                     time.Duration
-	// AfterFunc is the engine's clock. Moving is told when goroutines wake or rest, for a clock that a test moves.
+	// AfterFunc is the engine's clock. Moving is called when goroutines wake or become idle, so that a test knows when
+	// to advance its clock.
 	AfterFunc func(time.Duration, func()) (stop func() bool)
 	Moving    func(change int)
 	// Call runs one call of a sink. It applies the timeout, and turns a panic into an error.
@@ -26,9 +27,10 @@ type Host struct {
 	OnUnconfigured func()
 
 	mu sync.Mutex
-	// open has the batch that each sink fills. ready are due, oldest first, and may still be open.
-	open  map[*Sink]*batch
-	ready []*batch
+	// openBatches has the batch that each sink fills. dueBatches has the batches that should run, oldest first. They
+	// may still accept members.
+	openBatches map[*Sink]*batch
+	dueBatches  []*batch
 	// running counts the batches whose calls have begun.
 	running  int
 	flushing bool
@@ -38,8 +40,8 @@ type Host struct {
 type Sink struct {
 	// Handle returns an error if the whole call has failed.
 	Handle func(context.Context, []*Member) error
-	// loneFailures counts the members that have failed alone since the last success.
-	loneFailures atomic.Int64
+	// singleFailures counts the members that have failed in a batch of one since the last success.
+	singleFailures atomic.Int64
 }
 
 // Member is one message in a batch.
@@ -65,8 +67,8 @@ type hostKey struct{}
 // With returns a context whose handlers join the host's batches.
 func (h *Host) With(ctx context.Context) context.Context { return context.WithValue(ctx, hostKey{}, h) }
 
-// Join adds a member to a batch and waits for its call. It returns an error if the member has failed alone, or if ctx
-// ended first. Without a host, the member is a batch of its own.
+// Join adds a member to a batch and waits for its call. It returns an error if the member has failed even in a batch of
+// one, or if ctx ended first. Without a host, the member is a batch of its own.
 func (s *Sink) Join(ctx context.Context, m *Member) error {
 	h, _ := ctx.Value(hostKey{}).(*Host)
 	if h == nil || h.Size == 0 {
@@ -90,13 +92,13 @@ func (s *Sink) Join(ctx context.Context, m *Member) error {
 func (h *Host) add(s *Sink, m *Member) *batch {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	b := h.open[s]
+	b := h.openBatches[s]
 	if b != nil && (len(b.members) == h.Size || h.Bytes > 0 && b.bytes+m.Bytes > h.Bytes) {
 		h.markDue(b)
 		b = nil
 	}
 	if b == nil {
-		b = h.begin(s)
+		b = h.openBatch(s)
 	}
 	b.members, b.bytes = append(b.members, m), b.bytes+m.Bytes
 	isFull := len(b.members) == h.Size || h.Bytes > 0 && b.bytes >= h.Bytes
@@ -112,14 +114,14 @@ func (h *Host) endWait(b *batch) {
 	h.markDue(b)
 }
 
-// begin opens a batch. h.mu is held.
-func (h *Host) begin(s *Sink) *batch {
+// openBatch opens a batch. h.mu is held.
+func (h *Host) openBatch(s *Sink) *batch {
 	b := &batch{sink: s}
 	b.stopTimer = h.AfterFunc(h.Wait, func() { h.endWait(b) })
-	if h.open == nil {
-		h.open = map[*Sink]*batch{}
+	if h.openBatches == nil {
+		h.openBatches = map[*Sink]*batch{}
 	}
-	h.open[s] = b
+	h.openBatches[s] = b
 	return b
 }
 
@@ -128,7 +130,7 @@ func (h *Host) Flush() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.flushing = true
-	for _, b := range h.open {
+	for _, b := range h.openBatches {
 		h.markDue(b)
 	}
 }
@@ -138,20 +140,20 @@ func (h *Host) markDue(b *batch) {
 	if !b.isDue {
 		b.isDue = true
 		b.stopTimer()
-		h.ready = append(h.ready, b)
+		h.dueBatches = append(h.dueBatches, b)
 		h.startNext()
 	}
 }
 
-// startNext is called with h.mu held.
+// startNext runs the oldest due batch, if the concurrency allows that. h.mu is held.
 func (h *Host) startNext() {
-	if len(h.ready) == 0 || h.running == h.Concurrency {
+	if len(h.dueBatches) == 0 || h.running == h.Concurrency {
 		return
 	}
-	b := h.ready[0]
-	h.ready[0], h.ready = nil, h.ready[1:]
-	if h.open[b.sink] == b {
-		delete(h.open, b.sink)
+	b := h.dueBatches[0]
+	h.dueBatches[0], h.dueBatches = nil, h.dueBatches[1:]
+	if h.openBatches[b.sink] == b {
+		delete(h.openBatches, b.sink)
 	}
 	h.running++
 	h.Moving(1)

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// outageAfter is the number of lone failures in a row after which halving is a waste.
+// outageAfter is how many single-message calls must fail in a row before an outage is assumed. Splitting a batch in
+// halves then only wastes calls.
 const outageAfter = 3
 
 // run calls the sink, and halves the parts that fail. In an outage it tries each member of a failed batch alone, which
@@ -19,15 +20,15 @@ func (h *Host) run(b *batch) {
 		if len(part) == 0 {
 			continue
 		}
-		if !isWhole && b.sink.loneFailures.Load() >= outageAfter {
+		if !isWhole && b.sink.singleFailures.Load() >= outageAfter {
 			parts, part = append(parts, part[1:]), part[:1]
 		}
 		switch err := h.call(b.sink, part); {
 		case err == nil:
-			b.sink.loneFailures.Store(0)
+			b.sink.singleFailures.Store(0)
 			h.finish(nil, part...)
 		case len(part) == 1:
-			b.sink.loneFailures.Add(1)
+			b.sink.singleFailures.Add(1)
 			h.finish(err, part...)
 		default:
 			parts = append(parts, part[len(part)/2:], part[:len(part)/2])
@@ -53,7 +54,8 @@ func (h *Host) finish(err error, members ...*Member) {
 	}
 }
 
-// call passes on the values of the first member's context. The call is cancelled once every member is.
+// call calls the sink with the values of the first member's context. The call is cancelled once the contexts of all
+// members are cancelled.
 func (h *Host) call(s *Sink, part []*Member) error {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(part[0].ctx))
 	defer cancel(nil)

@@ -1,5 +1,5 @@
-// Package leases keeps the unsettled deliveries of a session that fetches messages from a broker of streams. It bounds
-// their number, hands them to the engine in order, and cancels the handler of one that is lost.
+// Package leases keeps the unsettled deliveries of a session that fetches messages from NATS or Redis. It bounds
+// their number, hands them to the engine in order, and cancels the handler of a delivery that is lost.
 package leases
 
 import (
@@ -16,12 +16,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Lease is an unsettled delivery. K identifies its message in the stream, and M is the transport's own part.
+// Lease is an unsettled delivery. K identifies its message in the stream, and M is the transport's own data.
 type Lease[K comparable, M any] struct {
 	Key K
 	Own M
 	Tag uint64
-	// Received is when the lease began, and Renewed when it last began anew.
+	// Received is when the lease began, and Renewed when it was last extended.
 	Received, Renewed time.Time
 
 	// cancel ends the context of its handler; nil if none has run.
@@ -46,15 +46,15 @@ type Table[K comparable, M any] struct {
 
 	byTag map[uint64]*Lease[K, M]
 	byKey map[K]*Lease[K, M]
-	// arrived[next:] are the leases that Next has not returned yet.
-	arrived []*Lease[K, M]
-	next    int
-	// tags is the last tag.
-	tags   uint64
-	window consumer.Window
+	// arrivals[next:] are the leases that Next has not returned yet.
+	arrivals []*Lease[K, M]
+	next     int
+	// lastTag is the last tag.
+	lastTag uint64
+	window  consumer.Window
 }
 
-// New makes a table whose window has this size.
+// New makes a table whose prefetch window has this size.
 func New[K comparable, M any](size int) *Table[K, M] {
 	t := &Table[K, M]{byTag: map[uint64]*Lease[K, M]{}, byKey: map[K]*Lease[K, M]{}, window: consumer.Window{Places: size}}
 	t.Changed.L = t
@@ -62,10 +62,10 @@ func New[K comparable, M any](size int) *Table[K, M] {
 }
 
 // Admit starts a lease. The caller first ends an older lease of the same message.
-func (t *Table[K, M]) Admit(key K, own M, now time.Time) {
-	t.tags++
-	l := &Lease[K, M]{Key: key, Own: own, Tag: t.tags, Received: now, Renewed: now}
-	t.byTag[l.Tag], t.byKey[key], t.arrived = l, l, append(t.arrived, l)
+func (t *Table[K, M]) Admit(key K, data M, now time.Time) {
+	t.lastTag++
+	l := &Lease[K, M]{Key: key, Own: data, Tag: t.lastTag, Received: now, Renewed: now}
+	t.byTag[l.Tag], t.byKey[key], t.arrivals = l, l, append(t.arrivals, l)
 }
 
 // Forget ends a lease, and frees its place in the window.
@@ -98,30 +98,33 @@ func (t *Table[K, M]) Active() int { return len(t.byTag) - t.window.Held }
 // Places is the size of the window without the waiting messages.
 func (t *Table[K, M]) Places() int { return t.window.Places }
 
-// Next waits for the next delivery. It returns the cause if alive has ended, and io.EOF if none is left and drained says
-// that none will come.
-func (t *Table[K, M]) Next(alive context.Context, drained func() bool) (*Lease[K, M], error) {
+// Next waits for the next delivery. It returns the cause if sessionCtx has ended. It returns io.EOF if no delivery is
+// left and isDrained reports that no more will come.
+func (t *Table[K, M]) Next(sessionCtx context.Context, isDrained func() bool) (*Lease[K, M], error) {
 	t.Lock()
 	defer t.Unlock()
-	for len(t.arrived) == 0 && !drained() && alive.Err() == nil {
+	for len(t.arrivals) == 0 && !isDrained() && sessionCtx.Err() == nil {
 		t.Changed.Wait()
 	}
-	if alive.Err() != nil || len(t.arrived) == 0 {
-		return nil, cmp.Or(context.Cause(alive), io.EOF)
+	if sessionCtx.Err() != nil || len(t.arrivals) == 0 {
+		return nil, cmp.Or(context.Cause(sessionCtx), io.EOF)
 	}
-	l := t.arrived[t.next]
-	if t.arrived[t.next], t.next = nil, t.next+1; t.next > len(t.arrived)/2 {
-		t.arrived, t.next = slices.Delete(t.arrived, 0, t.next), 0
+	l := t.arrivals[t.next]
+	t.arrivals[t.next], t.next = nil, t.next+1
+	if t.next > len(t.arrivals)/2 {
+		t.arrivals, t.next = slices.Delete(t.arrivals, 0, t.next), 0
 	}
 	return l, nil
 }
 
-// Lease is [consumer.Leaser.Lease] for a session that lasts as long as alive.
-func (t *Table[K, M]) Lease(ctx, alive context.Context, d *consumer.Delivery) (leased context.Context, release func()) {
+// Lease is [consumer.Leaser.Lease] for a session that lasts as long as sessionCtx.
+func (t *Table[K, M]) Lease(
+	ctx, sessionCtx context.Context, d *consumer.Delivery,
+) (leased context.Context, release func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	t.Lock()
 	defer t.Unlock()
-	if l := t.byTag[d.Tag]; l != nil && alive.Err() == nil {
+	if l := t.byTag[d.Tag]; l != nil && sessionCtx.Err() == nil {
 		l.cancel = cancel
 	} else {
 		cancel(redeliver.ErrLeaseLost)
