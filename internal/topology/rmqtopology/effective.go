@@ -91,8 +91,12 @@ func (p Policy) matches(q Queue) (matches, known bool) {
 	if p.ownerQueue != "" && p.ownerQueue != q.Name { // first, because every queue of a vhost may have its own policy
 		return false, true
 	}
+	ownType := string(q.Type) + "_queues"
+	if q.Type == "stream" {
+		ownType = "streams"
+	}
 	switch p.ApplyTo {
-	case "all", "queues", "", string(q.Type) + "_queues":
+	case "all", "queues", "", ownType:
 	default:
 		return false, true
 	}

@@ -69,6 +69,11 @@ func TestRisks(t *testing.T) {
 	loop := policies{policy("p", "^jobs$", 0, toPause), policy("w", "^pause$", 0, `'message-ttl':5`)}
 	operator := policy("cap", "^jobs$", 0, `'max-length':3`)
 	operator.Operator = true
+	forStreams := func(pattern, definition string) Change {
+		change := put("p", pattern, 0, definition)
+		change.New.ApplyTo = "streams"
+		return change
+	}
 	for name, test := range map[string]struct {
 		before     policies
 		change     Change
@@ -95,8 +100,13 @@ func TestRisks(t *testing.T) {
 			before: policies{policy("p", "^log$", 0, `'max-age':'2D'`)},
 			change: put("p", "^log$", 0, `'max-age':'1M'`),
 		},
-		"a delete, with a twin": {before: policies{routed, policy("q", "^jobs$", 1, route)}, change: Change{Old: "p"}},
+		"a delete, with a twin":                         {before: policies{routed, policy("q", "^jobs$", 1, route)}, change: Change{Old: "p"}},
+		"a policy for streams that matches only queues": {change: forStreams("^(jobs|ledger)$", `'max-length-bytes':1`)},
 
+		"a retention for streams only": {
+			change: forStreams(".*", `'max-age':'1h'`),
+			want:   []string{`deletes 0:oldest messages of stream "log"`},
+		},
 		"a delete": {
 			before: policies{routed},
 			change: Change{Old: "p"},
