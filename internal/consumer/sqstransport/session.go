@@ -104,7 +104,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 			return s.endError()
 		case l, more := <-s.inbox:
 			if !more {
-				return io.EOF
+				return cmp.Or(s.endError(), io.EOF) // an error closes the inbox too
 			}
 			*d = consumer.Delivery{Message: MessageOf(l.message), Count: l.receiveCount - 1, Tag: l.tag, Received: l.receivedAt}
 			if !s.Lost(d) {
