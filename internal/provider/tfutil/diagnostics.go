@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// Sentence writes an error as the detail of a diagnostic.
+// Sentence formats an error as the detail of a diagnostic, with a capital letter and final punctuation.
 func Sentence(err error) string {
 	text := err.Error()
 	first, size := utf8.DecodeRuneInString(text)
@@ -25,22 +25,22 @@ func Sentence(err error) string {
 	return text
 }
 
-// attributeForm matches an attribute path, such as retry.max_retries, as the first word of a validation error.
-var attributeForm = regexp.MustCompile(`^([a-z]+(?:_[a-z]+)*)(?:\.([a-z_]+))?:?$`)
+// attributePathPattern matches an attribute path, such as retry.max_retries, as the first word of a validation error.
+var attributePathPattern = regexp.MustCompile(`^([a-z]+(?:_[a-z]+)*)(?:\.([a-z_]+))?:?$`)
 
 // attributeOf returns the attribute that an error's text starts with. A word without "." or "_" does not count, because
 // it may be ordinary prose.
 func attributeOf(err error) (path.Path, bool) {
 	word, _, _ := strings.Cut(err.Error(), " ")
-	parts := attributeForm.FindStringSubmatch(word)
+	parts := attributePathPattern.FindStringSubmatch(word)
 	if parts == nil || !strings.ContainsAny(word, "._") {
 		return path.Empty(), false
 	}
-	at := path.Root(parts[1])
+	attrPath := path.Root(parts[1])
 	if parts[2] != "" {
-		at = at.AtName(parts[2])
+		attrPath = attrPath.AtName(parts[2])
 	}
-	return at, true
+	return attrPath, true
 }
 
 // AddError adds a non-nil err to diags, with notes appended. If the error's text starts with an attribute name, the
@@ -50,8 +50,8 @@ func AddError(diags *diag.Diagnostics, summary string, err error, notes ...strin
 		return
 	}
 	detail := Sentence(err) + strings.Join(notes, "")
-	if at, ok := attributeOf(err); ok {
-		diags.AddAttributeError(at, summary, detail)
+	if attrPath, ok := attributeOf(err); ok {
+		diags.AddAttributeError(attrPath, summary, detail)
 	} else {
 		diags.AddError(summary, detail)
 	}

@@ -50,7 +50,7 @@ func DynamicValue(value attr.Value) (decoded any, known bool, err error) {
 	case types.Bool:
 		return v.ValueBool(), true, nil
 	case types.Number:
-		return number(v.ValueBigFloat())
+		return decodeNumber(v.ValueBigFloat())
 	case types.Int64:
 		return v.ValueInt64(), true, nil
 	case types.Float64:
@@ -72,7 +72,7 @@ func DynamicValue(value attr.Value) (decoded any, known bool, err error) {
 	}
 }
 
-func number(f *big.Float) (any, bool, error) {
+func decodeNumber(f *big.Float) (any, bool, error) {
 	if n, accuracy := f.Int64(); accuracy == big.Exact {
 		return n, true, nil
 	}
@@ -139,9 +139,9 @@ func AllKnown(elements []attr.Value) bool {
 	return true
 }
 
-// UnknownOf is the unknown value of a type.
-func UnknownOf(ctx context.Context, of attr.Type) attr.Value {
-	value, err := of.ValueFromTerraform(ctx, tftypes.NewValue(of.TerraformType(ctx), tftypes.UnknownValue))
+// UnknownOf returns the unknown value of a type.
+func UnknownOf(ctx context.Context, attrType attr.Type) attr.Value {
+	value, err := attrType.ValueFromTerraform(ctx, tftypes.NewValue(attrType.TerraformType(ctx), tftypes.UnknownValue))
 	if err != nil {
 		return types.DynamicUnknown() // every attribute type takes an unknown value
 	}
@@ -171,20 +171,20 @@ func AttrValue(value any) attr.Value {
 		return types.NumberValue(big.NewFloat(v))
 	case []any:
 		elements := make([]attr.Value, len(v))
-		kinds := make([]attr.Type, len(v))
+		valueTypes := make([]attr.Type, len(v))
 		for i := range v {
 			elements[i] = AttrValue(v[i])
-			kinds[i] = elements[i].Type(context.Background())
+			valueTypes[i] = elements[i].Type(context.Background())
 		}
-		return types.TupleValueMust(kinds, elements)
+		return types.TupleValueMust(valueTypes, elements)
 	case map[string]any:
 		fields := make(map[string]attr.Value, len(v))
-		kinds := make(map[string]attr.Type, len(v))
+		valueTypes := make(map[string]attr.Type, len(v))
 		for key := range v {
 			fields[key] = AttrValue(v[key])
-			kinds[key] = fields[key].Type(context.Background())
+			valueTypes[key] = fields[key].Type(context.Background())
 		}
-		return types.ObjectValueMust(kinds, fields)
+		return types.ObjectValueMust(valueTypes, fields)
 	default:
 		return types.DynamicNull()
 	}

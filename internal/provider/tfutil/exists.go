@@ -21,7 +21,7 @@ const WarningForeignFailureQueue = "foreign_dead_end"
 // happens if the configuration has the queue's literal name instead of a reference to its resource.
 const RouteWait = 10 * time.Second
 
-// ShiftAdvice is the fix for a queue that passes from one resource to another. Terraform cannot move an instance to an
-// index that is already in the state, so a count list cannot be repaired in place.
+// ShiftAdvice tells the user what to do if a queue moves from one resource address to another. Terraform cannot move
+// an instance to an index that is already in the state, so a count list cannot be repaired in place.
 const ShiftAdvice = "If only the address changed, such as a for_each key, add a moved block. If the items of a list " +
 	"have shifted, change count to for_each, and add a moved block from each old index to its key."

@@ -14,8 +14,8 @@ type Gone struct {
 	objects []string
 }
 
-// goneListed is how many objects an error lists. Terraform shows the others as destroyed.
-const goneListed = 20
+// maxListedDeletions is how many objects an error lists. Terraform shows the others as destroyed.
+const maxListedDeletions = 20
 
 // Add records a deleted object. object is the text that errors show.
 func (g *Gone) Add(object string) {
@@ -24,23 +24,23 @@ func (g *Gone) Add(object string) {
 	g.objects = append(g.objects, object)
 }
 
-// Restored notes that an object exists again.
+// Restored records that a deleted object was recreated.
 func (g *Gone) Restored(object string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.objects = slices.DeleteFunc(g.objects, func(have string) bool { return have == object })
+	g.objects = slices.DeleteFunc(g.objects, func(entry string) bool { return entry == object })
 }
 
-// String says what is gone and how to restore it; "" if nothing is.
+// String lists the deleted objects and explains how to recreate them. It returns "" if there are none.
 func (g *Gone) String() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(g.objects) == 0 {
 		return ""
 	}
-	list := strings.Join(g.objects[:min(len(g.objects), goneListed)], "\n  ")
-	if more := len(g.objects) - goneListed; more > 0 {
-		list += fmt.Sprintf("\n  and %d more", more)
+	list := strings.Join(g.objects[:min(len(g.objects), maxListedDeletions)], "\n  ")
+	if unlistedCount := len(g.objects) - maxListedDeletions; unlistedCount > 0 {
+		list += fmt.Sprintf("\n  and %d more", unlistedCount)
 	}
 	return "\nThis apply has already deleted:\n  " + list + "\nTo recreate them, empty, apply a configuration that has them."
 }

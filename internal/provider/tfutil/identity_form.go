@@ -68,7 +68,8 @@ func (f IdentityForm) Identify(ctx context.Context, state *tfsdk.State, identity
 		return
 	}
 	var id types.String
-	if diags.Append(state.GetAttribute(ctx, path.Root("id"), &id)...); id.ValueString() == "" {
+	diags.Append(state.GetAttribute(ctx, path.Root("id"), &id)...)
+	if id.ValueString() == "" {
 		return
 	}
 	f.IdentifyAs(ctx, id.ValueString(), identity, diags)
@@ -77,14 +78,14 @@ func (f IdentityForm) Identify(ctx context.Context, state *tfsdk.State, identity
 // IdentifyAs sets an identity from an import id. It always sets the convention, so that the identity does not depend on
 // a default.
 func (f IdentityForm) IdentifyAs(ctx context.Context, text string, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
-	form, params := make([]string, len(f.Segments)), make([]string, len(f.Params))
+	segmentNames, params := make([]string, len(f.Segments)), make([]string, len(f.Params))
 	for i, part := range f.Segments {
-		form[i] = part.Name
+		segmentNames[i] = part.Name
 	}
 	for i, part := range f.Params {
 		params[i] = part.Name
 	}
-	id, err := ParseImportID(text, strings.Join(form, "/"), params...)
+	id, err := ParseImportID(text, strings.Join(segmentNames, "/"), params...)
 	if err != nil {
 		AddError(diags, "Could not determine the resource's identity", err)
 		return
@@ -92,7 +93,7 @@ func (f IdentityForm) IdentifyAs(ctx context.Context, text string, identity *tfs
 	set := func(name string, value types.String) {
 		diags.Append(identity.SetAttribute(ctx, path.Root(name), value)...)
 	}
-	for i, name := range form {
+	for i, name := range segmentNames {
 		set(name, types.StringValue(id.Segments[i]))
 	}
 	for _, name := range params {

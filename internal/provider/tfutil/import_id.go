@@ -11,9 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// ImportID is the identifier that every resource is imported by and shows as
-// its id: path segments and parameters, each percent-encoded, so that a name
-// may hold any byte:
+// ImportID is a resource's import id, which is also its id attribute. It consists of path segments and query
+// parameters. Each is percent-encoded, so a name may contain any byte:
 //
 //	%2F/orders?convention=shove&consumer_group=eu
 type ImportID struct {
@@ -21,7 +20,7 @@ type ImportID struct {
 	Params   map[string]string
 }
 
-// String writes the identifier. Parameters are in alphabetical order and left out if they are empty.
+// String formats the identifier. Parameters are in alphabetical order and left out if they are empty.
 func (id ImportID) String() string {
 	var b strings.Builder
 	for i, segment := range id.Segments {
@@ -53,22 +52,23 @@ func EncodeSegment(s string) string { return strings.ReplaceAll(url.QueryEscape(
 // ParseImportID reads an identifier of the given form, such as "VHOST/TOPIC",
 // that may have the given parameters.
 func ParseImportID(text, form string, params ...string) (ImportID, error) {
-	want := strings.Split(form, "/")
+	segmentNames := strings.Split(form, "/")
 	example := make([]string, 0, len(params))
 	for _, p := range params {
 		example = append(example, p+"=...")
 	}
-	full := form
+	fullSyntax := form
 	if len(example) > 0 {
-		full += "?" + strings.Join(example, "&")
+		fullSyntax += "?" + strings.Join(example, "&")
 	}
-	fail := func(why string) (ImportID, error) {
-		return ImportID{}, fmt.Errorf("import id %q: %s; write it as %s, each part percent-encoded (the default vhost is %%2F, a slash in a name %%2F, a percent sign %%25)", text, why, full)
+	fail := func(reason string) (ImportID, error) {
+		return ImportID{}, fmt.Errorf("import id %q: %s; write it as %s, each part percent-encoded "+
+			"(the default vhost is %%2F, a slash in a name %%2F, a percent sign %%25)", text, reason, fullSyntax)
 	}
 	head, query, _ := strings.Cut(text, "?")
 	parts := strings.Split(head, "/")
-	if len(parts) != len(want) {
-		return fail(fmt.Sprintf("it has %d parts separated by slashes and %d are expected", len(parts), len(want)))
+	if len(parts) != len(segmentNames) {
+		return fail(fmt.Sprintf("it has %d parts separated by slashes and %d are expected", len(parts), len(segmentNames)))
 	}
 	id := ImportID{Params: map[string]string{}}
 	for i, part := range parts {
@@ -77,7 +77,7 @@ func ParseImportID(text, form string, params ...string) (ImportID, error) {
 			return fail(err.Error())
 		}
 		if decoded == "" {
-			return fail("the part " + want[i] + " is empty")
+			return fail("the part " + segmentNames[i] + " is empty")
 		}
 		id.Segments = append(id.Segments, decoded)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 )
 
-// ManagedResource is a resource that can be imported, and so listed.
+// ManagedResource is a resource that can be imported, which a list resource needs to return its state.
 type ManagedResource interface {
 	resource.ResourceWithConfigure
 	resource.ResourceWithImportState
@@ -16,12 +16,14 @@ type ManagedResource interface {
 
 // IncludeResource imports and reads a resource, and adds the resulting state to a list result.
 func IncludeResource(ctx context.Context, managed ManagedResource, id string, result *list.ListResult) {
-	imported := resource.ImportStateResponse{State: tfsdk.State{Raw: result.Resource.Raw, Schema: result.Resource.Schema}}
-	managed.ImportState(ctx, resource.ImportStateRequest{ID: id}, &imported)
-	read := resource.ReadResponse{State: imported.State, Diagnostics: imported.Diagnostics}
-	if !read.Diagnostics.HasError() {
-		managed.Read(ctx, resource.ReadRequest{State: imported.State}, &read)
+	importResp := resource.ImportStateResponse{
+		State: tfsdk.State{Raw: result.Resource.Raw, Schema: result.Resource.Schema},
 	}
-	result.Diagnostics.Append(read.Diagnostics...)
-	result.Resource.Raw = read.State.Raw
+	managed.ImportState(ctx, resource.ImportStateRequest{ID: id}, &importResp)
+	readResp := resource.ReadResponse{State: importResp.State, Diagnostics: importResp.Diagnostics}
+	if !readResp.Diagnostics.HasError() {
+		managed.Read(ctx, resource.ReadRequest{State: importResp.State}, &readResp)
+	}
+	result.Diagnostics.Append(readResp.Diagnostics...)
+	result.Resource.Raw = readResp.State.Raw
 }

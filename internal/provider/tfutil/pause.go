@@ -20,7 +20,7 @@ func PausedAttribute() schema.Attribute {
 	}
 }
 
-// ManifestValue is a topic's manifest attribute.
+// ManifestValue returns the value of a topic's manifest attribute, which is unknown if paused is unknown.
 func ManifestValue(m topology.Manifest, paused types.Bool) types.String {
 	if paused.IsUnknown() {
 		return types.StringUnknown()
@@ -35,9 +35,9 @@ func SameExceptPause(state, plan tftypes.Value) bool {
 	if state.As(&before) != nil || plan.As(&after) != nil || len(before) != len(after) {
 		return false
 	}
-	toggles := !before["paused"].Equal(after["paused"])
+	togglesPause := !before["paused"].Equal(after["paused"])
 	for name, value := range after {
-		if exempt := toggles && (name == "paused" || name == "manifest"); !exempt && !value.Equal(before[name]) {
+		if mayDiffer := togglesPause && (name == "paused" || name == "manifest"); !mayDiffer && !value.Equal(before[name]) {
 			return false
 		}
 	}

@@ -11,13 +11,13 @@ import (
 // IsSecondPlan reports whether a plan without prior state is the create half of a replacement. Such a plan still has
 // the private state of the replaced resource.
 func IsSecondPlan(ctx context.Context, private PrivateState) bool {
-	passed, _ := private.GetKey(ctx, passedKey)
-	return len(passed) > 0
+	storedValue, _ := private.GetKey(ctx, deleteAnywayKey)
+	return len(storedValue) > 0
 }
 
-// passedKey is the private state key under which a plan passes delete_non_empty, or an exchange's delete_in_use, to the
-// Delete of a replacement. That Delete sees only the prior state.
-const passedKey = "delete_anyway"
+// deleteAnywayKey is the private state key under which a plan passes the attribute delete_non_empty, or an exchange's
+// delete_in_use, to the Delete of a replacement. That Delete sees only the prior state.
+const deleteAnywayKey = "delete_anyway"
 
 // PrivateState is the part of the framework's private state that is used here.
 type PrivateState interface {
@@ -25,19 +25,20 @@ type PrivateState interface {
 	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
 }
 
-// PassToDelete hands delete_non_empty of the configuration to the delete of a replacement, which sees the old state.
+// PassToDelete stores the configured delete_non_empty in the private state. The Delete of a replacement would
+// otherwise see only the old value.
 func PassToDelete(ctx context.Context, private PrivateState, value types.Bool, diags *diag.Diagnostics) {
 	text := "false"
 	if value.ValueBool() {
 		text = "true"
 	}
-	diags.Append(private.SetKey(ctx, passedKey, []byte(text))...)
+	diags.Append(private.SetKey(ctx, deleteAnywayKey, []byte(text))...)
 }
 
 // DeleteAnyway returns the value that [PassToDelete] stored, or the state's value if none was stored.
 func DeleteAnyway(ctx context.Context, private PrivateState, state types.Bool) bool {
-	passed, _ := private.GetKey(ctx, passedKey)
-	switch string(passed) {
+	storedValue, _ := private.GetKey(ctx, deleteAnywayKey)
+	switch string(storedValue) {
 	case "true":
 		return true
 	case "false":
@@ -49,17 +50,17 @@ func DeleteAnyway(ctx context.Context, private PrivateState, state types.Bool) b
 
 // ClearPassed removes the value that [PassToDelete] stored. A refused Delete calls it.
 func ClearPassed(ctx context.Context, private PrivateState, diags *diag.Diagnostics) {
-	diags.Append(private.SetKey(ctx, passedKey, []byte("null"))...)
+	diags.Append(private.SetKey(ctx, deleteAnywayKey, []byte("null"))...)
 }
 
 // importedKey marks a resource that this run imports, or moves in from another provider. The next refresh clears it.
 const importedKey = "imported"
 
 // NoteImported records in a Read whether the resource is being imported.
-func NoteImported(ctx context.Context, imported bool, resp *resource.ReadResponse) {
+func NoteImported(ctx context.Context, isImport bool, resp *resource.ReadResponse) {
 	switch {
 	case resp.Private == nil: // called from a list resource, which keeps no state
-	case imported:
+	case isImport:
 		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, []byte("true"))...)
 	case WasImported(ctx, resp.Private):
 		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, []byte("false"))...)

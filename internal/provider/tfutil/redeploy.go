@@ -10,8 +10,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// WarnOfRedeploy warns if consumers need the planned manifest, and gives the order. It is silent if a manifest is null
-// or unknown, and during an import, whose manifest no consumer has.
+// WarnOfRedeploy warns if consumers must be redeployed with the planned manifest, and says in which order to apply and
+// redeploy. It also warns if the plan pauses the topic. It does nothing if a manifest is null or unknown, or during an
+// import, because no consumer uses the imported manifest yet.
 func WarnOfRedeploy(ctx context.Context, private PrivateState, broker topology.Broker, state, plan types.String, diags *diag.Diagnostics) {
 	if state.Equal(plan) || WasImported(ctx, private) {
 		return

@@ -30,7 +30,8 @@ var RetryTypes = map[string]attr.Type{
 	"max_retries": types.Int64Type, "delays": types.ListType{ElemType: types.StringType}, "give_up_after": types.StringType, "jitter": types.Float64Type,
 }
 
-// RetryAttribute is the retry policy of a topic whose broker delays messages in place.
+// RetryAttribute returns the schema of a topic's retry policy, for brokers that delay a message without moving it to
+// another queue.
 func RetryAttribute(description, delaysDescription string) schema.SingleNestedAttribute {
 	return schema.SingleNestedAttribute{
 		Optional: true, MarkdownDescription: description,
@@ -57,7 +58,7 @@ func RetryAttribute(description, delaysDescription string) schema.SingleNestedAt
 	}
 }
 
-// RetryPolicy reads a known [RetryAttribute], with defaults for what it leaves out.
+// RetryPolicy reads a fully known [RetryAttribute] value, and uses defaults for omitted fields.
 func RetryPolicy(ctx context.Context, retry types.Object, diags *diag.Diagnostics) topology.RetryPolicy {
 	policy := topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter}
 	if retry.IsNull() {
@@ -68,25 +69,26 @@ func RetryPolicy(ctx context.Context, retry types.Object, diags *diag.Diagnostic
 		diags.Append(d...)
 		return policy
 	}
-	at := path.Root("retry")
+	attrPath := path.Root("retry")
 	if !r.MaxRetries.IsNull() {
 		policy.MaxRetries = int(r.MaxRetries.ValueInt64())
 	}
 	if !r.Jitter.IsNull() {
 		policy.Jitter = r.Jitter.ValueFloat64()
 	}
-	policy.GiveUpAfter = DurationOf(at.AtName("give_up_after"), r.GiveUpAfter, "no message would ever be retried: use retry.max_retries = 0 for that", diags)
+	policy.GiveUpAfter = DurationOf(attrPath.AtName("give_up_after"), r.GiveUpAfter,
+		"no message would ever be retried: use retry.max_retries = 0 for that", diags)
 	if !r.Delays.IsNull() {
 		delays, _, err := Durations(ctx, r.Delays)
 		if err != nil {
-			diags.AddAttributeError(at.AtName("delays"), "Invalid retry policy", Sentence(err))
+			diags.AddAttributeError(attrPath.AtName("delays"), "Invalid retry policy", Sentence(err))
 		}
 		policy.Delays = delays
 	}
 	return policy
 }
 
-// RetryValue is the [RetryAttribute] of an imported topic.
+// RetryValue returns the [RetryAttribute] value of an imported topic.
 func RetryValue(maxRetries types.Int64, delays []time.Duration) types.Object {
 	list := types.ListNull(types.StringType)
 	if len(delays) > 0 {
@@ -101,17 +103,18 @@ func RetryValue(maxRetries types.Int64, delays []time.Duration) types.Object {
 	})
 }
 
-// DurationOf reads a duration; 0 if it is null or unknown. If noZero gives a reason, "0s" is refused.
-func DurationOf(at path.Path, text types.String, noZero string, diags *diag.Diagnostics) time.Duration {
+// DurationOf parses a duration attribute. It returns 0 if text is null or unknown. If zeroReason is not empty, "0s" is
+// an error, and zeroReason explains why.
+func DurationOf(attrPath path.Path, text types.String, zeroReason string, diags *diag.Diagnostics) time.Duration {
 	if text.IsNull() || text.IsUnknown() {
 		return 0
 	}
 	d, err := topology.ParseDuration(text.ValueString())
-	if err == nil && d == 0 && noZero != "" {
-		err = fmt.Errorf("%s is 0s: %s; leave it out for the default", at, noZero)
+	if err == nil && d == 0 && zeroReason != "" {
+		err = fmt.Errorf("%s is 0s: %s; leave it out for the default", attrPath, zeroReason)
 	}
 	if err != nil {
-		diags.AddAttributeError(at, "Invalid duration", Sentence(err))
+		diags.AddAttributeError(attrPath, "Invalid duration", Sentence(err))
 	}
 	return d
 }

@@ -22,30 +22,33 @@ type Run struct {
 	// Refreshed is set once this run refreshes a resource, which marks it as a plan. Applying is set once it writes.
 	Refreshed, Applying atomic.Bool
 
-	noted sync.Mutex
-	// seen has the objects in the state that were refreshed so far.
-	seen map[string]bool
-	// created has the objects that this run created. It distinguishes two resources with the same name from an object
-	// that already existed.
-	created map[string]bool
-	// adopted are the objects that this run adopted and must not delete. Under create_before_destroy a replacement
-	// adopts the same object that its predecessor is then told to destroy.
-	adopted sync.Map
+	mu sync.Mutex
+	// seenKeys has the keys of the objects in the Terraform state that were refreshed so far.
+	seenKeys map[string]bool
+	// createdKeys has the keys of the objects that this run created. It distinguishes two resources with the same name
+	// from an object that already existed.
+	createdKeys map[string]bool
+	// adoptedKeys has the keys of the existing objects that this run took over and must not delete. Under
+	// create_before_destroy a replacement adopts the same object that its predecessor is then told to destroy.
+	adoptedKeys sync.Map
 }
 
-// NewRun returns the run of one broker. A convention that is null is the default one.
+// NewRun returns the run of one broker. A null convention selects the default convention.
 func NewRun(convention, consumerGroup types.String) *Run {
 	if convention.IsNull() {
 		convention = types.StringValue(string(topology.Redeliver))
 	}
-	return &Run{convention: convention, consumerGroup: consumerGroup, seen: map[string]bool{}, created: map[string]bool{}}
+	return &Run{
+		convention: convention, consumerGroup: consumerGroup, seenKeys: map[string]bool{}, createdKeys: map[string]bool{},
+	}
 }
 
-// Names are a topic's convention and consumer group as configured, or else the provider's defaults, or else the state's.
-func (rt *Run) Names(convention, group, hadConvention, hadGroup types.String) (types.String, types.String) {
-	convention = Defaulted(convention, rt.convention, hadConvention)
+// Names returns a topic's convention and consumer group. [Defaulted] chooses each from the configuration, the
+// provider's default and the state.
+func (rt *Run) Names(convention, group, stateConvention, stateGroup types.String) (types.String, types.String) {
+	convention = Defaulted(convention, rt.convention, stateConvention)
 	if convention.IsUnknown() || topology.Convention(convention.ValueString()).HasConsumerGroups() {
-		group = Defaulted(group, rt.consumerGroup, hadGroup)
+		group = Defaulted(group, rt.consumerGroup, stateGroup)
 	}
 	return convention, group
 }
@@ -60,51 +63,51 @@ func (rt *Run) AsksLive(exists bool) bool {
 
 // See records that these objects are in the state.
 func (rt *Run) See(keys ...string) {
-	rt.noted.Lock()
-	defer rt.noted.Unlock()
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
 	for _, key := range keys {
-		rt.seen[key] = true
+		rt.seenKeys[key] = true
 	}
 }
 
 // WasSeen reports whether an object is in the part of the state that was refreshed so far.
 func (rt *Run) WasSeen(key string) bool {
-	rt.noted.Lock()
-	defer rt.noted.Unlock()
-	return rt.seen[key]
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	return rt.seenKeys[key]
 }
 
-// NoteCreated notes that this run made an object.
+// NoteCreated records that this run created an object.
 func (rt *Run) NoteCreated(key string) {
-	rt.noted.Lock()
-	defer rt.noted.Unlock()
-	rt.created[key] = true
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	rt.createdKeys[key] = true
 }
 
-// ForgetCreated notes that an object is gone.
+// ForgetCreated undoes [Run.NoteCreated] for an object that no longer exists.
 func (rt *Run) ForgetCreated(key string) {
-	rt.noted.Lock()
-	defer rt.noted.Unlock()
-	delete(rt.created, key)
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	delete(rt.createdKeys, key)
 }
 
-// WasCreated reports whether this run made an object.
+// WasCreated reports whether this run created an object.
 func (rt *Run) WasCreated(key string) bool {
-	rt.noted.Lock()
-	defer rt.noted.Unlock()
-	return rt.created[key]
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	return rt.createdKeys[key]
 }
 
 // NoteAdopted notes that this run took an object over.
-func (rt *Run) NoteAdopted(key string) { rt.adopted.Store(key, true) }
+func (rt *Run) NoteAdopted(key string) { rt.adoptedKeys.Store(key, true) }
 
 // WasAdopted reports whether this run took an object over.
 func (rt *Run) WasAdopted(key string) bool {
-	_, adopted := rt.adopted.Load(key)
+	_, adopted := rt.adoptedKeys.Load(key)
 	return adopted
 }
 
-// KeyedLocks serialises work on objects of one name.
+// KeyedLocks is a set of mutexes, one for each key. It serialises work on the same object.
 type KeyedLocks struct {
 	mu    sync.Mutex
 	locks map[string]*sync.Mutex
@@ -113,7 +116,7 @@ type KeyedLocks struct {
 // Lock locks all keys, in sorted order to avoid deadlocks, and returns a function that unlocks them.
 func (k *KeyedLocks) Lock(keys ...string) (release func()) {
 	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
-	held := make([]*sync.Mutex, 0, len(keys))
+	heldLocks := make([]*sync.Mutex, 0, len(keys))
 	for _, key := range keys {
 		k.mu.Lock()
 		if k.locks == nil {
@@ -126,16 +129,17 @@ func (k *KeyedLocks) Lock(keys ...string) (release func()) {
 		}
 		k.mu.Unlock()
 		l.Lock()
-		held = append(held, l)
+		heldLocks = append(heldLocks, l)
 	}
 	return func() {
-		for _, l := range held {
+		for _, l := range heldLocks {
 			l.Unlock()
 		}
 	}
 }
 
-// Defaulted is an attribute as it is configured, or else the provider's default, or else what the state has.
+// Defaulted returns the configured value, or the provider's default, fallback, if that value is null. It returns the
+// state's value in place of a default that is not known yet.
 func Defaulted(configured, fallback, state types.String) types.String {
 	switch {
 	case !configured.IsNull():
@@ -148,22 +152,22 @@ func Defaulted(configured, fallback, state types.String) types.String {
 }
 
 // RuntimeOf finds a broker's runtime, of type T, in the provider data that every resource receives.
-func RuntimeOf[T any](data any, found *T, diags *diag.Diagnostics) {
+func RuntimeOf[T any](data any, target *T, diags *diag.Diagnostics) {
 	if data == nil {
 		return // only validation runs without a configured provider
 	}
 	runtimes, _ := data.([]any)
 	for _, rt := range runtimes {
 		if rt, ok := rt.(T); ok {
-			*found = rt
+			*target = rt
 			return
 		}
 	}
 	diags.AddError("Unexpected provider data", fmt.Sprintf("The provider passed %T to a resource. This is a bug in the provider.", data))
 }
 
-// ObjectKey names a queue or exchange across the run.
+// ObjectKey returns the map key that identifies a broker object, such as a queue or exchange, within a run.
 func ObjectKey(kind, vhost, name string) string { return kind + "\x00" + vhost + "\x00" + name }
 
-// TypeName is what every resource's name starts with.
+// TypeName is the provider's name, and the prefix of every resource type.
 const TypeName = "redeliver"

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// Service is what one broker adds to the provider.
+// Service is one broker's part of the provider: its settings, resources, data sources and actions.
 type Service struct {
 	// Name and Schema describe the provider attribute that configures the broker.
 	Name   string
@@ -30,6 +30,6 @@ type Service struct {
 type Setup struct {
 	Version                   string
 	Convention, ConsumerGroup types.String
-	// Getenv reads the environment variables that stand in for attributes.
+	// Getenv reads the environment variables that provide defaults for the provider's attributes.
 	Getenv func(string) string
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// TimeoutsAttribute is the framework's attribute with a description and this provider's duration syntax. Read its
-// values with [Timeout].
+// TimeoutsAttribute returns the framework's timeouts attribute with a description and this provider's duration syntax.
+// Read its values with [Timeout].
 func TimeoutsAttribute(ctx context.Context, opts timeouts.Opts) schema.Attribute {
 	nested := timeouts.Attributes(ctx, opts).(schema.SingleNestedAttribute)
 	nested.MarkdownDescription = "How long operations may take, as durations such as `30m`."
@@ -34,7 +34,7 @@ var positiveTimeout = textValidator{"longer than zero", "Invalid duration", func
 	return err
 }}
 
-// Timeout is the configured timeout of "create", "update" or "delete", or fallback if there is none.
+// Timeout returns the configured timeout of "create", "update" or "delete", or fallback if there is none.
 func Timeout(configured timeouts.Value, operation string, fallback time.Duration) time.Duration {
 	text, _ := configured.Attributes()[operation].(types.String)
 	if d, err := topology.ParseGoDuration(text.ValueString()); err == nil { // positiveTimeout has refused invalid text

@@ -33,7 +33,7 @@ func (v textValidator) ValidateString(_ context.Context, req validator.StringReq
 	}
 }
 
-// Duration accepts what [topology.ParseDuration] reads.
+// Duration validates that [topology.ParseDuration] can parse a string.
 var Duration = textValidator{"a duration such as 500ms, 5s, 2m, 1h30m or 1d", "Invalid duration", func(text string) error {
 	_, err := topology.ParseDuration(text)
 	return err

@@ -58,7 +58,7 @@ func OptionalText(text string) types.String {
 	return types.StringValue(text)
 }
 
-// Durations reads a list of durations; known is false if any is not known yet.
+// Durations parses a list of durations. known is false if the list or an element is not known yet.
 func Durations(ctx context.Context, list types.List) (delays []time.Duration, known bool, err error) {
 	if list.IsUnknown() {
 		return nil, false, nil
