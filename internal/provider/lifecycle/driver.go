@@ -11,35 +11,43 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// Driver is one broker's part of the lifecycle. M is the interface of its models, and C its connection.
+// Driver implements the broker-specific steps of a resource's lifecycle. M is the interface of the broker's resource
+// models, and C is its connection type.
 type Driver[M Modeler, C any] interface {
 	// Connect returns the run's connection. It reports invalid settings as a [SettingsError].
 	Connect(context.Context) (C, error)
 	// Import sets the attributes of a state that has only an id, a convention and delete_non_empty.
 	Import(ctx context.Context, conn C, id tfutil.ImportID, state M) error
-	// Refresh makes the state mirror the server. [ErrGone] removes the resource from the state.
+	// Refresh updates the state with the server's live values. It returns [ErrGone] to remove the resource from the
+	// state.
 	Refresh(ctx context.Context, conn C, state M, private tfutil.PrivateState, diags *diag.Diagnostics) error
-	// Compute turns the configuration in e.Plan into a plan. known says that the configuration has no unknown value.
-	Compute(ctx context.Context, e Edit[M], known bool, diags *diag.Diagnostics)
-	// PlanUpdate explains drift and asks for a replacement, if the resource exists. It decides whether to call u.Check.
+	// Compute turns the configuration in e.Plan into a plan. isKnown is true if the configuration has no unknown
+	// value.
+	Compute(ctx context.Context, e Edit[M], isKnown bool, diags *diag.Diagnostics)
+	// PlanUpdate plans the change of an existing resource. It explains drift, requires a replacement if necessary, and
+	// decides whether to call u.Check.
 	PlanUpdate(ctx context.Context, u Update[M], resp *resource.ModifyPlanResponse)
-	// Claim compares an edit with those that were planned before it. Of two that conflict, the second finds out.
+	// Claim records the objects that an edit affects, and reports conflicts with the edits planned before it. If two
+	// edits conflict, the error is reported for the second.
 	Claim(ctx context.Context, e Edit[M], diags *diag.Diagnostics)
-	// Check compares a planned edit with the server. found gets the objections to the edit, and diags the rest.
-	Check(ctx context.Context, conn C, e Edit[M], diags, found *diag.Diagnostics) error
-	// Write repeats the checks, and writes if they pass. partial saves e.Plan as the state despite an error.
-	Write(ctx context.Context, conn C, e Edit[M], diags *diag.Diagnostics) (partial bool, err error)
+	// Check compares a planned edit with the server. It adds the reasons against the edit to objections, and all other
+	// diagnostics to diags.
+	Check(ctx context.Context, conn C, e Edit[M], diags, objections *diag.Diagnostics) error
+	// Write repeats the checks, and writes if they pass. If isPartial is true, e.Plan is saved as the state despite an
+	// error.
+	Write(ctx context.Context, conn C, e Edit[M], diags *diag.Diagnostics) (isPartial bool, err error)
 }
 
-// Edit is what a plan or an apply does to one resource.
+// Edit describes the create, update or destroy of one resource, during a plan or an apply.
 type Edit[M Modeler] struct {
 	Identified
 	// State is empty unless Exists is set. Plan is the state if Destroys is set.
 	State, Plan      M
 	Exists, Destroys bool
-	// Unchanged says that the plan is empty but for a pause, and Applying that the edit is about to be written.
+	// Unchanged is true if the plan is empty, or only pauses or resumes the topic. Applying is true if the edit is
+	// about to be written.
 	Unchanged, Applying bool
-	// AcceptLoss is delete_non_empty.
+	// AcceptLoss is the value of the delete_non_empty attribute.
 	AcceptLoss bool
 	Private    tfutil.PrivateState
 }
@@ -49,10 +57,10 @@ type Update[M Modeler] struct {
 	Edit[M]
 	Request resource.ModifyPlanRequest
 	// Check calls [Driver.Claim] and [Driver.Check].
-	Check func(found *diag.Diagnostics)
+	Check func(objections *diag.Diagnostics)
 }
 
-// ErrGone is what [Driver.Refresh] returns for a resource that leaves the state.
+// ErrGone is returned by [Driver.Refresh] if the resource must be removed from the state.
 var ErrGone = errors.New("the resource no longer exists")
 
 // SettingsError says that the provider's settings for the broker are invalid.
@@ -60,7 +68,7 @@ type SettingsError struct{ Err error }
 
 func (e SettingsError) Error() string { return e.Err.Error() }
 
-// Runtime is what the provider hands to a broker's resources.
+// Runtime is the provider data that a broker's resources receive in Configure.
 type Runtime[M Modeler, C any] struct {
 	Run    *Run
 	Driver Driver[M, C]

@@ -12,7 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// ErrNoFailureQueue ends the error about a dead-letter or parked queue that does not exist.
+// ErrNoFailureQueue is wrapped by the error about a missing dead-letter or parked queue. Its text is the advice at the
+// end of that error.
 var ErrNoFailureQueue = errors.New("take the name from the queue's resource, so that the queue is created first")
 
 // AwaitFailureQueues waits for dead-letter and parked queues that the same apply may be creating.
@@ -20,12 +21,12 @@ func AwaitFailureQueues(ctx context.Context, names []string, check func(name str
 	deadline := time.Now().Add(tfutil.RouteWait)
 	for _, name := range names {
 		for {
-			late := time.Now().After(deadline)
+			isPastDeadline := time.Now().After(deadline)
 			err := check(name)
 			if err == nil {
 				break
 			}
-			if late || !errors.Is(err, ErrNoFailureQueue) || sleep.For(ctx, 100*time.Millisecond) != nil {
+			if isPastDeadline || !errors.Is(err, ErrNoFailureQueue) || sleep.For(ctx, 100*time.Millisecond) != nil {
 				return err
 			}
 		}
@@ -36,22 +37,23 @@ func AwaitFailureQueues(ctx context.Context, names []string, check func(name str
 // WarnOfMissing warns of dead-letter and parked queues that neither the plan nor the server has.
 func (r *Run) WarnOfMissing(ctx context.Context, names []string, check func(name string) error, diags *diag.Diagnostics) {
 	for _, name := range names {
-		planned := func() bool { return r.Claims.Has(name, tfutil.Creates|tfutil.Keeps) || r.WasSeen(name) }
-		if planned() {
+		isPlanned := func() bool { return r.Claims.Has(name, tfutil.Creates|tfutil.Keeps) || r.WasSeen(name) }
+		if isPlanned() {
 			continue
 		}
-		if err := check(name); errors.Is(err, ErrNoFailureQueue) && !r.Claims.Await(ctx, planned) {
+		if err := check(name); errors.Is(err, ErrNoFailureQueue) && !r.Claims.Await(ctx, isPlanned) {
 			diags.AddWarning(fmt.Sprintf("Stream %q does not exist", name), tfutil.Sentence(err)+" Apply will refuse to write the topic without it.")
 		}
 	}
 }
 
-// WarnOfUser warns that a dead-letter or parked queue is destroyed while its topic, which exists on the server and owns
-// the object key, is outside this state.
+// WarnOfUser warns if the plan destroys a dead-letter or parked queue whose topic exists on the server but is not in
+// this Terraform state. key identifies the topic's object in the run's claims.
 func (r *Run) WarnOfUser(ctx context.Context, stream, topic, key string, diags *diag.Diagnostics) {
 	if !r.Claims.Await(ctx, func() bool { return r.WasSeen(key) || r.Claims.Has(key, tfutil.Keeps|tfutil.Destroys) }) {
-		diags.AddWarning(fmt.Sprintf("%s %q may still be in use", r.title(), stream), fmt.Sprintf("Topic %q exists on the "+
-			"server and is not part of this plan. If its consumers still send failed messages to this %s, those messages "+
-			"stay in the topic and are redelivered.", topic, r.Store))
+		diags.AddWarning(fmt.Sprintf("%s %q may still be in use", r.capitalizedStore(), stream),
+			fmt.Sprintf("Topic %q exists on the "+
+				"server and is not part of this plan. If its consumers still send failed messages to this %s, those messages "+
+				"stay in the topic and are redelivered.", topic, r.Store))
 	}
 }

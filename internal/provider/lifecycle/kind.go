@@ -12,11 +12,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Identified names and identifies a type of resource.
+// Identified has a resource type's name, and the formats of its identity and import id.
 type Identified struct {
 	TypeName string
 	Identity tfutil.IdentityForm
-	// ParseID reads an import id into its full form.
+	// ParseID parses and validates an import id, and returns it in its full form.
 	ParseID func(string) (tfutil.ImportID, error)
 }
 
@@ -33,7 +33,7 @@ type Kind[M Modeler] struct {
 // Metadata implements [resource.Resource].
 func (k Kind[M]) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
 	resp.TypeName = k.TypeName
-	resp.ResourceBehavior.MutableIdentity = true // the reader, topic and convention change in place
+	resp.ResourceBehavior.MutableIdentity = true // an update can change the consumer or group, topic and convention
 }
 
 // Schema implements [resource.Resource].
@@ -59,14 +59,14 @@ func (k Kind[M]) ImportState(ctx context.Context, req resource.ImportStateReques
 	k.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 }
 
-// source is a configuration, a plan or a state.
-type source interface {
+// modelSource is a configuration, a plan or a state.
+type modelSource interface {
 	Get(ctx context.Context, target any) diag.Diagnostics
 }
 
-func (k Kind[M]) load(ctx context.Context, from source, diags *diag.Diagnostics) M {
+func (k Kind[M]) load(ctx context.Context, source modelSource, diags *diag.Diagnostics) M {
 	m := k.NewModel()
-	diags.Append(from.Get(ctx, m)...)
+	diags.Append(source.Get(ctx, m)...)
 	m.Common().Role = k.Role
 	return m
 }

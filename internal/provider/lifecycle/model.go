@@ -1,5 +1,5 @@
-// Package lifecycle is the one lifecycle of the provider's resources on brokers of streams and logs. A broker supplies its
-// schemas as [Kind] values, and a [Driver]. Start reading at resource.go and plan.go.
+// Package lifecycle implements plan, create, read, update, delete and import for the NATS, Redis and Kafka resources.
+// A broker supplies its schemas as [Kind] values, and a [Driver]. Start reading at resource.go and plan.go.
 package lifecycle
 
 import (
@@ -40,7 +40,7 @@ type Model struct {
 	Stream types.String `tfsdk:"stream"`
 }
 
-// Attributes describes [Model], except for the name and the warnings.
+// Attributes returns the schema of [Model], except for name and acknowledge_warnings.
 func Attributes(ctx context.Context, conventions []topology.Convention) map[string]schema.Attribute {
 	const timeout = "Defaults to `5m`."
 	return map[string]schema.Attribute{
@@ -61,9 +61,10 @@ func Attributes(ctx context.Context, conventions []topology.Convention) map[stri
 	}
 }
 
-// setDefaults completes a configuration. before is the state, which is empty if there is none.
-func (m *Base) setDefaults(run *tfutil.Run, before *Base) {
-	if m.Convention, _ = run.Names(m.Convention, types.StringNull(), before.Convention, types.StringNull()); m.Convention.IsNull() {
+// setDefaults fills in the attributes that the configuration omits. state is empty for a new resource.
+func (m *Base) setDefaults(run *tfutil.Run, state *Base) {
+	m.Convention, _ = run.Names(m.Convention, types.StringNull(), state.Convention, types.StringNull())
+	if m.Convention.IsNull() {
 		m.Convention = types.StringUnknown()
 	}
 	if m.DeleteNonEmpty.IsNull() {
@@ -71,15 +72,16 @@ func (m *Base) setDefaults(run *tfutil.Run, before *Base) {
 	}
 }
 
-// Names are those of a topic under the resource's convention.
+// Names returns a topic's naming scheme under the resource's convention.
 func (m *Base) Names(topic types.String) topology.Names {
 	return topology.Names{Topic: topic.ValueString(), Convention: topology.Convention(m.Convention.ValueString())}
 }
 
-// NotEmpty refuses "".
+// NotEmpty returns validators that reject the empty string.
 func NotEmpty() []validator.String { return []validator.String{stringvalidator.LengthAtLeast(1)} }
 
-// FailureContents completes "the messages that" for a dead-letter or parked queue.
+// FailureContents describes the messages in a dead-letter or parked queue, for a resource's documentation. The text
+// follows the words "the messages that".
 func FailureContents(role topology.Role) string {
 	if role == topology.RoleParked {
 		return "they cannot read"

@@ -13,7 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// RefuseTaken reports an object that the resource would take over. id imports it, and cause ends the explanation.
+// RefuseTaken adds the error for creating an object that already exists. id is the object's import id, and cause is a
+// sentence about why it may exist.
 func (m *Model) RefuseTaken(typeName, object, cause, id string, diags *diag.Diagnostics) {
 	diags.AddError(fmt.Sprintf("Queue %q already exists", m.Name.ValueString()), fmt.Sprintf("%s exists, and this resource does not manage it. %s\n"+
 		"Choose another name, or import it:\n%s", object, cause, tfutil.ImportBlock(typeName, id)))
@@ -26,29 +27,32 @@ func RefuseNoStream(stream string, diags *diag.Diagnostics) {
 		"If this blocks a destroy, add -refresh=false.")
 }
 
-// WarnOfAwaited warns that a new resource reads a store that is missing. A plan cannot see whether another provider
-// creates it first.
+// WarnOfAwaited warns that a new resource reads from a stream or Kafka topic that does not exist yet. A plan cannot
+// see whether another provider creates it first.
 func (w Words) WarnOfAwaited(name string, diags *diag.Diagnostics) {
-	diags.AddWarning(fmt.Sprintf("%s %q does not exist yet", w.title(), name), "The apply fails unless another "+
-		"resource creates it first. Refer to that resource, or name it in depends_on. Otherwise correct the name.")
+	diags.AddWarning(fmt.Sprintf("%s %q does not exist yet", w.capitalizedStore(), name),
+		"The apply fails unless another "+
+			"resource creates it first. Refer to that resource, or name it in depends_on. Otherwise correct the name.")
 }
 
-// RefuseConflicts reports what no setting allows, if there is any.
+// RefuseConflicts adds an error that lists the conflicts, if there are any. No setting overrides a conflict.
 func (w Words) RefuseConflicts(stream string, conflicts []string, diags *diag.Diagnostics) {
 	if len(conflicts) > 0 {
-		diags.AddError(fmt.Sprintf("%s %q cannot be changed as planned", w.title(), stream), strings.Join(conflicts, "\n"))
+		diags.AddError(fmt.Sprintf("%s %q cannot be changed as planned", w.capitalizedStore(), stream),
+			strings.Join(conflicts, "\n"))
 	}
 }
 
-// ReportLosses refuses losses unless they are accepted. planned is false if the resource is destroyed.
-func (w Words) ReportLosses(stream string, losses []string, accepted, planned bool, diags *diag.Diagnostics) {
+// ReportLosses reports the ways in which a change would lose messages, as a warning if acceptsLoss is true and as an
+// error otherwise. keepsResource is false if the resource is destroyed.
+func (w Words) ReportLosses(stream string, losses []string, acceptsLoss, keepsResource bool, diags *diag.Diagnostics) {
 	summary := fmt.Sprintf("Messages of %s %q are at risk", w.Store, stream)
 	remedy := cmp.Or(w.Remedy, "Drain the queue")
 	switch text := strings.Join(losses, "\n") + "\n"; {
 	case len(losses) == 0:
-	case accepted:
+	case acceptsLoss:
 		diags.AddWarning(summary, text+"delete_non_empty is true, so the change is allowed.")
-	case planned:
+	case keepsResource:
 		diags.AddError(summary, text+remedy+" first, or set delete_non_empty = true to accept this.")
 	default:
 		diags.AddError(summary, text+remedy+" first. If only the resource's address "+
@@ -56,12 +60,12 @@ func (w Words) ReportLosses(stream string, losses []string, accepted, planned bo
 	}
 }
 
-// WarnOfFindings reports the findings that the resource does not acknowledge.
+// WarnOfFindings reports the findings that are not listed in acknowledge_warnings.
 func (m *Model) WarnOfFindings(ctx context.Context, findings []topology.Finding, diags *diag.Diagnostics) {
-	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
+	acknowledgedRules := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
 	var lines []string
 	for _, f := range findings {
-		if !slices.Contains(acknowledged, string(f.Rule)) {
+		if !slices.Contains(acknowledgedRules, string(f.Rule)) {
 			lines = append(lines, fmt.Sprintf("%s %s To accept this, add %q to acknowledge_warnings.", f.Consequence, f.Fix, f.Rule))
 		}
 	}
@@ -78,17 +82,18 @@ func WarnOfDrift(queue string, lines []string, diags *diag.Diagnostics) {
 	}
 }
 
-// WarnOfUse warns that a queue is deleted while clients use it. use is a sentence, or "" if none does.
-func WarnOfUse(stream, use string, diags *diag.Diagnostics) {
-	if use != "" {
-		diags.AddWarning(fmt.Sprintf("Stream %q is in use", stream), use+" This plan deletes the queue, so stop its "+
+// WarnOfUse warns that a queue is deleted while clients use it. usage is a sentence about the clients, or "" if there
+// are none.
+func WarnOfUse(stream, usage string, diags *diag.Diagnostics) {
+	if usage != "" {
+		diags.AddWarning(fmt.Sprintf("Stream %q is in use", stream), usage+" This plan deletes the queue, so stop its "+
 			"publishers and consumers first. If only the resource's address changed, add a moved block.")
 	}
 }
 
-// warnUnchecked warns once in a run.
+// warnUnchecked warns, once per run, that err kept the plan from being checked against the broker.
 func (r *Run) warnUnchecked(err error, diags *diag.Diagnostics) {
-	r.unchecked.Do(func() {
+	r.warnUncheckedOnce.Do(func() {
 		diags.AddWarning(fmt.Sprintf("The plan was not checked against %s", r.Broker),
 			tfutil.Sentence(err)+" Apply still refuses to take over a "+r.Store+" or to lose messages.")
 	})

@@ -14,7 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// lifecycle is a resource of any kind and broker.
+// lifecycle implements the framework's resource interfaces for any [Kind], by calling the broker's [Driver].
 type lifecycle[M Modeler, C any] struct {
 	Kind[M]
 	rt Runtime[M, C]
@@ -49,8 +49,9 @@ func (r *lifecycle[M, C]) Read(ctx context.Context, req resource.ReadRequest, re
 		return
 	}
 	r.rt.Run.Refreshed.Store(true)
-	imported := state.Common().Convention.IsNull()
-	if tfutil.NoteImported(ctx, imported, resp); imported {
+	isImport := state.Common().Convention.IsNull()
+	tfutil.NoteImported(ctx, isImport, resp)
+	if isImport {
 		if err := r.readImport(ctx, state); err != nil {
 			tfutil.AddError(diags, "Could not import the "+r.Noun, err)
 			return
@@ -91,7 +92,7 @@ func (r *lifecycle[M, C]) readImport(ctx context.Context, state M) error {
 func (r *lifecycle[M, C]) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	diags := &resp.Diagnostics
 	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, diags)
-	e := r.editTo(r.load(ctx, req.Plan, diags), resp.Private)
+	e := r.newEdit(r.load(ctx, req.Plan, diags), resp.Private)
 	if r.apply(ctx, "create", e, diags) {
 		diags.Append(resp.State.Set(ctx, e.Plan)...)
 	}
@@ -103,7 +104,7 @@ func (r *lifecycle[M, C]) Update(ctx context.Context, req resource.UpdateRequest
 	if tfutil.ApplyPause(req, resp) {
 		return
 	}
-	e := r.editTo(r.load(ctx, req.Plan, diags), resp.Private)
+	e := r.newEdit(r.load(ctx, req.Plan, diags), resp.Private)
 	e.State, e.Exists = r.load(ctx, req.State, diags), true
 	if r.apply(ctx, "update", e, diags) {
 		diags.Append(resp.State.Set(ctx, e.Plan)...)
@@ -111,23 +112,23 @@ func (r *lifecycle[M, C]) Update(ctx context.Context, req resource.UpdateRequest
 }
 
 func (r *lifecycle[M, C]) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	e := r.deletionOf(r.load(ctx, req.State, &resp.Diagnostics), resp.Private)
+	e := r.newDeletion(r.load(ctx, req.State, &resp.Diagnostics), resp.Private)
 	e.AcceptLoss = tfutil.DeleteAnyway(ctx, req.Private, e.State.Common().DeleteNonEmpty)
 	if !r.apply(ctx, "delete", e, &resp.Diagnostics) {
 		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
-// editTo is the edit that creates a resource.
-func (r *lifecycle[M, C]) editTo(plan M, private tfutil.PrivateState) Edit[M] {
+// newEdit returns an edit with the given plan and an empty state, as for a create.
+func (r *lifecycle[M, C]) newEdit(plan M, private tfutil.PrivateState) Edit[M] {
 	return Edit[M]{
 		Identified: r.Identified, State: r.NewModel(), Plan: plan, Private: private,
 		AcceptLoss: plan.Common().DeleteNonEmpty.ValueBool(),
 	}
 }
 
-func (r *lifecycle[M, C]) deletionOf(state M, private tfutil.PrivateState) Edit[M] {
-	e := r.editTo(state, private)
+func (r *lifecycle[M, C]) newDeletion(state M, private tfutil.PrivateState) Edit[M] {
+	e := r.newEdit(state, private)
 	e.State, e.Exists, e.Destroys = state, true, true
 	return e
 }
@@ -141,11 +142,11 @@ func (r *lifecycle[M, C]) apply(ctx context.Context, operation string, e Edit[M]
 	e.Applying = true
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(e.Plan.Common().Timeouts, operation, 5*time.Minute))
 	defer cancel()
-	partial := false
+	isPartial := false
 	conn, err := r.rt.connect(ctx)
 	if err == nil {
-		partial, err = r.rt.Driver.Write(ctx, conn, e, diags)
+		isPartial, err = r.rt.Driver.Write(ctx, conn, e, diags)
 	}
 	tfutil.AddError(diags, "Could not "+operation+" the "+r.Noun, err)
-	return partial || !diags.HasError()
+	return isPartial || !diags.HasError()
 }

@@ -13,13 +13,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// Setting is a text attribute of the provider that says how to connect.
+// Setting describes a string attribute of the provider's connection settings.
 type Setting struct {
 	Name, Description string
 	Secret            bool
 }
 
-// ConnectionAttributes describes a broker's settings, and those for a password and for TLS.
+// ConnectionAttributes returns the schema of the given settings, plus the common credentials and TLS settings.
 func ConnectionAttributes(envName func(string) string, settings ...Setting) map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{}
 	for _, s := range append(settings,
@@ -36,50 +36,50 @@ func ConnectionAttributes(envName func(string) string, settings ...Setting) map[
 	return attributes
 }
 
-// Given returns the settings that the provider's attribute has.
+// Given returns the non-null string and bool attributes of object as text, by name.
 func Given(object types.Object) map[string]string {
-	given := map[string]string{}
+	settings := map[string]string{}
 	for name, value := range object.Attributes() {
 		if value.IsNull() {
 			continue
 		}
 		switch value := value.(type) {
 		case types.String:
-			given[name] = value.ValueString()
+			settings[name] = value.ValueString()
 		case types.Bool:
-			given[name] = strconv.FormatBool(value.ValueBool())
+			settings[name] = strconv.FormatBool(value.ValueBool())
 		}
 	}
-	return given
+	return settings
 }
 
-// Words are a broker's terms in messages.
+// Words holds the broker-specific terms that diagnostics use.
 type Words struct {
-	// Broker is its name, and Store what keeps its messages, such as "stream".
+	// Broker is the broker's name. Store is its term for the object that stores messages, such as "stream".
 	Broker, Store string
 	// Uses lists the attributes by which a topic names another resource's queue.
 	Uses string
-	// Remedy is the first step against a loss; "" stands for draining the queue.
+	// Remedy tells the user how to avoid a loss of messages. The default is "Drain the queue".
 	Remedy string
 }
 
-// StreamWords are the words of a broker of streams.
+// StreamWords returns the terms of a broker that stores messages in streams.
 func StreamWords(broker string) Words {
 	return Words{Broker: broker, Store: "stream", Uses: "dead_letter_queue or parked_queue"}
 }
 
-// title is Store at the start of a sentence.
-func (w Words) title() string { return strings.ToUpper(w.Store[:1]) + w.Store[1:] }
+// capitalizedStore returns Store for use at the start of a sentence.
+func (w Words) capitalizedStore() string { return strings.ToUpper(w.Store[:1]) + w.Store[1:] }
 
-// Run is what the resources of one broker share during a plan or an apply.
+// Run is the state that the resources of one broker share during a plan or an apply.
 type Run struct {
 	*tfutil.Run
 	Words
-	// Unknown says that the provider's configuration depends on a resource that is not applied yet.
+	// Unknown is true if the provider's configuration depends on a resource that is not applied yet.
 	Unknown bool
 	Claims  tfutil.Claims
 
-	unchecked sync.Once
+	warnUncheckedOnce sync.Once
 }
 
 // NewRun starts a run with the provider's attribute for the broker.
@@ -95,7 +95,7 @@ func (r *Run) ClaimDelete(stream string, diags *diag.Diagnostics) {
 	}
 }
 
-// ClaimUse notes a topic's dead-letter and parked queues, and refuses those that the plan deletes.
+// ClaimUse records a topic's dead-letter and parked queues, and adds an error for each queue that the plan deletes.
 func (r *Run) ClaimUse(streams []string, diags *diag.Diagnostics) {
 	for _, stream := range streams {
 		if r.Claims.Add(stream, tfutil.Uses)&tfutil.Destroys != 0 {
@@ -105,26 +105,27 @@ func (r *Run) ClaimUse(streams []string, diags *diag.Diagnostics) {
 }
 
 func (w Words) refuseInUse(stream string, diags *diag.Diagnostics) {
-	diags.AddError(fmt.Sprintf("%s %q is still in use", w.title(), stream), "This plan deletes the "+w.Store+
+	diags.AddError(fmt.Sprintf("%s %q is still in use", w.capitalizedStore(), stream), "This plan deletes the "+w.Store+
 		", but a topic still names it as its "+w.Uses+". Change the topic too, or keep the queue.")
 }
 
-// ClaimOwn notes the object that a resource owns, and refuses the second resource that creates it. reader is the
-// broker's word for what reads a stream.
-func (r *Run) ClaimOwn(key, reader string, creates bool, diags *diag.Diagnostics) {
+// ClaimOwn records that a resource owns an object, and adds an error if two resources create it. readerNoun is the
+// broker's term for the reader of a stream, such as a consumer or a group.
+func (r *Run) ClaimOwn(key, readerNoun string, creates bool, diags *diag.Diagnostics) {
 	claim := tfutil.Keeps
 	if creates {
 		claim = tfutil.Creates
 	}
 	if r.Claims.Add(key, claim)&tfutil.Creates != 0 && creates {
 		diags.AddError(fmt.Sprintf("Two resources create %q", key),
-			"Each "+r.Store+" and each "+reader+" belongs to one resource. Rename or remove one of them.")
+			"Each "+r.Store+" and each "+readerNoun+" belongs to one resource. Rename or remove one of them.")
 	}
 	r.ClaimShift(key, claim, diags)
 }
 
-// ClaimShift refuses an object that one resource destroys or leaves, and another one needs. Terraform does not order
-// the two, so one would fail, or delete what the other has just taken.
+// ClaimShift adds an error if one resource destroys or renames an object that another resource creates or keeps.
+// Terraform does not order the two resources, so one of them would fail, or delete the object that the other has just
+// taken over.
 func (r *Run) ClaimShift(key string, claim tfutil.Claim, diags *diag.Diagnostics) {
 	conflicts := map[tfutil.Claim]tfutil.Claim{
 		tfutil.Creates: tfutil.Destroys | tfutil.Leaves, tfutil.Keeps: tfutil.Destroys,

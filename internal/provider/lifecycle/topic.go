@@ -19,7 +19,8 @@ type Topic struct {
 	ExistingStream types.String `tfsdk:"existing_stream"`
 }
 
-// Policy has the attributes by which a topic of any broker says what happens to failed messages, and its outputs.
+// Policy has the topic attributes that all brokers share: the handling of failed messages, and the computed manifest
+// and permissions.
 type Policy struct {
 	DeadLetterQueue  types.String `tfsdk:"dead_letter_queue"`
 	ParkedQueue      types.String `tfsdk:"parked_queue"`
@@ -30,8 +31,9 @@ type Policy struct {
 	Permissions      types.Map    `tfsdk:"permissions"`
 }
 
-// TopicAttributes adds the name and the attributes of [Topic] to a broker's own, which include existing_stream. delays and
-// permissions are the broker's sentences about these.
+// TopicAttributes adds name and the attributes of [Topic] to the broker's attributes, which must already include
+// existing_stream. delays and permissions are broker-specific sentences for the descriptions of the attributes with
+// these names.
 func TopicAttributes(broker, delays, permissions string, attributes map[string]schema.Attribute) map[string]schema.Attribute {
 	attributes["name"] = schema.StringAttribute{
 		Required:            true,
@@ -44,7 +46,8 @@ func TopicAttributes(broker, delays, permissions string, attributes map[string]s
 	return attributes
 }
 
-// PolicyAttributes describes [Policy], except for retry. store is the broker's word for what keeps messages.
+// PolicyAttributes returns the schema of [Policy], except for retry. store is the broker's term for the object that
+// stores messages, such as "stream".
 func PolicyAttributes(broker, store, permissions string) map[string]schema.Attribute {
 	prefix, attributes := tfutil.TypeName+"_"+broker, map[string]schema.Attribute{}
 	attributes["dead_letter_queue"] = schema.StringAttribute{
@@ -75,14 +78,16 @@ func PolicyAttributes(broker, store, permissions string) map[string]schema.Attri
 
 // Resolve sets the stream and the defaults of a configuration.
 func (t *Topic) Resolve(m *Model) {
-	if m.Stream = t.ExistingStream; m.Stream.IsNull() {
+	m.Stream = t.ExistingStream
+	if m.Stream.IsNull() {
 		m.Stream = m.Name
 	}
 	m.ID = types.StringUnknown()
 	t.ResolvePolicy()
 }
 
-// ResolvePolicy sets the defaults of a configuration. The outputs are unknown until [Policy.SetOutputs].
+// ResolvePolicy sets the defaults of a configuration. The manifest and the permissions are unknown until
+// [Policy.SetOutputs].
 func (t *Policy) ResolvePolicy() {
 	if t.AllowMessageLoss.IsNull() {
 		t.AllowMessageLoss = types.BoolValue(false)
@@ -104,7 +109,7 @@ func (t *Policy) SetOutputs(broker topology.Broker, compute func() (topology.Man
 		if err == nil {
 			grant, err = broker.Grant(manifest, role)
 		}
-		permissions[string(role)] = grant.Policy + grant.Rules // a broker has one of them
+		permissions[string(role)] = grant.Policy + grant.Rules // each broker sets only one of the two fields
 	}
 	if err != nil {
 		t.Manifest, t.Permissions = types.StringNull(), types.MapNull(types.StringType)
