@@ -22,25 +22,26 @@ import (
 // the plan continues without the broker.
 func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, getenv func(string) string, version string) diag.Diagnostics {
 	var diags diag.Diagnostics
-	settings, unknown := RabbitMQSettings(object, getenv)
+	settings, unknownNames := RabbitMQSettings(object, getenv)
 	if vhost := settings.Text("vhost"); vhost != "" {
 		rt.DefaultVHost = types.StringValue(vhost)
 	}
-	if unknown["vhost"] || object.IsUnknown() {
+	if unknownNames["vhost"] || object.IsUnknown() {
 		rt.DefaultVHost = types.StringUnknown()
 	}
-	delete(unknown, "vhost") // the client does not need it
-	if rt.RabbitMQ.Unknown = len(unknown) > 0 || object.IsUnknown(); rt.RabbitMQ.Unknown {
+	delete(unknownNames, "vhost") // the client does not need it
+	rt.RabbitMQ.Unknown = len(unknownNames) > 0 || object.IsUnknown()
+	if rt.RabbitMQ.Unknown {
 		return diags
 	}
 	fail := func(setting string, err error) {
 		diags.AddAttributeError(path.Root("rabbitmq").AtName(setting), "Invalid RabbitMQ configuration", settings.Source(setting)+": "+err.Error()+".")
 	}
-	cfg, wrong := settings.Read()
-	for _, err := range wrong {
+	cfg, settingErrs := settings.Read()
+	for _, err := range settingErrs {
 		fail(err.Setting, err)
 	}
-	if len(wrong) > 0 || len(cfg.Endpoints) == 0 { // a RabbitMQ resource reports that there are no endpoints
+	if len(settingErrs) > 0 || len(cfg.Endpoints) == 0 { // a RabbitMQ resource reports that there are no endpoints
 		return diags
 	}
 	if cfg.Anonymous() {
@@ -50,10 +51,10 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 	cfg.UserAgent = "terraform-provider-redeliver/" + version
 	cfg.Logf = func(ctx context.Context, msg string, fields map[string]any) { tflog.Debug(ctx, msg, fields) }
 	client, err := rmqadmin.New(cfg)
-	var invalid *rmqadmin.SettingError
+	var settingErr *rmqadmin.SettingError
 	switch {
-	case errors.As(err, &invalid):
-		fail(invalid.Setting, invalid)
+	case errors.As(err, &settingErr):
+		fail(settingErr.Setting, settingErr)
 		return diags
 	case err != nil:
 		fail("endpoints", err)
@@ -61,7 +62,7 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 	}
 	rt.RabbitMQ.Client = client
 	if object.IsNull() { // only the environment names RabbitMQ, and the configuration may not use it
-		rt.pending = &settings
+		rt.deferredSettings = &settings
 		return diags
 	}
 	rt.ping(ctx, settings, fail)
@@ -72,24 +73,25 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 // because this configuration may be about to start it. The first resource that needs the broker reports it.
 func (rt *Runtime) ping(ctx context.Context, settings config.Settings, fail func(setting string, err error)) {
 	_, err := rt.RabbitMQ.Client.Ping(ctx)
-	var answer *rmqadmin.Error
+	var apiErr *rmqadmin.Error
 	switch {
 	case errors.Is(err, rmqadmin.ErrCredentials), errors.Is(err, rmqadmin.ErrPermission), errors.Is(err, rmqadmin.ErrToken):
 		fail(settings.Identity(), err)
-	case errors.As(err, &answer) && answer.Status != 0 && answer.Status != http.StatusTooManyRequests && answer.Status < http.StatusInternalServerError:
+	case errors.As(err, &apiErr) && apiErr.Status != 0 && apiErr.Status != http.StatusTooManyRequests &&
+		apiErr.Status < http.StatusInternalServerError:
 		fail("endpoints", err)
 	default:
 		rt.RabbitMQ.Unreachable = err
 	}
 }
 
-// pingPending contacts a broker that only the environment configures, when the first resource uses it.
-func (rt *Runtime) pingPending(ctx context.Context, diags *diag.Diagnostics) {
-	settings := rt.pending
+// pingDeferred contacts the broker when the first resource uses it, if only environment variables configure RabbitMQ.
+func (rt *Runtime) pingDeferred(ctx context.Context, diags *diag.Diagnostics) {
+	settings := rt.deferredSettings
 	if settings == nil {
 		return
 	}
-	rt.pinged.Do(func() {
+	rt.pingOnce.Do(func() {
 		rt.ping(ctx, *settings, func(setting string, err error) {
 			rt.RabbitMQ.Unreachable = err
 			rt.RabbitMQ.ReportOnce.Do(func() {
@@ -100,18 +102,20 @@ func (rt *Runtime) pingPending(ctx context.Context, diags *diag.Diagnostics) {
 }
 
 // RabbitMQSettings returns the attributes that are set, and the names of the attributes that are not known yet.
-func RabbitMQSettings(object types.Object, getenv func(string) string) (settings config.Settings, unknown map[string]bool) {
+func RabbitMQSettings(
+	object types.Object, getenv func(string) string,
+) (settings config.Settings, unknownNames map[string]bool) {
 	settings = config.Settings{Given: map[string][]string{}, Label: func(name string) string { return "rabbitmq." + name }, Getenv: getenv}
-	unknown = map[string]bool{}
+	unknownNames = map[string]bool{}
 	for name, value := range object.Attributes() {
 		switch {
 		case !tfutil.FullyKnown(value):
-			unknown[name] = true
+			unknownNames[name] = true
 		case !value.IsNull():
 			settings.Given[name] = settingTexts(value)
 		}
 	}
-	return settings, unknown
+	return settings, unknownNames
 }
 
 // settingTexts formats a known value like an environment variable. A list gives one text per element.

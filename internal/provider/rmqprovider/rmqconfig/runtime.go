@@ -22,9 +22,9 @@ type Runtime struct {
 	*rmqchange.Runtime
 	// DefaultVHost is the provider's default. It may be unknown during a plan.
 	DefaultVHost types.String
-	// pending has the settings of a broker that is not contacted until a resource uses it.
-	pending *config.Settings
-	pinged  sync.Once
+	// deferredSettings has the settings of a broker that is not contacted until a resource uses it.
+	deferredSettings *config.Settings
+	pingOnce         sync.Once
 }
 
 // NewRuntime returns the runtime of a provider that is not configured yet.
@@ -32,14 +32,14 @@ func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{Runtime: rmqchange.NewRuntime(defaults), DefaultVHost: types.StringValue(rmqtopology.DefaultVHost)}
 }
 
-// PlannedVHost is the vhost of a resource that belongs to no topic.
+// PlannedVHost returns the vhost for the plan of a resource that belongs to no topic. state is nil for a new resource.
 func (rt *Runtime) PlannedVHost(config types.String, state *types.String, diags *diag.Diagnostics) types.String {
 	rt.RefuseUnconfigured(diags)
-	have := types.StringUnknown()
+	stateVHost := types.StringUnknown()
 	if state != nil {
-		have = *state
+		stateVHost = *state
 	}
-	return tfutil.Defaulted(config, rt.DefaultVHost, have)
+	return tfutil.Defaulted(config, rt.DefaultVHost, stateVHost)
 }
 
 // Base is embedded in every resource, data source and action. It holds the runtime that the framework passes to
@@ -50,7 +50,7 @@ type Base struct{ Runtime *Runtime }
 func (c *Base) Attach(ctx context.Context, data any, diags *diag.Diagnostics) {
 	tfutil.RuntimeOf(data, &c.Runtime, diags)
 	if c.Runtime != nil {
-		c.Runtime.pingPending(ctx, diags)
+		c.Runtime.pingDeferred(ctx, diags)
 	}
 }
 
@@ -58,11 +58,11 @@ func (c *Base) Attach(ctx context.Context, data any, diags *diag.Diagnostics) {
 // continue with an empty state and fail with a misleading error.
 func (c *Base) CanImport(diags *diag.Diagnostics) bool {
 	if c.Runtime == nil {
-		return true // Terraform moves states in with a provider that is not configured, and refreshes after that
+		return true // Terraform runs a state move without configuring the provider, and refreshes afterwards
 	}
 	_, err := c.Runtime.Client()
 	switch {
-	case errors.Is(err, rmqchange.ErrConfigUnknown): // the refresh says so
+	case errors.Is(err, rmqchange.ErrConfigUnknown): // the refresh warns about it
 		return true
 	case err != nil:
 		rmqchange.AddBrokerError(diags, "RabbitMQ is not configured", err)
