@@ -15,34 +15,36 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// ReportMissing reports a binding's end that neither exists nor is planned. An update is refused, because it would fail
-// halfway. A create gets a warning, because another provider may create the object in the same run.
+// ReportMissing reports a binding's source or destination if it neither exists nor is planned. An update is refused,
+// because it would fail halfway. A create gets a warning, because another provider may create the object in the same
+// run.
 func (rt *Runtime) ReportMissing(
-	ctx context.Context, at path.Path, needs Object, updates bool, diags *diag.Diagnostics,
+	ctx context.Context, attrPath path.Path, object Object, isUpdate bool, diags *diag.Diagnostics,
 ) {
 	view, err := rt.View()
-	if err != nil || rt.Applying.Load() || rt.Claims.Has(needs.Key(), Provides) {
+	if err != nil || rt.Applying.Load() || rt.Claims.Has(object.Key(), Provides) {
 		return
 	}
 	var found bool
-	if needs.Kind == rmqtopology.BindingToExchange {
-		_, err = view.Exchange(ctx, needs.VHost, needs.Name)
+	if object.Kind == rmqtopology.BindingToExchange {
+		_, err = view.Exchange(ctx, object.VHost, object.Name)
 		// The amq.* exchanges are created with the vhost.
-		found = err == nil || errors.Is(err, rmqadmin.ErrVHostGone) && strings.HasPrefix(needs.Name, "amq.")
+		found = err == nil || errors.Is(err, rmqadmin.ErrVHostGone) && strings.HasPrefix(object.Name, "amq.")
 	} else {
-		_, found, err = view.FindQueue(ctx, needs.VHost, needs.Name)
+		_, found, err = view.FindQueue(ctx, object.VHost, object.Name)
 	}
 	switch {
 	case err != nil && !errors.Is(err, rmqadmin.ErrNotFound):
 		rt.WarnUnchecked(diags, err)
-	case !found && !updates:
-		diags.AddAttributeWarning(at, fmt.Sprintf("There is no %q", needs.Name), fmt.Sprintf("This plan adds a binding that "+
-			"needs %[1]s %[2]q, which vhost %[3]q does not have. Apply fails unless it is created first. Correct the name, "+
-			"or take it from the resource that creates the %[1]s.", needs.Kind, needs.Name, needs.VHost))
+	case !found && !isUpdate:
+		diags.AddAttributeWarning(attrPath, fmt.Sprintf("There is no %q", object.Name),
+			fmt.Sprintf("This plan adds a binding that "+
+				"needs %[1]s %[2]q, which vhost %[3]q does not have. Apply fails unless it is created first. Correct the name, "+
+				"or take it from the resource that creates the %[1]s.", object.Kind, object.Name, object.VHost))
 	case !found:
-		diags.AddAttributeError(at, fmt.Sprintf("There is no %q", needs.Name),
+		diags.AddAttributeError(attrPath, fmt.Sprintf("There is no %q", object.Name),
 			fmt.Sprintf("This plan adds a binding that needs %s %q, which vhost %q does not have. Correct the name, or take "+
-				"it from the resource that creates the %s.", needs.Kind, needs.Name, needs.VHost, needs.Kind)+CreateItFirst)
+				"it from the resource that creates the %s.", object.Kind, object.Name, object.VHost, object.Kind)+CreateItFirst)
 	}
 }
 
@@ -55,9 +57,9 @@ func BindingID(vhost string, b rmqtopology.Binding) string {
 	return tfutil.ImportID{Segments: []string{vhost, b.Source, b.DestinationType, b.Destination}, Params: params}.String()
 }
 
-// atSwitch returns a queue's binding as it is during a running or interrupted migration, when its destination is the
-// switch exchange.
-func atSwitch(b rmqtopology.Binding) rmqtopology.Binding {
+// bindingToSwitch returns a queue's binding as it is during a running or interrupted migration. A migration recreates
+// a queue, and meanwhile moves its bindings to a temporary exchange, the switch.
+func bindingToSwitch(b rmqtopology.Binding) rmqtopology.Binding {
 	b.Destination, b.DestinationType = rmqtopology.Queue{Name: b.Destination}.Migrating().Switch,
 		rmqtopology.BindingToExchange
 	return b
@@ -66,13 +68,13 @@ func atSwitch(b rmqtopology.Binding) rmqtopology.Binding {
 // FindBinding reports whether a binding exists, at its queue or at a migration's switch exchange. The error is
 // [rmqadmin.ErrNotFound] if its vhost is gone.
 func FindBinding(ctx context.Context, admin BrokerReader, vhost string, b rmqtopology.Binding) (bool, error) {
-	source, _, err := admin.ExchangeBindings(ctx, vhost, b.Source)
+	liveBindings, _, err := admin.ExchangeBindings(ctx, vhost, b.Source)
 	if err != nil {
 		return false, err
 	}
-	missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, source)
+	missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, liveBindings)
 	if len(missing) > 0 && b.DestinationType == rmqtopology.BindingToQueue {
-		missing, _ = rmqtopology.DiffBindings([]rmqtopology.Binding{atSwitch(b)}, source)
+		missing, _ = rmqtopology.DiffBindings([]rmqtopology.Binding{bindingToSwitch(b)}, liveBindings)
 	}
 	return len(missing) == 0, nil
 }

@@ -12,50 +12,54 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Change is an update of a topic, a ladder, or a dead-letter or parked queue. Terraform never replaces these within a
-// vhost, because it would delete the old queue first. Plan and apply derive the same steps from a change.
+// Change is an update of a topic, a ladder of hold queues, or a dead-letter or parked queue. Terraform never replaces
+// these within a vhost, because it would delete the old queue first. Plan and apply derive the same steps from a
+// change.
 type Change struct {
 	VHost string
 	// Before has the state's objects, and After the plan's.
 	Before, After rmqtopology.Objects
-	// Have has the arguments of the resource's live queues, by name.
+	// Have holds the arguments of the resource's live queues, by name.
 	Have    map[string]map[string]string
 	Options journal.Options
 	// Unfinished is true if an earlier change was interrupted.
 	Unfinished bool
 	// KeepsBacklog is true if the queues may have a backlog.
 	KeepsBacklog bool
-	// Uses lists the other queues that the resource refers to, before or after.
+	// Uses lists the other queues that the resource refers to, before or after the change.
 	Uses []string
-	// built lists the exchanges that an interrupted change may have created.
-	built []string
+	// leftoverExchanges lists the exchanges that an interrupted change may have created.
+	leftoverExchanges []string
 }
 
 // KeepRoutes makes the change remove no binding or exchange.
 func (c *Change) KeepRoutes() { c.Before.Bindings, c.Before.Exchanges = nil, nil }
 
-// resume adds the queues that an earlier change has created or not yet deleted, and rereads them all.
+// resume adds the queues that an earlier change has created or not yet deleted to c.Have, and rereads the arguments of
+// all queues.
 func (c *Change) resume(ctx context.Context, view *rmqadmin.View, j *journal.Journal) error {
-	known := slices.Concat(slices.Collect(maps.Keys(c.Have)), QueueNames(c.Before.Queues))
-	known = slices.Compact(slices.Sorted(slices.Values(known)))
-	family := j.Family(known, journal.NewQueue, journal.Move)
-	if !c.Unfinished && len(family) == len(known) {
+	knownNames := slices.Concat(slices.Collect(maps.Keys(c.Have)), QueueNames(c.Before.Queues))
+	knownNames = slices.Compact(slices.Sorted(slices.Values(knownNames)))
+	relatedNames := j.Family(knownNames, journal.NewQueue, journal.Move)
+	if !c.Unfinished && len(relatedNames) == len(knownNames) {
 		return nil
 	}
-	for _, s := range j.Steps(func(s journal.Step) bool { return s.Kind == journal.NewQueue && slices.Contains(family, s.To) }) {
-		c.built = append(c.built, s.Exchanges...)
+	for _, s := range j.Steps(func(s journal.Step) bool {
+		return s.Kind == journal.NewQueue && slices.Contains(relatedNames, s.To)
+	}) {
+		c.leftoverExchanges = append(c.leftoverExchanges, s.Exchanges...)
 	}
-	live, err := ReadArguments(ctx, view, c.VHost, family)
+	live, err := ReadArguments(ctx, view, c.VHost, relatedNames)
 	if err != nil {
 		return err
 	}
-	for _, name := range family {
+	for _, name := range relatedNames {
 		if live[name] != nil {
 			continue
 		}
-		if away, err := rmqadmin.IsMigrating(ctx, view, c.VHost, name); err != nil {
+		if isMigrating, err := rmqadmin.IsMigrating(ctx, view, c.VHost, name); err != nil {
 			return err
-		} else if away {
+		} else if isMigrating {
 			live[name] = map[string]string{} // the migration recreates it
 		}
 	}
@@ -63,8 +67,8 @@ func (c *Change) resume(ctx context.Context, view *rmqadmin.View, j *journal.Jou
 	return nil
 }
 
-// missing returns the queues to create.
-func (c Change) missing() []rmqtopology.Queue {
+// missingQueues returns the queues to create.
+func (c Change) missingQueues() []rmqtopology.Queue {
 	return slices.DeleteFunc(slices.Clone(c.After.Queues), func(q rmqtopology.Queue) bool { return c.Have[q.Name] != nil })
 }
 
@@ -73,8 +77,8 @@ func (c Change) differences(q rmqtopology.Queue) []topology.Difference {
 	return queueDifferences(q, c.Have[q.Name], c.Options.Ignore)
 }
 
-// updates returns a step for each queue that must be recreated.
-func (c Change) updates() []journal.Step {
+// updateSteps returns a step for each queue that must be recreated.
+func (c Change) updateSteps() []journal.Step {
 	var steps []journal.Step
 	for _, q := range c.After.Queues {
 		if len(c.differences(q)) > 0 {
@@ -84,17 +88,17 @@ func (c Change) updates() []journal.Step {
 	return steps
 }
 
-// moves returns a step for each queue that the resource no longer has. It leaves out the steps that j already has,
+// moveSteps returns a step for each queue that the resource no longer has. It leaves out the steps that j already has,
 // unless delete_non_empty has changed since.
-func (c Change) moves(j *journal.Journal) []journal.Step {
+func (c Change) moveSteps(j *journal.Journal) []journal.Step {
 	var steps []journal.Step
 	names := QueueNames(c.After.Queues)
 	for _, name := range slices.Sorted(maps.Keys(c.Have)) {
-		pending := j != nil && j.Has(func(s journal.Step) bool {
+		isPending := j != nil && j.Has(func(s journal.Step) bool {
 			return s.Kind == journal.Move && s.From == name && slices.Contains(names, s.To) &&
 				s.Options.Discard == c.Options.Discard && s.Options.AllowOverflow == c.Options.AllowOverflow
 		})
-		if !pending && !slices.Contains(names, name) {
+		if !isPending && !slices.Contains(names, name) {
 			step := journal.QueueStep(name, c.successor(name), c.Options)
 			step.Exchanges = c.OldExchanges()
 			steps = append(steps, step)
@@ -103,10 +107,10 @@ func (c Change) moves(j *journal.Journal) []journal.Step {
 	return steps
 }
 
-// refreshed returns the pending moves with the resource's current settings.
-func (c Change) refreshed(pending []journal.Step) []journal.Step {
+// refreshMoves returns the pending move steps, rebuilt with the resource's current settings.
+func (c Change) refreshMoves(pendingSteps []journal.Step) []journal.Step {
 	var steps []journal.Step
-	for _, s := range pending {
+	for _, s := range pendingSteps {
 		if i := slices.Index(QueueNames(c.After.Queues), s.To); i >= 0 && s.Kind == journal.Move {
 			step := journal.QueueStep(s.From, c.After.Queues[i], c.Options)
 			step.Exchanges = s.Exchanges
@@ -116,25 +120,25 @@ func (c Change) refreshed(pending []journal.Step) []journal.Step {
 	return steps
 }
 
-// successor returns the queue that takes over from an old queue. For a hold queue that is the shortest tier with at
-// least the old delay, or else the longest.
+// successor returns the queue that takes over from an old queue. For a hold queue that is the queue with the shortest
+// delay that is at least the old delay, or else the queue with the longest delay.
 func (c Change) successor(name string) rmqtopology.Queue {
 	var old rmqtopology.Queue
 	if i := slices.Index(QueueNames(c.Before.Queues), name); i >= 0 {
 		old = c.Before.Queues[i]
 	}
 	rank := func(q rmqtopology.Queue) []int64 {
-		shard := int64(min(1, max(q.Shard-old.Shard, old.Shard-q.Shard)))
+		shardMismatch := int64(min(1, max(q.Shard-old.Shard, old.Shard-q.Shard)))
 		if q.Delay < old.Delay {
-			return []int64{shard, 1, int64(-q.Delay)}
+			return []int64{shardMismatch, 1, int64(-q.Delay)}
 		}
-		return []int64{shard, 0, int64(q.Delay)}
+		return []int64{shardMismatch, 0, int64(q.Delay)}
 	}
 	return slices.MinFunc(c.After.Queues, func(a, b rmqtopology.Queue) int { return slices.Compare(rank(a), rank(b)) })
 }
 
-// inherited returns the state's bindings, under the names that their queues will have.
-func (c Change) inherited() []rmqtopology.Binding {
+// inheritedBindings returns the state's bindings, under the names that their queues will have.
+func (c Change) inheritedBindings() []rmqtopology.Binding {
 	bindings := c.Before.Bindings
 	for _, q := range c.Before.Queues {
 		if !slices.Contains(QueueNames(c.After.Queues), q.Name) {
@@ -144,8 +148,10 @@ func (c Change) inherited() []rmqtopology.Binding {
 	return bindings
 }
 
-// released returns the bindings that the resource no longer has.
-func (c Change) released() []rmqtopology.Binding { return Without(c.inherited(), c.After.Bindings) }
+// removedBindings returns the bindings that the resource no longer has.
+func (c Change) removedBindings() []rmqtopology.Binding {
+	return Without(c.inheritedBindings(), c.After.Bindings)
+}
 
 // OldExchanges returns the convention's exchanges that the resource no longer needs.
 func (c Change) OldExchanges() []string { return c.exchangesOnlyIn(c.Before, c.After) }
@@ -156,7 +162,7 @@ func (c Change) newExchanges() []string { return c.exchangesOnlyIn(c.After, c.Be
 // exchangesOnlyIn returns the unshared exchanges that are in a or were created by an interrupted change, and are not in
 // b.
 func (c Change) exchangesOnlyIn(a, b rmqtopology.Objects) []string {
-	names := slices.DeleteFunc(slices.Clone(c.built), func(name string) bool {
+	names := slices.DeleteFunc(slices.Clone(c.leftoverExchanges), func(name string) bool {
 		return slices.Contains(ExchangeNames(b.Exchanges), name)
 	})
 	for _, e := range a.Exchanges {
@@ -167,8 +173,8 @@ func (c Change) exchangesOnlyIn(a, b rmqtopology.Objects) []string {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// names returns the queues and exchanges whose pending steps the change can unblock.
-func (c Change) names() []string {
+// affectedNames returns the queues and exchanges whose pending steps the change can unblock.
+func (c Change) affectedNames() []string {
 	names := slices.Concat(c.Uses, NamesOf(c.Before), NamesOf(c.After))
 	for name, arguments := range c.Have {
 		names = slices.Concat(names, []string{name}, journal.DeadLetterNames(ParseMirror(name, arguments).Arguments))

@@ -30,14 +30,14 @@ func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.St
 		return ""
 	}
 	text := "\nConsumers pause for up to 20 seconds, plus the time to finish running handlers and to move a backlog."
-	waits := "apply repeats that pause, and lets messages flow in between. After a quarter of timeouts.update " +
+	waitText := "apply repeats that pause, and lets messages flow in between. After a quarter of timeouts.update " +
 		"(15 minutes by default), it pauses them until the wait ends. Stop such a consumer to finish sooner"
 	if s.Kind == journal.Move {
-		text, waits = "\nConsumers pause until they subscribe to the new queue.", "apply waits for it"
+		text, waitText = "\nConsumers pause until they subscribe to the new queue.", "apply waits for it"
 	}
 	if !migration.ConsumersRelease(live) {
 		text += " Some consumers are other clients or older releases. While one keeps a message unacknowledged, such as " +
-			"for a retry, " + waits + "."
+			"for a retry, " + waitText + "."
 	}
 	return text
 }
@@ -58,7 +58,8 @@ func (rt *Runtime) warnOfDefaultExchange(ctx context.Context, vhost string, s jo
 			n, Plural(int(n), "message", "messages"), vhost)+rt.policyAdvice(ctx, vhost, s, []string{s.From}))
 }
 
-// policyAdvice prints the policy that makes a step's edit on these queues without recreating them, or returns "".
+// policyAdvice returns the Terraform code of a policy that has the step's effect on these queues without recreating
+// them. It returns "" if there is no such policy.
 func (rt *Runtime) policyAdvice(ctx context.Context, vhost string, s journal.Step, queues []string) string {
 	view, q := rt.RabbitMQ.Client.View(), s.Queue()
 	policies, err := view.Policies(ctx, vhost)
@@ -70,14 +71,15 @@ func (rt *Runtime) policyAdvice(ctx context.Context, vhost string, s journal.Ste
 	if p == nil {
 		return ""
 	}
-	last := ""
+	extraLines := ""
 	if len(rmqtopology.Dropping(topology.Redeliver, p.Over(q.Arguments))) > 0 {
-		last = "    allow_message_loss = true # the queue drops messages at this limit\n"
+		extraLines = "    allow_message_loss = true # the queue drops messages at this limit\n"
 	}
-	return printPolicy(vhost, "limits_"+q.Name, *p, last)
+	return formatPolicyAdvice(vhost, "limits_"+q.Name, *p, extraLines)
 }
 
-// AlternateAdvice prints the policy that gives an exchange its first alternate exchange. It returns "" for other edits.
+// AlternateAdvice returns the Terraform code of a policy that gives an exchange its first alternate exchange. It
+// returns "" for other edits.
 func (rt *Runtime) AlternateAdvice(ctx context.Context, want rmqadmin.LiveExchange) string {
 	const key = rmqtopology.ArgAlternateExchange
 	view, alternate := rt.RabbitMQ.Client.View(), want.Arguments[key]
@@ -92,16 +94,16 @@ func (rt *Runtime) AlternateAdvice(ctx context.Context, want rmqadmin.LiveExchan
 		Name: want.Name + "-alternate", Pattern: "^" + regexp.QuoteMeta(want.Name) + "$", ApplyTo: "exchanges",
 		Definition: topology.Arguments{},
 	}
-	if others := routes.New(routes.VHost{Policies: policies}).ExchangePolicies(want.Name); len(others) > 0 {
-		p.Definition, p.Priority = others[0].Definition.Clone(), others[0].Priority+1
+	if matches := routes.New(routes.VHost{Policies: policies}).ExchangePolicies(want.Name); len(matches) > 0 {
+		p.Definition, p.Priority = matches[0].Definition.Clone(), matches[0].Priority+1
 	}
 	p.Definition[key] = alternate
-	return printPolicy(want.VHost, "alternate_"+want.Name, p,
+	return formatPolicyAdvice(want.VHost, "alternate_"+want.Name, p,
 		"    # If this configuration binds a queue to the alternate exchange, list that resource in depends_on.\n")
 }
 
-// printPolicy prints a policy's resource. last has its final lines.
-func printPolicy(vhost, label string, p rmqtopology.Policy, last string) string {
+// formatPolicyAdvice formats a policy as a Terraform resource block that ends with extraLines.
+func formatPolicyAdvice(vhost, label string, p rmqtopology.Policy, extraLines string) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, `
 A policy makes this edit without recreating anything. Revert the edit, and add or update this resource:
@@ -112,18 +114,18 @@ A policy makes this edit without recreating anything. Revert the edit, and add o
     apply_to = %q
     priority = %d
     definition = {
-`, notInLabels.ReplaceAllString(label, "_"), hclValue(vhost), hclValue(p.Name), hclValue(p.Pattern), p.ApplyTo,
+`, invalidLabelChars.ReplaceAllString(label, "_"), hclValue(vhost), hclValue(p.Name), hclValue(p.Pattern), p.ApplyTo,
 		p.Priority)
 	definition := p.Definition.Canonical()
 	for _, key := range slices.Sorted(maps.Keys(definition)) {
 		fmt.Fprintf(&text, "      %s = %s\n", hclValue(key), escapeTemplates.Replace(definition[key]))
 	}
-	return text.String() + "    }\n" + last + "  }"
+	return text.String() + "    }\n" + extraLines + "  }"
 }
 
 var (
-	notInLabels = regexp.MustCompile(`[^\w-]`)
-	// escapeTemplates turns JSON into HCL.
+	invalidLabelChars = regexp.MustCompile(`[^\w-]`)
+	// escapeTemplates escapes HCL's template sequences, so that a JSON value is a valid HCL literal.
 	escapeTemplates = strings.NewReplacer("${", "$${", "%{", "%%{")
 )
 

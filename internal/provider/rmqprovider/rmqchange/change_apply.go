@@ -17,9 +17,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// ApplyChange builds the new queues and routes, and adds a step to the journal for each old one. After it, the new
-// state is valid, and [Runtime.FinishSteps] runs the steps. After an error the old state is valid, and either
-// configuration can be applied.
+// ApplyChange builds the new queues and routes, and adds a step for each old queue and route to the journal, the list
+// of pending steps that is stored on the broker. After it, the new state is valid, and [Runtime.FinishSteps] runs the
+// steps. After an error the old state is valid, and either configuration can be applied.
 func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequest) error {
 	admin, err := rt.Admin()
 	if err != nil {
@@ -38,13 +38,13 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequ
 	if err := rt.deleteHalfDeclared(ctx, j, c); err != nil {
 		return err
 	}
-	moves := c.moves(j)
+	moves := c.moveSteps(j)
 	for _, s := range moves {
 		if err := checkStep(ctx, migrationOf(ctx, admin, c.VHost, s), s); err != nil {
 			return fmt.Errorf("queue %q was not moved to %q: %w%s", s.From, s.To, err, overrideHint(err))
 		}
 	}
-	for _, s := range c.updates() { // another user may have made the plan
+	for _, s := range c.updateSteps() { // another user may have made the plan
 		if err := migration.CheckPermissions(ctx, migrationOf(ctx, admin, c.VHost, s)); err != nil {
 			return fmt.Errorf("queue %q was not changed: %w", s.From, err)
 		}
@@ -52,44 +52,44 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequ
 	if err := rt.createMissing(ctx, j, c, request); err != nil {
 		return err
 	}
-	waiting, err := rt.updateQueues(ctx, j, c, request.Diags)
+	blockedSteps, err := rt.updateQueues(ctx, j, c, request.Diags)
 	if err != nil {
 		return err
 	}
 	names := QueueNames(c.After.Queues)
-	pending := j.Steps(func(s journal.Step) bool { return slices.Contains(names, s.To) })
-	inherited, err := journal.Inherited(ctx, admin.FreshView(), c.VHost, slices.Concat(moves, pending))
+	pendingSteps := j.Steps(func(s journal.Step) bool { return slices.Contains(names, s.To) })
+	inheritedBindings, err := journal.Inherited(ctx, admin.FreshView(), c.VHost, slices.Concat(moves, pendingSteps))
 	if err != nil {
 		return err
 	}
-	routes := rmqtopology.Objects{Exchanges: c.After.Exchanges, Bindings: Without(c.After.Bindings, inherited)}
+	routes := rmqtopology.Objects{Exchanges: c.After.Exchanges, Bindings: Without(c.After.Bindings, inheritedBindings)}
 	if err := rt.RepairRoutes(ctx, c.VHost, routes); err != nil {
 		return err
 	}
-	j.Add(slices.Concat(waiting, moves, c.refreshed(pending))...)
-	Release(j, c.released(), c.OldExchanges(), false)
+	j.Add(slices.Concat(blockedSteps, moves, c.refreshMoves(pendingSteps))...)
+	Release(j, c.removedBindings(), c.OldExchanges(), false)
 	return rt.deleteExchanges(ctx, c.VHost, c.OldExchanges())
 }
 
 // FinishChange runs the steps that a change has added or unblocked.
 func (rt *Runtime) FinishChange(ctx context.Context, c Change, diags *diag.Diagnostics) error {
-	return rt.FinishUpdate(ctx, c.VHost, journal.NewQueue, QueueNames(c.Before.Queues), c.names(), diags)
+	return rt.FinishUpdate(ctx, c.VHost, journal.NewQueue, QueueNames(c.Before.Queues), c.affectedNames(), diags)
 }
 
 // CreateResource creates a resource's objects, and runs the steps that waited for them. It calls setState if the
-// resource exists afterwards. left lists the queues that a failed create could not remove.
+// resource exists afterwards. leftoverQueues lists the queues that a failed create could not remove.
 func (rt *Runtime) CreateResource(
-	ctx context.Context, request CreateRequest, uses []string, setState func(left []string),
+	ctx context.Context, request CreateRequest, referencedQueues []string, setState func(leftoverQueues []string),
 ) error {
 	if j, err := rt.Journal(ctx, request.VHost); err == nil && request.Adopt {
 		j.Keep(request.Objects)
 	}
-	left, err := rt.create(ctx, request)
-	if err == nil || len(left) > 0 {
-		setState(left)
+	leftoverQueues, err := rt.create(ctx, request)
+	if err == nil || len(leftoverQueues) > 0 {
+		setState(leftoverQueues)
 	}
 	if err == nil {
-		rt.FinishOrWarn(ctx, request.VHost, slices.Concat(uses, NamesOf(request.Objects)), request.Diags)
+		rt.FinishOrWarn(ctx, request.VHost, slices.Concat(referencedQueues, NamesOf(request.Objects)), request.Diags)
 	}
 	return err
 }
@@ -101,13 +101,13 @@ func (rt *Runtime) FinishOrWarn(ctx context.Context, vhost string, names []strin
 	}
 }
 
-// deleteHalfDeclared deletes the new queues that a killed apply has left half declared, and removes them from c.Have.
-// It refuses to resume a change with any other queue that has no leader.
+// deleteHalfDeclared deletes the new queues that a killed apply has left half declared (listed, but without a leader),
+// and removes them from c.Have. It refuses to resume a change with any other queue that has no leader.
 func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c Change) error {
 	admin := rt.RabbitMQ.Client
-	known := QueueNames(c.Before.Queues) // publishers use these names, so such a queue may have messages
+	stateQueues := QueueNames(c.Before.Queues) // publishers use these names, so such a queue may have messages
 	for _, s := range j.Steps(func(s journal.Step) bool {
-		return s.Declaring && c.Have[s.To] != nil && !slices.Contains(known, s.To)
+		return s.Declaring && c.Have[s.To] != nil && !slices.Contains(stateQueues, s.To)
 	}) {
 		deleted, err := admin.DeleteHalfDeclared(ctx, c.VHost, s.To)
 		if err != nil {
@@ -121,8 +121,8 @@ func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c
 		return nil
 	}
 	for name := range c.Have {
-		migrating, err := rmqadmin.IsMigrating(ctx, admin, c.VHost, name)
-		if err == nil && !migrating { // a migration checks its own queues
+		isMigrating, err := rmqadmin.IsMigrating(ctx, admin, c.VHost, name)
+		if err == nil && !isMigrating { // a migration checks its own queues
 			err = admin.RequireLeaders(ctx, c.VHost, name)
 		}
 		if err != nil {
@@ -133,49 +133,49 @@ func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c
 }
 
 // createMissing creates the exchanges and the queues that the resource does not have yet, without their bindings. It
-// records the queues first, so that the next apply takes them over if this one is interrupted.
+// records the queues first, so that the next apply takes them over if this apply is interrupted.
 func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c Change, request CreateRequest) error {
-	request.Objects = rmqtopology.Objects{Exchanges: c.After.Exchanges, Queues: c.missing()}
-	absent := creation{CreateRequest: request, rt: rt, admin: rt.RabbitMQ.Client}
-	if err := absent.findMissing(ctx); err != nil {
+	request.Objects = rmqtopology.Objects{Exchanges: c.After.Exchanges, Queues: c.missingQueues()}
+	probe := creation{CreateRequest: request, rt: rt, admin: rt.RabbitMQ.Client}
+	if err := probe.findMissing(ctx); err != nil {
 		return err
 	}
-	known := QueueNames(c.Before.Queues)
+	stateQueues := QueueNames(c.Before.Queues)
 	var steps []journal.Step
 	for _, name := range slices.Concat(QueueNames(request.Objects.Queues), slices.Collect(maps.Keys(c.Have))) {
-		declaring := slices.ContainsFunc(absent.missing, func(q rmqtopology.Queue) bool {
+		isDeclaring := slices.ContainsFunc(probe.missingQueues, func(q rmqtopology.Queue) bool {
 			return q.Name == name && q.Type == rmqtopology.Quorum
 		})
-		if declaring || !slices.Contains(known, name) { // Keep may cancel the queue's only other link to the resource
-			step := journal.Step{Kind: journal.NewQueue, From: known[0], To: name, Exchanges: c.newExchanges()}
+		if isDeclaring || !slices.Contains(stateQueues, name) { // Keep may cancel the queue's only other link to the resource
+			step := journal.Step{Kind: journal.NewQueue, From: stateQueues[0], To: name, Exchanges: c.newExchanges()}
 			steps = append(steps, step)
-			step.Declaring = declaring
+			step.Declaring = isDeclaring
 			j.Add(step)
 		}
 	}
 	if exchanges := c.newExchanges(); len(steps) == 0 && len(exchanges) > 0 { // so that a revert deletes them
-		j.Add(journal.Step{Kind: journal.NewQueue, From: known[0], To: known[0], Exchanges: exchanges})
+		j.Add(journal.Step{Kind: journal.NewQueue, From: stateQueues[0], To: stateQueues[0], Exchanges: exchanges})
 	}
 	j.Keep(c.After)
 	if err := j.Save(ctx); err != nil {
 		return err
 	}
-	left, err := rt.create(ctx, request)
+	leftoverQueues, err := rt.create(ctx, request)
 	if err == nil {
 		j.Add(steps...)
 		return j.Save(ctx)
 	}
 	j.Cancel(func(s journal.Step) bool {
 		return s.Kind == journal.NewQueue && slices.Contains(QueueNames(request.Objects.Queues), s.To) &&
-			!slices.Contains(left, s.To)
+			!slices.Contains(leftoverQueues, s.To)
 	})
-	return errors.Join(err, save(ctx, j))
+	return errors.Join(err, saveJournal(ctx, j))
 }
 
 // updateQueues gives the existing queues their new arguments and policies. It returns the steps that have to wait.
 func (rt *Runtime) updateQueues(
 	ctx context.Context, j *journal.Journal, c Change, diags *diag.Diagnostics,
-) (waiting []journal.Step, err error) {
+) (blockedSteps []journal.Step, err error) {
 	admin := rt.RabbitMQ.Client
 	view := admin.FreshView()
 	for _, q := range c.After.Queues {
@@ -183,23 +183,23 @@ func (rt *Runtime) updateQueues(
 			continue
 		}
 		step := journal.QueueStep(q.Name, q, c.Options)
-		recreate := len(c.differences(q)) > 0
-		if q.Role == topology.RoleHold && (recreate || q.Policy != nil) {
+		mustRecreate := len(c.differences(q)) > 0
+		if q.Role == topology.RoleHold && (mustRecreate || q.Policy != nil) {
 			wait, err := j.Wait(ctx, view, step)
 			if err != nil {
 				return nil, err
 			}
 			if !wait.Ready() {
-				waiting = append(waiting, step)
+				blockedSteps = append(blockedSteps, step)
 				continue
 			}
 		}
-		if !recreate && c.Unfinished {
-			if recreate, err = rmqadmin.IsMigrating(ctx, admin, c.VHost, q.Name); err != nil {
+		if !mustRecreate && c.Unfinished {
+			if mustRecreate, err = rmqadmin.IsMigrating(ctx, admin, c.VHost, q.Name); err != nil {
 				return nil, err
 			}
 		}
-		if recreate {
+		if mustRecreate {
 			err = rt.lockAndRecreate(ctx, c.VHost, step, diags)
 		} else {
 			err = rt.repairPolicies(ctx, c.VHost, c.Options.MergePolicy, c.Options.AllowOverflow, []rmqtopology.Queue{q})
@@ -208,7 +208,7 @@ func (rt *Runtime) updateQueues(
 			return nil, err
 		}
 	}
-	return waiting, nil
+	return blockedSteps, nil
 }
 
 // lockAndRecreate recreates a queue while no other resource changes it or the queues that dead-letter to it by name.
@@ -229,8 +229,10 @@ func (rt *Runtime) lockAndRecreate(ctx context.Context, vhost string, s journal.
 func Release(j *journal.Journal, bindings []rmqtopology.Binding, exchanges []string, transient bool) {
 	var steps []journal.Step
 	for _, b := range bindings {
-		for _, each := range j.Copies(b) {
-			steps = append(steps, journal.Step{Kind: journal.Unbind, Binding: &each, Exchanges: exchanges, Transient: transient})
+		for _, binding := range j.Copies(b) {
+			steps = append(steps, journal.Step{
+				Kind: journal.Unbind, Binding: &binding, Exchanges: exchanges, Transient: transient,
+			})
 		}
 	}
 	j.Add(steps...)

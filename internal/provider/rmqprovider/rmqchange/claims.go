@@ -18,18 +18,18 @@ type Claim = tfutil.Claim
 
 // The actions that a plan can claim. See [tfutil.Claim].
 const (
-	Creates  = tfutil.Creates
-	Keeps    = tfutil.Keeps
-	Destroys = tfutil.Destroys
-	Leaves   = tfutil.Leaves
-	takes    = tfutil.Takes   // a rename with adopt_existing
-	ensures  = tfutil.Ensures // a convention's exchange, or an object with adopt_existing
-	// adoptable: the resource has adopt_existing, and the queue's arguments match the plan.
+	Creates   = tfutil.Creates
+	Keeps     = tfutil.Keeps
+	Destroys  = tfutil.Destroys
+	Leaves    = tfutil.Leaves
+	takesOver = tfutil.Takes   // a rename with adopt_existing
+	ensures   = tfutil.Ensures // a convention's exchange, or an object with adopt_existing
+	// adoptable means that the resource has adopt_existing, and the queue's arguments match the plan.
 	adoptable = tfutil.Ensures << 1
-	// Recreates: the queue is recreated with different arguments.
+	// Recreates means that the queue is recreated with different arguments.
 	Recreates = adoptable << 1
 
-	// Provides: the object exists after the apply.
+	// Provides combines the claims under which the object exists after the apply.
 	Provides = Creates | Keeps | ensures
 )
 
@@ -37,13 +37,13 @@ const (
 type Claims struct {
 	tfutil.Claims
 	mu sync.Mutex
-	// targets are the topics, by the key of their dead-letter queue.
-	targets map[string]string
+	// topicsByTarget maps the key of a dead-letter queue to the topic that uses it.
+	topicsByTarget map[string]string
 	// LeavesAny is true once the plan removes a binding, renames an object or recreates a queue.
 	LeavesAny atomic.Bool
 }
 
-func newClaims() *Claims { return &Claims{targets: map[string]string{}} }
+func newClaims() *Claims { return &Claims{topicsByTarget: map[string]string{}} }
 
 // DestroysQueue reports whether the plan destroys or renames a queue. A temporary object of an interrupted migration
 // counts as the queue that was being migrated.
@@ -89,48 +89,49 @@ func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagno
 		rt.KeepsAny.Store(true)
 	}
 	errorsBefore := diags.ErrorsCount()
-	have := map[Object]bool{}
+	oldObjects := map[Object]bool{}
 	for _, o := range before {
-		have[o] = true
+		oldObjects[o] = true
 	}
 	for _, o := range after {
 		switch {
-		case have[o]:
-			delete(have, o)
-			o.refuse(rt.Claims.Add(o.Key(), Keeps), Creates|Destroys, diags)
-		case adopts && len(before) > 0 && o.handover() != 0:
-			o.refuse(rt.Claims.Add(o.Key(), ensures|takes), Destroys|Leaves, diags)
+		case oldObjects[o]:
+			delete(oldObjects, o)
+			o.refuseConflict(rt.Claims.Add(o.Key(), Keeps), Creates|Destroys, diags)
+		case adopts && len(before) > 0 && o.renameConflict() != 0:
+			o.refuseConflict(rt.Claims.Add(o.Key(), ensures|takesOver), Destroys|Leaves, diags)
 		case adopts:
 			rt.Claims.Add(o.Key(), ensures)
 		default:
-			o.refuse(rt.Claims.Add(o.Key(), Creates), Creates|Keeps|Destroys|o.handover(), diags)
+			o.refuseConflict(rt.Claims.Add(o.Key(), Creates), Creates|Keeps|Destroys|o.renameConflict(), diags)
 		}
 	}
-	for o := range have {
+	for o := range oldObjects {
 		if len(after) > 0 {
 			rt.Claims.LeavesAny.Store(true)
-			if before := rt.Claims.Add(o.Key(), Leaves); o.handover() != 0 {
-				o.refuse(before, Creates|takes, diags)
+			earlierClaims := rt.Claims.Add(o.Key(), Leaves)
+			if o.renameConflict() != 0 {
+				o.refuseConflict(earlierClaims, Creates|takesOver, diags)
 			}
 		} else {
-			o.refuse(rt.Claims.Add(o.Key(), Destroys), Creates|Keeps|takes, diags)
+			o.refuseConflict(rt.Claims.Add(o.Key(), Destroys), Creates|Keeps|takesOver, diags)
 		}
 	}
 	return diags.ErrorsCount() == errorsBefore
 }
 
-// handover is the claim that keeps another resource from creating an object. A renamed queue or exchange may outlast
-// the apply, so its name is not free.
-func (o Object) handover() Claim {
+// renameConflict returns Leaves for a queue or exchange, and 0 for other objects. The old queue or exchange of a
+// rename may outlast the apply, so no other resource can take its name.
+func (o Object) renameConflict() Claim {
 	if o.Kind == "queue" || o.Kind == "exchange" {
 		return Leaves
 	}
 	return 0
 }
 
-// refuse adds an error if an earlier claim on the object contradicts the new claim.
-func (o Object) refuse(before, contradicts Claim, diags *diag.Diagnostics) {
-	if before&contradicts == 0 {
+// refuseConflict adds an error if the object's earlier claims include a conflicting claim.
+func (o Object) refuseConflict(earlierClaims, conflictingClaims Claim, diags *diag.Diagnostics) {
+	if earlierClaims&conflictingClaims == 0 {
 		return
 	}
 	diags.AddError(fmt.Sprintf("Two resources have %q", o.Name),
@@ -139,11 +140,11 @@ func (o Object) refuse(before, contradicts Claim, diags *diag.Diagnostics) {
 }
 
 // PlanUnbinds notes the bindings that a plan removes.
-func (rt *Runtime) PlanUnbinds(vhost string, bindings []rmqtopology.Binding, what Claim) {
+func (rt *Runtime) PlanUnbinds(vhost string, bindings []rmqtopology.Binding, claim Claim) {
 	rt.RoutingOf(vhost).Remove(bindings)
 	for _, b := range bindings {
 		rt.Claims.LeavesAny.Store(true)
-		rt.Claims.Add(tfutil.ObjectKey("binding", vhost, BindingID(vhost, b)), what)
+		rt.Claims.Add(tfutil.ObjectKey("binding", vhost, BindingID(vhost, b)), claim)
 	}
 }
 
@@ -154,7 +155,7 @@ func (rt *Runtime) ClaimTarget(vhost, topic, queue string, diags *diag.Diagnosti
 		return
 	}
 	rt.Claims.mu.Lock()
-	rt.Claims.targets[o.Key()] = topic
+	rt.Claims.topicsByTarget[o.Key()] = topic
 	rt.Claims.mu.Unlock()
 	if rt.Claims.Has(o.Key(), Destroys) && !rt.Claims.Has(o.Key(), Creates) {
 		o.refuseTarget(topic, diags)
@@ -165,9 +166,9 @@ func (rt *Runtime) ClaimTarget(vhost, topic, queue string, diags *diag.Diagnosti
 func (rt *Runtime) RefuseClaimedTarget(vhost, queue string, diags *diag.Diagnostics) {
 	o := QueueObject(vhost, queue)
 	rt.Claims.mu.Lock()
-	topic, named := rt.Claims.targets[o.Key()]
+	topic, isTarget := rt.Claims.topicsByTarget[o.Key()]
 	rt.Claims.mu.Unlock()
-	if named && !rt.Claims.Has(o.Key(), Creates) {
+	if isTarget && !rt.Claims.Has(o.Key(), Creates) {
 		o.refuseTarget(topic, diags)
 	}
 }

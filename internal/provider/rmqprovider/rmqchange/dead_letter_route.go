@@ -13,56 +13,58 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// WarningRoute accepts a dead-letter route that the provider cannot verify but the user knows to work.
+// WarningRoute is the acknowledge_warnings value that accepts a dead-letter route that the provider cannot verify but
+// the user knows to work.
 const WarningRoute = "dead_letter_route"
 
 // CheckRoutes refuses queues whose dead letters miss their target because ignore_arguments keeps another route. The
 // target is deadLetterQueue for a work queue, and the topic for a hold queue. queues has the computed queues, and
-// planned has their arguments in the plan.
+// plannedArgs has their arguments in the plan.
 func (rt *Runtime) CheckRoutes(
-	ctx context.Context, vhost, deadLetterQueue string, queues []rmqtopology.Queue, planned map[string]map[string]string,
-	acknowledged []string, diags *diag.Diagnostics,
+	ctx context.Context, vhost, deadLetterQueue string, queues []rmqtopology.Queue,
+	plannedArgs map[string]map[string]string, acknowledged []string, diags *diag.Diagnostics,
 ) {
 	if rt.Applying.Load() {
 		return
 	}
 	for _, q := range queues {
-		if q.Custom || sameRoute(q, planned[q.Name]) {
+		if q.Custom || sameRoute(q, plannedArgs[q.Name]) {
 			continue
 		}
-		what, to := fmt.Sprintf("Dead letters of queue %q", q.Name), deadLetterQueue
+		subject, target := fmt.Sprintf("Dead letters of queue %q", q.Name), deadLetterQueue
 		if q.Role == topology.RoleHold {
-			what = fmt.Sprintf("Messages of hold queue %q", q.Name)
-			to, _ = q.Settings()[rmqtopology.ArgDeadLetterKey].(string)
+			subject = fmt.Sprintf("Messages of hold queue %q", q.Name)
+			target, _ = q.Settings()[rmqtopology.ArgDeadLetterKey].(string)
 		}
 		var route routes.Route
-		var routed bool
-		var reached routes.Reached
-		rt.RoutingOf(vhost).Plan(asPlanned(q, planned[q.Name]))
+		var hasRoute bool
+		var destinations routes.Reached
+		rt.RoutingOf(vhost).Plan(vhostWithPlannedQueue(q, plannedArgs[q.Name]))
 		if !rt.FollowRoutes(ctx, vhost, diags, func(m *routes.Map, settings routes.SettingsOf) {
-			if route, routed = routes.RouteOf(settings(q.Name)); routed {
-				reached = m.DeadLetters(q.Name, route)
+			route, hasRoute = routes.RouteOf(settings(q.Name))
+			if hasRoute {
+				destinations = m.DeadLetters(q.Name, route)
 			}
 		}) {
 			return
 		}
-		way := "has no dead-letter exchange, by argument or by policy"
-		if routed {
-			way = fmt.Sprintf("dead-letters to %s, which routes to %s", route, reached)
+		routeText := "has no dead-letter exchange, by argument or by policy"
+		if hasRoute {
+			routeText = fmt.Sprintf("dead-letters to %s, which routes to %s", route, destinations)
 		}
 		switch {
-		case slices.Contains(reached.Certain, to):
+		case slices.Contains(destinations.Certain, target):
 			continue
-		case !slices.Contains(reached.Possible, to):
-			diags.AddAttributeError(path.Root("ignore_arguments"), what+" are lost",
+		case !slices.Contains(destinations.Possible, target):
+			diags.AddAttributeError(path.Root("ignore_arguments"), subject+" are lost",
 				fmt.Sprintf("In vhost %q they do not reach queue %q: queue %q %s, and ignore_arguments keeps it that way. "+
 					"Remove %s and %s from ignore_arguments, or add a route with a policy or a binding (list a binding resource in depends_on). "+
 					"To accept the loss, set allow_message_loss = true.",
-					vhost, to, q.Name, way, rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey))
+					vhost, target, q.Name, routeText, rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey))
 		case !slices.Contains(acknowledged, WarningRoute):
-			diags.AddAttributeWarning(path.Root("ignore_arguments"), what+" may be lost",
+			diags.AddAttributeWarning(path.Root("ignore_arguments"), subject+" may be lost",
 				fmt.Sprintf("In vhost %q they may not all reach queue %q: queue %q %s, and %s. If they do, set acknowledge_warnings = [%q].",
-					vhost, to, q.Name, way, reached.Unknown, WarningRoute))
+					vhost, target, q.Name, routeText, destinations.Unknown, WarningRoute))
 		}
 		return // the other queues of the resource have the same route
 	}
@@ -71,37 +73,39 @@ func (rt *Runtime) CheckRoutes(
 // sameRoute reports whether the planned arguments give a queue its computed dead-letter route. An argument overrides
 // every policy, and a queue's own policy overrides other policies. If consumers publish the dead letters, there is no
 // route to compare.
-func sameRoute(want rmqtopology.Queue, planned map[string]string) bool {
-	computed := want.Settings()
-	if _, routed := computed[rmqtopology.ArgDeadLetterExchange]; !routed || planned == nil {
+func sameRoute(want rmqtopology.Queue, plannedArgs map[string]string) bool {
+	computedSettings := want.Settings()
+	if _, hasRoute := computedSettings[rmqtopology.ArgDeadLetterExchange]; !hasRoute || plannedArgs == nil {
 		return true
 	}
-	want.Arguments = ParseMirror(want.Name, planned).Arguments
+	want.Arguments = ParseMirror(want.Name, plannedArgs).Arguments
 	settings := want.Settings()
-	return settings[rmqtopology.ArgDeadLetterExchange] == computed[rmqtopology.ArgDeadLetterExchange] && settings[rmqtopology.ArgDeadLetterKey] == computed[rmqtopology.ArgDeadLetterKey]
+	return settings[rmqtopology.ArgDeadLetterExchange] == computedSettings[rmqtopology.ArgDeadLetterExchange] &&
+		settings[rmqtopology.ArgDeadLetterKey] == computedSettings[rmqtopology.ArgDeadLetterKey]
 }
 
-// asPlanned returns a vhost that has only q, with its planned arguments. These include the ignored arguments.
-func asPlanned(q rmqtopology.Queue, planned map[string]string) routes.VHost {
-	q.Arguments = ParseMirror(q.Name, planned).Arguments
+// vhostWithPlannedQueue returns a vhost that has only q, with its planned arguments. These include the ignored
+// arguments.
+func vhostWithPlannedQueue(q rmqtopology.Queue, plannedArgs map[string]string) routes.VHost {
+	q.Arguments = ParseMirror(q.Name, plannedArgs).Arguments
 	return routes.VHost{Queues: []rmqtopology.Queue{q}}
 }
 
 // CheckCustomRoutes refuses a custom topic whose rejected or retried messages do not reach their queues.
 func (rt *Runtime) CheckCustomRoutes(
-	ctx context.Context, spec rmqtopology.Spec, work rmqtopology.Queue, planned map[string]string, acknowledged []string,
-	diags *diag.Diagnostics,
+	ctx context.Context, spec rmqtopology.Spec, work rmqtopology.Queue, plannedArgs map[string]string,
+	acknowledged []string, diags *diag.Diagnostics,
 ) {
 	manifest, err := spec.Manifest()
 	if err != nil || rt.Applying.Load() {
 		return
 	}
-	rt.RoutingOf(spec.VHost).Plan(asPlanned(work, planned))
-	var breaks []routes.Break
+	rt.RoutingOf(spec.VHost).Plan(vhostWithPlannedQueue(work, plannedArgs))
+	var brokenRoutes []routes.Break
 	rt.FollowRoutes(ctx, spec.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
-		breaks = m.Breaks(manifest, settings)
+		brokenRoutes = m.Breaks(manifest, settings)
 	})
-	for _, b := range breaks {
+	for _, b := range brokenRoutes {
 		problem := fmt.Sprintf("In vhost %q, %s. Route these messages to queue %q with %s in extra_arguments, a policy or bindings. "+
 			"An exchange or binding of this configuration counts only if the topic depends on it.", spec.VHost, b.Why, b.To, rmqtopology.ArgDeadLetterExchange)
 		switch {

@@ -14,23 +14,23 @@ import (
 // warnOfMessages warns of queues that hold messages or may hold some. The summary names a queue, because Terraform
 // shows only the first of several warnings with the same summary.
 func (*Runtime) warnOfMessages(diags *diag.Diagnostics, vhost string, depths []rmqadmin.Depth, consequence string) {
-	var holding, unknown []rmqadmin.Depth
+	var knownDepths, unknownDepths []rmqadmin.Depth
 	for _, d := range depths {
 		if d.Known {
-			holding = append(holding, d)
+			knownDepths = append(knownDepths, d)
 		} else {
-			unknown = append(unknown, d)
+			unknownDepths = append(unknownDepths, d)
 		}
 	}
-	if len(holding) > 0 {
-		diags.AddWarning(fmt.Sprintf("Queue %q holds messages", holding[0].Queue),
-			fmt.Sprintf("In vhost %q %s. %s", vhost, ListDepths(holding), consequence))
+	if len(knownDepths) > 0 {
+		diags.AddWarning(fmt.Sprintf("Queue %q holds messages", knownDepths[0].Queue),
+			fmt.Sprintf("In vhost %q %s. %s", vhost, ListDepths(knownDepths), consequence))
 	}
-	if len(unknown) > 0 {
-		diags.AddWarning(fmt.Sprintf("Queue %q may hold messages", unknown[0].Queue),
+	if len(unknownDepths) > 0 {
+		diags.AddWarning(fmt.Sprintf("Queue %q may hold messages", unknownDepths[0].Queue),
 			fmt.Sprintf("In vhost %q %s: the queue was just created, "+
 				"or its leader's node is down. %s",
-				vhost, ListDepths(unknown), consequence))
+				vhost, ListDepths(unknownDepths), consequence))
 	}
 }
 
@@ -43,7 +43,8 @@ func ListDepths(depths []rmqadmin.Depth) string {
 	return strings.Join(texts, ", ")
 }
 
-// DepthReader is a method of [rmqadmin.View]. Depths is quick. Held and Backlog are exact enough for a refusal.
+// DepthReader is a method of [rmqadmin.View] that counts the messages in queues. [rmqadmin.View.Depths] is quick but
+// may be stale. [rmqadmin.View.Held] and [rmqadmin.View.Backlog] are exact enough to refuse a plan.
 type DepthReader func(view *rmqadmin.View, ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
 
 // NonEmpty returns the queues that hold messages or may hold some. It warns if the broker cannot be read.

@@ -27,12 +27,12 @@ func deletedVHostHint(err error) string {
 
 // endpointHint names the attribute to check if no broker answered.
 func endpointHint(err error) string {
-	var unreachable *rmqadmin.UnreachableError
-	if !errors.As(err, &unreachable) {
+	var unreachableErr *rmqadmin.UnreachableError
+	if !errors.As(err, &unreachableErr) {
 		return ""
 	}
 	attribute := "endpoints"
-	if len(unreachable.Endpoints) > 0 && strings.HasPrefix(unreachable.Endpoints[0], "amqp") {
+	if len(unreachableErr.Endpoints) > 0 && strings.HasPrefix(unreachableErr.Endpoints[0], "amqp") {
 		attribute = "amqp_endpoints"
 	}
 	return fmt.Sprintf("\nCheck the provider's rabbitmq.%s (or the environment variable %s).", attribute, config.EnvName(attribute))
@@ -40,12 +40,12 @@ func endpointHint(err error) string {
 
 // AddRefusal adds the error of a Delete. If the delete was refused, it explains how to proceed.
 func (rt *Runtime) AddRefusal(diags *diag.Diagnostics, summary string, err error) {
-	var notEmpty *rmqadmin.NotEmptyError
-	var pointedAt *rmqadmin.PointedAtError
-	if errors.As(err, &pointedAt) {
+	var notEmptyErr *rmqadmin.NotEmptyError
+	var deadLetterTargetErr *rmqadmin.PointedAtError
+	if errors.As(err, &deadLetterTargetErr) {
 		err = fmt.Errorf("%w.\nIf those queues are topics in this configuration, replace them in the same run: terraform apply -replace=%s.NAME", err, TopicTypeName)
 	}
-	if errors.As(err, &notEmpty) || errors.As(err, &pointedAt) {
+	if errors.As(err, &notEmptyErr) || errors.As(err, &deadLetterTargetErr) {
 		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. Before a destroy, "+
 			"apply that setting first (terraform apply -target=ADDRESS)", err)
 	}

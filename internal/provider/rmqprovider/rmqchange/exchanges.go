@@ -15,18 +15,18 @@ import (
 
 // RemovesUser reports whether the plan destroys or renames an object that uses an exchange.
 func (rt *Runtime) RemovesUser(vhost, exchange string, user rmqadmin.ExchangeUser) bool {
-	destroyed := func(kind, name string) bool {
+	isRemoved := func(kind, name string) bool {
 		return rt.Claims.Has(tfutil.ObjectKey(kind, vhost, name), Destroys|Leaves)
 	}
 	b := user.Binding
 	if b == nil {
-		return rt.Claims.DestroysQueue(vhost, user.Queue) || destroyed("exchange", user.Exchange)
+		return rt.Claims.DestroysQueue(vhost, user.Queue) || isRemoved("exchange", user.Exchange)
 	}
 	if MigratedFrom(b.Destination) != b.Destination && rt.Claims.DestroysQueue(vhost, b.Destination) {
 		return true // an interrupted migration has moved the binding to its switch
 	}
-	return destroyed("binding", BindingID(vhost, *b)) || b.Source != exchange && destroyed("exchange", b.Source) ||
-		(b.Source == exchange && destroyed(b.DestinationType, b.Destination))
+	return isRemoved("binding", BindingID(vhost, *b)) || b.Source != exchange && isRemoved("exchange", b.Source) ||
+		(b.Source == exchange && isRemoved(b.DestinationType, b.Destination))
 }
 
 // CheckExchangeRename refuses a rename for which the provider's user lacks a permission.
@@ -42,14 +42,15 @@ func CheckExchangeRename(
 	return err
 }
 
-// TakeOver copies the bindings of the resource's other exchanges to the wanted one, and adds the steps that delete
-// them. reverts is true if the wanted exchange was there before the others.
+// TakeOver prepares an exchange rename. relatedNames lists the resource's exchanges, including any from unfinished
+// renames. TakeOver copies their bindings to the exchange want, and adds the journal steps that delete all exchanges
+// but want. isRevert is true if want existed before the other exchanges.
 func TakeOver(
-	ctx context.Context, admin *rmqadmin.Client, j *journal.Journal, want rmqadmin.LiveExchange, family []string,
-	reverts bool,
+	ctx context.Context, admin *rmqadmin.Client, j *journal.Journal, want rmqadmin.LiveExchange, relatedNames []string,
+	isRevert bool,
 ) error {
 	var steps []journal.Step
-	for _, name := range family {
+	for _, name := range relatedNames {
 		step := journal.Step{Kind: journal.Rename, From: name, To: want.Name}
 		if name == want.Name || j.Has(func(s journal.Step) bool {
 			return s.Kind == step.Kind && s.From == name && s.To == want.Name
@@ -73,7 +74,7 @@ func TakeOver(
 				if err := admin.Bind(ctx, want.VHost, b); err != nil {
 					return err
 				}
-			} else if reverts && !j.Releases(b) {
+			} else if isRevert && !j.Releases(b) {
 				// The binding's resource still uses the original, so no resource would remove this copy.
 				steps = append(steps, journal.Step{Kind: journal.Unbind, Binding: &bindings[i]})
 			}
@@ -96,13 +97,13 @@ func ExchangeBindings(ctx context.Context, admin BrokerReader, vhost, name strin
 }
 
 // RecreateExchange gives an exchange other settings under the same name. Messages are lost until it has its bindings
-// again, so it must be unused unless inUse is set.
-func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin.LiveExchange, inUse bool) error {
+// again, so it must be unused unless deleteInUse is set.
+func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin.LiveExchange, deleteInUse bool) error {
 	users, err := admin.FreshView().ExchangeUsers(ctx, want.VHost, want.Name)
 	if err != nil {
 		return err
 	}
-	if len(users) > 0 && !inUse {
+	if len(users) > 0 && !deleteInUse {
 		return errors.New(CannotRecreate(want, users))
 	}
 	// Ignore cancellation, because an interruption would lose the bindings.
@@ -111,18 +112,18 @@ func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin
 	if err := admin.DeleteExchange(ctx, want.VHost, want.Name); err != nil {
 		return err
 	}
-	created := admin.CreateExchange(ctx, want.VHost, want)
-	var lost []rmqtopology.Binding
+	createErr := admin.CreateExchange(ctx, want.VHost, want)
+	var lostBindings []rmqtopology.Binding
 	for _, user := range users {
-		if user.Binding != nil && (created != nil || admin.Bind(ctx, want.VHost, *user.Binding) != nil) {
-			lost = append(lost, *user.Binding)
+		if user.Binding != nil && (createErr != nil || admin.Bind(ctx, want.VHost, *user.Binding) != nil) {
+			lostBindings = append(lostBindings, *user.Binding)
 		}
 	}
-	if len(lost) > 0 {
-		return errors.Join(created, fmt.Errorf("these bindings of exchange %q could not be restored. Recreate by hand any "+
-			"that no resource manages:\n%s", want.Name, ListBindings(lost)))
+	if len(lostBindings) > 0 {
+		return errors.Join(createErr, fmt.Errorf("these bindings of exchange %q could not be restored. Recreate by hand any "+
+			"that no resource manages:\n%s", want.Name, ListBindings(lostBindings)))
 	}
-	return created
+	return createErr
 }
 
 // CannotRecreate explains why an exchange that is in use cannot be changed.

@@ -24,22 +24,22 @@ const maxListedDeletions = 20
 
 type deletedObject struct {
 	Object
-	// foreign has the bindings that were deleted with the object, except its resource's own.
-	foreign []rmqtopology.Binding
+	// foreignBindings has the bindings that were deleted with the object, except its resource's own.
+	foreignBindings []rmqtopology.Binding
 }
 
 // Add records a deleted object, and the bindings of other owners that were deleted with it.
-func (g *Deletions) Add(o Object, foreign []rmqtopology.Binding) {
+func (g *Deletions) Add(o Object, foreignBindings []rmqtopology.Binding) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.objects = append(g.objects, deletedObject{o, foreign})
+	g.objects = append(g.objects, deletedObject{o, foreignBindings})
 }
 
 // Restored records that an object was recreated.
 func (g *Deletions) Restored(o Object) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.objects = slices.DeleteFunc(g.objects, func(have deletedObject) bool { return have.Object == o })
+	g.objects = slices.DeleteFunc(g.objects, func(entry deletedObject) bool { return entry.Object == o })
 }
 
 // String lists the deleted objects and explains how to recreate them. It returns "" if there are none.
@@ -50,20 +50,21 @@ func (g *Deletions) String() string {
 		return ""
 	}
 	var texts []string
-	var foreign []rmqtopology.Binding
+	var foreignBindings []rmqtopology.Binding
 	for i, o := range g.objects {
 		if i < maxListedDeletions {
 			texts = append(texts, fmt.Sprintf("  %s %q in vhost %q", o.Kind, o.Name, o.VHost))
 		}
-		foreign = append(foreign, o.foreign...)
+		foreignBindings = append(foreignBindings, o.foreignBindings...)
 	}
-	if more := len(g.objects) - maxListedDeletions; more > 0 {
-		texts = append(texts, fmt.Sprintf("  and %d more", more))
+	if unlistedCount := len(g.objects) - maxListedDeletions; unlistedCount > 0 {
+		texts = append(texts, fmt.Sprintf("  and %d more", unlistedCount))
 	}
 	text := "\nThis apply has already deleted:\n" + strings.Join(texts, "\n") +
 		"\nTo recreate them, apply a configuration that has them."
-	if len(foreign) > 0 {
-		text += " These bindings were deleted too. Recreate by hand any that no resource manages:\n" + ListBindings(foreign)
+	if len(foreignBindings) > 0 {
+		text += " These bindings were deleted too. Recreate by hand any that no resource manages:\n" +
+			ListBindings(foreignBindings)
 	}
 	return text
 }

@@ -10,7 +10,7 @@ import (
 // LeftInPlaceNote explains in a plan that Delete may leave an object that is still used.
 const LeftInPlaceNote = "If any of these remain at apply, it is left on the broker and Terraform no longer manages it. "
 
-// LeftInPlace is the detail of the warning about an object that Delete has left.
+// LeftInPlace returns the detail of the warning about an object that Delete has left on the broker.
 func LeftInPlace(o Object, users string) string {
 	return fmt.Sprintf("The %s %q in vhost %q was not deleted, because it is still used by:\n  %s\nIt is deleted if this "+
 		"apply changes those. Otherwise Terraform no longer manages it: delete it by hand when nothing uses it.",
@@ -22,16 +22,16 @@ func (rt *Runtime) DeleteLater(vhost string, retry func(context.Context) (gone b
 	c := rt.changesOf(vhost)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.left = append(c.left, retry)
+	c.deleteRetries = append(c.deleteRetries, retry)
 }
 
-func (rt *Runtime) deleteLeft(ctx context.Context, vhost string) {
+func (rt *Runtime) retryDeletes(ctx context.Context, vhost string) {
 	c := rt.changesOf(vhost)
-	c.retrying.Lock()
-	defer c.retrying.Unlock()
+	c.retryMu.Lock()
+	defer c.retryMu.Unlock()
 	c.mu.Lock()
-	retries := c.left
-	c.left = nil
+	retries := c.deleteRetries
+	c.deleteRetries = nil
 	c.mu.Unlock()
 	for _, retry := range retries {
 		if !retry(ctx) {
@@ -40,7 +40,8 @@ func (rt *Runtime) deleteLeft(ctx context.Context, vhost string) {
 	}
 }
 
-// WarnOfLeft warns of an object that a rename has kept for its users, and whose resource is now deleted.
+// WarnOfLeft warns that a destroyed resource leaves an object on the broker. An earlier rename kept that object under
+// its old name, because other objects still use it.
 func WarnOfLeft(o Object, diags *diag.Diagnostics) {
 	diags.AddWarning(fmt.Sprintf("The old %q was left in place", o.Name), fmt.Sprintf("The %s in vhost %q is still used "+
 		"under its old name. Terraform no longer manages it: delete it by hand when nothing uses it.", o.Kind, o.VHost))

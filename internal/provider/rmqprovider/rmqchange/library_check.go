@@ -14,11 +14,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// The warnings about a convention's library that acknowledge_warnings accepts.
+// The acknowledge_warnings values for warnings about a convention's library. That is the third-party client library,
+// such as shove, whose queue names and arguments the convention follows.
 const (
-	// WarningLibraryArguments: applications declare the queue as it is configured, or declare nothing.
+	// WarningLibraryArguments confirms that applications declare the queue as it is configured, or declare nothing.
 	WarningLibraryArguments = "library_arguments"
-	// WarningMissingHoldQueues: no application needs one hold queue per retry.
+	// WarningMissingHoldQueues confirms that no application needs one hold queue per retry.
 	WarningMissingHoldQueues = "missing_hold_queues"
 )
 
@@ -27,19 +28,21 @@ func (p Planned) warnOfLibraryArguments(diags *diag.Diagnostics) {
 	if slices.Contains(p.Acknowledged, WarningLibraryArguments) {
 		return
 	}
-	ignored := func(key string) bool { return slices.Contains(p.Ignore, key) }
+	isIgnored := func(key string) bool { return slices.Contains(p.Ignore, key) }
 	q := p.Objects.Queues[0] // a resource's queues have the same argument names
-	extra, missing := q.LibraryMismatch(p.Convention)
+	extraKeys, missingKeys := q.LibraryMismatch(p.Convention)
 	warn := func(keys []string, problem, fix string) {
-		if keys = slices.DeleteFunc(keys, ignored); len(keys) > 0 {
+		keys = slices.DeleteFunc(keys, isIgnored)
+		if len(keys) > 0 {
 			diags.AddWarning("The convention's library declares other arguments", fmt.Sprintf(
 				"Queue %q %s. RabbitMQ can refuse the library's declaration with 406 PRECONDITION_FAILED. %s. "+
 					"If applications declare the queue as it is configured, or declare nothing, set acknowledge_warnings = [%q].",
 				q.Name, fmt.Sprintf(problem, strings.Join(keys, ", "), p.Convention), fix, WarningLibraryArguments))
 		}
 	}
-	warn(extra, "has %s, which %s does not declare by default", "Remove the setting")
-	warn(missing, "has %s in a policy, but %s declares that in the queue's arguments", `Set settings_via = "arguments"`)
+	warn(extraKeys, "has %s, which %s does not declare by default", "Remove the setting")
+	warn(missingKeys, "has %s in a policy, but %s declares that in the queue's arguments",
+		`Set settings_via = "arguments"`)
 }
 
 // checkDeadLetterType warns if the convention's library would declare the topic's dead-letter queue with another type.
@@ -75,14 +78,14 @@ func WarnOfMissingTiers(spec rmqtopology.Spec, acknowledged []string, diags *dia
 	if spec.MissingTiers() == 0 || slices.Contains(acknowledged, WarningMissingHoldQueues) {
 		return
 	}
-	tiers := len(spec.HoldDelays)
-	last := spec.HoldDelays[tiers-1]
+	tierCount := len(spec.HoldDelays)
+	lastDelay := spec.HoldDelays[tierCount-1]
 	diags.AddAttributeWarning(path.Root("hold_queues"), "The convention's library uses more hold queues", fmt.Sprintf(
 		"Topic %q has %d retries, and %s uses one hold queue per retry, but the ladder ends before %q. "+
 			"The library creates the missing queues outside Terraform or, if it declares nothing, cannot delay those retries. "+
 			"Repeat %q in the ladder's delays until there are %d. "+
 			"Upgrade the redeliver library in Go consumers first: older releases refuse repeated delays. "+
 			"If only Go consumers use the topic, set acknowledge_warnings = [%q].",
-		spec.Topic, spec.Retry.MaxRetries, spec.Convention, spec.HoldQueueName(tiers, last, 0),
-		topology.FormatDuration(last), spec.Retry.MaxRetries, WarningMissingHoldQueues))
+		spec.Topic, spec.Retry.MaxRetries, spec.Convention, spec.HoldQueueName(tierCount, lastDelay, 0),
+		topology.FormatDuration(lastDelay), spec.Retry.MaxRetries, WarningMissingHoldQueues))
 }

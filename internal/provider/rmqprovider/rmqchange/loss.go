@@ -27,7 +27,7 @@ type QueuePlan struct {
 	AlsoEmpty []string
 	// Replaced is true if the resource moves to another vhost. Second marks the create half of a replacement.
 	Replaced, Second bool
-	// DeleteNonEmpty and Adopts are as configured.
+	// DeleteNonEmpty and Adopts are the values of delete_non_empty and adopt_existing.
 	DeleteNonEmpty, Adopts bool
 }
 
@@ -36,41 +36,43 @@ func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Dia
 	if (p.Destroyed || len(p.After) > 0) && !p.Second && !rt.Claim(p.Before, p.After, p.Adopts, diags) {
 		return
 	}
-	fate, deleted := FateDestroy, p.Before
+	action, deletedQueues := FateDestroy, p.Before
 	switch {
 	case p.Destroyed:
 	case len(p.Before) > 0 && p.Replaced:
-		fate = FateReplace
+		action = FateReplace
 	case len(p.Before) > 0:
 		return
 	default: // -replace and a tainted resource are planned like a create
-		fate = FateReplace
-		deleted = slices.DeleteFunc(slices.Clone(p.After), func(o Object) bool { return !p.Second && !rt.WasSeen(o.Key()) })
+		action = FateReplace
+		deletedQueues = slices.DeleteFunc(slices.Clone(p.After), func(o Object) bool {
+			return !p.Second && !rt.WasSeen(o.Key())
+		})
 	}
-	if len(deleted) == 0 {
+	if len(deletedQueues) == 0 {
 		return
 	}
-	names := make([]string, len(deleted))
-	stays := slices.Equal(deleted, p.After)
-	for i, o := range deleted {
+	names := make([]string, len(deletedQueues))
+	mayBeAdopted := slices.Equal(deletedQueues, p.After)
+	for i, o := range deletedQueues {
 		names[i] = o.Name
-		stays = stays && rt.Claims.Has(o.Key(), adoptable)
+		mayBeAdopted = mayBeAdopted && rt.Claims.Has(o.Key(), adoptable)
 	}
 	rt.RefuseLoss(ctx, diags, Loss{
-		VHost: deleted[0].VHost, Queues: slices.Concat(names, p.AlsoEmpty), Fate: fate, Accepted: p.DeleteNonEmpty,
-		stays: stays,
+		VHost: deletedQueues[0].VHost, Queues: slices.Concat(names, p.AlsoEmpty), Fate: action, Accepted: p.DeleteNonEmpty,
+		mayBeAdopted: mayBeAdopted,
 	})
 }
 
-// Loss is a plan that deletes queues.
+// Loss describes the queues that a plan deletes, and whose messages may therefore be lost.
 type Loss struct {
 	VHost  string
 	Queues []string
 	Fate   string
-	// Accepted is true with delete_non_empty.
+	// Accepted is true if delete_non_empty is set.
 	Accepted bool
-	// stays is true if the replacement would adopt the queue under create_before_destroy, which a plan cannot see.
-	stays bool
+	// mayBeAdopted is true if the replacement would adopt the queue under create_before_destroy, which a plan cannot see.
+	mayBeAdopted bool
 }
 
 // RefuseLoss refuses to delete queues that hold messages. A missing count is only a warning, because apply waits for
@@ -78,55 +80,57 @@ type Loss struct {
 func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Loss) {
 	read := (*rmqadmin.View).Held
 	switch {
-	case l.Accepted || l.stays || rt.refused.Load(): // stale counts will do, because they decide nothing
+	case l.Accepted || l.mayBeAdopted || rt.hasRefusedLoss.Load(): // stale counts will do, because they decide nothing
 		read = (*rmqadmin.View).Depths
 	case l.Fate == FateRecreate:
 		read = (*rmqadmin.View).Backlog
 	}
-	held := rt.NonEmpty(ctx, read, l.VHost, l.Queues, diags)
-	does := fmt.Sprintf("This plan %s %s. ", l.Fate, Plural(len(held), "it", "them"))
+	depths := rt.NonEmpty(ctx, read, l.VHost, l.Queues, diags)
+	actionText := fmt.Sprintf("This plan %s %s. ", l.Fate, Plural(len(depths), "it", "them"))
 	switch {
 	case l.Accepted:
-		rt.warnOfMessages(diags, l.VHost, held, does+"delete_non_empty is true, so the messages will be lost.")
+		rt.warnOfMessages(diags, l.VHost, depths, actionText+"delete_non_empty is true, so the messages will be lost.")
 		return
-	case l.stays:
-		rt.warnOfMessages(diags, l.VHost, held,
-			does+"With create_before_destroy the new resource adopts the queue and its messages. Without it, "+
+	case l.mayBeAdopted:
+		rt.warnOfMessages(diags, l.VHost, depths,
+			actionText+"With create_before_destroy the new resource adopts the queue and its messages. Without it, "+
 				"apply fails unless you drain the queue first.")
 		return
 	}
-	known := slices.DeleteFunc(slices.Clone(held), func(d rmqadmin.Depth) bool { return !d.Known })
+	knownDepths := slices.DeleteFunc(slices.Clone(depths), func(d rmqadmin.Depth) bool { return !d.Known })
 	if l.Fate != FateRecreate { // a migration moves whatever it finds
-		unknown := slices.DeleteFunc(held, func(d rmqadmin.Depth) bool { return d.Known })
-		rt.warnOfMessages(diags, l.VHost, unknown, does+"Apply refuses unless they are empty by then.")
+		unknownDepths := slices.DeleteFunc(depths, func(d rmqadmin.Depth) bool { return d.Known })
+		rt.warnOfMessages(diags, l.VHost, unknownDepths, actionText+"Apply refuses unless they are empty by then.")
 	}
-	if len(known) == 0 {
-		rt.refuseUnprovable(ctx, l.VHost, l.Queues, diags)
+	if len(knownDepths) == 0 {
+		rt.refuseUncountableQueues(ctx, l.VHost, l.Queues, diags)
 		return
 	}
-	rt.refused.Store(true)
-	it := Plural(len(known), "it", "them")
-	advice := "Drain " + it + " first, or set delete_non_empty = true to lose the messages."
+	rt.hasRefusedLoss.Store(true)
+	pronoun := Plural(len(knownDepths), "it", "them")
+	advice := "Drain " + pronoun + " first, or set delete_non_empty = true to lose the messages."
 	switch l.Fate {
 	case FateDestroy:
-		advice = "Drain " + it + " first. If only the resource's address changed, add a moved block instead. To lose the " +
-			"messages, apply delete_non_empty = true before the destroy."
+		advice = "Drain " + pronoun + " first. If only the resource's address changed, add a moved block instead. " +
+			"To lose the messages, apply delete_non_empty = true before the destroy."
 	case FateRecreate:
 		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = "+
 			"true to lose them.", OnChangeMigrate)
 	}
 	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue."
-	diags.AddError(fmt.Sprintf("Queue %q holds messages", known[0].Queue),
-		fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, ListDepths(known), l.Fate, it, advice))
+	diags.AddError(fmt.Sprintf("Queue %q holds messages", knownDepths[0].Queue),
+		fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, ListDepths(knownDepths), l.Fate, pronoun, advice))
 }
 
-// refuseUnprovable refuses to delete queues that apply could not prove empty.
-func (rt *Runtime) refuseUnprovable(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) {
+// refuseUncountableQueues refuses to delete queues that apply could not prove empty.
+func (rt *Runtime) refuseUncountableQueues(
+	ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics,
+) {
 	view, err := rt.View()
 	if err != nil || rt.Applying.Load() {
 		return
 	}
-	names, why, err := view.Unprovable(ctx, vhost, queues)
+	names, reason, err := view.Unprovable(ctx, vhost, queues)
 	if err != nil {
 		rt.WarnUnchecked(diags, err)
 	}
@@ -135,7 +139,7 @@ func (rt *Runtime) refuseUnprovable(ctx context.Context, vhost string, queues []
 			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting "+
 				"other objects. %s. To skip the check, set delete_non_empty = true; before a destroy, apply that "+
 				"setting first.", Quoted(names),
-				vhost, why))
+				vhost, reason))
 	}
 }
 
@@ -148,14 +152,15 @@ const (
 		"-target=ADDRESS."
 )
 
-// BlocksDestroy reports whether the plan destroys everything and an object is still used after that. Terraform does not
-// tell a provider which kind of plan it makes. The plan of terraform destroy refreshes nothing and keeps nothing. Other
-// plans look the same at first: Terraform may plan a removed resource before it refreshes any, and -refresh=false
-// refreshes none. Of concurrent callers only one gets true, but its error is enough to fail the plan.
+// BlocksDestroy reports whether the plan destroys everything and an object is still used after that. Terraform does
+// not tell a provider which kind of plan it makes. The plan of terraform destroy refreshes nothing and keeps nothing.
+// Other plans look the same at first: Terraform may plan a removed resource before it refreshes any, and
+// -refresh=false refreshes none. Only one of several concurrent callers gets true, but its error is enough to fail the
+// plan.
 //
 // The result is a guess: see tfutil.Claims. It decides between an error and a warning.
-func (rt *Runtime) BlocksDestroy(ctx context.Context, used func() bool) bool {
-	return rt.Claims.Persists(ctx, func() bool { return used() && !rt.Refreshed.Load() && !rt.KeepsAny.Load() })
+func (rt *Runtime) BlocksDestroy(ctx context.Context, isUsed func() bool) bool {
+	return rt.Claims.Persists(ctx, func() bool { return isUsed() && !rt.Refreshed.Load() && !rt.KeepsAny.Load() })
 }
 
 // CheckDeadLetterSources reports the queues that dead-letter to a queue that the plan destroys. In a full destroy
@@ -163,40 +168,40 @@ func (rt *Runtime) BlocksDestroy(ctx context.Context, used func() bool) bool {
 // returns whether Delete may leave the queue in place.
 func (rt *Runtime) CheckDeadLetterSources(
 	ctx context.Context, o Object, topic string, diags *diag.Diagnostics,
-) (leave bool) {
+) (mayLeave bool) {
 	view, err := rt.View()
 	if err != nil || rt.Applying.Load() {
 		return false
 	}
-	by, err := view.PointingAt(ctx, o.VHost, o.Name)
+	sources, err := view.PointingAt(ctx, o.VHost, o.Name)
 	if err != nil {
 		rt.WarnUnchecked(diags, err)
 		return false
 	}
-	used := func() bool {
-		by = slices.DeleteFunc(by, func(name string) bool { return rt.Claims.DestroysQueue(o.VHost, name) })
+	isUsed := func() bool {
+		sources = slices.DeleteFunc(sources, func(name string) bool { return rt.Claims.DestroysQueue(o.VHost, name) })
 		// The queue's own topic is usually destroyed with it.
-		return slices.ContainsFunc(by, func(name string) bool { return MigratedFrom(name) != topic })
+		return slices.ContainsFunc(sources, func(name string) bool { return MigratedFrom(name) != topic })
 	}
-	blocked := rt.BlocksDestroy(ctx, used)
-	// Without a refresh, only the plans of other resources tell an update of the topic from a destroy.
-	updates := func() bool { return rt.Refreshed.Load() || rt.KeepsAny.Load() }
-	rt.Claims.Await(ctx, func() bool { return blocked || updates() || used() || len(by) == 0 })
-	others := used()
+	isBlocked := rt.BlocksDestroy(ctx, isUsed)
+	// Without a refresh, only the plans of other resources distinguish an update of the topic from a destroy.
+	isUpdatePlan := func() bool { return rt.Refreshed.Load() || rt.KeepsAny.Load() }
+	rt.Claims.Await(ctx, func() bool { return isBlocked || isUpdatePlan() || isUsed() || len(sources) == 0 })
+	hasOtherSources := isUsed()
 	summary, detail := fmt.Sprintf("Queue %q is still a dead-letter target", o.Name),
 		fmt.Sprintf("In vhost %q this plan destroys queue %q, "+
-			"but these queues dead-letter to it: %s. ", o.VHost, o.Name, Quoted(by))
+			"but these queues dead-letter to it: %s. ", o.VHost, o.Name, Quoted(sources))
 	switch {
-	case blocked:
+	case isBlocked:
 		diags.AddError(summary, detail+"Delete or change them first. To lose their dead letters, apply delete_non_empty = "+
 			"true before the destroy."+DestroyThemFirst)
-	case others:
+	case hasOtherSources:
 		diags.AddWarning(summary, detail+LeftInPlaceNote+"To delete it, delete or change them first.")
-	case len(by) > 0 && !updates():
+	case len(sources) > 0 && !isUpdatePlan():
 		diags.AddWarning(summary, detail+
 			"Apply fails unless this plan also deletes or replaces all of them (terraform apply -replace=ADDRESS), "+
 			"and topics deleted before the failure stay deleted. To lose their dead letters in the meantime, set "+
 			"delete_non_empty = true.")
 	}
-	return !blocked && (others || updates())
+	return !isBlocked && (hasOtherSources || isUpdatePlan())
 }

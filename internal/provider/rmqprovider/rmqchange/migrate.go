@@ -18,31 +18,32 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// recreate performs a [journal.Update]. The caller holds the queue's lock.
+// recreate performs a [journal.Update]: it migrates a queue to new arguments under the same name. The caller holds the
+// queue's lock.
 func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) error {
 	admin, q := rt.RabbitMQ.Client, s.Queue()
 	queues := []rmqtopology.Queue{q}
 	if _, _, err := differingPolicies(ctx, admin, vhost, s.Options.MergePolicy, queues); err != nil {
 		return err // before any message has moved
 	}
-	writePolicy := func(ctx context.Context, empty bool) error {
-		return rt.repairPolicies(ctx, vhost, s.Options.MergePolicy, empty || s.Options.AllowOverflow, queues)
+	writePolicy := func(ctx context.Context, isEmpty bool) error {
+		return rt.repairPolicies(ctx, vhost, s.Options.MergePolicy, isEmpty || s.Options.AllowOverflow, queues)
 	}
 	o := migrationOf(ctx, admin, vhost, s)
 	o.Replaced = writePolicy
 	report, err := migration.Run(ctx, o)
 	if err == nil {
-		warnOfMoved(vhost, s.From, report, diags)
+		warnOfMigration(vhost, s.From, report, diags)
 		return writePolicy(ctx, false) // Run skips the policy if the queue already matched
 	}
 	if migration.IsRefusal(err) && !report.Resumed {
 		return fmt.Errorf("%w%s. The queue was not changed", err, overrideHint(err))
 	}
-	if _, undone := errors.AsType[*migration.UndoneError](err); undone && migration.NeedsIdle(err) {
+	if _, wasUndone := errors.AsType[*migration.UndoneError](err); wasUndone && migration.NeedsIdle(err) {
 		return fmt.Errorf("%w%s.%s", err, overrideHint(err), rt.policyAdvice(ctx, vhost, s, []string{s.From}))
 	}
 	if !leavesQueueDetached(err) {
-		return unfinished(err, vhost, s.From, report)
+		return unfinishedError(err, vhost, s.From, report)
 	}
 	// New messages are collecting in the temporary queue, where no consumer gets them.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
@@ -55,8 +56,8 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 		}
 		return writePolicy(ctx, false)
 	}
-	if _, failed := migration.Run(ctx, o); failed != nil {
-		return unfinished(err, vhost, s.From, report)
+	if _, cleanupErr := migration.Run(ctx, o); cleanupErr != nil {
+		return unfinishedError(err, vhost, s.From, report)
 	}
 	return fmt.Errorf("%w%s. The queue has its bindings and messages: apply again to finish the change", err,
 		overrideHint(err))
@@ -66,33 +67,35 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 // below, which would only recur.
 func leavesQueueDetached(err error) bool {
 	var (
-		undone     *migration.UndoneError
-		locked     *migration.LockedError
-		lost       *migration.LockLostError
-		changed    *migration.BindingsChangedError
-		full       *migration.FullError
-		leaderless *rmqadmin.NoLeaderError
+		undoneErr   *migration.UndoneError
+		lockedErr   *migration.LockedError
+		lockLostErr *migration.LockLostError
+		bindingsErr *migration.BindingsChangedError
+		fullErr     *migration.FullError
+		noLeaderErr *rmqadmin.NoLeaderError
 	)
-	return !errors.As(err, &leaderless) && !errors.As(err, &undone) && !errors.As(err, &locked) && !errors.As(err, &lost) && !errors.As(err, &changed) &&
-		!errors.As(err, &full) && !errors.Is(err, migration.ErrNoAMQP)
+	return !errors.As(err, &noLeaderErr) && !errors.As(err, &undoneErr) && !errors.As(err, &lockedErr) &&
+		!errors.As(err, &lockLostErr) && !errors.As(err, &bindingsErr) &&
+		!errors.As(err, &fullErr) && !errors.Is(err, migration.ErrNoAMQP)
 }
 
-// move performs a [journal.Move] as far as wait allows. The caller holds the locks of all queues involved.
+// move performs a [journal.Move]: it migrates a queue's bindings and messages to another queue. It keeps the old queue
+// if wait says so. The caller holds the locks of all queues involved.
 func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait journal.Wait, diags *diag.Diagnostics) error {
 	admin := rt.RabbitMQ.Client
 	o := migrationOf(ctx, admin, vhost, s)
 	o.KeepOld = wait.KeepOld
-	for _, hold := range wait.Returning {
-		o.Returning = append(o.Returning, hold.From)
+	for _, holdStep := range wait.Returning {
+		o.Returning = append(o.Returning, holdStep.From)
 	}
 	o.Drain = func(ctx context.Context, andDelete bool) (err error) {
-		for _, hold := range wait.Returning {
-			keep := !andDelete
+		for _, holdStep := range wait.Returning {
+			keepOld := !andDelete
 			if andDelete { // in a loop, the old work queue dead-letters to it by name
-				sources, failed := admin.DeadLetteringByName(ctx, vhost, hold.From)
-				keep = failed != nil || len(sources) > 0
+				sources, listErr := admin.DeadLetteringByName(ctx, vhost, holdStep.From)
+				keepOld = listErr != nil || len(sources) > 0
 			}
-			err = errors.Join(err, rt.move(ctx, vhost, hold, journal.Wait{KeepOld: keep}, diags))
+			err = errors.Join(err, rt.move(ctx, vhost, holdStep, journal.Wait{KeepOld: keepOld}, diags))
 		}
 		return err
 	}
@@ -102,16 +105,16 @@ func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait 
 			"name, and apply again to move their messages and delete it", err, overrideHint(err), s.To)
 	}
 	if err != nil {
-		return unfinished(err, vhost, s.From, report)
+		return unfinishedError(err, vhost, s.From, report)
 	}
-	warnOfMoved(vhost, s.From, report, diags)
-	if wait.KeepOld || len(ownedPolicies(ctx, admin, vhost, []string{s.From})) == 0 {
+	warnOfMigration(vhost, s.From, report, diags)
+	if wait.KeepOld || len(queuesWithOwnPolicy(ctx, admin, vhost, []string{s.From})) == 0 {
 		return nil
 	}
 	return admin.DeletePolicy(ctx, vhost, rmqtopology.OwnPolicyName(s.From))
 }
 
-func warnOfMoved(vhost, queue string, report migration.Report, diags *diag.Diagnostics) {
+func warnOfMigration(vhost, queue string, report migration.Report, diags *diag.Diagnostics) {
 	if report != (migration.Report{}) {
 		diags.AddWarning(fmt.Sprintf("Queue %q was migrated", queue), describeReport(vhost, queue, report)+".")
 	}
@@ -137,17 +140,17 @@ func describeReport(vhost, queue string, report migration.Report) string {
 	return text
 }
 
-// unfinished adds a migration's progress to its error, with advice on how to resume.
-func unfinished(err error, vhost, queue string, report migration.Report) error {
+// unfinishedError adds a migration's progress to its error, with advice on how to resume.
+func unfinishedError(err error, vhost, queue string, report migration.Report) error {
 	text := describeReport(vhost, queue, report)
-	var undone *migration.UndoneError
-	if !errors.As(err, &undone) {
+	var undoneErr *migration.UndoneError
+	if !errors.As(err, &undoneErr) {
 		text += fmt.Sprintf(". Any remaining messages are in that queue or in %q: apply again to resume",
 			rmqtopology.Queue{Name: queue}.Migrating().Queue.Name)
 	}
-	if full := (*migration.FullError)(nil); errors.As(err, &full) {
+	if fullErr := (*migration.FullError)(nil); errors.As(err, &fullErr) {
 		text += ". Start the queue's consumers first, or remove messages from it (redeliver dlq move)"
-		if !full.Capacity.Refuses {
+		if !fullErr.Capacity.Refuses {
 			text += ", or set delete_non_empty = true to drop its oldest messages"
 		}
 	}
@@ -159,7 +162,7 @@ func unfinished(err error, vhost, queue string, report migration.Report) error {
 
 // SafeDelete deletes a resource's queues. It first finishes interrupted changes, so that every message is counted.
 func (rt *Runtime) SafeDelete(
-	ctx context.Context, timeout time.Duration, migrates bool, request rmqadmin.SafeDelete,
+	ctx context.Context, timeout time.Duration, mayMigrate bool, request rmqadmin.SafeDelete,
 	exchanges []rmqtopology.Exchange, diags *diag.Diagnostics,
 ) error {
 	admin, err := rt.Admin()
@@ -177,23 +180,24 @@ func (rt *Runtime) SafeDelete(
 	}
 	// Another apply may have started a migration since, so that a queue was empty because its messages are elsewhere.
 	for _, queue := range request.Queues {
-		if !migrates {
+		if !mayMigrate {
 			break
 		}
-		switch migrating, err := rmqadmin.IsMigrating(ctx, admin, vhost, queue); {
+		switch isMigrating, err := rmqadmin.IsMigrating(ctx, admin, vhost, queue); {
 		case err != nil:
 			return fmt.Errorf("queue %q in vhost %q was deleted, but the resource stays in the state: %w", queue, vhost, err)
-		case migrating:
+		case isMigrating:
 			return fmt.Errorf("queue %q in vhost %q was deleted while another apply started to migrate it, so messages may "+
 				"be in queue %q. The resource stays in the state. Wait for the other apply to end, then destroy again, "+
 				"which first moves the messages back", queue, vhost, rmqtopology.Queue{Name: queue}.Migrating().Queue.Name)
 		}
 	}
-	return rt.forget(ctx, vhost, request.Queues, diags)
+	return rt.forgetQueues(ctx, vhost, request.Queues, diags)
 }
 
-// finishMigrations finishes the interrupted migrations of queues that are about to be deleted. It returns those queues,
-// with the old and new ones that unfinished steps link to them. An old queue stays if others still dead-letter to it.
+// finishMigrations finishes the interrupted migrations of queues that are about to be deleted. It returns the queues
+// to delete: the requested queues, and the old and new queues of their unfinished steps. An old queue is kept if other
+// queues still dead-letter to it.
 func (rt *Runtime) finishMigrations(
 	ctx context.Context, request rmqadmin.SafeDelete, diags *diag.Diagnostics,
 ) ([]string, error) {
@@ -208,11 +212,11 @@ func (rt *Runtime) finishMigrations(
 			if err != nil {
 				return nil, err
 			}
-			migrating, err := rmqadmin.IsMigrating(ctx, admin, vhost, queue)
+			isMigrating, err := rmqadmin.IsMigrating(ctx, admin, vhost, queue)
 			if err != nil {
 				return nil, err
 			}
-			if len(sources) == 0 || migrating {
+			if len(sources) == 0 || isMigrating {
 				queues = append(queues, queue)
 			} else {
 				WarnOfLeft(QueueObject(vhost, queue), diags)
@@ -220,9 +224,9 @@ func (rt *Runtime) finishMigrations(
 		}
 	}
 	for _, queue := range queues {
-		if migrating, err := rmqadmin.IsMigrating(ctx, admin.View(), vhost, queue); err != nil {
+		if isMigrating, err := rmqadmin.IsMigrating(ctx, admin.View(), vhost, queue); err != nil {
 			return nil, err
-		} else if !migrating {
+		} else if !isMigrating {
 			continue
 		}
 		unlock := rt.Locks.Lock(tfutil.ObjectKey("queue", vhost, queue))
@@ -233,22 +237,22 @@ func (rt *Runtime) finishMigrations(
 		unlock()
 		if err != nil {
 			err = fmt.Errorf("an interrupted migration must be finished before the queue is deleted: %w", err)
-			return nil, unfinished(err, vhost, queue, report)
+			return nil, unfinishedError(err, vhost, queue, report)
 		}
-		warnOfMoved(vhost, queue, report, diags)
+		warnOfMigration(vhost, queue, report, diags)
 	}
 	return queues, nil
 }
 
-// progressEvery is the least time between two log lines about one step.
-const progressEvery = 5 * time.Second
+// progressLogInterval is the minimum time between two log lines about one step.
+const progressLogInterval = 5 * time.Second
 
 // LogProgress logs the start and the end of each step, and its progress in between.
 func LogProgress(ctx context.Context, queue string) func(migration.Progress) {
 	var mu sync.Mutex
 	var last migration.Progress
-	var logged time.Time
-	skipped := false // last was not logged
+	var loggedAt time.Time
+	wasSkipped := false // last was not logged
 	log := func(p migration.Progress) {
 		tflog.Info(ctx, "migrating a queue: "+string(p.Step),
 			map[string]any{"queue": queue, "moved": p.Moved, "left": p.Left, "waiting": p.Waiting})
@@ -256,13 +260,13 @@ func LogProgress(ctx context.Context, queue string) func(migration.Progress) {
 	return func(p migration.Progress) {
 		mu.Lock()
 		defer mu.Unlock()
-		starts := p.Step != last.Step
-		if starts && skipped {
+		isNewStep := p.Step != last.Step
+		if isNewStep && wasSkipped {
 			log(last)
 		}
-		last, skipped = p, !starts && time.Since(logged) < progressEvery
-		if !skipped {
-			logged = time.Now()
+		last, wasSkipped = p, !isNewStep && time.Since(loggedAt) < progressLogInterval
+		if !wasSkipped {
+			loggedAt = time.Now()
 			log(p)
 		}
 	}

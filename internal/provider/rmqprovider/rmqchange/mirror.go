@@ -14,8 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// BrokerReader reads a broker's objects. Plans and refreshes use the view that a run shares. Writes use the client, for
-// fresh data.
+// BrokerReader reads a broker's objects. Plans and refreshes use the cached view that a run shares. Writes use the
+// client, for fresh data.
 type BrokerReader interface {
 	Queue(ctx context.Context, vhost, name string) (rmqadmin.LiveQueue, error)
 	Queues(ctx context.Context, vhost string) ([]rmqadmin.LiveQueue, error)
@@ -34,7 +34,7 @@ var (
 func ReadArguments(
 	ctx context.Context, admin BrokerReader, vhost string, names []string,
 ) (map[string]map[string]string, error) {
-	found := map[string]map[string]string{}
+	argsByQueue := map[string]map[string]string{}
 	for _, name := range names {
 		live, err := admin.Queue(ctx, vhost, name)
 		if errors.Is(err, rmqadmin.ErrNotFound) {
@@ -43,13 +43,13 @@ func ReadArguments(
 		if err != nil {
 			return nil, err
 		}
-		found[name] = MirrorArguments(live)
+		argsByQueue[name] = MirrorArguments(live)
 	}
-	return found, nil
+	return argsByQueue, nil
 }
 
 // LiveQueues returns a vhost's queues, so that a topic's queues can be recognised. Each queue's arguments include the
-// settings of its own policy.
+// settings of the policy that the provider created for that queue.
 func LiveQueues(ctx context.Context, admin BrokerReader, vhost string) ([]rmqtopology.Queue, error) {
 	all, err := admin.Queues(ctx, vhost)
 	if err != nil {
@@ -59,11 +59,11 @@ func LiveQueues(ctx context.Context, admin BrokerReader, vhost string) ([]rmqtop
 	if err != nil {
 		return nil, err
 	}
-	own := rmqtopology.OwnPolicies(policies)
+	ownPolicies := rmqtopology.OwnPolicies(policies)
 	queues := make([]rmqtopology.Queue, len(all))
 	for i, q := range all {
 		queues[i] = rmqtopology.Queue{Name: q.Name, Arguments: q.Arguments}
-		if p, ok := own[q.Name]; ok {
+		if p, ok := ownPolicies[q.Name]; ok {
 			queues[i].Arguments = p.Over(q.Arguments)
 		}
 	}
@@ -74,29 +74,29 @@ func LiveQueues(ctx context.Context, admin BrokerReader, vhost string) ([]rmqtop
 // type, even if the broker reports that separately. It also marks a transient, auto-delete or exclusive queue, which no
 // convention declares.
 func MirrorArguments(live rmqadmin.LiveQueue) map[string]string {
-	shown := live.Arguments.Canonical()
+	liveArgs := live.Arguments.Canonical()
 	if live.Type != "" {
-		shown[rmqtopology.ArgQueueType] = topology.CanonicalJSON(string(live.Type))
+		liveArgs[rmqtopology.ArgQueueType] = topology.CanonicalJSON(string(live.Type))
 	}
 	if !live.Durable {
-		shown[rmqtopology.KeyDurable] = "false"
+		liveArgs[rmqtopology.KeyDurable] = "false"
 	}
 	if live.AutoDelete {
-		shown[rmqtopology.KeyAutoDelete] = "true"
+		liveArgs[rmqtopology.KeyAutoDelete] = "true"
 	}
 	if live.Exclusive {
-		shown[rmqtopology.KeyExclusive] = "true"
+		liveArgs[rmqtopology.KeyExclusive] = "true"
 	}
-	return shown
+	return liveArgs
 }
 
 // ParseMirror is the inverse of [MirrorArguments].
-func ParseMirror(name string, shown map[string]string) rmqtopology.LiveQueue {
+func ParseMirror(name string, liveArgs map[string]string) rmqtopology.LiveQueue {
 	live := rmqtopology.LiveQueue{
-		Name: name, Durable: shown[rmqtopology.KeyDurable] != "false",
-		AutoDelete: shown[rmqtopology.KeyAutoDelete] == "true", Exclusive: shown[rmqtopology.KeyExclusive] == "true",
+		Name: name, Durable: liveArgs[rmqtopology.KeyDurable] != "false",
+		AutoDelete: liveArgs[rmqtopology.KeyAutoDelete] == "true", Exclusive: liveArgs[rmqtopology.KeyExclusive] == "true",
 	}
-	arguments := maps.Clone(shown)
+	arguments := maps.Clone(liveArgs)
 	for _, key := range []string{rmqtopology.KeyDurable, rmqtopology.KeyAutoDelete, rmqtopology.KeyExclusive} {
 		delete(arguments, key)
 	}
@@ -111,39 +111,42 @@ func ParseMirror(name string, shown map[string]string) rmqtopology.LiveQueue {
 }
 
 // queueDifferences returns the differences between a computed and a live queue that require a new queue. It returns
-// none if shown is nil, which means that the queue does not exist.
-func queueDifferences(want rmqtopology.Queue, shown map[string]string, ignore []string) []topology.Difference {
-	if shown == nil {
+// none if liveArgs is nil, which means that the queue does not exist.
+func queueDifferences(want rmqtopology.Queue, liveArgs map[string]string, ignore []string) []topology.Difference {
+	if liveArgs == nil {
 		return nil
 	}
-	return breaking(rmqtopology.DiffQueue(want, ParseMirror(want.Name, shown)), ignore)
+	return breakingDifferences(rmqtopology.DiffQueue(want, ParseMirror(want.Name, liveArgs)), ignore)
 }
 
-// breaking leaves out the differences that need no repair.
-func breaking(differences []topology.Difference, ignore []string) []topology.Difference {
+// breakingDifferences leaves out the differences that need no repair.
+func breakingDifferences(differences []topology.Difference, ignore []string) []topology.Difference {
 	return slices.DeleteFunc(differences, func(d topology.Difference) bool { return !topology.Breaking([]topology.Difference{d}, ignore...) })
 }
 
-// PlannedArguments returns the computed arguments for the plan. An accepted difference keeps its live value.
-func PlannedArguments(want topology.Arguments, shown map[string]string, open []topology.Difference) map[string]string {
-	planned := want.Canonical()
-	if shown == nil {
-		return planned
+// PlannedArguments returns the computed arguments for the plan. An argument of an existing queue keeps its live value
+// unless repairs lists it.
+func PlannedArguments(
+	want topology.Arguments, liveArgs map[string]string, repairs []topology.Difference,
+) map[string]string {
+	plannedArgs := want.Canonical()
+	if liveArgs == nil {
+		return plannedArgs
 	}
-	repaired := func(key string) bool {
-		return slices.ContainsFunc(open, func(d topology.Difference) bool { return d.Key == key })
+	isRepaired := func(key string) bool {
+		return slices.ContainsFunc(repairs, func(d topology.Difference) bool { return d.Key == key })
 	}
-	for key := range planned {
-		if _, live := shown[key]; !live && !repaired(key) {
-			delete(planned, key)
+	for key := range plannedArgs {
+		if _, isLive := liveArgs[key]; !isLive && !isRepaired(key) {
+			delete(plannedArgs, key)
 		}
 	}
-	for key, value := range shown {
-		if !repaired(key) {
-			planned[key] = value
+	for key, value := range liveArgs {
+		if !isRepaired(key) {
+			plannedArgs[key] = value
 		}
 	}
-	return planned
+	return plannedArgs
 }
 
 // DescribeDifferences lists differences for an error or a warning.
@@ -161,12 +164,12 @@ func describeQueue(q rmqtopology.Queue, differences []topology.Difference) strin
 	if q.Policy == nil {
 		return DescribeDifferences(differences)
 	}
-	set := q.Policy.Over(nil)
+	policyArgs := q.Policy.Over(nil)
 	lines := make([]string, len(differences))
 	for i, d := range differences {
-		value, moves := set[d.Key]
+		value, movesToPolicy := policyArgs[d.Key]
 		switch {
-		case !moves || d.Want != "":
+		case !movesToPolicy || d.Want != "":
 			lines[i] = "  " + d.String()
 		case topology.CanonicalJSON(value) == d.Live:
 			lines[i] = fmt.Sprintf("  %s: %s moves to policy %q", d.Key, d.Live, q.Policy.Name)
@@ -179,64 +182,65 @@ func describeQueue(q rmqtopology.Queue, differences []topology.Difference) strin
 
 // ExtraArguments infers extra_arguments: the live arguments that the convention does not compute. It returns nil if
 // they differ between the queues.
-func ExtraArguments(queues []rmqtopology.Queue, shown map[string]map[string]string) topology.Arguments {
+func ExtraArguments(queues []rmqtopology.Queue, liveArgs map[string]map[string]string) topology.Arguments {
 	var extra topology.Arguments
 	for i, q := range queues {
-		live := ParseMirror(q.Name, shown[q.Name])
-		own := topology.Arguments{}
-		for _, d := range breaking(rmqtopology.DiffQueue(q, live), nil) {
+		live := ParseMirror(q.Name, liveArgs[q.Name])
+		queueExtra := topology.Arguments{}
+		for _, d := range breakingDifferences(rmqtopology.DiffQueue(q, live), nil) {
 			if value, ok := live.Arguments[d.Key]; ok && d.Want == "" {
-				own[d.Key] = value
+				queueExtra[d.Key] = value
 			}
 		}
-		if i > 0 && topology.CanonicalJSON(own) != topology.CanonicalJSON(extra) {
+		if i > 0 && topology.CanonicalJSON(queueExtra) != topology.CanonicalJSON(extra) {
 			return nil
 		}
-		extra = own
+		extra = queueExtra
 	}
 	// The leader locator does not affect messages, so it is not a difference. A replacement queue should still get it.
-	if locator := commonArgument(queues, shown, rmqtopology.ArgLeaderLocator); locator != nil {
+	if locator := commonArgument(queues, liveArgs, rmqtopology.ArgLeaderLocator); locator != nil {
 		extra[rmqtopology.ArgLeaderLocator] = locator
 	}
 	return extra
 }
 
 // commonArgument returns an argument's value if all live queues agree on it, and nil otherwise.
-func commonArgument(queues []rmqtopology.Queue, shown map[string]map[string]string, key string) any {
-	var same any
+func commonArgument(queues []rmqtopology.Queue, liveArgs map[string]map[string]string, key string) any {
+	var commonValue any
 	for i, q := range queues {
-		value := ParseMirror(q.Name, shown[q.Name]).Arguments[key]
-		if i > 0 && value != same {
+		value := ParseMirror(q.Name, liveArgs[q.Name]).Arguments[key]
+		if i > 0 && value != commonValue {
 			return nil
 		}
-		same = value
+		commonValue = value
 	}
-	return same
+	return commonValue
 }
 
-// mirrorExchange returns a live exchange as the state stores it: its name, and any differences from a convention's
+// exchangeStateText returns a live exchange as the state stores it: its name, and any differences from a convention's
 // exchange of this type.
-func mirrorExchange(live rmqadmin.LiveExchange, kind string) string {
-	var differs []string
+func exchangeStateText(live rmqadmin.LiveExchange, kind string) string {
+	var differences []string
 	if live.Type != kind {
-		differs = append(differs, live.Type)
+		differences = append(differences, live.Type)
 	}
 	if !live.Durable {
-		differs = append(differs, "transient")
+		differences = append(differences, "transient")
 	}
 	if live.AutoDelete {
-		differs = append(differs, "auto-delete")
+		differences = append(differences, "auto-delete")
 	}
 	if live.Internal {
-		differs = append(differs, "internal")
+		differences = append(differences, "internal")
 	}
-	if len(differs) == 0 {
+	if len(differences) == 0 {
 		return live.Name
 	}
-	return fmt.Sprintf("%s (%s)", live.Name, strings.Join(differs, ", "))
+	return fmt.Sprintf("%s (%s)", live.Name, strings.Join(differences, ", "))
 }
 
-// MirrorRoutes reads which of a resource's exchanges and bindings exist. Exchanges have the form of [mirrorExchange].
+// MirrorRoutes reads which of a resource's exchanges and bindings exist. Exchanges have the form of
+// [exchangeStateText].
 func MirrorRoutes(
 	ctx context.Context, admin BrokerReader, vhost string, objects rmqtopology.Objects,
 ) (exchanges []string, bindings []rmqtopology.Binding, err error) {
@@ -248,17 +252,17 @@ func MirrorRoutes(
 		if err != nil {
 			return nil, nil, err
 		}
-		exchanges = append(exchanges, mirrorExchange(live, e.Type))
+		exchanges = append(exchanges, exchangeStateText(live, e.Type))
 	}
-	have := map[string][]rmqtopology.Binding{}
+	byDestination := map[string][]rmqtopology.Binding{}
 	for _, b := range objects.Bindings {
 		key := tfutil.ObjectKey(b.DestinationType, vhost, b.Destination)
-		live, read := have[key]
-		if !read {
+		live, isCached := byDestination[key]
+		if !isCached {
 			if live, err = DestinationBindings(ctx, admin, vhost, b); err != nil {
 				return nil, nil, err
 			}
-			have[key] = live
+			byDestination[key] = live
 		}
 		bindings = append(bindings, Present([]rmqtopology.Binding{b}, live)...)
 	}
@@ -268,36 +272,36 @@ func MirrorRoutes(
 // DestinationBindings reads all bindings to b's destination. It returns none if the destination does not exist.
 func DestinationBindings(
 	ctx context.Context, admin BrokerReader, vhost string, b rmqtopology.Binding,
-) (found []rmqtopology.Binding, err error) {
+) (bindings []rmqtopology.Binding, err error) {
 	if b.DestinationType == rmqtopology.BindingToExchange {
-		_, found, err = admin.ExchangeBindings(ctx, vhost, b.Destination)
+		_, bindings, err = admin.ExchangeBindings(ctx, vhost, b.Destination)
 	} else {
-		found, err = admin.QueueBindings(ctx, vhost, b.Destination)
+		bindings, err = admin.QueueBindings(ctx, vhost, b.Destination)
 	}
 	if errors.Is(err, rmqadmin.ErrNotFound) {
 		return nil, nil
 	}
-	return found, err
+	return bindings, err
 }
 
-// Present returns the bindings that are also in found.
-func Present(bindings, found []rmqtopology.Binding) []rmqtopology.Binding {
-	return Without(bindings, Without(bindings, found))
+// Present returns the bindings that are also in liveBindings.
+func Present(bindings, liveBindings []rmqtopology.Binding) []rmqtopology.Binding {
+	return Without(bindings, Without(bindings, liveBindings))
 }
 
-// Without returns the bindings that are not in out.
-func Without(bindings, out []rmqtopology.Binding) []rmqtopology.Binding {
-	kept, _ := rmqtopology.DiffBindings(bindings, out)
-	return kept
+// Without returns the bindings that are not in exclusions.
+func Without(bindings, exclusions []rmqtopology.Binding) []rmqtopology.Binding {
+	remainder, _ := rmqtopology.DiffBindings(bindings, exclusions)
+	return remainder
 }
 
-// PlanArguments returns the planned arguments, by queue. have has the arguments in the state.
+// PlanArguments returns the planned arguments, by queue. stateArgs has the arguments in the state.
 func PlanArguments(
-	queues []rmqtopology.Queue, have map[string]map[string]string, ignore []string,
+	queues []rmqtopology.Queue, stateArgs map[string]map[string]string, ignore []string,
 ) map[string]map[string]string {
-	planned := map[string]map[string]string{}
+	plannedArgs := map[string]map[string]string{}
 	for _, q := range queues {
-		planned[q.Name] = PlannedArguments(q.Arguments, have[q.Name], queueDifferences(q, have[q.Name], ignore))
+		plannedArgs[q.Name] = PlannedArguments(q.Arguments, stateArgs[q.Name], queueDifferences(q, stateArgs[q.Name], ignore))
 	}
-	return planned
+	return plannedArgs
 }

@@ -31,13 +31,14 @@ type CreateRequest struct {
 	Ignore []string
 	// ResourceType and ImportID are for the import block in an error.
 	ResourceType, ImportID string
-	// Diags takes warnings.
+	// Diags receives warnings.
 	Diags *diag.Diagnostics
 }
 
-// create creates the missing exchanges, policies, queues and bindings, in that order. It checks all queues first. After
-// a failure it deletes what it created, and returns the queues that it had to leave because they hold messages.
-func (rt *Runtime) create(ctx context.Context, req CreateRequest) (left []string, err error) {
+// create creates the missing exchanges, policies, queues and bindings, in that order. It checks all queues first.
+// After a failure it deletes the objects that it created, and returns the queues that it had to leave because they
+// hold messages.
+func (rt *Runtime) create(ctx context.Context, req CreateRequest) (leftoverQueues []string, err error) {
 	admin, err := rt.Admin()
 	if err != nil {
 		return nil, err
@@ -47,59 +48,59 @@ func (rt *Runtime) create(ctx context.Context, req CreateRequest) (left []string
 
 	c := creation{CreateRequest: req, rt: rt, admin: admin}
 	for _, key := range keys {
-		c.carried = append(c.carried, rt.TakeCarried(key)...)
+		c.savedBindings = append(c.savedBindings, rt.TakeCarried(key)...)
 	}
 	if err = c.findMissing(ctx); err == nil {
 		if err = c.declare(ctx); err != nil {
 			var rollbackErr error
-			left, rollbackErr = c.rollback(ctx)
+			leftoverQueues, rollbackErr = c.rollback(ctx)
 			err = errors.Join(err, rollbackErr)
 		}
 	}
 	if err != nil {
-		return left, err
+		return leftoverQueues, err
 	}
 	for _, q := range req.Objects.Queues {
 		o := QueueObject(req.VHost, q.Name)
 		rt.Deleted.Restored(o)
-		if !slices.Contains(QueueNames(c.missing), q.Name) {
+		if !slices.Contains(QueueNames(c.missingQueues), q.Name) {
 			rt.NoteAdopted(o.Key())
 		}
 	}
 	return nil, nil
 }
 
-// creation is one create in progress.
+// creation holds the progress of one call of [Runtime.create], so that it can be rolled back.
 type creation struct {
 	CreateRequest
 	rt    *Runtime
 	admin *rmqadmin.Client
-	// missing are the queues to create. The others are adopted.
-	missing []rmqtopology.Queue
-	// carried are the bindings of the queues that -replace has deleted.
-	carried []rmqtopology.Binding
-	// made are the objects created so far.
-	made rmqtopology.Objects
-	// policies are the old values of the policies written so far.
-	policies []policyBefore
+	// missingQueues are the queues to create. The others are adopted.
+	missingQueues []rmqtopology.Queue
+	// savedBindings are the bindings of the queues that -replace has deleted.
+	savedBindings []rmqtopology.Binding
+	// createdObjects are the objects created so far.
+	createdObjects rmqtopology.Objects
+	// oldPolicies are the old values of the policies written so far.
+	oldPolicies []policyBackup
 }
 
-// findMissing finds the queues to create, and refuses an existing one unless it may be adopted. The view may be stale,
-// so the declaration checks again.
+// findMissing finds the queues to create, and refuses an existing queue unless it may be adopted. The view may be
+// stale, so the declaration checks again.
 func (c *creation) findMissing(ctx context.Context) error {
 	live := make([]*rmqadmin.LiveQueue, len(c.Objects.Queues))
 	if err := forEachParallel(c.Objects.Queues, func(i int, q rmqtopology.Queue) error {
-		if _, listed, err := c.admin.View().FindQueue(ctx, c.VHost, q.Name); err != nil || !listed {
+		if _, isListed, err := c.admin.View().FindQueue(ctx, c.VHost, q.Name); err != nil || !isListed {
 			return err
 		}
-		found, err := c.admin.Queue(ctx, c.VHost, q.Name)
+		queue, err := c.admin.Queue(ctx, c.VHost, q.Name)
 		switch {
 		case errors.Is(err, rmqadmin.ErrNotFound):
 			return nil
 		case err != nil:
 			return err
 		}
-		live[i] = &found
+		live[i] = &queue
 		return nil
 	}); err != nil {
 		return err
@@ -107,7 +108,7 @@ func (c *creation) findMissing(ctx context.Context) error {
 	for i, q := range c.Objects.Queues {
 		switch {
 		case live[i] == nil:
-			c.missing = append(c.missing, q)
+			c.missingQueues = append(c.missingQueues, q)
 		case !c.Adopt:
 			return c.existsError(q, *live[i])
 		default:
@@ -124,31 +125,31 @@ func (c *creation) findMissing(ctx context.Context) error {
 	return nil
 }
 
-// declare creates the missing objects and notes them.
+// declare creates the missing objects and records them for a rollback.
 func (c *creation) declare(ctx context.Context) error {
 	if err := c.declareExchanges(ctx); err != nil {
 		return err
 	}
 	// A policy comes before its queue, which would have no dead-letter route without it.
 	var err error
-	if c.policies, err = c.rt.putPolicies(ctx, c.admin, c.VHost, c.Merge, c.Objects.Queues); err != nil {
+	if c.oldPolicies, err = c.rt.putPolicies(ctx, c.admin, c.VHost, c.Merge, c.Objects.Queues); err != nil {
 		return err
 	}
-	made := make([]bool, len(c.missing))
-	err = forEachParallel(c.missing, func(i int, q rmqtopology.Queue) error {
+	mayExist := make([]bool, len(c.missingQueues))
+	err = forEachParallel(c.missingQueues, func(i int, q rmqtopology.Queue) error {
 		outcome, err := c.admin.DeclareQueue(ctx, c.VHost, q)
-		if err == nil && outcome == rmqadmin.Existed || inequivalent(err) {
+		if err == nil && outcome == rmqadmin.Existed || isInequivalent(err) {
 			// Another client has just created it, or its node is down. A rollback must not delete it.
 			return fmt.Errorf("queue %q in vhost %q exists but was not in the broker's list: another client created it during this apply, "+
 				"or its leader's node is down. The queue was not adopted, and the objects just created were removed. Check the "+
 				"node, then apply again", q.Name, c.VHost)
 		}
-		made[i] = !refused(err) // the queue may exist if the response was lost
+		mayExist[i] = !isRejected(err) // the queue may exist if the response was lost
 		return err
 	})
-	for i, q := range c.missing {
-		if made[i] {
-			c.made.Queues = append(c.made.Queues, q)
+	for i, q := range c.missingQueues {
+		if mayExist[i] {
+			c.createdObjects.Queues = append(c.createdObjects.Queues, q)
 			c.rt.NoteCreated(tfutil.ObjectKey("queue", c.VHost, q.Name))
 		}
 	}
@@ -159,14 +160,14 @@ func (c *creation) declare(ctx context.Context) error {
 	if err := c.declareExchanges(ctx); err != nil {
 		return err
 	}
-	bound := make([]bool, len(c.Objects.Bindings))
+	isNewBinding := make([]bool, len(c.Objects.Bindings))
 	err = forEachParallel(c.Objects.Bindings, func(i int, b rmqtopology.Binding) (err error) {
-		bound[i], err = c.bind(ctx, b)
+		isNewBinding[i], err = c.bind(ctx, b)
 		return err
 	})
 	for i, b := range c.Objects.Bindings {
-		if bound[i] {
-			c.made.Bindings = append(c.made.Bindings, b)
+		if isNewBinding[i] {
+			c.createdObjects.Bindings = append(c.createdObjects.Bindings, b)
 		}
 	}
 	if err != nil {
@@ -182,22 +183,23 @@ func (c *creation) declareExchanges(ctx context.Context) error {
 			return err
 		}
 		if created {
-			c.made.Exchanges = append(c.made.Exchanges, e)
+			c.createdObjects.Exchanges = append(c.createdObjects.Exchanges, e)
 		}
 	}
 	return nil
 }
 
 // bind creates a binding, and reports whether it may be new.
-func (c *creation) bind(ctx context.Context, b rmqtopology.Binding) (made bool, err error) {
-	toMade := b.DestinationType != rmqtopology.BindingToExchange && slices.ContainsFunc(c.missing, func(q rmqtopology.Queue) bool { return q.Name == b.Destination })
-	if !toMade {
+func (c *creation) bind(ctx context.Context, b rmqtopology.Binding) (mayBeNew bool, err error) {
+	isToNewQueue := b.DestinationType != rmqtopology.BindingToExchange &&
+		slices.ContainsFunc(c.missingQueues, func(q rmqtopology.Queue) bool { return q.Name == b.Destination })
+	if !isToNewQueue {
 		// An adopted queue or an exchange may have the binding already.
-		have, err := DestinationBindings(ctx, c.admin, c.VHost, b)
+		liveBindings, err := DestinationBindings(ctx, c.admin, c.VHost, b)
 		if err != nil {
 			return false, err
 		}
-		if len(Present([]rmqtopology.Binding{b}, have)) > 0 {
+		if len(Present([]rmqtopology.Binding{b}, liveBindings)) > 0 {
 			return false, nil
 		}
 	}
@@ -206,63 +208,63 @@ func (c *creation) bind(ctx context.Context, b rmqtopology.Binding) (made bool, 
 
 // restoreBindings restores the bindings of the queue that -replace has deleted.
 func (c *creation) restoreBindings(ctx context.Context) error {
-	var lost []rmqtopology.Binding
-	for len(c.carried) > 0 {
-		err := c.admin.Bind(ctx, c.VHost, c.carried[0])
+	var lostBindings []rmqtopology.Binding
+	for len(c.savedBindings) > 0 {
+		err := c.admin.Bind(ctx, c.VHost, c.savedBindings[0])
 		switch {
 		case rmqadmin.IsMissingExchange(err):
 			// The exchange was deleted since, perhaps automatically with its last binding.
-			lost = append(lost, c.carried[0])
+			lostBindings = append(lostBindings, c.savedBindings[0])
 		case err != nil:
 			return fmt.Errorf("restoring the bindings of a replaced queue: %w", err)
 		}
-		c.carried = c.carried[1:]
+		c.savedBindings = c.savedBindings[1:]
 	}
-	if len(lost) > 0 {
+	if len(lostBindings) > 0 {
 		c.Diags.AddWarning("Bindings of a replaced queue are gone",
 			fmt.Sprintf("In vhost %q these bindings could not be restored, because their exchanges no longer exist:\n%s",
-				c.VHost, ListBindings(lost)))
+				c.VHost, ListBindings(lostBindings)))
 	}
 	return nil
 }
 
 // rollback deletes the objects of a failed create, except queues that hold messages by now.
-func (c *creation) rollback(ctx context.Context) (left []string, err error) {
+func (c *creation) rollback(ctx context.Context) (leftoverQueues []string, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
-	for _, q := range slices.Backward(c.made.Queues) {
+	for _, q := range slices.Backward(c.createdObjects.Queues) {
 		request := rmqadmin.SafeDelete{
-			VHost: c.VHost, Queues: []string{q.Name}, OwnBindings: BindingsTo(c.made.Bindings, q.Name),
+			VHost: c.VHost, Queues: []string{q.Name}, OwnBindings: BindingsTo(c.createdObjects.Bindings, q.Name),
 		}
-		if _, failed := c.admin.SafeDelete(ctx, request); failed != nil {
-			left = append(left, q.Name)
-			err = errors.Join(err, fmt.Errorf("the objects that this apply created could not be removed: %w", failed))
+		if _, deleteErr := c.admin.SafeDelete(ctx, request); deleteErr != nil {
+			leftoverQueues = append(leftoverQueues, q.Name)
+			err = errors.Join(err, fmt.Errorf("the objects that this apply created could not be removed: %w", deleteErr))
 			continue
 		}
 		c.rt.ForgetCreated(tfutil.ObjectKey("queue", c.VHost, q.Name))
 	}
-	err = errors.Join(err, restorePolicies(ctx, c.admin, c.VHost, c.policies, left))
-	for _, b := range c.made.Bindings {
-		if len(BindingsTo([]rmqtopology.Binding{b}, QueueNames(c.made.Queues)...)) == 0 {
+	err = errors.Join(err, restorePolicies(ctx, c.admin, c.VHost, c.oldPolicies, leftoverQueues))
+	for _, b := range c.createdObjects.Bindings {
+		if len(BindingsTo([]rmqtopology.Binding{b}, QueueNames(c.createdObjects.Queues)...)) == 0 {
 			err = errors.Join(err, c.admin.Unbind(ctx, c.VHost, b))
 		}
 	}
-	for _, e := range c.made.Exchanges {
+	for _, e := range c.createdObjects.Exchanges {
 		err = errors.Join(err, c.rt.deleteExchange(ctx, c.admin, c.VHost, e))
 	}
-	return left, err
+	return leftoverQueues, err
 }
 
-// inequivalent reports whether an object of the same name exists with other settings.
-func inequivalent(err error) bool {
-	var other *rmqadmin.InequivalentError
-	return errors.As(err, &other)
+// isInequivalent reports whether an object of the same name exists with other settings.
+func isInequivalent(err error) bool {
+	var inequivalentErr *rmqadmin.InequivalentError
+	return errors.As(err, &inequivalentErr)
 }
 
-// refused reports whether the broker rejected a request, so that it created nothing.
-func refused(err error) bool {
-	var answer *rmqadmin.Error
-	return errors.As(err, &answer) && answer.Status >= 400 && answer.Status < 500
+// isRejected reports whether the broker rejected a request, so that it created nothing.
+func isRejected(err error) bool {
+	var apiErr *rmqadmin.Error
+	return errors.As(err, &apiErr) && apiErr.Status >= 400 && apiErr.Status < 500
 }
 
 // remove deletes empty queues, their policies and their unused exchanges. It keeps their bindings for a -replace.
@@ -276,27 +278,29 @@ func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exch
 	}
 	keys := QueueKeys(request.VHost, request.Queues)
 	defer rt.Locks.Lock(keys...)()
-	adopted := func(queue string) bool { return rt.WasAdopted(tfutil.ObjectKey("queue", request.VHost, queue)) }
-	if slices.ContainsFunc(request.Queues, adopted) {
-		if request.Queues = slices.DeleteFunc(slices.Clone(request.Queues), adopted); len(request.Queues) == 0 {
+	isAdopted := func(queue string) bool { return rt.WasAdopted(tfutil.ObjectKey("queue", request.VHost, queue)) }
+	if slices.ContainsFunc(request.Queues, isAdopted) {
+		request.Queues = slices.DeleteFunc(slices.Clone(request.Queues), isAdopted)
+		if len(request.Queues) == 0 {
 			return nil
 		}
 		request.OwnBindings = BindingsTo(request.OwnBindings, request.Queues...)
 	}
-	policies := ownedPolicies(ctx, admin, request.VHost, request.Queues)
-	if len(policies) > 0 {
+	queuesWithPolicy := queuesWithOwnPolicy(ctx, admin, request.VHost, request.Queues)
+	if len(queuesWithPolicy) > 0 {
 		if err := requirePolicymaker(ctx, admin); err != nil {
 			return err
 		}
 	}
 	result, err := admin.SafeDelete(ctx, request)
 	// The new resource creates its own bindings.
-	foreign := Without(result.Bindings, request.OwnBindings)
+	foreignBindings := Without(result.Bindings, request.OwnBindings)
 	for _, q := range result.Deleted {
-		rt.Carry(QueueObject(request.VHost, q), BindingsTo(foreign, q))
-		if slices.Contains(policies, q) {
-			if failed := admin.DeletePolicy(ctx, request.VHost, rmqtopology.OwnPolicyName(q)); failed != nil {
-				err = errors.Join(err, fmt.Errorf("queue %q was deleted, but its policy remains and must be deleted by hand: %w", q, failed))
+		rt.Carry(QueueObject(request.VHost, q), BindingsTo(foreignBindings, q))
+		if slices.Contains(queuesWithPolicy, q) {
+			if deleteErr := admin.DeletePolicy(ctx, request.VHost, rmqtopology.OwnPolicyName(q)); deleteErr != nil {
+				err = errors.Join(err,
+					fmt.Errorf("queue %q was deleted, but its policy remains and must be deleted by hand: %w", q, deleteErr))
 			}
 		}
 	}
@@ -331,13 +335,13 @@ func (c *creation) existsError(want rmqtopology.Queue, live rmqadmin.LiveQueue) 
 		c.Ignore), cause, tfutil.ImportBlock(c.ResourceType, c.ImportID))
 }
 
-// describeComparison describes how a live queue differs from the wanted one. arguments is the subject of the sentence.
-func describeComparison(arguments string, want rmqtopology.Queue, live rmqadmin.LiveQueue, ignore []string) string {
+// describeComparison describes how a live queue differs from want. subject starts the sentence.
+func describeComparison(subject string, want rmqtopology.Queue, live rmqadmin.LiveQueue, ignore []string) string {
 	differences := queueDifferences(want, MirrorArguments(live), ignore)
 	if len(differences) == 0 {
-		return arguments + " match the configuration."
+		return subject + " match the configuration."
 	}
-	return arguments + " differ from the configuration:\n" + DescribeDifferences(differences)
+	return subject + " differ from the configuration:\n" + DescribeDifferences(differences)
 }
 
 // QueueNames returns the names of the queues.

@@ -19,16 +19,17 @@ import (
 
 // vhostChanges is the state that one run's changes share in a vhost.
 type vhostChanges struct {
-	// routes is held for reading while queues change, and for writing while a step relies on a snapshot of the routes.
-	routes sync.RWMutex
+	// routesMu is held for reading while queues change, and for writing while a step relies on a snapshot of the routes.
+	routesMu sync.RWMutex
 
-	// retrying is held while the retries in left run.
-	retrying sync.Mutex
+	// retryMu is held while deleteRetries run.
+	retryMu sync.Mutex
 
 	mu      sync.Mutex
 	journal *journal.Journal
-	// left has a retry for each object that a Delete left in place. It reports whether the object is gone.
-	left []func(context.Context) bool
+	// deleteRetries has a function for each object that a Delete left on the broker. The function tries the delete
+	// again, and reports whether the object is gone.
+	deleteRetries []func(context.Context) bool
 }
 
 func (rt *Runtime) changesOf(vhost string) *vhostChanges {
@@ -41,7 +42,7 @@ func (rt *Runtime) changesOf(vhost string) *vhostChanges {
 }
 
 // RoutesLock returns a vhost's lock. Hold it for reading to change queues, and for writing to keep the routes stable.
-func (rt *Runtime) RoutesLock(vhost string) *sync.RWMutex { return &rt.changesOf(vhost).routes }
+func (rt *Runtime) RoutesLock(vhost string) *sync.RWMutex { return &rt.changesOf(vhost).routesMu }
 
 // Journal returns the pending steps of a vhost. They are read once in a run.
 func (rt *Runtime) Journal(ctx context.Context, vhost string) (*journal.Journal, error) {
@@ -61,10 +62,10 @@ func (rt *Runtime) Journal(ctx context.Context, vhost string) (*journal.Journal,
 // ReadQueueProgress reports whether a change of a resource's queues is unfinished. It refuses to import a queue that a
 // killed create has left without a leader.
 func (rt *Runtime) ReadQueueProgress(
-	ctx context.Context, vhost string, objects rmqtopology.Objects, imported bool, diags *diag.Diagnostics,
+	ctx context.Context, vhost string, objects rmqtopology.Objects, isImport bool, diags *diag.Diagnostics,
 ) (bool, error) {
 	queues := QueueNames(objects.Queues)
-	if imported {
+	if isImport {
 		if err := rt.RabbitMQ.Client.RequireLeaders(ctx, vhost, queues...); err != nil {
 			return false, err
 		}
@@ -75,8 +76,8 @@ func (rt *Runtime) ReadQueueProgress(
 	}
 	rt.See(QueueKeys(vhost, queues)...)
 	for _, queue := range queues {
-		if migrating, err := rmqadmin.IsMigrating(ctx, rt.RabbitMQ.Client.View(), vhost, queue); migrating || err != nil {
-			return migrating, err
+		if isMigrating, err := rmqadmin.IsMigrating(ctx, rt.RabbitMQ.Client.View(), vhost, queue); isMigrating || err != nil {
+			return isMigrating, err
 		}
 	}
 	if j == nil {
@@ -97,14 +98,15 @@ func (rt *Runtime) ReadQueueProgress(
 
 // ReadSteps reports whether one of a resource's pending steps can run now. It warns of the steps that still wait.
 func (rt *Runtime) ReadSteps(
-	ctx context.Context, j *journal.Journal, vhost string, own func(journal.Step) bool, diags *diag.Diagnostics,
+	ctx context.Context, j *journal.Journal, vhost string, isOwnStep func(journal.Step) bool, diags *diag.Diagnostics,
 ) (ready bool, err error) {
-	for _, s := range j.Steps(own) {
+	for _, s := range j.Steps(isOwnStep) {
 		wait, err := j.Wait(ctx, rt.RabbitMQ.Client.View(), s)
 		if err != nil {
 			return false, err
 		}
-		if ready = ready || wait.Ready(); wait.Why != "" {
+		ready = ready || wait.Ready()
+		if wait.Why != "" {
 			diags.AddWarning(fmt.Sprintf("A change of %q is pending", s.Name()),
 				fmt.Sprintf("In vhost %q the %s stays as it is, because %s. It keeps working. The first apply after that "+
 					"has changed finishes the change.", vhost, s.Object(), wait.Why))
@@ -121,37 +123,37 @@ func (rt *Runtime) FinishSteps(ctx context.Context, vhost string, names []string
 		return nil //nolint:nilerr // this run has added no step, and the next plan shows older ones
 	}
 	f := &finisher{rt: rt, j: j, vhost: vhost, names: slices.Clone(names), diags: diags}
-	for again := true; again && err == nil; again = f.progressed {
-		f.progressed = false
+	for again := true; again && err == nil; again = f.madeProgress {
+		f.madeProgress = false
 		if err = f.finishQueues(ctx); err == nil {
 			err = f.finishRoutes(ctx)
 		}
 	}
-	return errors.Join(err, save(ctx, j))
+	return errors.Join(err, saveJournal(ctx, j))
 }
 
-// save saves the journal, also if the run was interrupted.
-func save(ctx context.Context, j *journal.Journal) error {
+// saveJournal saves the journal, also if the run was interrupted.
+func saveJournal(ctx context.Context, j *journal.Journal) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
 	return j.Save(ctx)
 }
 
-// FinishUpdate is [Runtime.FinishSteps] for a resource whose new state is set. Its new objects no longer need their
-// records.
+// FinishUpdate is [Runtime.FinishSteps] for a resource whose new state is set. It also cancels the steps of the given
+// kind that recorded the resource's new objects, because the state has these objects now.
 func (rt *Runtime) FinishUpdate(
-	ctx context.Context, vhost string, kind journal.Kind, own, names []string, diags *diag.Diagnostics,
+	ctx context.Context, vhost string, kind journal.Kind, ownNames, names []string, diags *diag.Diagnostics,
 ) error {
 	j, err := rt.Journal(ctx, vhost)
 	if err != nil {
 		return err
 	}
-	own = j.Family(own, kind)
+	ownNames = j.Family(ownNames, kind)
 	if err = rt.FinishSteps(ctx, vhost, names, diags); err == nil {
-		rt.deleteLeft(ctx, vhost)
+		rt.retryDeletes(ctx, vhost)
 	}
-	j.Cancel(func(s journal.Step) bool { return s.Kind == kind && slices.Contains(own, s.To) })
-	return errors.Join(err, save(ctx, j))
+	j.Cancel(func(s journal.Step) bool { return s.Kind == kind && slices.Contains(ownNames, s.To) })
+	return errors.Join(err, saveJournal(ctx, j))
 }
 
 // FinishAll runs every step that no longer waits, after a write that can change any route.
@@ -163,11 +165,11 @@ func (rt *Runtime) FinishAll(ctx context.Context, vhost string, diags *diag.Diag
 		}
 	}
 	rt.FinishOrWarn(ctx, vhost, names, diags)
-	rt.deleteLeft(ctx, vhost)
+	rt.retryDeletes(ctx, vhost)
 }
 
-// forget cancels the steps of deleted queues, and runs those that waited for them.
-func (rt *Runtime) forget(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) error {
+// forgetQueues cancels the steps of deleted queues, and runs the steps that waited for them.
+func (rt *Runtime) forgetQueues(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) error {
 	if j, err := rt.Journal(ctx, vhost); err == nil {
 		j.Cancel(func(s journal.Step) bool {
 			return s.Kind != journal.Rename && s.Kind != journal.NewExchange && slices.Contains(queues, s.To)
@@ -176,15 +178,15 @@ func (rt *Runtime) forget(ctx context.Context, vhost string, queues []string, di
 	return rt.FinishSteps(ctx, vhost, queues, diags)
 }
 
-// finisher is one call of [Runtime.FinishSteps].
+// finisher holds the state of one call of [Runtime.FinishSteps].
 type finisher struct {
 	rt    *Runtime
 	j     *journal.Journal
 	vhost string
-	// names grows by the objects of each finished step.
-	names      []string
-	progressed bool
-	diags      *diag.Diagnostics
+	// names selects the steps to run by their queues and exchanges. Each finished step adds its own objects.
+	names        []string
+	madeProgress bool
+	diags        *diag.Diagnostics
 }
 
 func (f *finisher) steps(kinds ...journal.Kind) []journal.Step {
@@ -201,9 +203,9 @@ func (f *finisher) mayRun(ctx context.Context, s journal.Step) bool {
 	return !s.Inherited || checkRecordPermissions(ctx, f.rt.RabbitMQ.Client, f.vhost, s) == nil
 }
 
-func (f *finisher) finished(ctx context.Context, s journal.Step) error {
+func (f *finisher) markFinished(ctx context.Context, s journal.Step) error {
 	f.j.Finish(s)
-	f.names, f.progressed = append(f.names, s.Names()...), true
+	f.names, f.madeProgress = append(f.names, s.Names()...), true
 	return f.rt.deleteExchanges(ctx, f.vhost, s.Exchanges)
 }
 
@@ -242,7 +244,7 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 			err = f.rt.move(ctx, f.vhost, s, wait, f.diags)
 		}
 		if err == nil && wait.Ready() {
-			err = f.finished(ctx, s)
+			err = f.markFinished(ctx, s)
 		}
 		if err != nil {
 			return err
@@ -291,12 +293,12 @@ func (f *finisher) remove(ctx context.Context, s journal.Step) error {
 	} else {
 		unlock := f.rt.Locks.Lock(tfutil.ObjectKey("queue", f.vhost, s.Binding.Destination)) // it may be migrating
 		if err = admin.Unbind(ctx, f.vhost, *s.Binding); err == nil && s.Binding.DestinationType != rmqtopology.BindingToExchange {
-			err = admin.Unbind(ctx, f.vhost, atSwitch(*s.Binding))
+			err = admin.Unbind(ctx, f.vhost, bindingToSwitch(*s.Binding))
 		}
 		unlock()
 	}
 	if err != nil {
 		return err
 	}
-	return f.finished(ctx, s)
+	return f.markFinished(ctx, s)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// The warnings about the live broker that acknowledge_warnings accepts.
+// The acknowledge_warnings values for warnings about the live broker.
 const (
 	// WarningPolicy accepts that a policy changes the queue's settings.
 	WarningPolicy = "policy"
@@ -40,9 +40,9 @@ type Planned struct {
 	Spec *rmqtopology.Spec
 	// Exists is true if the state has the resource. Replacing marks the create half of a replacement.
 	Exists, Replacing bool
-	// Adopt, Ignore and Acknowledged are as configured.
+	// Adopt, Ignore and Acknowledged are the values of adopt_existing, ignore_arguments and acknowledge_warnings.
 	Adopt bool
-	// Extra has extra_arguments. Have has the arguments in the state, by queue name.
+	// Extra has extra_arguments. Have holds the arguments in the state, by queue name.
 	Extra                topology.Arguments
 	Have                 map[string]map[string]string
 	Ignore, Acknowledged []string
@@ -75,7 +75,7 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p Planned, diags *diag.Diagnos
 		return true
 	}
 	if client.VHostGone(ctx, p.VHost) {
-		rt.unchecked.Do(func() {
+		rt.warnUncheckedOnce.Do(func() {
 			diags.AddWarning(fmt.Sprintf("Vhost %q does not exist", p.VHost),
 				"This plan creates objects in the vhost. Create the vhost first, "+
 					"or in the same run.")
@@ -98,13 +98,13 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p Planned, diags *diag.Diagnos
 // noteAdoptable notes the queues that a replacement could adopt.
 func (p Planned) noteAdoptable(ctx context.Context, rt *Runtime, view *rmqadmin.View) {
 	for _, q := range p.Objects.Queues {
-		have := p.Have[q.Name]
-		if have == nil {
+		liveArgs := p.Have[q.Name]
+		if liveArgs == nil {
 			if live, found, _ := view.FindQueue(ctx, p.VHost, q.Name); found { // other checks report the error
-				have = MirrorArguments(live)
+				liveArgs = MirrorArguments(live)
 			}
 		}
-		if len(queueDifferences(q, have, p.Ignore)) == 0 {
+		if len(queueDifferences(q, liveArgs, p.Ignore)) == 0 {
 			rt.Claims.Add(tfutil.ObjectKey("queue", p.VHost, q.Name), adoptable)
 		}
 	}
@@ -115,7 +115,7 @@ func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
 	if errors.Is(err, errNotConfigured) || rt.Applying.Load() {
 		return // RefuseUnconfigured or the write reports it
 	}
-	rt.unchecked.Do(func() {
+	rt.warnUncheckedOnce.Do(func() {
 		diags.AddWarning("The plan was not checked against the broker",
 			tfutil.Sentence(err)+" This plan may not report existing objects, policies, "+
 				"hold queue consumers, dead-letter cycles, or messages in queues that it deletes. "+
@@ -130,20 +130,20 @@ func (p Planned) checkArguments(ctx context.Context, client *rmqadmin.Client, di
 	if err != nil {
 		return true
 	}
-	var failed error
+	var argumentErr error
 	for _, q := range p.Objects.Queues {
 		if q.Custom && p.Have[q.Name] != nil && len(queueDifferences(q, p.Have[q.Name], p.Ignore)) == 0 {
 			continue // the configuration describes the queue as it is
 		}
-		if failed = q.CheckArguments(broker.Version); failed != nil {
+		if argumentErr = q.CheckArguments(broker.Version); argumentErr != nil {
 			break // the resource's other queues have the same arguments
 		}
 	}
-	if failed != nil {
+	if argumentErr != nil {
 		diags.AddAttributeError(path.Root("extra_arguments"), "The broker does not support an argument",
-			tfutil.Sentence(failed))
+			tfutil.Sentence(argumentErr))
 	}
-	return failed == nil
+	return argumentErr == nil
 }
 
 // checkReplicas refuses more replicas than the cluster has nodes. checkPolicies checks the replicas that a policy sets.
@@ -152,11 +152,11 @@ func (p Planned) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.V
 		if q.Arguments[rmqtopology.ArgQuorumGroupSize] == nil && q.Arguments[rmqtopology.ArgQuorumTargetSize] == nil {
 			continue
 		}
-		about, err := view.VHost(ctx, p.VHost)
+		vhostInfo, err := view.VHost(ctx, p.VHost)
 		if err != nil {
 			return err
 		}
-		if err := q.CheckReplicas(about.Nodes); err != nil {
+		if err := q.CheckReplicas(vhostInfo.Nodes); err != nil {
 			diags.AddAttributeError(path.Root("extra_arguments"), "The cluster is too small", tfutil.Sentence(err))
 			return nil
 		}
@@ -164,21 +164,21 @@ func (p Planned) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.V
 	return nil
 }
 
-// tryQueue declares a trial queue, and refuses arguments that RabbitMQ rejects. The valid arguments depend on the
-// broker's version, and a replacement would fail only after the old queue is deleted. Queues with the same vhost, type
-// and extra arguments share one trial.
+// tryQueue declares a temporary queue as a trial, and refuses arguments that RabbitMQ rejects. The valid arguments
+// depend on the broker's version, and a replacement would fail only after the old queue is deleted. Queues with the
+// same vhost, type and extra arguments share one trial.
 func (p Planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, diags *diag.Diagnostics) error {
-	at := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool {
+	index := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool {
 		return p.Have[q.Name] == nil || len(queueDifferences(q, p.Have[q.Name], p.Ignore)) > 0
 	})
-	if at < 0 || len(p.Extra) == 0 {
+	if index < 0 || len(p.Extra) == 0 {
 		return nil
 	}
 	client, err := rt.Client()
 	if err != nil {
 		return err
 	}
-	q := p.Objects.Queues[at]
+	q := p.Objects.Queues[index]
 	q.Arguments = maps.Clone(q.Arguments)
 	maps.Copy(q.Arguments, p.Extra) // including policy settings, which RabbitMQ checks the same way
 	refusal, err := rt.Trials.Once(tfutil.ObjectKey(string(q.Type), p.VHost, topology.CanonicalJSON(p.Extra)),
@@ -190,7 +190,7 @@ func (p Planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, di
 			fmt.Sprintf("Queue %q in vhost %q cannot be created with these extra_arguments: %s. Correct the argument, or "+
 				"leave it out.", q.Name, p.VHost, refusal))
 	}
-	// A ladder that only gains tiers deletes nothing.
+	// A ladder that only gains hold queues deletes nothing.
 	replaces := p.Exists && (p.Have[q.Name] != nil || len(p.Objects.Queues) <= len(p.Have))
 	rt.WarnUntried(ctx, diags, QueueObject(p.VHost, q.Name), replaces, err)
 	return nil
@@ -202,7 +202,7 @@ func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 		return nil
 	}
 	var names, texts []string
-	differ := false
+	hasDifferences := false
 	for _, q := range p.Objects.Queues {
 		if p.Have[q.Name] != nil || rt.WasSeen(tfutil.ObjectKey("queue", p.VHost, q.Name)) {
 			continue // managed by this resource, or by another that may be destroyed first
@@ -214,7 +214,7 @@ func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 		if found {
 			names = append(names, q.Name)
 			texts = append(texts, describeComparison(fmt.Sprintf("The arguments of queue %q", q.Name), q, live, p.Ignore))
-			differ = differ || len(queueDifferences(q, MirrorArguments(live), p.Ignore)) > 0
+			hasDifferences = hasDifferences || len(queueDifferences(q, MirrorArguments(live), p.Ignore)) > 0
 		}
 	}
 	if len(names) == 0 {
@@ -227,7 +227,7 @@ func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing "+
 				"= true.",
 				p.VHost, strings.Join(texts, "\n"), tfutil.ExistsCause, tfutil.ShiftAdvice, block))
-	case differ:
+	case hasDifferences:
 		rt.RefuseExisting(diags, p.Exists, fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
 			fmt.Sprintf("The queue in vhost %q has different arguments, and RabbitMQ cannot change them.\n%s\nAccept a "+
 				"difference with ignore_arguments, or import the queue to replace it:\n%s",
@@ -244,8 +244,8 @@ func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 // refreshed resource proves. An apply plans its creates again, and with create_before_destroy the old object still
 // exists then. An error would keep Terraform from restoring that object to the state. So without a refresh, as in a
 // configuration's first plan, it only warns, and Create refuses.
-func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, planning bool, summary, detail string) {
-	if planning || rt.Refreshed.Load() {
+func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, isPlan bool, summary, detail string) {
+	if isPlan || rt.Refreshed.Load() {
 		diags.AddError(summary, detail)
 	} else {
 		diags.AddWarning(summary, detail+"\nApply refuses to create it.")
@@ -268,7 +268,7 @@ func (p Planned) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin
 		case err != nil:
 			return err
 		default:
-			AddBrokerError(diags, "An exchange has the wrong type", refuseOtherExchange(p.VHost, e, live))
+			AddBrokerError(diags, "An exchange has the wrong type", refuseMismatchedExchange(p.VHost, e, live))
 		}
 	}
 	return nil
@@ -280,18 +280,18 @@ func (p Planned) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.
 	if err != nil || len(policies) == 0 {
 		return err
 	}
-	about, err := view.VHost(ctx, p.VHost)
+	vhostInfo, err := view.VHost(ctx, p.VHost)
 	if err != nil {
 		return err
 	}
 	var texts []string
-	acknowledged := slices.Contains(p.Acknowledged, WarningPolicy)
+	isAcknowledged := slices.Contains(p.Acknowledged, WarningPolicy)
 	for _, q := range p.Objects.Queues {
 		live, _, err := view.FindQueue(ctx, p.VHost, q.Name)
 		if err != nil {
 			return err
 		}
-		if err := q.CheckReplicasOf(policies, live.Policy, about.Nodes); err != nil {
+		if err := q.CheckReplicasOf(policies, live.Policy, vhostInfo.Nodes); err != nil {
 			texts = append(texts, fmt.Sprintf("  queue %q: %s", q.Name, err))
 		}
 		effects := q.Effects(policies, live.Policy)
@@ -305,12 +305,12 @@ func (p Planned) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.
 			// A policy of this configuration is intended, unless it overrides a setting that retries depend on.
 			_, isExtra := p.Extra[e.Key]
 			mayBeIntended := e.Argument == "" || isExtra
-			if !acknowledged && (!mayBeIntended || !rt.managesPolicy(ctx, p.VHost, e.Policy)) {
+			if !isAcknowledged && (!mayBeIntended || !rt.managesPolicy(ctx, p.VHost, e.Policy)) {
 				texts = append(texts, fmt.Sprintf("  queue %q: %s", q.Name, e))
 			}
 		}
 	}
-	if len(texts) > 0 && !acknowledged {
+	if len(texts) > 0 && !isAcknowledged {
 		diags.AddWarning("A policy contradicts the configuration",
 			fmt.Sprintf("In vhost %q the effective settings differ from the configuration:\n%s\nExclude these queues from "+
 				"the policy, or set its values no lower than the configuration. If this is intended, or the policy is "+
@@ -382,14 +382,14 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 	if err != nil {
 		return err
 	}
-	byPolicy := slices.ContainsFunc(policies, func(p rmqtopology.Policy) bool {
+	policyDeadLetters := slices.ContainsFunc(policies, func(p rmqtopology.Policy) bool {
 		return p.Over(nil)[rmqtopology.ArgDeadLetterExchange] != nil
 	})
 	for _, q := range p.Objects.Queues {
 		if q.Role == topology.RoleHold {
 			continue // the check of its work queue finds the cycle
 		}
-		if !byPolicy && q.Settings()[rmqtopology.ArgDeadLetterExchange] == nil {
+		if !policyDeadLetters && q.Settings()[rmqtopology.ArgDeadLetterExchange] == nil {
 			continue // there is no need to read the vhost's routes
 		}
 		var cycle []string
@@ -400,7 +400,7 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 				cycle = m.Cycle(settings, q.Name)
 			}
 		})
-		if len(cycle) == 0 || !rt.firstReportOf(p.VHost, cycle) {
+		if len(cycle) == 0 || !rt.recordCycle(p.VHost, cycle) {
 			continue
 		}
 		diags.AddWarning("Dead-lettering forms a cycle",
@@ -416,34 +416,34 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 // checkDefaultType warns if the vhost's default queue type makes applications declare another type than the planned
 // type.
 func (p Planned) checkDefaultType(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
-	at := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Type == rmqtopology.Classic })
-	if at < 0 || !rmqtopology.DeclaresWithoutType(p.Convention) || slices.Contains(p.Acknowledged, WarningDefaultType) {
+	index := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Type == rmqtopology.Classic })
+	if index < 0 || !rmqtopology.DeclaresWithoutType(p.Convention) || slices.Contains(p.Acknowledged, WarningDefaultType) {
 		return nil
 	}
-	about, err := view.VHost(ctx, p.VHost)
+	vhostInfo, err := view.VHost(ctx, p.VHost)
 	if err != nil {
 		return err
 	}
-	if about.DefaultQueueType != "" && about.DefaultQueueType != rmqtopology.Classic {
+	if vhostInfo.DefaultQueueType != "" && vhostInfo.DefaultQueueType != rmqtopology.Classic {
 		diags.AddWarning("The vhost's default queue type is not classic",
 			fmt.Sprintf("Vhost %q has the default queue type %s, but queue %q is classic, because the provider sets %s. "+
 				"An application of the %s convention declares no type, so it fails with 406 PRECONDITION_FAILED, "+
 				"or creates a %s queue if it declares first. Set the vhost's default queue type to classic. If applications "+
 				"declare nothing, set acknowledge_warnings = [%q].",
-				p.VHost, about.DefaultQueueType, p.Objects.Queues[at].Name, rmqtopology.ArgQueueType, p.Convention,
-				about.DefaultQueueType, WarningDefaultType))
+				p.VHost, vhostInfo.DefaultQueueType, p.Objects.Queues[index].Name, rmqtopology.ArgQueueType, p.Convention,
+				vhostInfo.DefaultQueueType, WarningDefaultType))
 	}
 	return nil
 }
 
-// firstReportOf records a dead-letter cycle, and reports whether it is new to this run.
-func (rt *Runtime) firstReportOf(vhost string, cycle []string) bool {
+// recordCycle records a dead-letter cycle, and reports whether it is new to this run.
+func (rt *Runtime) recordCycle(vhost string, cycle []string) bool {
 	key := tfutil.ObjectKey("queues", vhost, strings.Join(slices.Sorted(slices.Values(cycle)), "\x00"))
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	first := !rt.reportedCycles[key]
+	isNew := !rt.reportedCycles[key]
 	rt.reportedCycles[key] = true
-	return first
+	return isNew
 }
 
 // Quoted quotes names and joins them with commas.
@@ -456,9 +456,9 @@ func Quoted(names []string) string {
 }
 
 // Plural returns the word form for the count n.
-func Plural(n int, one, many string) string {
+func Plural(n int, singular, plural string) string {
 	if n == 1 {
-		return one
+		return singular
 	}
-	return many
+	return plural
 }

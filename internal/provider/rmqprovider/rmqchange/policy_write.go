@@ -11,15 +11,18 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// policyBefore has a queue's own policy before a write. The policy is nil if the queue had none.
-type policyBefore struct {
-	queue string
-	was   *rmqtopology.Policy
+// policyBackup holds a queue's own policy as it was before a write, or nil if the queue had none. A queue's own policy
+// is the policy that the provider creates for that queue alone.
+type policyBackup struct {
+	queue  string
+	policy *rmqtopology.Policy
 }
 
 // differingPolicies returns the queues whose own policies must change, and their current policies. It fails if another
 // policy would override them or be overridden, or if the user may not write policies.
-func differingPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue) (differ []rmqtopology.Queue, before []policyBefore, err error) {
+func differingPolicies(
+	ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue,
+) (changedQueues []rmqtopology.Queue, backups []policyBackup, err error) {
 	policies, err := admin.View().Policies(ctx, vhost)
 	if err != nil {
 		if !slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) {
@@ -31,35 +34,37 @@ func differingPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string
 		if err := refusePolicyConflict(q, policies, "", vhost, merge); err != nil {
 			return nil, nil, err
 		}
-		if own := rmqtopology.OwnPolicy(q.Name, policies); !SamePolicy(own, q.Policy) {
-			differ = append(differ, q)
-			before = append(before, policyBefore{q.Name, own})
+		if ownPolicy := rmqtopology.OwnPolicy(q.Name, policies); !SamePolicy(ownPolicy, q.Policy) {
+			changedQueues = append(changedQueues, q)
+			backups = append(backups, policyBackup{q.Name, ownPolicy})
 		}
 	}
-	if len(differ) == 0 {
+	if len(changedQueues) == 0 {
 		return nil, nil, nil
 	}
-	return differ, before, requirePolicymaker(ctx, admin)
+	return changedQueues, backups, requirePolicymaker(ctx, admin)
 }
 
-// putPolicies writes the queues' own policies that differ, and deletes unwanted policies. before has the old values of
-// the policies that it has changed so far.
-func (rt *Runtime) putPolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue) (before []policyBefore, err error) {
-	differ, before, err := differingPolicies(ctx, admin, vhost, merge, queues)
+// putPolicies writes the queues' own policies that differ, and deletes unwanted policies. backups has the old values
+// of the policies that it has changed so far.
+func (rt *Runtime) putPolicies(
+	ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue,
+) (backups []policyBackup, err error) {
+	changedQueues, backups, err := differingPolicies(ctx, admin, vhost, merge, queues)
 	if err != nil {
 		return nil, err
 	}
-	for i, q := range differ {
+	for i, q := range changedQueues {
 		if q.Policy == nil {
 			err = admin.DeletePolicy(ctx, vhost, rmqtopology.OwnPolicyName(q.Name))
 		} else {
 			err = admin.PutPolicy(ctx, vhost, *q.Policy)
 		}
 		if err != nil {
-			return before[:i+1], err // the failed write may have taken effect
+			return backups[:i+1], err // the failed write may have taken effect
 		}
 	}
-	return before, nil
+	return backups, nil
 }
 
 // repairPolicies is putPolicies for existing queues, which may hold messages that a policy would drop.
@@ -101,13 +106,13 @@ func DroppedByPolicy(
 	if err != nil {
 		return "", err
 	}
-	after := q.PlannedCapacity(policies)
+	newCapacity := q.PlannedCapacity(policies)
 	q.Policy = nil
-	before := q.Capacity(policies)
+	oldCapacity := q.Capacity(policies)
 	// A classic queue applies a policy's new limit before its new overflow (measured on 3.10), so it is safe only if it
 	// already rejects publishes when full.
-	after.Refuses = after.Refuses && before.Refuses
-	if after.Refuses || !after.Below(before) {
+	newCapacity.Refuses = newCapacity.Refuses && oldCapacity.Refuses
+	if newCapacity.Refuses || !newCapacity.Below(oldCapacity) {
 		return "", nil
 	}
 	depths, err := count(ctx, vhost, []string{q.Name})
@@ -115,14 +120,14 @@ func DroppedByPolicy(
 		return "", err
 	}
 	messages := depths[0].Total
-	if messages <= after.Messages { // only the byte limit remains, which ignores unacked messages
+	if messages <= newCapacity.Messages { // only the byte limit remains, which ignores unacked messages
 		messages -= depths[0].Unacknowledged
 	}
 	if depths[0].Exists && !depths[0].Known {
 		messages = rmqtopology.Unlimited
 	}
-	if why := after.Shortfall(before, messages); why != "" {
-		return fmt.Sprintf("%s, and %s", depths[0], why), nil
+	if reason := newCapacity.Shortfall(oldCapacity, messages); reason != "" {
+		return fmt.Sprintf("%s, and %s", depths[0], reason), nil
 	}
 	return "", nil
 }
@@ -138,24 +143,26 @@ func SamePolicy(a, b *rmqtopology.Policy) bool {
 // requirePolicymaker fails before any change if the user may not write policies, because the broker would refuse
 // halfway. If the permission cannot be determined, the broker decides at the write.
 func requirePolicymaker(ctx context.Context, admin *rmqadmin.Client) error {
-	if may, err := admin.MayWritePolicies(ctx); err == nil && !may {
+	if mayWrite, err := admin.MayWritePolicies(ctx); err == nil && !mayWrite {
 		return ErrNoPolicymaker
 	}
 	return nil
 }
 
-// restorePolicies restores the old policies, except for the queues in stay.
-func restorePolicies(ctx context.Context, admin *rmqadmin.Client, vhost string, before []policyBefore, stay []string) (failed error) {
-	for _, b := range before {
+// restorePolicies restores the old policies, except for the queues in keptQueues.
+func restorePolicies(
+	ctx context.Context, admin *rmqadmin.Client, vhost string, backups []policyBackup, keptQueues []string,
+) (errs error) {
+	for _, b := range backups {
 		var err error
 		switch {
-		case slices.Contains(stay, b.queue):
-		case b.was == nil:
+		case slices.Contains(keptQueues, b.queue):
+		case b.policy == nil:
 			err = admin.DeletePolicy(ctx, vhost, rmqtopology.OwnPolicyName(b.queue))
 		default:
-			err = admin.PutPolicy(ctx, vhost, *b.was)
+			err = admin.PutPolicy(ctx, vhost, *b.policy)
 		}
-		failed = errors.Join(failed, err)
+		errs = errors.Join(errs, err)
 	}
-	return failed
+	return errs
 }

@@ -13,7 +13,7 @@ import (
 // A pipeline often plans as a user who may only read, and applies as another. A missing permission therefore fails a
 // plan only if the user may change the object itself, and is thus likely to apply it. Apply checks again.
 
-// PlansReadOnly reports whether the provider's user may not change an object. It then adds the run's one warning.
+// PlansReadOnly reports whether the provider's user may not change an object. If so, it warns, at most once per run.
 func (rt *Runtime) PlansReadOnly(ctx context.Context, vhost, name string, diags *diag.Diagnostics) bool {
 	readOnly := errors.Is(rt.RabbitMQ.Client.CheckPermissions(ctx, vhost, name), rmqadmin.ErrUnauthorized)
 	if readOnly {
@@ -24,7 +24,7 @@ func (rt *Runtime) PlansReadOnly(ctx context.Context, vhost, name string, diags 
 
 // WarnReadOnly warns once that the provider's user may not do something.
 func (rt *Runtime) WarnReadOnly(diags *diag.Diagnostics, action string) {
-	rt.readOnly.Do(func() {
+	rt.warnReadOnlyOnce.Do(func() {
 		diags.AddWarning("Parts of the plan were not checked", "The provider's user may not "+action+". Without write "+
 			"access, a plan cannot check permissions and AMQP access, or whether RabbitMQ accepts new arguments and "+
 			"policies. Without the tag administrator, it cannot refresh vhosts, users and permissions. Apply needs a "+

@@ -10,10 +10,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// ensureExchange declares a convention's exchange. Several resources share it, so it may already exist.
+// ensureExchange declares an exchange that the topic's naming convention requires. Several resources share it, so it
+// may already exist.
 func (rt *Runtime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, vhost string, e rmqtopology.Exchange) (created bool, err error) {
 	defer rt.Locks.Lock(tfutil.ObjectKey("exchange", vhost, e.Name))()
-	if rt.WasCreated(ensuredKey(vhost, e)) {
+	if rt.WasCreated(conventionExchangeKey(vhost, e)) {
 		return false, nil
 	}
 	live, err := admin.View().Exchange(ctx, vhost, e.Name)
@@ -25,9 +26,9 @@ func (rt *Runtime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, v
 	case errors.Is(err, rmqadmin.ErrNotFound):
 		outcome, err := admin.DeclareExchange(ctx, vhost, rmqadmin.LiveExchange{Name: e.Name, VHost: vhost, Type: e.Type, Durable: true})
 		if err == nil {
-			rt.NoteCreated(ensuredKey(vhost, e))
+			rt.NoteCreated(conventionExchangeKey(vhost, e))
 		}
-		if !inequivalent(err) {
+		if !isInequivalent(err) {
 			return outcome != rmqadmin.Existed, err
 		}
 		if live, err = admin.Exchange(ctx, vhost, e.Name); err != nil {
@@ -36,37 +37,39 @@ func (rt *Runtime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, v
 	case err != nil:
 		return false, err
 	}
-	return false, refuseOtherExchange(vhost, e, live)
+	return false, refuseMismatchedExchange(vhost, e, live)
 }
 
-// refuseOtherExchange refuses a live exchange whose type or properties differ from the convention's exchange of that
-// name.
-func refuseOtherExchange(vhost string, e rmqtopology.Exchange, live rmqadmin.LiveExchange) error {
-	if shown := mirrorExchange(live, e.Type); shown != e.Name {
+// refuseMismatchedExchange refuses a live exchange whose type or properties differ from the convention's exchange of
+// that name.
+func refuseMismatchedExchange(vhost string, e rmqtopology.Exchange, live rmqadmin.LiveExchange) error {
+	if description := exchangeStateText(live, e.Type); description != e.Name {
 		return fmt.Errorf("exchange %q in vhost %q exists as %s, but the topology needs a durable %s exchange. RabbitMQ cannot change an exchange. "+
-			"Delete it if nothing else uses it, or rename the topic", e.Name, vhost, shown, e.Type)
+			"Delete it if nothing else uses it, or rename the topic", e.Name, vhost, description, e.Type)
 	}
 	return nil
 }
 
-// ensuredKey marks a convention's exchange that this run created, so that the topic's other resources need not check
-// it.
-func ensuredKey(vhost string, e rmqtopology.Exchange) string {
+// conventionExchangeKey returns the key under which a run records that it created a convention's exchange. The topic's
+// other resources then need not check the exchange.
+func conventionExchangeKey(vhost string, e rmqtopology.Exchange) string {
 	return tfutil.ObjectKey(e.Type+" exchange of the contract", vhost, e.Name)
 }
 
 // bind creates a binding. If its source is one of the resource's exchanges and is missing, bind declares it again.
 // Another resource may have just deleted it as unused.
-func (rt *Runtime) bind(ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding, own []rmqtopology.Exchange) error {
+func (rt *Runtime) bind(
+	ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding, ownExchanges []rmqtopology.Exchange,
+) error {
 	err := rt.bindOnce(ctx, admin, vhost, b)
 	if !rmqadmin.IsMissingExchange(err) {
 		return err
 	}
-	for _, e := range own {
+	for _, e := range ownExchanges {
 		if e.Name != b.Source {
 			continue
 		}
-		rt.ForgetCreated(ensuredKey(vhost, e))
+		rt.ForgetCreated(conventionExchangeKey(vhost, e))
 		if _, err := rt.ensureExchange(ctx, admin, vhost, e); err != nil {
 			return err
 		}
@@ -83,7 +86,7 @@ func (rt *Runtime) bindOnce(ctx context.Context, admin *rmqadmin.Client, vhost s
 	return err
 }
 
-// routeKey marks a queue binding that this run created.
+// routeKey returns the key under which a run records that it created a queue binding.
 func routeKey(vhost string, b rmqtopology.Binding) string {
 	return tfutil.ObjectKey("binding", vhost, b.Key())
 }
@@ -118,7 +121,7 @@ func (rt *Runtime) deleteExchange(ctx context.Context, admin *rmqadmin.Client, v
 		return nil
 	}
 	defer rt.Locks.Lock(tfutil.ObjectKey("exchange", vhost, e.Name))()
-	rt.ForgetCreated(ensuredKey(vhost, e))
+	rt.ForgetCreated(conventionExchangeKey(vhost, e))
 	_, _, err := admin.DeleteExchangeIfUnused(ctx, vhost, e.Name)
 	return err
 }

@@ -15,12 +15,12 @@ import (
 // Routing has a vhost's live routes, and the changes that this run has planned so far.
 type Routing struct {
 	mu sync.Mutex
-	// index is nil until its first use, and after a binding is removed. It includes planned[:indexed].
-	index   *routes.Map
-	indexed int
-	planned []routes.VHost
-	Queues  map[string]rmqtopology.Queue
-	removed []rmqtopology.Binding
+	// index is nil until its first use, and after a binding is removed. It includes plannedObjects[:indexedCount].
+	index           *routes.Map
+	indexedCount    int
+	plannedObjects  []routes.VHost
+	Queues          map[string]rmqtopology.Queue
+	removedBindings []rmqtopology.Binding
 	// Policies are the planned changes of policy resources.
 	Policies []impact.Change
 }
@@ -40,7 +40,7 @@ func (rt *Runtime) RoutingOf(vhost string) *Routing {
 	defer rt.mu.Unlock()
 	if rt.routing[vhost] == nil {
 		rt.routing[vhost] = &Routing{
-			planned: []routes.VHost{{Exchanges: builtInExchanges}}, Queues: map[string]rmqtopology.Queue{},
+			plannedObjects: []routes.VHost{{Exchanges: builtInExchanges}}, Queues: map[string]rmqtopology.Queue{},
 		}
 	}
 	return rt.routing[vhost]
@@ -50,7 +50,7 @@ func (rt *Runtime) RoutingOf(vhost string) *Routing {
 func (r *Routing) Plan(v routes.VHost) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.planned = append(r.planned, v)
+	r.plannedObjects = append(r.plannedObjects, v)
 	for _, q := range v.Queues {
 		r.Queues[q.Name] = q
 	}
@@ -68,8 +68,8 @@ func (r *Routing) planObjects(objects rmqtopology.Objects) {
 func (r *Routing) Queue(name string) (rmqtopology.Queue, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	q, planned := r.Queues[name]
-	return q, planned
+	q, isPlanned := r.Queues[name]
+	return q, isPlanned
 }
 
 // Remove hides live bindings that the apply will remove.
@@ -77,11 +77,11 @@ func (r *Routing) Remove(bindings []rmqtopology.Binding) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(bindings) > 0 {
-		r.removed, r.index = append(r.removed, bindings...), nil
+		r.removedBindings, r.index = append(r.removedBindings, bindings...), nil
 	}
 }
 
-// FollowRoutes calls follow with the routes of a vhost. If the broker cannot be asked, it warns and returns false.
+// FollowRoutes calls follow with the routes of a vhost. If the broker cannot be read, it warns and returns false.
 func (rt *Runtime) FollowRoutes(
 	ctx context.Context, vhost string, diags *diag.Diagnostics, follow func(*routes.Map, routes.SettingsOf),
 ) bool {
@@ -92,23 +92,23 @@ func (rt *Runtime) FollowRoutes(
 	if err == nil && r.index == nil {
 		var live routes.VHost
 		if live, err = view.Routes(ctx, vhost); err == nil {
-			live.Bindings = Without(live.Bindings, r.removed)
-			live.Policies = r.withPlanned(live.Policies)
-			r.index, r.indexed = routes.New(live), 0
+			live.Bindings = Without(live.Bindings, r.removedBindings)
+			live.Policies = r.applyPlannedPolicies(live.Policies)
+			r.index, r.indexedCount = routes.New(live), 0
 		}
 	}
 	if err != nil {
 		rt.WarnUnchecked(diags, err)
 		return false
 	}
-	for ; r.indexed < len(r.planned); r.indexed++ {
-		r.index.Add(r.planned[r.indexed])
+	for ; r.indexedCount < len(r.plannedObjects); r.indexedCount++ {
+		r.index.Add(r.plannedObjects[r.indexedCount])
 	}
 	follow(r.index, func(name string) topology.Arguments {
 		live, found, _ := view.FindQueue(ctx, vhost, name) // Routes has read the list
-		q, planned := r.Queues[name]
+		q, isPlanned := r.Queues[name]
 		switch {
-		case planned:
+		case isPlanned:
 		case found:
 			q = rmqtopology.Queue{Name: name, Type: live.Type, Arguments: live.Arguments}
 		default:

@@ -29,10 +29,10 @@ type Runtime struct {
 		ReportOnce  sync.Once
 	}
 
-	// unchecked limits [Runtime.WarnUnchecked] to one warning.
-	unchecked sync.Once
-	// readOnly limits [Runtime.WarnReadOnly] to one warning.
-	readOnly sync.Once
+	// warnUncheckedOnce limits [Runtime.WarnUnchecked] to one warning.
+	warnUncheckedOnce sync.Once
+	// warnReadOnlyOnce limits [Runtime.WarnReadOnly] to one warning.
+	warnReadOnlyOnce sync.Once
 	// awaitedPolicies has the keys of the policies that [Runtime.managesPolicy] has waited for.
 	awaitedPolicies sync.Map
 
@@ -43,20 +43,20 @@ type Runtime struct {
 	routing map[string]*Routing
 	// changes are the pending steps and their locks, by vhost.
 	changes map[string]*vhostChanges
-	// adoption reads a vhost for imports under the custom convention, by vhost.
-	adoption map[string]func() (*adopt.VHost, error)
+	// snapshotReaders has a function for each vhost that reads it once, for imports under the custom convention.
+	snapshotReaders map[string]func() (*adopt.VHost, error)
 	// Claims has this run's planned actions on objects.
 	Claims  *Claims
 	Trials  Trials
 	Deleted Deletions
 	// KeepsAny is true once the plan keeps or creates an object, which rules out terraform destroy.
 	KeepsAny atomic.Bool
-	// refused is true once the plan has failed because queues hold messages.
-	refused atomic.Bool
-	// carried has the bindings of the objects that this run deleted, by object key. A replacement restores them.
-	carried map[string][]rmqtopology.Binding
-	// arguments has the state's arguments of the queues that this run deleted, by object key.
-	arguments map[string]map[string]string
+	// hasRefusedLoss is true once the plan has failed because queues hold messages.
+	hasRefusedLoss atomic.Bool
+	// savedBindings has the bindings of the objects that this run deleted, by object key. A replacement restores them.
+	savedBindings map[string][]rmqtopology.Binding
+	// savedArguments has the state's arguments of the queues that this run deleted, by object key.
+	savedArguments map[string]map[string]string
 }
 
 // NewRuntime returns the runtime of a provider that is not configured yet.
@@ -64,8 +64,8 @@ func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
 		Run:    defaults,
 		Claims: newClaims(), reportedCycles: map[string]bool{}, routing: map[string]*Routing{},
-		carried: map[string][]rmqtopology.Binding{}, arguments: map[string]map[string]string{},
-		changes: map[string]*vhostChanges{}, adoption: map[string]func() (*adopt.VHost, error){},
+		savedBindings: map[string][]rmqtopology.Binding{}, savedArguments: map[string]map[string]string{},
+		changes: map[string]*vhostChanges{}, snapshotReaders: map[string]func() (*adopt.VHost, error){},
 	}
 }
 
@@ -148,7 +148,7 @@ func (rt *Runtime) Carry(o Object, bindings []rmqtopology.Binding) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if len(bindings) > 0 {
-		rt.carried[key] = bindings
+		rt.savedBindings[key] = bindings
 	}
 }
 
@@ -156,8 +156,8 @@ func (rt *Runtime) Carry(o Object, bindings []rmqtopology.Binding) {
 func (rt *Runtime) TakeCarried(key string) []rmqtopology.Binding {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	bindings := rt.carried[key]
-	delete(rt.carried, key)
+	bindings := rt.savedBindings[key]
+	delete(rt.savedBindings, key)
 	return bindings
 }
 
@@ -168,13 +168,13 @@ func (rt *Runtime) AdoptionSnapshot(ctx context.Context, vhost string) (*adopt.V
 		return nil, err
 	}
 	rt.mu.Lock()
-	read := rt.adoption[vhost]
+	read := rt.snapshotReaders[vhost]
 	if read == nil {
 		read = sync.OnceValues(func() (*adopt.VHost, error) {
 			snapshot, err := client.Snapshot(ctx, vhost)
 			return adopt.New(snapshot), err
 		})
-		rt.adoption[vhost] = read
+		rt.snapshotReaders[vhost] = read
 	}
 	rt.mu.Unlock()
 	return read()

@@ -11,22 +11,23 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 )
 
-// Trials caches one run's trial declarations.
+// Trials caches the results of one run's trials. In a trial, a plan declares a temporary object to find out whether
+// RabbitMQ accepts its settings.
 type Trials struct {
-	mu   sync.Mutex
-	done map[string]func() (refusal string, err error)
+	mu      sync.Mutex
+	results map[string]func() (refusal string, err error)
 }
 
 // Once runs a trial on the first call with a key. Later calls get the same result.
 func (t *Trials) Once(key string, try func() (refusal string, err error)) (refusal string, err error) {
 	t.mu.Lock()
-	if t.done == nil {
-		t.done = map[string]func() (string, error){}
+	if t.results == nil {
+		t.results = map[string]func() (string, error){}
 	}
-	result, ok := t.done[key]
+	result, ok := t.results[key]
 	if !ok {
 		result = sync.OnceValues(try)
-		t.done[key] = result
+		t.results[key] = result
 	}
 	t.mu.Unlock()
 	return result()
