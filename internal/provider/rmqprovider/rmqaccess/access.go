@@ -27,13 +27,13 @@ import (
 // accessResource is the common part of the vhost, user, permissions and policy resources.
 type accessResource struct {
 	rmqconfig.Base
-	typeName string
-	form     tfutil.IdentityForm
-	// importForm is the syntax of the import id, such as "VHOST/USER".
-	importForm string
+	typeName     string
+	identityForm tfutil.IdentityForm
+	// importSyntax is the syntax of the import id, such as "VHOST/USER".
+	importSyntax string
 }
 
-const needsAdministrator = " The provider's user needs the tag `administrator`."
+const administratorNote = " The provider's user needs the tag `administrator`."
 
 func (r *accessResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
 	resp.TypeName = r.typeName
@@ -44,27 +44,27 @@ func (r *accessResource) Configure(ctx context.Context, req resource.ConfigureRe
 }
 
 func (r *accessResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = r.form.Schema()
+	resp.IdentitySchema = r.identityForm.Schema()
 }
 
 // ImportState sets the id and the attributes in it. Read sets the rest.
 func (r *accessResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}
-	id, err := tfutil.ParseImportID(r.form.ImportText(ctx, req, &resp.Diagnostics), r.importForm)
+	id, err := tfutil.ParseImportID(r.identityForm.ImportText(ctx, req, &resp.Diagnostics), r.importSyntax)
 	rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
 	if err != nil {
 		return
 	}
 	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("id"), id.String())...)
-	for i, part := range r.form.Segments {
+	for i, part := range r.identityForm.Segments {
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(part.Name), id.Segments[i])...)
 	}
 }
 
-// accessID is the import id of these names. It is unknown if one of them is.
+// accessID returns the import id that consists of these names. It is unknown if any name is unknown.
 func accessID(names ...types.String) types.String {
 	var id tfutil.ImportID
 	for _, name := range names {
@@ -76,74 +76,79 @@ func accessID(names ...types.String) types.String {
 	return types.StringValue(id.String())
 }
 
-// planner returns the view for a plan's checks, and the name of the provider's user. The view is nil if the checks are to be
-// skipped. Apply repeats them all.
-func (r *accessResource) planner(ctx context.Context, diags *diag.Diagnostics) (view *rmqadmin.View, self string) {
+// viewForPlan returns the view for a plan's checks, and the name of the provider's user. The view is nil if the checks
+// are to be skipped. Apply repeats them all.
+func (r *accessResource) viewForPlan(
+	ctx context.Context, diags *diag.Diagnostics,
+) (view *rmqadmin.View, providerUser string) {
 	r.Runtime.RefuseUnconfigured(diags)
 	if r.Runtime.Applying.Load() {
 		return nil, ""
 	}
 	client, err := r.Runtime.ReachableClient()
 	if err == nil {
-		self, err = client.Administrator(ctx)
+		providerUser, err = client.Administrator(ctx)
 	}
 	switch {
 	case errors.Is(err, rmqadmin.ErrPermission):
-		r.Runtime.WarnReadOnly(diags, manageAccess)
+		r.Runtime.WarnReadOnly(diags, manageAccessAction)
 	case err != nil:
 		r.Runtime.WarnUnchecked(diags, err)
 	default:
-		return client.View(), self
+		return client.View(), providerUser
 	}
 	return nil, ""
 }
 
-// writer returns the client for an apply, and the name of the provider's user.
-func (r *accessResource) writer(ctx context.Context) (admin *rmqadmin.Client, self string, err error) {
+// clientForApply returns the client for an apply, and the name of the provider's user.
+func (r *accessResource) clientForApply(ctx context.Context) (admin *rmqadmin.Client, providerUser string, err error) {
 	if admin, err = r.Runtime.Admin(); err == nil {
-		self, err = admin.Administrator(ctx)
+		providerUser, err = admin.Administrator(ctx)
 	}
-	return admin, self, err
+	return admin, providerUser, err
 }
 
 // checkCreate refuses to create an object that exists, or that another resource creates. It also refuses to replace an object under
 // its own name: RabbitMQ would delete permissions that this plan does not restore.
-func (r *accessResource) checkCreate(key, what string, id types.String, exists bool, err error, diags *diag.Diagnostics) {
+func (r *accessResource) checkCreate(
+	key, description string, id types.String, exists bool, err error, diags *diag.Diagnostics,
+) {
 	switch {
 	case err != nil:
 		r.Runtime.WarnUnchecked(diags, err)
 	case exists:
-		rmqchange.AddBrokerError(diags, "The object already exists", r.errExists(what, id))
+		rmqchange.AddBrokerError(diags, "The object already exists", r.errExists(description, id))
 	case r.Runtime.Claims.Add(key, rmqchange.Creates)&rmqchange.Creates != 0:
-		diags.AddError("Two resources create one object", fmt.Sprintf("Two resources of this plan create %s. Merge them into one.", what))
+		diags.AddError("Two resources create one object",
+			fmt.Sprintf("Two resources of this plan create %s. Merge them into one.", description))
 	}
 }
 
 // claimRemoval and claimUse refuse a plan that removes a vhost or user which another resource still names. RabbitMQ
-// would delete that resource's object too. what describes the vhost or user.
-func (r *accessResource) claimRemoval(key, what string, diags *diag.Diagnostics) {
+// would delete that resource's object too. description names the vhost or user.
+func (r *accessResource) claimRemoval(key, description string, diags *diag.Diagnostics) {
 	if r.Runtime.Claims.Add(key, rmqchange.Destroys)&tfutil.Uses != 0 {
-		refuseRemoval(what, diags)
+		refuseRemoval(description, diags)
 	}
 }
 
-func (r *accessResource) claimUse(key, what string, diags *diag.Diagnostics) {
+func (r *accessResource) claimUse(key, description string, diags *diag.Diagnostics) {
 	if r.Runtime.Claims.Add(key, tfutil.Uses)&rmqchange.Destroys != 0 {
-		refuseRemoval(what, diags)
+		refuseRemoval(description, diags)
 	}
 }
 
-func refuseRemoval(what string, diags *diag.Diagnostics) {
+func refuseRemoval(description string, diags *diag.Diagnostics) {
 	diags.AddError("A resource needs what this plan removes", fmt.Sprintf("This plan destroys or renames %s, but a "+
 		"permissions or policy resource still names it. Remove that resource too, or take the name from the %s "+
-		"resource.", what, strings.Fields(what)[0]))
+		"resource.", description, strings.Fields(description)[0]))
 }
 
 // refuseDisconnect refuses a change that cuts off a user's open connections to a vhost, or to any if vhost is "".
 func (r *accessResource) refuseDisconnect(ctx context.Context, user, vhost, change string, diags *diag.Diagnostics) {
 	client, err := r.Runtime.ReachableClient()
 	if err != nil {
-		return // planner has reported it
+		return // viewForPlan has reported it
 	}
 	counts, err := client.UserConnections(ctx, user)
 	if err != nil {
@@ -155,13 +160,13 @@ func (r *accessResource) refuseDisconnect(ctx context.Context, user, vhost, chan
 	}
 }
 
-func (r *accessResource) errExists(what string, id types.String) error {
+func (r *accessResource) errExists(description string, id types.String) error {
 	return fmt.Errorf("RabbitMQ already has %s. To manage it, import it:\n%s\n"+
 		"If only the resource's address changed, add a moved block. If it is tainted or named in -replace, update it in place instead",
-		what, tfutil.ImportBlock(r.typeName, id.ValueString()))
+		description, tfutil.ImportBlock(r.typeName, id.ValueString()))
 }
 
-// tagsAttribute is a set of tags. The management API takes them as one comma-separated string.
+// tagsAttribute returns the schema of a set of tags. The management API takes them as one comma-separated string.
 func tagsAttribute(description string) schema.Attribute {
 	return schema.SetAttribute{
 		Optional: true, Computed: true, ElementType: types.StringType, Default: setdefault.StaticValue(tfutil.StringSet(nil)),
@@ -177,18 +182,19 @@ func addressableName() []validator.String {
 	return []validator.String{stringvalidator.LengthAtLeast(1), stringvalidator.NoneOf(".", "..")}
 }
 
-// tagSet is the set of the broker's tags, which may repeat.
+// tagSet converts the broker's list of tags, which may contain duplicates, to a Terraform set.
 func tagSet(tags []string) types.Set {
 	return tfutil.StringSet(slices.Compact(slices.Sorted(slices.Values(tags))))
 }
 
-// keepsState reports whether a refresh failed because the user is no administrator. An import has no state to keep.
-func (r *accessResource) keepsState(err error, imported bool, diags *diag.Diagnostics) bool {
-	keeps := !imported && errors.Is(err, rmqadmin.ErrPermission)
-	if keeps {
-		r.Runtime.WarnReadOnly(diags, manageAccess)
+// keepsState reports whether a failed refresh should keep the old state, and warns if so. That is the case if the
+// provider's user is not an administrator, except during an import, which has no old state.
+func (r *accessResource) keepsState(err error, isImport bool, diags *diag.Diagnostics) bool {
+	shouldKeep := !isImport && errors.Is(err, rmqadmin.ErrPermission)
+	if shouldKeep {
+		r.Runtime.WarnReadOnly(diags, manageAccessAction)
 	}
-	return keeps
+	return shouldKeep
 }
 
-const manageAccess = "manage vhosts, users and permissions"
+const manageAccessAction = "manage vhosts, users and permissions"

@@ -21,22 +21,23 @@ import (
 )
 
 const (
-	// policyWait is how long an apply waits for other resources to complete a route or to delete a queue. A plan
-	// can see those resources without the policy depending on them.
+	// policyWait is how long an apply waits for other resources to complete a route or to delete a queue. The plan may
+	// have counted on such a resource although the policy does not depend on it, so Terraform can apply it later.
 	policyWait = 30 * time.Second
 	// policyWriteTimeout bounds the requests of one step, which Ctrl-C does not interrupt.
 	policyWriteTimeout = 2 * time.Minute
-	// excusedKey is the private state in which the plan of a delete lists the queues that may start to lose messages.
-	excusedKey = "excused_queues"
+	// exemptQueuesKey is the private state key under which the plan of a delete lists the queues that are allowed to
+	// lose messages, such as the queues that the same plan destroys.
+	exemptQueuesKey = "excused_queues"
 )
 
-func passExcused(ctx context.Context, private tfutil.PrivateState, queues []string, diags *diag.Diagnostics) {
+func storeExemptQueues(ctx context.Context, private tfutil.PrivateState, queues []string, diags *diag.Diagnostics) {
 	text, _ := json.Marshal(queues) // strings always encode
-	diags.Append(private.SetKey(ctx, excusedKey, text)...)
+	diags.Append(private.SetKey(ctx, exemptQueuesKey, text)...)
 }
 
 func (r *policyResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan policyModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -51,7 +52,7 @@ func (r *policyResource) Create(ctx context.Context, req resource.CreateRequest,
 }
 
 func (r *policyResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state policyModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -72,32 +73,33 @@ func (r *policyResource) Delete(ctx context.Context, req resource.DeleteRequest,
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	var excused []string
-	text, _ := req.Private.GetKey(ctx, excusedKey)
-	_ = json.Unmarshal(text, &excused) // without the key, no queue is excused
-	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not delete the policy", r.apply(ctx, nil, &state, excused))
+	var exemptQueues []string
+	text, _ := req.Private.GetKey(ctx, exemptQueuesKey)
+	_ = json.Unmarshal(text, &exemptQueues) // without the key, no queue is exempt
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not delete the policy", r.apply(ctx, nil, &state, exemptQueues))
 	r.Runtime.FinishAll(ctx, state.VHost.ValueString(), &resp.Diagnostics)
 }
 
-// riskyError is the refusal of a step. temporary: another resource of this run may still resolve it.
-type riskyError struct {
-	text      string
-	temporary bool
+// riskError means that a policy change was refused because it puts messages at risk. isTemporary is true if another
+// resource of this run may still remove the risk.
+type riskError struct {
+	text        string
+	isTemporary bool
 }
 
-func (e *riskyError) Error() string { return e.text }
+func (e *riskError) Error() string { return e.text }
 
 // apply changes the policy from state to plan, either of which may be nil.
-func (r *policyResource) apply(ctx context.Context, plan, state *policyModel, excused []string) error {
+func (r *policyResource) apply(ctx context.Context, plan, state *policyModel, exemptQueues []string) error {
 	client, err := r.Runtime.Admin()
 	steps := policySteps(plan, state)
 	if err != nil || len(steps) == 0 {
 		return err
 	}
 	for deadline := time.Now().Add(policyWait); ; {
-		err := r.checkAndWrite(ctx, client, plan, steps, excused)
-		var risky *riskyError
-		if !errors.As(err, &risky) || !risky.temporary || time.Now().After(deadline) ||
+		err := r.checkAndWrite(ctx, client, plan, steps, exemptQueues)
+		var riskErr *riskError
+		if !errors.As(err, &riskErr) || !riskErr.isTemporary || time.Now().After(deadline) ||
 			sleep.For(ctx, time.Second) != nil {
 			return err
 		}
@@ -106,11 +108,11 @@ func (r *policyResource) apply(ctx context.Context, plan, state *policyModel, ex
 
 // checkAndWrite repeats the plan's checks on fresh data. No other policy resource writes until it is done.
 func (r *policyResource) checkAndWrite(
-	ctx context.Context, client *rmqadmin.Client, plan *policyModel, steps []policyStep, excused []string,
+	ctx context.Context, client *rmqadmin.Client, plan *policyModel, steps []policyStep, exemptQueues []string,
 ) error {
 	defer r.Runtime.Locks.Lock("policies")()
 	for _, step := range steps {
-		if err := r.checkStep(ctx, client, plan, step, excused); err != nil {
+		if err := r.checkStep(ctx, client, plan, step, exemptQueues); err != nil {
 			return err
 		}
 	}
@@ -132,7 +134,7 @@ func (r *policyResource) checkAndWrite(
 }
 
 func (r *policyResource) checkStep(
-	ctx context.Context, client *rmqadmin.Client, plan *policyModel, step policyStep, excused []string,
+	ctx context.Context, client *rmqadmin.Client, plan *policyModel, step policyStep, exemptQueues []string,
 ) error {
 	live, err := client.Snapshot(ctx, step.vhost)
 	if err == nil && step.New != nil {
@@ -149,20 +151,21 @@ func (r *policyResource) checkStep(
 		v.Exchanges = append(v.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type, Arguments: e.Arguments})
 	}
 	risks := slices.DeleteFunc(v.Risks(step.Change, nil), func(risk impact.Risk) bool {
-		// The plan may not have seen a queue that this apply creates. A tie lasts only until the other policy changes.
+		// The plan may not have seen a queue that this apply creates. A tie between two policies' priorities lasts
+		// only until the other policy changes.
 		isNew := r.Runtime.WasCreated(tfutil.ObjectKey("queue", step.vhost, risk.Queue))
-		return !refuses(risk) || risk.Kind == impact.Tie ||
-			risk.Kind == impact.Discards && (isNew || slices.Contains(excused, risk.Queue))
+		return !isBlocking(risk) || risk.Kind == impact.Tie ||
+			risk.Kind == impact.Discards && (isNew || slices.Contains(exemptQueues, risk.Queue))
 	})
-	if risks, err = withDepths(ctx, client, step.vhost, risks); err != nil || len(risks) == 0 {
+	if risks, err = filterByDepth(ctx, client, step.vhost, risks); err != nil || len(risks) == 0 {
 		return err
 	}
 	var texts []string
 	for _, group := range groupRisks(risks) {
 		texts = append(texts, describeRisks(step, group, plan == nil))
 	}
-	return &riskyError{
-		text:      "nothing was changed. " + strings.Join(texts, "\n"),
-		temporary: !slices.ContainsFunc(risks, func(risk impact.Risk) bool { return risk.Kind != impact.Discards }),
+	return &riskError{
+		text:        "nothing was changed. " + strings.Join(texts, "\n"),
+		isTemporary: !slices.ContainsFunc(risks, func(risk impact.Risk) bool { return risk.Kind != impact.Discards }),
 	}
 }

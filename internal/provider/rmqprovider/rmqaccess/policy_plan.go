@@ -81,7 +81,8 @@ func (r *policyResource) ModifyPlan(
 	for _, step := range steps {
 		r.Runtime.RoutingOf(step.vhost).PlanPolicy(step.Change)
 	}
-	// A destroy refreshes nothing, but an apply does not plan its deletes again.
+	// A delete is checked even if nothing was refreshed, as in terraform destroy. It must belong to a plan, because an
+	// apply does not plan its deletes again.
 	if len(steps) == 0 || !r.Runtime.AsksLive(state != nil && plan != nil) {
 		return
 	}
@@ -93,10 +94,10 @@ func (r *policyResource) ModifyPlan(
 		if err != nil || diags.HasError() {
 			break
 		}
-		var excused []string
-		excused, err = r.checkRisks(ctx, client, step, plan == nil, diags)
+		var exemptQueues []string
+		exemptQueues, err = r.checkRisks(ctx, client, step, plan == nil, diags)
 		if plan == nil {
-			passExcused(ctx, resp.Private, excused, diags)
+			storeExemptQueues(ctx, resp.Private, exemptQueues, diags)
 		}
 	}
 	if err != nil {
@@ -104,7 +105,8 @@ func (r *policyResource) ModifyPlan(
 	}
 }
 
-// claim refuses two resources for one policy, and -replace, which plans a resource twice.
+// claim records that the resource manages its policy. It adds an error and returns false if the policy is claimed
+// twice, either by two resources or by -replace, which plans a resource twice.
 func (r *policyResource) claim(plan, state *policyModel, diags *diag.Diagnostics) bool {
 	var conflict *policyModel
 	if state != nil && (plan == nil || plan.key() != state.key()) &&
@@ -132,8 +134,8 @@ func (r *policyResource) checkWrite(
 	if plan != nil {
 		name = step.New.Name
 	}
-	may, err := client.MayWritePolicies(ctx)
-	readOnly := err == nil && !may
+	mayWrite, err := client.MayWritePolicies(ctx)
+	readOnly := err == nil && !mayWrite
 	if readOnly && !r.Runtime.PlansReadOnly(ctx, step.vhost, name, diags) {
 		rmqchange.AddBrokerError(diags, "Policies cannot be written", errNeedsPolicymaker)
 		return nil
@@ -177,52 +179,52 @@ func (r *policyResource) refuseTakenName(plan *policyModel, step policyStep, pol
 // checkRisks reports a step's risks to messages. It returns the queues whose risks do not count, because this plan
 // destroys them or is a full destroy.
 func (r *policyResource) checkRisks(
-	ctx context.Context, client *rmqadmin.Client, step policyStep, deleting bool, diags *diag.Diagnostics,
-) (excused []string, err error) {
+	ctx context.Context, client *rmqadmin.Client, step policyStep, isDelete bool, diags *diag.Diagnostics,
+) (exemptQueues []string, err error) {
 	var risks []impact.Risk
 	// Terraform may still plan the queue or binding that completes a route, or another policy.
 	r.Runtime.Claims.Await(ctx, func() bool {
-		excused = nil
+		exemptQueues = nil
 		risks, err = r.plannedRisks(ctx, client.View(), step, diags)
 		risks = slices.DeleteFunc(risks, func(risk impact.Risk) bool {
-			goes := r.Runtime.Claims.DestroysQueue(step.vhost, risk.Queue) ||
+			isRemoved := r.Runtime.Claims.DestroysQueue(step.vhost, risk.Queue) ||
 				r.Runtime.Claims.Has(tfutil.ObjectKey("exchange", step.vhost, risk.Exchange), rmqchange.Destroys|rmqchange.Leaves)
-			if goes && risk.Kind == impact.Discards {
-				excused = append(excused, risk.Queue)
+			if isRemoved && risk.Kind == impact.Discards {
+				exemptQueues = append(exemptQueues, risk.Queue)
 			}
-			return goes && risk.Kind != impact.Deletes
+			return isRemoved && risk.Kind != impact.Deletes
 		})
 		return err != nil || r.Runtime.Applying.Load() || !slices.ContainsFunc(risks, mayResolve)
 	})
 	if err != nil || r.Runtime.Applying.Load() {
 		return nil, err
 	}
-	if deleting && !r.Runtime.Refreshed.Load() && !r.Runtime.KeepsAny.Load() {
+	if isDelete && !r.Runtime.Refreshed.Load() && !r.Runtime.KeepsAny.Load() {
 		// This is a full destroy. Terraform plans a policy before the queues that it refers to, so an idle queue may be
 		// destroyed too.
 		live, err := client.Snapshot(ctx, step.vhost)
 		if err != nil {
 			return nil, err
 		}
-		busy := map[string]bool{}
+		isBusy := map[string]bool{}
 		for _, q := range live.Queues {
-			busy[q.Name] = q.Messages != nil && *q.Messages > 0 || q.Consumers != nil && *q.Consumers > 0
+			isBusy[q.Name] = q.Messages != nil && *q.Messages > 0 || q.Consumers != nil && *q.Consumers > 0
 		}
 		for i, risk := range risks {
-			if risk.Kind == impact.Discards && !busy[risk.Queue] {
-				risks[i].Accepted, excused = true, append(excused, risk.Queue)
+			if risk.Kind == impact.Discards && !isBusy[risk.Queue] {
+				risks[i].Accepted, exemptQueues = true, append(exemptQueues, risk.Queue)
 			}
 		}
 	}
-	risks, err = withDepths(ctx, client, step.vhost, risks)
+	risks, err = filterByDepth(ctx, client, step.vhost, risks)
 	for _, group := range groupRisks(risks) {
-		if refuses(group[0]) {
-			diags.AddError(riskSummaries[group[0].Kind], describeRisks(step, group, deleting))
+		if isBlocking(group[0]) {
+			diags.AddError(riskSummaries[group[0].Kind], describeRisks(step, group, isDelete))
 		} else {
-			diags.AddWarning(riskSummaries[group[0].Kind], describeRisks(step, group, deleting))
+			diags.AddWarning(riskSummaries[group[0].Kind], describeRisks(step, group, isDelete))
 		}
 	}
-	return excused, err
+	return exemptQueues, err
 }
 
 // plannedRisks compares the step with the vhost, and with the changes that this run has planned so far.
@@ -234,9 +236,9 @@ func (r *policyResource) plannedRisks(
 	if err := cmp.Or(routesErr, versionErr); err != nil {
 		return nil, err
 	}
-	planned := r.Runtime.RoutingOf(step.vhost)
-	r.Runtime.FollowRoutes(ctx, step.vhost, diags, func(m *routes.Map, _ routes.SettingsOf) { // planned is locked
-		queues := maps.Clone(planned.Queues)
+	routing := r.Runtime.RoutingOf(step.vhost)
+	r.Runtime.FollowRoutes(ctx, step.vhost, diags, func(m *routes.Map, _ routes.SettingsOf) { // routing is locked
+		queues := maps.Clone(routing.Queues)
 		for _, q := range live.Queues {
 			queues[q.Name] = q // its arguments may change only after the policy
 		}
@@ -244,11 +246,11 @@ func (r *policyResource) plannedRisks(
 		for _, name := range slices.Sorted(maps.Keys(queues)) {
 			v.Queues = append(v.Queues, queues[name])
 		}
-		others := slices.DeleteFunc(
-			slices.Clone(planned.Policies),
+		otherChanges := slices.DeleteFunc(
+			slices.Clone(routing.Policies),
 			func(c impact.Change) bool { return c == step.Change },
 		)
-		risks = v.Risks(step.Change, others)
+		risks = v.Risks(step.Change, otherChanges)
 	})
 	return risks, nil
 }

@@ -32,8 +32,8 @@ var _ resource.ResourceWithModifyPlan = (*permissionsResource)(nil)
 // NewPermissionsResource returns the resource redeliver_rabbitmq_permissions.
 func NewPermissionsResource() resource.Resource {
 	return &permissionsResource{accessResource{
-		typeName: tfutil.TypeName + "_rabbitmq_permissions", importForm: "VHOST/USER",
-		form: tfutil.IdentityForm{
+		typeName: tfutil.TypeName + "_rabbitmq_permissions", importSyntax: "VHOST/USER",
+		identityForm: tfutil.IdentityForm{
 			Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "user", Description: "The user's name."}},
 		},
 	}}
@@ -58,7 +58,7 @@ func (m *permissionsModel) String() string {
 	return fmt.Sprintf("permissions for user %q in vhost %q", m.User.ValueString(), m.VHost.ValueString())
 }
 
-func (m *permissionsModel) at() rmqadmin.UserInVHost {
+func (m *permissionsModel) userInVHost() rmqadmin.UserInVHost {
 	return rmqadmin.UserInVHost{User: m.User.ValueString(), VHost: m.VHost.ValueString()}
 }
 
@@ -73,7 +73,7 @@ func (m *permissionsModel) setPatterns(configure, write, read string) {
 func (*permissionsResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "The minimum permissions that a user needs for its topics in one vhost, computed from their manifests. " +
-			"RabbitMQ keeps one set per user and vhost, so list all of the user's topics in one resource." + needsAdministrator,
+			"RabbitMQ keeps one set per user and vhost, so list all of the user's topics in one resource." + administratorNote,
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: `VHOST/USER`, percent-encoded."},
 			"vhost": schema.StringAttribute{
@@ -121,31 +121,31 @@ func (r *permissionsResource) ModifyPlan(ctx context.Context, req resource.Modif
 			tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, plan.VHost}, "user": {state.User, plan.User}})
 		}
 		plan.ID = accessID(plan.VHost, plan.User)
-		plan.compute(ctx, diags)
+		plan.computePatterns(ctx, diags)
 		diags.Append(resp.Plan.Set(ctx, plan)...)
 	}
-	view, self := r.planner(ctx, diags)
+	view, providerUser := r.viewForPlan(ctx, diags)
 	if view == nil {
 		return
 	}
-	if err := cmp.Or(state, plan).refuseOwn(self); err != nil {
+	if err := cmp.Or(state, plan).refuseProviderUser(providerUser); err != nil {
 		rmqchange.AddBrokerError(diags, "The provider would lock itself out", err)
 		return
 	}
 	if plan == nil || plan.ID.IsUnknown() {
 		return
 	}
-	at := plan.at()
-	r.claimUse(userKey(at.User), fmt.Sprintf("user %q", at.User), diags)
-	r.claimUse(rmqchange.VHostKey(at.VHost), fmt.Sprintf("vhost %q", at.VHost), diags)
+	userInVHost := plan.userInVHost()
+	r.claimUse(userKey(userInVHost.User), fmt.Sprintf("user %q", userInVHost.User), diags)
+	r.claimUse(rmqchange.VHostKey(userInVHost.VHost), fmt.Sprintf("vhost %q", userInVHost.VHost), diags)
 	switch {
 	case state == nil:
-		all, err := view.Permissions(ctx)
-		_, exists := all[at]
+		livePermissions, err := view.Permissions(ctx)
+		_, exists := livePermissions[userInVHost]
 		r.checkCreate(plan.key(), plan.String(), plan.ID, exists, err, diags)
-		r.checkUser(ctx, view, at.User, diags.AddWarning) // another provider may create the user
+		r.checkUser(ctx, view, userInVHost.User, diags.AddWarning) // another provider may create the user
 	case !state.User.Equal(plan.User):
-		r.checkUser(ctx, view, at.User, diags.AddError) // the old permissions would be gone by then
+		r.checkUser(ctx, view, userInVHost.User, diags.AddError) // the old permissions would be gone by then
 		r.refuseDisconnect(ctx, state.User.ValueString(), state.VHost.ValueString(),
 			"removes the "+state.String(), diags)
 	}
@@ -162,8 +162,8 @@ func (r *permissionsResource) checkUser(
 	}
 }
 
-// compute sets the patterns from the grants.
-func (m *permissionsModel) compute(ctx context.Context, diags *diag.Diagnostics) {
+// computePatterns sets the patterns from the grants.
+func (m *permissionsModel) computePatterns(ctx context.Context, diags *diag.Diagnostics) {
 	m.Configure, m.Write, m.Read = types.StringUnknown(), types.StringUnknown(), types.StringUnknown()
 	if !tfutil.FullyKnown(m.Grants) {
 		return
@@ -172,14 +172,14 @@ func (m *permissionsModel) compute(ctx context.Context, diags *diag.Diagnostics)
 	diags.Append(m.Grants.ElementsAs(ctx, &grants, false)...)
 	var sets []topology.PermissionSet
 	for i, grant := range grants {
-		more, err := grant.permissions(m.VHost)
+		grantSets, err := grant.permissions(m.VHost)
 		if err != nil {
 			diags.AddAttributeError(path.Root("grants").AtListIndex(i).AtName("manifest"), "Invalid grant", tfutil.Sentence(err))
 		}
-		sets = append(sets, more...)
+		sets = append(sets, grantSets...)
 	}
-	all := rmqtopology.UnitePermissions(sets)
-	m.setPatterns(all.Configure, all.Write, all.Read)
+	union := rmqtopology.UnitePermissions(sets)
+	m.setPatterns(union.Configure, union.Write, union.Read)
 }
 
 // permissions returns one set for each role.
@@ -204,17 +204,18 @@ func (g grantModel) permissions(vhost types.String) ([]topology.PermissionSet, e
 	return sets, nil
 }
 
-// refuseOwn refuses to manage the provider's own permissions: no role may configure anything.
-func (m *permissionsModel) refuseOwn(self string) error {
-	if m.User.ValueString() != self {
+// refuseProviderUser refuses to manage the permissions of the provider's own user. No role grants the configure
+// permission, so the provider would lock itself out.
+func (m *permissionsModel) refuseProviderUser(providerUser string) error {
+	if m.User.ValueString() != providerUser {
 		return nil
 	}
 	return fmt.Errorf("the provider logs in as user %q and needs its permissions in vhost %q to manage queues. Give the application its own user. "+
-		"If the resource is in the state, remove it with terraform state rm ADDRESS", self, m.VHost.ValueString())
+		"If the resource is in the state, remove it with terraform state rm ADDRESS", providerUser, m.VHost.ValueString())
 }
 
 func (r *permissionsResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan permissionsModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -228,7 +229,7 @@ func (r *permissionsResource) Create(ctx context.Context, req resource.CreateReq
 }
 
 func (r *permissionsResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan permissionsModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -241,31 +242,31 @@ func (r *permissionsResource) Update(ctx context.Context, req resource.UpdateReq
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 }
 
-func (r *permissionsResource) write(ctx context.Context, plan *permissionsModel, creating bool) error {
-	admin, self, err := r.writer(ctx)
+func (r *permissionsResource) write(ctx context.Context, plan *permissionsModel, isCreate bool) error {
+	admin, providerUser, err := r.clientForApply(ctx)
 	if err != nil {
 		return err
 	}
-	if err := plan.refuseOwn(self); err != nil {
+	if err := plan.refuseProviderUser(providerUser); err != nil {
 		return err
 	}
 	defer r.Runtime.Locks.Lock(plan.key())()
-	if creating {
-		all, err := admin.Permissions(ctx)
+	if isCreate {
+		livePermissions, err := admin.Permissions(ctx)
 		if err != nil {
 			return err
 		}
-		if _, exists := all[plan.at()]; exists {
+		if _, exists := livePermissions[plan.userInVHost()]; exists {
 			return r.errExists(plan.String(), plan.ID)
 		}
 	}
-	return admin.PutPermissions(ctx, plan.at(), rmqadmin.Permissions{
+	return admin.PutPermissions(ctx, plan.userInVHost(), rmqadmin.Permissions{
 		Configure: plan.Configure.ValueString(), Write: plan.Write.ValueString(), Read: plan.Read.ValueString(),
 	})
 }
 
 func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.form.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state permissionsModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -275,7 +276,7 @@ func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest
 	if !ok {
 		return
 	}
-	all, err := view.Permissions(ctx)
+	livePermissions, err := view.Permissions(ctx)
 	if r.keepsState(err, state.Read.IsNull(), &resp.Diagnostics) {
 		return
 	}
@@ -283,7 +284,7 @@ func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest
 	if err != nil {
 		return
 	}
-	live, found := all[state.at()]
+	live, found := livePermissions[state.userInVHost()]
 	if !found {
 		resp.State.RemoveResource(ctx)
 		return
@@ -298,12 +299,12 @@ func (r *permissionsResource) Delete(ctx context.Context, req resource.DeleteReq
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	admin, self, err := r.writer(ctx)
+	admin, providerUser, err := r.clientForApply(ctx)
 	if err == nil {
-		err = state.refuseOwn(self)
+		err = state.refuseProviderUser(providerUser)
 	}
 	if err == nil {
-		err = admin.DeletePermissions(ctx, state.at())
+		err = admin.DeletePermissions(ctx, state.userInVHost())
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not delete the permissions", err)
 }

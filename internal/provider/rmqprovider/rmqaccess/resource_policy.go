@@ -23,8 +23,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 )
 
-// policyResource is a policy that the user writes. The policies of settings_via = "policy" belong to their queues.
-// It is never replaced: policy_plan.go checks a change, and policy_apply.go makes it.
+// policyResource manages a policy that the configuration defines. The policies that settings_via = "policy" creates
+// belong to the queue resources instead. The resource is never replaced: policy_plan.go checks a change, and
+// policy_apply.go applies it.
 type policyResource struct{ accessResource }
 
 var (
@@ -36,8 +37,8 @@ var (
 func NewPolicyResource() resource.Resource {
 	name := tfutil.IdentityPart{Name: "name", Description: "The policy's name."}
 	return &policyResource{accessResource{
-		typeName: tfutil.TypeName + "_rabbitmq_policy", importForm: "VHOST/NAME",
-		form: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, name}},
+		typeName: tfutil.TypeName + "_rabbitmq_policy", importSyntax: "VHOST/NAME",
+		identityForm: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, name}},
 	}}
 }
 
@@ -75,11 +76,11 @@ func (m *policyModel) policy() *rmqtopology.Policy {
 }
 
 func findPolicy(policies []rmqtopology.Policy, name string) *rmqtopology.Policy {
-	at := slices.IndexFunc(policies, func(p rmqtopology.Policy) bool { return p.Name == name && !p.Operator })
-	if at < 0 {
+	index := slices.IndexFunc(policies, func(p rmqtopology.Policy) bool { return p.Name == name && !p.Operator })
+	if index < 0 {
 		return nil
 	}
-	return &policies[at]
+	return &policies[index]
 }
 
 func (r *policyResource) Metadata(ctx context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
@@ -170,7 +171,7 @@ func (*policyResource) ValidateConfig(
 }
 
 func (r *policyResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.form.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state policyModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -191,8 +192,8 @@ func (r *policyResource) Read(ctx context.Context, req resource.ReadRequest, res
 		return
 	}
 	// An equal definition keeps the type that the configuration gave it.
-	had, _, _ := tfutil.DynamicArguments(state.Definition)
-	if topology.CanonicalJSON(had) != topology.CanonicalJSON(live.Definition) {
+	stateDefinition, _, _ := tfutil.DynamicArguments(state.Definition)
+	if topology.CanonicalJSON(stateDefinition) != topology.CanonicalJSON(live.Definition) {
 		state.Definition = types.DynamicValue(tfutil.AttrValue(map[string]any(live.Definition)))
 	}
 	state.Pattern, state.ApplyTo = types.StringValue(live.Pattern), types.StringValue(live.ApplyTo)

@@ -27,8 +27,8 @@ var _ resource.ResourceWithModifyPlan = (*userResource)(nil)
 // NewUserResource returns the resource redeliver_rabbitmq_user.
 func NewUserResource() resource.Resource {
 	return &userResource{accessResource{
-		typeName: tfutil.TypeName + "_rabbitmq_user", importForm: "NAME",
-		form: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{{Name: "name", Description: "The user's name."}}},
+		typeName: tfutil.TypeName + "_rabbitmq_user", importSyntax: "NAME",
+		identityForm: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{{Name: "name", Description: "The user's name."}}},
 	}}
 }
 
@@ -56,7 +56,7 @@ func (m *userModel) setsPassword(state *userModel, password types.String) bool {
 
 func (*userResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A RabbitMQ user. Its password is write-only and never stored in the state." + needsAdministrator,
+		MarkdownDescription: "A RabbitMQ user. Its password is write-only and never stored in the state." + administratorNote,
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: the name, percent-encoded."},
 			"name": schema.StringAttribute{
@@ -100,21 +100,22 @@ func (r *userResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 	if plan != nil && state != nil {
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"name": {state.Name, plan.Name}})
 	}
-	const lockout = "The provider would lock itself out"
-	view, self := r.planner(ctx, diags)
+	const lockoutSummary = "The provider would lock itself out"
+	view, providerUser := r.viewForPlan(ctx, diags)
 	switch {
 	case view == nil:
 	case plan == nil || len(resp.RequiresReplace) > 0:
-		rmqchange.AddBrokerError(diags, lockout, state.refuseOwnDelete(self))
+		rmqchange.AddBrokerError(diags, lockoutSummary, state.refuseSelfDelete(providerUser))
 		r.claimRemoval(state.key(), state.String(), diags)
 		if plan != nil && !diags.HasError() {
 			r.checkRename(ctx, config, state, diags)
 		}
 	case state != nil:
-		rmqchange.AddBrokerError(diags, lockout, plan.refuseOwnUpdate(ctx, self, plan.setsPassword(state, config.Password)))
+		rmqchange.AddBrokerError(diags, lockoutSummary,
+			plan.refuseSelfUpdate(ctx, providerUser, plan.setsPassword(state, config.Password)))
 	case !plan.Name.IsUnknown():
-		all, err := view.Users(ctx)
-		_, exists := all[plan.Name.ValueString()]
+		users, err := view.Users(ctx)
+		_, exists := users[plan.Name.ValueString()]
 		r.checkCreate(plan.key(), plan.String(), plan.ID, exists, err, diags)
 	}
 }
@@ -128,16 +129,16 @@ func (r *userResource) checkRename(ctx context.Context, config, state *userModel
 	}
 }
 
-func (m *userModel) refuseOwnDelete(self string) error {
-	if m.Name.ValueString() != self {
+func (m *userModel) refuseSelfDelete(providerUser string) error {
+	if m.Name.ValueString() != providerUser {
 		return nil
 	}
 	return fmt.Errorf("the provider logs in as %s and cannot delete it. Run as another administrator, or keep the user with terraform state rm ADDRESS", m)
 }
 
-func (m *userModel) refuseOwnUpdate(ctx context.Context, self string, setsPassword bool) error {
+func (m *userModel) refuseSelfUpdate(ctx context.Context, providerUser string, setsPassword bool) error {
 	switch {
-	case m.Name.ValueString() != self:
+	case m.Name.ValueString() != providerUser:
 	case setsPassword:
 		return fmt.Errorf("the provider logs in as %s and cannot change its password. Run as another administrator, or leave password_wo out", m)
 	case tfutil.FullyKnown(m.Tags) && !(rmqadmin.User{Tags: tfutil.StringsOf(ctx, m.Tags)}).IsAdministrator():
@@ -147,7 +148,7 @@ func (m *userModel) refuseOwnUpdate(ctx context.Context, self string, setsPasswo
 }
 
 func (r *userResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan userModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -162,7 +163,7 @@ func (r *userResource) Create(ctx context.Context, req resource.CreateRequest, r
 }
 
 func (r *userResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan, state userModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
@@ -179,13 +180,13 @@ func (r *userResource) Update(ctx context.Context, req resource.UpdateRequest, r
 
 // write creates the user if state is nil, and updates it otherwise.
 func (r *userResource) write(ctx context.Context, plan, state *userModel, password types.String) error {
-	admin, self, err := r.writer(ctx)
+	admin, providerUser, err := r.clientForApply(ctx)
 	if err != nil {
 		return err
 	}
 	defer r.Runtime.Locks.Lock(plan.key())()
-	all, err := admin.Users(ctx)
-	user, exists := all[plan.Name.ValueString()]
+	users, err := admin.Users(ctx)
+	user, exists := users[plan.Name.ValueString()]
 	switch {
 	case err != nil:
 		return err
@@ -199,7 +200,7 @@ func (r *userResource) write(ctx context.Context, plan, state *userModel, passwo
 	if !plan.setsPassword(state, password) {
 		password = types.StringNull()
 	}
-	if err := plan.refuseOwnUpdate(ctx, self, !password.IsNull()); err != nil {
+	if err := plan.refuseSelfUpdate(ctx, providerUser, !password.IsNull()); err != nil {
 		return err
 	}
 	user.Tags = tfutil.StringsOf(ctx, plan.Tags)
@@ -207,7 +208,7 @@ func (r *userResource) write(ctx context.Context, plan, state *userModel, passwo
 }
 
 func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.form.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state userModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -217,7 +218,7 @@ func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 	if !ok {
 		return
 	}
-	all, err := view.Users(ctx)
+	users, err := view.Users(ctx)
 	if r.keepsState(err, state.Tags.IsNull(), &resp.Diagnostics) {
 		return
 	}
@@ -225,7 +226,7 @@ func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 	if err != nil {
 		return
 	}
-	live, found := all[state.Name.ValueString()]
+	live, found := users[state.Name.ValueString()]
 	if !found {
 		resp.State.RemoveResource(ctx)
 		return
@@ -240,9 +241,9 @@ func (r *userResource) Delete(ctx context.Context, req resource.DeleteRequest, r
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	admin, self, err := r.writer(ctx)
+	admin, providerUser, err := r.clientForApply(ctx)
 	if err == nil {
-		err = state.refuseOwnDelete(self)
+		err = state.refuseSelfDelete(providerUser)
 	}
 	if err == nil {
 		err = admin.DeleteUser(ctx, state.Name.ValueString())

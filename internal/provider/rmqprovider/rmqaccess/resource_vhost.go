@@ -24,8 +24,8 @@ var _ resource.ResourceWithModifyPlan = (*vhostResource)(nil)
 // NewVHostResource returns the resource redeliver_rabbitmq_vhost.
 func NewVHostResource() resource.Resource {
 	return &vhostResource{accessResource{
-		typeName: tfutil.TypeName + "_rabbitmq_vhost", importForm: "NAME",
-		form: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{{Name: "name", Description: "The vhost's name."}}},
+		typeName: tfutil.TypeName + "_rabbitmq_vhost", importSyntax: "NAME",
+		identityForm: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{{Name: "name", Description: "The vhost's name."}}},
 	}}
 }
 
@@ -35,7 +35,7 @@ type vhostModel struct {
 	Description    types.String `tfsdk:"description"`
 	Tags           types.Set    `tfsdk:"tags"`
 	DeleteNonEmpty types.Bool   `tfsdk:"delete_non_empty"`
-	// These two are left alone if the configuration does not set them.
+	// DefaultQueueType and DeletionProtection keep the broker's values if the configuration does not set them.
 	DefaultQueueType   types.String `tfsdk:"default_queue_type"`
 	DeletionProtection types.Bool   `tfsdk:"deletion_protection"`
 }
@@ -46,7 +46,7 @@ const (
 	deletionProtectionSince = "4.1"
 )
 
-// defaultType is the type of a queue that is declared without one.
+// defaultType returns the type that the vhost gives to a queue that is declared without a type.
 func defaultType(v rmqadmin.LiveVHost) types.String {
 	return types.StringValue(cmp.Or(v.DefaultQueueType, string(rmqtopology.Classic)))
 }
@@ -56,7 +56,7 @@ func (m *vhostModel) String() string { return fmt.Sprintf("vhost %q", m.Name.Val
 func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "A virtual host. It is deleted only if its queues have neither messages nor consumers." +
-			needsAdministrator,
+			administratorNote,
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: the name, percent-encoded."},
 			"name": schema.StringAttribute{
@@ -91,7 +91,7 @@ func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *
 }
 
 func (r *vhostResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan vhostModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -106,7 +106,7 @@ func (r *vhostResource) Create(ctx context.Context, req resource.CreateRequest, 
 }
 
 func (r *vhostResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.form.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan vhostModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -121,7 +121,7 @@ func (r *vhostResource) Update(ctx context.Context, req resource.UpdateRequest, 
 }
 
 // write creates or updates the vhost, and fills in the attributes that the plan left unknown.
-func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, creating bool) error {
+func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, isCreate bool) error {
 	admin, err := r.Runtime.Admin()
 	if err != nil {
 		return err
@@ -132,15 +132,15 @@ func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, cre
 	}
 	name := plan.Name.ValueString()
 	defer r.Runtime.Locks.Lock(rmqchange.VHostKey(name))()
-	all, err := admin.LiveVHosts(ctx)
-	vhost, exists := all[name]
+	vhosts, err := admin.LiveVHosts(ctx)
+	vhost, exists := vhosts[name]
 	vhost.Name, vhost.Description, vhost.Tags = name, plan.Description.ValueString(), tfutil.StringsOf(ctx, plan.Tags)
 	vhost.DefaultQueueType = cmp.Or(config.DefaultQueueType.ValueString(), vhost.DefaultQueueType)
 	switch {
 	case err != nil:
 	case !exists:
 		err = admin.CreateVHost(ctx, vhost)
-	case creating:
+	case isCreate:
 		err = r.errExists(plan.String(), plan.ID)
 	default:
 		err = admin.PutVHost(ctx, vhost)
@@ -149,8 +149,8 @@ func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, cre
 		err = admin.ProtectVHost(ctx, name, protect.ValueBool())
 	}
 	if err == nil && plan.DefaultQueueType.IsUnknown() { // the broker's configuration decides
-		all, err = admin.LiveVHosts(ctx)
-		plan.DefaultQueueType = defaultType(all[name])
+		vhosts, err = admin.LiveVHosts(ctx)
+		plan.DefaultQueueType = defaultType(vhosts[name])
 	}
 	if plan.DeletionProtection.IsUnknown() {
 		plan.DeletionProtection = types.BoolValue(vhost.Protected)
@@ -159,7 +159,7 @@ func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, cre
 }
 
 func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.form.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state vhostModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -169,7 +169,7 @@ func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if !ok {
 		return
 	}
-	all, err := view.LiveVHosts(ctx)
+	vhosts, err := view.LiveVHosts(ctx)
 	if r.keepsState(err, state.Tags.IsNull(), &resp.Diagnostics) {
 		return
 	}
@@ -177,7 +177,7 @@ func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if err != nil {
 		return
 	}
-	live, found := all[state.Name.ValueString()]
+	live, found := vhosts[state.Name.ValueString()]
 	if !found {
 		resp.State.RemoveResource(ctx)
 		return
@@ -207,7 +207,7 @@ func (r *vhostResource) delete(ctx context.Context, state *vhostModel) error {
 	}
 	queues, err := admin.DeleteVHostIfIdle(ctx, name)
 	if len(queues) > 0 {
-		return fmt.Errorf("vhost %q still has %s in use. %s", name, someQueues(queues), emptyOrKeepVHost)
+		return fmt.Errorf("vhost %q still has %s in use. %s", name, describeQueues(queues), busyVHostAdvice)
 	}
 	return err
 }

@@ -41,7 +41,7 @@ func (r *vhostResource) ModifyPlan(
 	if plan != nil && state != nil {
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"name": {state.Name, plan.Name}})
 	}
-	view, _ := r.planner(ctx, diags)
+	view, _ := r.viewForPlan(ctx, diags)
 	if view == nil {
 		return
 	}
@@ -53,8 +53,8 @@ func (r *vhostResource) ModifyPlan(
 		r.claimRemoval(rmqchange.VHostKey(state.Name.ValueString()), state.String(), diags)
 		r.checkDelete(ctx, view, state, plan != nil, diags)
 	case state == nil && !plan.Name.IsUnknown():
-		all, err := view.LiveVHosts(ctx)
-		_, exists := all[plan.Name.ValueString()]
+		vhosts, err := view.LiveVHosts(ctx)
+		_, exists := vhosts[plan.Name.ValueString()]
 		r.checkCreate(rmqchange.VHostKey(plan.Name.ValueString()), plan.String(), plan.ID, exists, err, diags)
 	case state != nil && !config.DefaultQueueType.IsNull() && !plan.DefaultQueueType.Equal(state.DefaultQueueType):
 		r.checkDefaultType(ctx, view, plan, state, diags)
@@ -72,8 +72,8 @@ func (m *vhostModel) refuseUnsupported(version string) error {
 	return nil
 }
 
-// checkDefaultType names the queues that a declaration without a type stops matching. The broker does not show whether
-// applications declare them that way.
+// checkDefaultType warns of queues that have the vhost's old default type. After the change, redeclaring such a queue
+// without a type fails. The broker does not show whether applications declare them that way.
 func (r *vhostResource) checkDefaultType(
 	ctx context.Context, view *rmqadmin.View, plan, state *vhostModel, diags *diag.Diagnostics,
 ) {
@@ -89,7 +89,7 @@ func (r *vhostResource) checkDefaultType(
 		diags.AddAttributeWarning(path.Root("default_queue_type"), "Existing queues have the old default type",
 			fmt.Sprintf("In %s, the type stays %s for %s. After this change, an application that declares one "+
 				"of them without x-queue-type fails with 406 PRECONDITION_FAILED. Have applications state the type "+
-				"first.", plan, state.DefaultQueueType, someQueues(queues)))
+				"first.", plan, state.DefaultQueueType, describeQueues(queues)))
 	}
 }
 
@@ -99,12 +99,12 @@ func (r *vhostResource) checkDelete(
 	ctx context.Context,
 	view *rmqadmin.View,
 	state *vhostModel,
-	renames bool,
+	isRename bool,
 	diags *diag.Diagnostics,
 ) {
 	name := state.Name.ValueString()
-	all, err := view.LiveVHosts(ctx)
-	if all[name].Protected {
+	vhosts, err := view.LiveVHosts(ctx)
+	if vhosts[name].Protected {
 		diags.AddError(fmt.Sprintf("Vhost %q is protected from deletion", name), "This plan destroys or renames it. "+
 			"Apply deletion_protection = false on its own first, or keep the vhost with terraform state rm ADDRESS.")
 		return
@@ -115,49 +115,49 @@ func (r *vhostResource) checkDelete(
 		return
 	}
 	summary := fmt.Sprintf("Vhost %q has queues", name)
-	if renames && len(queues) > 0 {
+	if isRename && len(queues) > 0 {
 		diags.AddError(summary, fmt.Sprintf("This plan replaces vhost %q, which has %s. Add a second vhost "+
-			"resource, move the topics there, and then remove this one.", name, someQueues(queues)))
+			"resource, move the topics there, and then remove this one.", name, describeQueues(queues)))
 		return
 	}
-	destroyed := func(q rmqadmin.LiveQueue) bool { return r.Runtime.Claims.DestroysQueue(name, q.Name) }
-	queues = slices.DeleteFunc(queues, destroyed)
-	var used []rmqadmin.LiveQueue
+	isDestroyed := func(q rmqadmin.LiveQueue) bool { return r.Runtime.Claims.DestroysQueue(name, q.Name) }
+	queues = slices.DeleteFunc(queues, isDestroyed)
+	var queuesInUse []rmqadmin.LiveQueue
 	if !state.DeleteNonEmpty.ValueBool() {
-		if used, err = view.InUse(ctx, name, queues); err != nil {
+		if queuesInUse, err = view.InUse(ctx, name, queues); err != nil {
 			r.Runtime.WarnUnchecked(diags, err)
 		}
 	}
-	remain := func() bool {
-		used = slices.DeleteFunc(used, destroyed)
-		return len(used) > 0
+	hasQueuesInUse := func() bool {
+		queuesInUse = slices.DeleteFunc(queuesInUse, isDestroyed)
+		return len(queuesInUse) > 0
 	}
 	switch {
-	case r.Runtime.BlocksDestroy(ctx, remain):
+	case r.Runtime.BlocksDestroy(ctx, hasQueuesInUse):
 		diags.AddError(summary, fmt.Sprintf("This plan destroys vhost %q, which still has %s in use. %s.",
-			name, someQueues(used), emptyOrKeepVHost)+rmqchange.DestroyThemFirst)
-	case remain():
+			name, describeQueues(queuesInUse), busyVHostAdvice)+rmqchange.DestroyThemFirst)
+	case hasQueuesInUse():
 		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, which has %s in use. Apply refuses "+
-			"unless this plan destroys these queues too.", name, someQueues(used)))
+			"unless this plan destroys these queues too.", name, describeQueues(queuesInUse)))
 	case len(queues) > 0:
-		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, and with it %s.", name, someQueues(queues)))
+		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, and with it %s.", name, describeQueues(queues)))
 	}
 }
 
-const emptyOrKeepVHost = "Stop the consumers and drain the queues first, or keep the vhost with terraform state rm " +
+const busyVHostAdvice = "Stop the consumers and drain the queues first, or keep the vhost with terraform state rm " +
 	"ADDRESS. To lose the messages, apply delete_non_empty = true on the vhost before the destroy"
 
-// someQueues names the first few queues and counts the rest.
-func someQueues(queues []rmqadmin.LiveQueue) string {
-	const listed = 10
+// describeQueues names the first few queues and counts the rest.
+func describeQueues(queues []rmqadmin.LiveQueue) string {
+	const maxListed = 10
 	var names []string
-	for _, q := range queues[:min(len(queues), listed)] {
+	for _, q := range queues[:min(len(queues), maxListed)] {
 		names = append(names, q.Name)
 	}
 	switch {
 	case len(queues) == 1:
 		return "the queue " + rmqchange.Quoted(names)
-	case len(queues) > listed:
+	case len(queues) > maxListed:
 		return fmt.Sprintf("%d queues, among them %s", len(queues), rmqchange.Quoted(names))
 	}
 	return "the queues " + rmqchange.Quoted(names)
