@@ -120,21 +120,21 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 	if err != nil {
 		return
 	}
-	tell := func(format string, args ...any) {
+	sendProgress := func(format string, args ...any) {
 		resp.SendProgress(action.InvokeProgressEvent{Message: fmt.Sprintf(format, args...)})
 	}
 	verb := "replaying"
 	if m.DryRun.ValueBool() {
 		verb = "scanning (dry run)"
 	}
-	tell("%s queue %q", verb, source.Name)
-	to := transfer.Target{Replay: true, KeepCount: m.KeepCount.ValueBool(), AcceptLoss: m.AcceptLoss.ValueBool()}
-	report, err := queue.Run(ctx, to, rmqtransfer.Selection{
+	sendProgress("%s queue %q", verb, source.Name)
+	target := transfer.Target{Replay: true, KeepCount: m.KeepCount.ValueBool(), AcceptLoss: m.AcceptLoss.ValueBool()}
+	report, err := queue.Run(ctx, target, rmqtransfer.Selection{
 		Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
 		Own: func(d *amqp091.Delivery) bool {
 			return manifest.Owns(rmqtopology.OriginOf(amqp.PlainHeaders(d.Headers), d.Body, manifest.Headers).Queue)
 		},
-		Progress: func(r transfer.Report) { tell("queue %q: %s", source.Name, r) },
+		Progress: func(r transfer.Report) { sendProgress("queue %q: %s", source.Name, r) },
 	})
 	diagnoseReplay(&resp.Diagnostics, source.Name, report, err)
 }
@@ -145,9 +145,9 @@ func diagnoseReplay(diags *diag.Diagnostics, queue string, report transfer.Repor
 		diags.AddWarning("Messages were not replayed", fmt.Sprintf("%d messages remain in queue %q. The first has id %q: %s",
 			f.Count, queue, f.MessageID, tfutil.Sentence(rmqtransfer.Advise(f.Err))))
 	}
-	loss, notes := "Nothing is lost", strings.Join(report.Warnings, "\n")
+	lossText, notes := "Nothing is lost", strings.Join(report.Warnings, "\n")
 	if report.Lost > 0 {
-		loss = "Some messages are lost"
+		lossText = "Some messages are lost"
 		diags.AddError("The replay lost messages", fmt.Sprintf("Queue %q: %s.\n%s", queue, report, notes))
 	} else if notes != "" {
 		diags.AddWarning("The replay had side effects", fmt.Sprintf("Queue %q: %s", queue, notes))
@@ -159,11 +159,11 @@ func diagnoseReplay(diags *diag.Diagnostics, queue string, report transfer.Repor
 		AddBrokerError(diags, "Could not replay", fmt.Errorf("%w; or set accept_loss", err))
 	} else if err != nil {
 		AddBrokerError(diags, "The replay ended early", fmt.Errorf("replaying queue %q: %w.\nProgress: %s. %s. "+
-			"Invoke the action again to resume", queue, rmqtransfer.Advise(err), report, loss))
+			"Invoke the action again to resume", queue, rmqtransfer.Advise(err), report, lossText))
 	}
 }
 
-// source returns the topic, and its queue that is replayed.
+// source returns the topic's manifest and the queue to replay.
 func (m *replayModel) source(diags *diag.Diagnostics) (_ topology.Manifest, _ topology.ManifestQueue, ok bool) {
 	manifest, err := brokers.All.Decode([]byte(m.Manifest.ValueString()))
 	if err == nil {
@@ -173,15 +173,16 @@ func (m *replayModel) source(diags *diag.Diagnostics) (_ topology.Manifest, _ to
 		diags.AddAttributeError(path.Root("manifest"), "Invalid manifest", tfutil.Sentence(err))
 		return manifest, topology.ManifestQueue{}, false
 	}
-	from, what := manifest.DeadLetter, "dead-letter queue"
+	queue, noun := manifest.DeadLetter, "dead-letter queue"
 	if m.From.ValueString() == replayParked {
-		from, what = manifest.Parked, "parked queue"
+		queue, noun = manifest.Parked, "parked queue"
 	}
-	if from == nil {
-		diags.AddAttributeError(path.Root("from"), "There is nothing to replay", fmt.Sprintf("The manifest of topic %q has no %s.", manifest.Topic, what))
+	if queue == nil {
+		diags.AddAttributeError(path.Root("from"), "There is nothing to replay",
+			fmt.Sprintf("The manifest of topic %q has no %s.", manifest.Topic, noun))
 		return manifest, topology.ManifestQueue{}, false
 	}
-	return manifest, from.ManifestQueue, true
+	return manifest, queue.ManifestQueue, true
 }
 
 func (a *replayAction) open(m topology.Manifest, source topology.ManifestQueue) (rmqtransfer.Queue, error) {

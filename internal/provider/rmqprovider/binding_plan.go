@@ -28,9 +28,9 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		r.Runtime.Claim(state.objects(), nil, false, &resp.Diagnostics)
 		return
 	}
-	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
+	isReplacement := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
 	tfutil.PassToDelete(ctx, resp.Private, types.BoolNull(), &resp.Diagnostics)
-	b, known, err := plan.binding()
+	b, argsKnown, err := plan.binding()
 	if err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("arguments"), "Invalid arguments", tfutil.Sentence(err))
 		return
@@ -42,10 +42,11 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, plan.VHost}})
 	}
 	plan.ID, plan.Migrating = types.StringUnknown(), types.BoolNull()
-	if known && tfutil.AllKnown([]attr.Value{plan.VHost, plan.Source, plan.Destination, plan.DestinationType, plan.RoutingKey}) {
+	if argsKnown &&
+		tfutil.AllKnown([]attr.Value{plan.VHost, plan.Source, plan.Destination, plan.DestinationType, plan.RoutingKey}) {
 		plan.ID = types.StringValue(plan.importID(b.Arguments))
 		r.Runtime.RoutingOf(plan.VHost.ValueString()).Plan(routes.VHost{Bindings: []rmqtopology.Binding{b}})
-		if !replacing {
+		if !isReplacement {
 			r.check(ctx, plan, state, b, &resp.Diagnostics)
 		}
 	}
@@ -54,26 +55,26 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 
 // check refuses a binding that apply would refuse.
 func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	var before []rmqchange.Object
+	var oldObjects []rmqchange.Object
 	if state != nil {
-		before = state.objects()
+		oldObjects = state.objects()
 	}
-	vhost, only := plan.VHost.ValueString(), []rmqtopology.Binding{b}
-	if !r.Runtime.Claim(before, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
+	vhost, bindings := plan.VHost.ValueString(), []rmqtopology.Binding{b}
+	if !r.Runtime.Claim(oldObjects, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
 		return
 	}
-	same := slices.Equal(before, plan.objects())
-	if !same {
+	isUnchanged := slices.Equal(oldObjects, plan.objects())
+	if !isUnchanged {
 		source := rmqchange.Object{Kind: rmqtopology.BindingToExchange, VHost: vhost, Name: b.Source}
 		destination := rmqchange.Object{Kind: b.DestinationType, VHost: vhost, Name: b.Destination}
 		r.Runtime.ReportMissing(ctx, path.Root("source"), source, state != nil, diags)
 		r.Runtime.ReportMissing(ctx, path.Root("destination"), destination, state != nil, diags)
 	}
 	switch {
-	case same:
+	case isUnchanged:
 	case state == nil || !state.VHost.Equal(plan.VHost):
 		r.checkExisting(ctx, plan, b, diags)
-		r.Runtime.WarnOfDuplicates(ctx, vhost, only, nil, false, diags)
+		r.Runtime.WarnOfDuplicates(ctx, vhost, bindings, nil, false, diags)
 	default:
 		r.planUpdate(ctx, state, b, diags)
 	}
@@ -82,31 +83,33 @@ func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourc
 // planUpdate describes a change from the state's binding to b.
 func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
 	vhost := state.VHost.ValueString()
-	old, _, _ := state.binding()
+	oldBinding, _, _ := state.binding()
 	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil || !r.Runtime.AsksLive(true) {
 		return
 	}
-	r.Runtime.RoutingOf(vhost).Remove([]rmqtopology.Binding{old})
-	r.Runtime.WarnOfDuplicates(ctx, vhost, []rmqtopology.Binding{b}, []string{old.Destination}, false, diags)
-	if r.Runtime.Claims.Has(tfutil.ObjectKey(old.DestinationType, vhost, old.Destination), rmqchange.Leaves) {
+	r.Runtime.RoutingOf(vhost).Remove([]rmqtopology.Binding{oldBinding})
+	r.Runtime.WarnOfDuplicates(ctx, vhost, []rmqtopology.Binding{b}, []string{oldBinding.Destination}, false, diags)
+	if r.Runtime.Claims.Has(tfutil.ObjectKey(oldBinding.DestinationType, vhost, oldBinding.Destination),
+		rmqchange.Leaves) {
 		return // the binding moves with its destination
 	}
-	r.Runtime.WarnOfNeeded(ctx, j, vhost, []rmqtopology.Binding{old}, diags)
-	if old.Destination != b.Destination {
-		diags.AddWarning(fmt.Sprintf("Messages may be delivered twice, to %q and %q", old.Destination, b.Destination),
+	r.Runtime.WarnOfNeeded(ctx, j, vhost, []rmqtopology.Binding{oldBinding}, diags)
+	if oldBinding.Destination != b.Destination {
+		diags.AddWarning(fmt.Sprintf("Messages may be delivered twice, to %q and %q", oldBinding.Destination, b.Destination),
 			fmt.Sprintf("In vhost %q apply creates the new binding before it removes the old one. A message that is "+
 				"published in between reaches both. That lasts for as long as dead letters need the old binding.", vhost))
 	}
 }
 
-// checkHandover refuses to take over a binding of a queue that is in use. Its resource would remove it first.
+// checkHandover refuses to move a binding from another resource to this resource while its queue is in use. The other
+// resource would remove the binding first, so it would be missing for a moment.
 func (r *bindingResource) checkHandover(ctx context.Context, vhost string, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	if use, _ := migration.InUse(ctx, r.Runtime.RabbitMQ.Client, vhost, b.Destination, true); use != "" {
+	if usage, _ := migration.InUse(ctx, r.Runtime.RabbitMQ.Client, vhost, b.Destination, true); usage != "" {
 		diags.AddError(fmt.Sprintf("A binding of %q would be missing for a moment", b.Destination),
 			fmt.Sprintf("In vhost %q %s. Apply would remove this binding from one resource before it creates it for the other:\n%s\n"+
 				"Give this resource an argument, such as arguments = { owner = \"terraform\" }, and apply. Then remove the other binding.",
-				vhost, use, rmqchange.ListBindings([]rmqtopology.Binding{b})))
+				vhost, usage, rmqchange.ListBindings([]rmqtopology.Binding{b})))
 	}
 }
 

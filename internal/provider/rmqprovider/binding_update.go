@@ -15,36 +15,36 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Update creates the new binding before it releases the old one.
+// Update creates the new binding before it removes the old binding.
 func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer bindingForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer bindingIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state bindingResourceModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	old, _, oldErr := state.binding()
+	oldBinding, _, oldErr := state.binding()
 	b, _, err := plan.binding()
 	vhost := plan.VHost.ValueString()
-	// An interruption between the two bindings would leave the new one out of the state.
-	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), defaultChangeTimeout)
+	// An interruption between the two bindings would leave the new binding out of the state.
+	detachedCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), defaultChangeTimeout)
 	defer cancel()
 	var j *journal.Journal
 	if err = errors.Join(err, oldErr); err == nil {
-		j, err = r.bind(detached, vhost, b)
+		j, err = r.bind(detachedCtx, vhost, b)
 	}
 	if err == nil {
 		plan.ID = types.StringValue(plan.importID(b.Arguments))
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		rmqchange.Release(j, []rmqtopology.Binding{old}, nil, false)
-		names := rmqchange.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{old, b}})
+		rmqchange.Release(j, []rmqtopology.Binding{oldBinding}, nil, false)
+		names := rmqchange.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{oldBinding, b}})
 		err = r.Runtime.FinishUpdate(ctx, vhost, journal.NewQueue, nil, names, &resp.Diagnostics)
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the binding", err)
 }
 
-// bind creates a binding, unless its queue is about to inherit it.
+// bind creates a binding, unless a pending queue rename is about to move the same binding to its queue.
 func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.Binding) (*journal.Journal, error) {
 	admin, err := r.Runtime.Admin()
 	if err != nil {
@@ -57,22 +57,22 @@ func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.
 	lock := r.Runtime.RoutesLock(vhost)
 	lock.RLock()
 	defer lock.RUnlock()
-	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, b.Destination))() // it may be migrating
-	only := []rmqtopology.Binding{b}
-	j.Keep(rmqtopology.Objects{Bindings: only})
+	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, b.Destination))() // the queue may be migrating
+	bindings := []rmqtopology.Binding{b}
+	j.Keep(rmqtopology.Objects{Bindings: bindings})
 	moves := j.Steps(func(s journal.Step) bool { return s.To == b.Destination })
-	inherited, err := journal.Inherited(ctx, admin.FreshView(), vhost, moves)
-	if err != nil || len(rmqchange.Present(only, inherited)) > 0 {
+	inheritedBindings, err := journal.Inherited(ctx, admin.FreshView(), vhost, moves)
+	if err != nil || len(rmqchange.Present(bindings, inheritedBindings)) > 0 {
 		return j, err
 	}
-	if found, _ := rmqchange.FindBinding(ctx, admin, vhost, b); found { // perhaps at the switch
+	if found, _ := rmqchange.FindBinding(ctx, admin, vhost, b); found { // perhaps at a migration's temporary exchange
 		return j, nil
 	}
 	return j, admin.Bind(ctx, vhost, b)
 }
 
-// isUnfinished reports whether the state must keep a binding for an update: a pending step would remove it, or a rename
-// of one of its ends may have moved it. A create would find the moved binding and refuse it.
+// isUnfinished reports whether the state must keep a binding for an update: a pending step would remove it, or a
+// rename of its source or destination may have moved it. A create would find the moved binding and refuse it.
 func (r *bindingResource) isUnfinished(ctx context.Context, view *rmqadmin.View, vhost string, b rmqtopology.Binding, found bool) bool {
 	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil {
@@ -98,8 +98,8 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 	}
 	vhost := state.VHost.ValueString()
 	admin, err := r.Runtime.Admin()
-	b, _, invalid := state.binding()
-	if err = errors.Join(err, invalid); err == nil &&
+	b, _, bindingErr := state.binding()
+	if err = errors.Join(err, bindingErr); err == nil &&
 		(r.Runtime.WasAdopted(state.objects()[0].Key()) || admin.VHostGone(ctx, vhost)) {
 		return
 	}
@@ -107,19 +107,19 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 	if err == nil {
 		j, err = r.Runtime.Journal(ctx, vhost)
 	}
-	only := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
+	objects := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
 	if err == nil {
-		rmqchange.Release(j, only.Bindings, nil, true)
-		err = r.Runtime.FinishSteps(ctx, vhost, rmqchange.NamesOf(only), &resp.Diagnostics)
+		rmqchange.Release(j, objects.Bindings, nil, true)
+		err = r.Runtime.FinishSteps(ctx, vhost, rmqchange.NamesOf(objects), &resp.Diagnostics)
 	}
 	switch {
 	case err != nil:
 		r.Runtime.AddFailure(&resp.Diagnostics, "Could not delete the binding", err)
-	case j.Has(func(s journal.Step) bool { return s.Changes(only) }):
+	case j.Has(func(s journal.Step) bool { return s.Changes(objects) }):
 		resp.Diagnostics.AddWarning(fmt.Sprintf("A binding of %q was left in place", b.Destination),
 			fmt.Sprintf("In vhost %q dead letters still need this binding:\n%s\nIt is removed if this apply changes or deletes "+
 				"their queues. Otherwise Terraform no longer manages it: remove it by hand when nothing dead-letters that way.",
-				vhost, rmqchange.ListBindings(only.Bindings)))
+				vhost, rmqchange.ListBindings(objects.Bindings)))
 	default:
 		r.Runtime.Deleted.Add(state.objects()[0], nil)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-func (m *partModel) custom() bool { return m.Convention.ValueString() == string(topology.Custom) }
+func (m *partModel) isCustom() bool { return m.Convention.ValueString() == string(topology.Custom) }
 
 // sideQueueModel has the attributes that dead-letter, parked and hold queues have in common.
 type sideQueueModel struct {
@@ -27,17 +27,17 @@ type sideQueueModel struct {
 	Bindings  types.Set    `tfsdk:"bindings"`
 }
 
-// sideQueueAttributes adds the attributes of [sideQueueModel], except the name, to a resource's own.
-func sideQueueAttributes(own map[string]schema.Attribute) map[string]schema.Attribute {
-	own["topic"] = schema.StringAttribute{
+// sideQueueAttributes adds the attributes of [sideQueueModel], except the name, to a resource's schema attributes.
+func sideQueueAttributes(attributes map[string]schema.Attribute) map[string]schema.Attribute {
+	attributes["topic"] = schema.StringAttribute{
 		Optional: true, Validators: tfutil.NameOf("topic"),
 		MarkdownDescription: "The topic's name. Changing it renames the queues. Required, except under `custom`, where it has no effect and topics can share the queue.",
 	}
-	own["queue_type"] = schema.StringAttribute{
+	attributes["queue_type"] = schema.StringAttribute{
 		Optional: true, Validators: tfutil.OneOf(rmqtopology.QueueTypes(topology.Custom)),
 		MarkdownDescription: "The queue's type under `custom`: `classic` (the default) or `quorum`.",
 	}
-	own["bindings"] = schema.SetNestedAttribute{
+	attributes["bindings"] = schema.SetNestedAttribute{
 		Optional: true, Computed: true,
 		NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 			"exchange":    schema.StringAttribute{Optional: true, Computed: true, MarkdownDescription: "The exchange. Required in a configured binding."},
@@ -46,24 +46,25 @@ func sideQueueAttributes(own map[string]schema.Attribute) map[string]schema.Attr
 		MarkdownDescription: "The bindings that route messages to the queue. Set them under `custom`; other conventions compute them. " +
 			"A missing binding shows as drift, and bindings created elsewhere are kept.",
 	}
-	return own
+	return attributes
 }
 
-// known reports whether the attributes are known.
-func (m *sideQueueModel) known() bool {
+// isKnown reports whether the attributes are known.
+func (m *sideQueueModel) isKnown() bool {
 	return tfutil.AllKnown([]attr.Value{m.Topic, m.Name, m.QueueType}) && tfutil.FullyKnown(m.Bindings)
 }
 
-// unknown marks the bindings as unknown unless the configuration states them.
-func (m *sideQueueModel) unknown() {
+// markBindingsUnknown marks the bindings as unknown unless the configuration states them.
+func (m *sideQueueModel) markBindingsUnknown() {
 	if m.Bindings.IsNull() {
 		m.Bindings = types.SetUnknown(bindingType)
 	}
 }
 
-// subject is the name that the resource's id has: the topic's, or the queue's under the custom convention.
-func (m *sideQueueModel) subject(part *partModel) string {
-	if part.custom() {
+// idName returns the name in the resource's import id. That is the topic's name, or the queue's name under the custom
+// convention.
+func (m *sideQueueModel) idName(part *partModel) string {
+	if part.isCustom() {
 		return m.Name.ValueString()
 	}
 	return m.Topic.ValueString()
@@ -76,8 +77,12 @@ func (m *sideQueueModel) customQueue(part *partModel, role topology.Role, extra 
 	}
 }
 
-// refuseMisplaced refuses attributes that the convention does not have. customOnly and derivedOnly are the resource's own.
-func (m *sideQueueModel) refuseMisplaced(part *partModel, customOnly, derivedOnly map[string]attr.Value, diags *diag.Diagnostics) {
+// refuseUnsupported refuses attributes that the resource's convention does not use. customOnly has the attributes that
+// only the custom convention uses. derivedOnly has the attributes of the other conventions, which derive names from
+// the topic.
+func (m *sideQueueModel) refuseUnsupported(
+	part *partModel, customOnly, derivedOnly map[string]attr.Value, diags *diag.Diagnostics,
+) {
 	var bindings []bindingModel
 	m.Bindings.ElementsAs(context.Background(), &bindings, false)
 	if slices.ContainsFunc(bindings, func(b bindingModel) bool { return b.Exchange.IsNull() || b.RoutingKey.IsNull() }) {
@@ -86,30 +91,31 @@ func (m *sideQueueModel) refuseMisplaced(part *partModel, customOnly, derivedOnl
 	if part.Convention.IsUnknown() {
 		return
 	}
-	misplaced, fix := derivedOnly, "Leave it out."
-	if !part.custom() {
-		misplaced, fix = map[string]attr.Value{"queue_type": m.QueueType}, fmt.Sprintf("Leave it out, or set convention = %q.", topology.Custom)
-		maps.Copy(misplaced, customOnly)
+	unsupportedAttrs, fix := derivedOnly, "Leave it out."
+	if !part.isCustom() {
+		unsupportedAttrs, fix = map[string]attr.Value{"queue_type": m.QueueType},
+			fmt.Sprintf("Leave it out, or set convention = %q.", topology.Custom)
+		maps.Copy(unsupportedAttrs, customOnly)
 		if m.Topic.IsNull() {
 			diags.AddAttributeError(path.Root("topic"), "Missing topic",
 				fmt.Sprintf("The %s convention derives names from the topic. Set topic, or set convention = %q and name.", part.Convention.ValueString(), topology.Custom))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(misplaced)) {
-		if !misplaced[name].IsNull() {
+	for _, name := range slices.Sorted(maps.Keys(unsupportedAttrs)) {
+		if !unsupportedAttrs[name].IsNull() {
 			diags.AddAttributeError(path.Root(name), "Unsupported attribute", fmt.Sprintf("The %s convention does not use %s. %s", part.Convention.ValueString(), name, fix))
 		}
 	}
 }
 
-// planBindings sets the computed bindings, and refuses configured ones that differ from the convention's.
+// planBindings sets the computed bindings, and refuses configured bindings that differ from the convention's.
 func (m *sideQueueModel) planBindings(part *partModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
-	computed := bindingSet(objects.Bindings)
-	if !m.Bindings.IsNull() && !m.Bindings.IsUnknown() && !m.Bindings.Equal(computed) {
+	computedBindings := bindingSet(objects.Bindings)
+	if !m.Bindings.IsNull() && !m.Bindings.IsUnknown() && !m.Bindings.Equal(computedBindings) {
 		diags.AddAttributeError(path.Root("bindings"), "Unsupported attribute", fmt.Sprintf("The %s convention computes the bindings. Leave them out, use a %s, or set convention = %q.",
 			part.Convention.ValueString(), bindingTypeName, topology.Custom))
 	}
-	m.Bindings = computed
+	m.Bindings = computedBindings
 }
 
 // bindingsOf reads a bindings attribute.

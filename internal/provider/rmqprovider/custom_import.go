@@ -12,7 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
 )
 
-// importCustomQueue describes a queue that is being imported, and fills in the attributes that all roles share.
+// importCustomQueue reads a queue that is being imported under the custom convention, and fills in the attributes that
+// all queue resources share.
 func importCustomQueue(
 	ctx context.Context, rt *Runtime, part *partModel, role topology.Role, name string,
 ) (*adopt.VHost, adopt.Queue, error) {
@@ -20,8 +21,9 @@ func importCustomQueue(
 	if err != nil {
 		return nil, adopt.Queue{}, err
 	}
-	if why := vhost.Unmanageable(name); why != "" {
-		return nil, adopt.Queue{}, fmt.Errorf("queue %q cannot be managed, because %s; leave it out of the configuration", name, why)
+	if reason := vhost.Unmanageable(name); reason != "" {
+		return nil, adopt.Queue{},
+			fmt.Errorf("queue %q cannot be managed, because %s; leave it out of the configuration", name, reason)
 	}
 	q := vhost.Queue(role, name)
 	if len(q.Arguments) > 0 {
@@ -39,7 +41,8 @@ func importCustomQueue(
 // importCustom fills in a dead-letter, parked or hold queue that is being imported.
 func (m *sideQueueModel) importCustom(ctx context.Context, rt *Runtime, part *partModel, role topology.Role) (adopt.Queue, error) {
 	_, q, err := importCustomQueue(ctx, rt, part, role, m.Name.ValueString())
-	if m.Bindings = bindingSet(q.Bindings); q.Type == rmqtopology.Quorum {
+	m.Bindings = bindingSet(q.Bindings)
+	if q.Type == rmqtopology.Quorum {
 		m.QueueType = types.StringValue(string(q.Type))
 	}
 	return q, err
@@ -70,12 +73,12 @@ func (m *topicModel) importCustom(ctx context.Context, rt *Runtime) error {
 	return nil
 }
 
-// importedSideQueue builds the model from an import id. Under the custom convention the id names the queue instead of a
-// topic.
-func importedSideQueue(part *partModel, subject types.String, name string) sideQueueModel {
-	m := sideQueueModel{Topic: subject, Name: tfutil.OptionalText(name), Bindings: types.SetNull(bindingType)}
-	if part.custom() && name == "" {
-		m.Topic, m.Name = types.StringNull(), subject
+// importedSideQueue builds the model of a dead-letter, parked or hold queue from an import id. Under the custom
+// convention the id names the queue instead of a topic.
+func importedSideQueue(part *partModel, idName types.String, name string) sideQueueModel {
+	m := sideQueueModel{Topic: idName, Name: tfutil.OptionalText(name), Bindings: types.SetNull(bindingType)}
+	if part.isCustom() && name == "" {
+		m.Topic, m.Name = types.StringNull(), idName
 	}
 	return m
 }

@@ -106,7 +106,7 @@ func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, 
 		return
 	}
 	if err == nil {
-		err = m.fill(ctx, view, live)
+		err = m.setComputed(ctx, view, live)
 	}
 	AddBrokerError(&resp.Diagnostics, "Could not read the queue", err)
 	if err == nil {
@@ -114,8 +114,8 @@ func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, 
 	}
 }
 
-// fill sets the computed attributes from the live queue.
-func (m *queueDataModel) fill(ctx context.Context, view *rmqadmin.View, live rmqadmin.LiveQueue) error {
+// setComputed sets the computed attributes from the live queue.
+func (m *queueDataModel) setComputed(ctx context.Context, view *rmqadmin.View, live rmqadmin.LiveQueue) error {
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	policies, err := view.Policies(ctx, vhost)
 	if err != nil {
@@ -132,13 +132,13 @@ func (m *queueDataModel) fill(ctx context.Context, view *rmqadmin.View, live rmq
 	queue := rmqtopology.Queue{Name: name, Type: live.Type, Arguments: live.Arguments}
 	effects := queue.Effects(policies, live.Policy)
 	arguments := live.Arguments.Canonical()
-	effective := maps.Clone(arguments)
+	effectiveArgs := maps.Clone(arguments)
 	for _, e := range effects {
-		effective[e.Key] = e.Effective
+		effectiveArgs[e.Key] = e.Effective
 	}
 	m.Type, m.State = types.StringValue(string(live.Type)), tfutil.OptionalText(live.State)
 	m.Durable, m.AutoDelete, m.Exclusive = types.BoolValue(live.Durable), types.BoolValue(live.AutoDelete), types.BoolValue(live.Exclusive)
-	m.Arguments, m.EffectiveArguments = tfutil.StringMap(arguments), tfutil.StringMap(effective)
+	m.Arguments, m.EffectiveArguments = tfutil.StringMap(arguments), tfutil.StringMap(effectiveArgs)
 	for _, p := range queue.Policies(policies, live.Policy) {
 		if p.Operator {
 			m.OperatorPolicy = types.StringValue(p.Name)

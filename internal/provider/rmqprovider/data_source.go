@@ -15,7 +15,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// dataSource is the common part of the data sources. They read through the view that the run shares.
+// dataSource is the common part of the data sources. They read through the cached view of the broker that the run
+// shares.
 type dataSource struct{ rmqconfig.Base }
 
 func (d *dataSource) Configure(ctx context.Context, req datasource.ConfigureRequest, resp *datasource.ConfigureResponse) {
@@ -29,7 +30,7 @@ func (d *dataSource) view(diags *diag.Diagnostics) (*rmqadmin.View, bool) {
 	return view, err == nil
 }
 
-// messagesType is how many messages a queue holds.
+// messagesType is the type of the attribute with a queue's message counts.
 var messagesType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"total": types.Int64Type, "ready": types.Int64Type, "unacknowledged": types.Int64Type, "dead_lettering": types.Int64Type,
 }}

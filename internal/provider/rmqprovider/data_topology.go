@@ -38,7 +38,7 @@ var (
 	differenceType = types.ObjectType{AttrTypes: map[string]attr.Type{
 		"key": types.StringType, "want": types.StringType, "live": types.StringType, "meaning": types.StringType, "explanation": types.StringType,
 	}}
-	verifiedType = types.ObjectType{AttrTypes: map[string]attr.Type{
+	objectReportType = types.ObjectType{AttrTypes: map[string]attr.Type{
 		"kind": types.StringType, "name": types.StringType, "role": types.StringType, "status": types.StringType,
 		"differences": types.ListType{ElemType: differenceType}, "overridden_by": types.ListType{ElemType: overrideType},
 		"consumers": types.Int64Type, "messages": messagesType,
@@ -135,9 +135,9 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	m.VHost, m.Topic, m.InOrder = types.StringValue(report.VHost), types.StringValue(report.Topic), types.BoolValue(report.InOrder())
 	objects := make([]attr.Value, len(report.Objects))
 	for i, o := range report.Objects {
-		objects[i] = verifiedObject(o)
+		objects[i] = objectReportValue(o)
 	}
-	m.Objects = types.ListValueMust(verifiedType, objects)
+	m.Objects = types.ListValueMust(objectReportType, objects)
 	m.Unseen, m.Warnings = stringList(report.Unseen), stringList(report.Warnings)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
 }
@@ -150,7 +150,7 @@ func stringList(texts []string) types.List {
 	return types.ListValueMust(types.StringType, values)
 }
 
-func verifiedObject(o verify.Object) types.Object {
+func objectReportValue(o verify.Object) types.Object {
 	differences := make([]attr.Value, len(o.Differences))
 	for i, d := range o.Differences {
 		differences[i] = types.ObjectValueMust(differenceType.AttrTypes, map[string]attr.Value{
@@ -162,7 +162,7 @@ func verifiedObject(o verify.Object) types.Object {
 	if o.Consumers != nil {
 		consumers = types.Int64Value(int64(*o.Consumers))
 	}
-	return types.ObjectValueMust(verifiedType.AttrTypes, map[string]attr.Value{
+	return types.ObjectValueMust(objectReportType.AttrTypes, map[string]attr.Value{
 		"kind": types.StringValue(string(o.Kind)), "name": types.StringValue(o.Name), "role": tfutil.OptionalText(string(o.Role)),
 		"status": types.StringValue(string(o.Status)), "differences": types.ListValueMust(differenceType, differences),
 		"overridden_by": overridesOf(o.OverriddenBy), "consumers": consumers, "messages": messagesOf((*rmqadmin.Depth)(o.Messages)),

@@ -2,8 +2,8 @@
 // action. It converts between Terraform's values and the objects that rmqtopology computes. Only the packages in
 // internal/broker talk to the broker.
 //
-// Below it, rmqchange plans and applies changes, rmqconfig reads the provider's configuration, and rmqaccess has
-// vhosts, users, permissions and policies.
+// Among its subpackages, rmqchange plans and applies changes, rmqconfig reads the provider's configuration, and
+// rmqaccess has vhosts, users, permissions and policies.
 //
 // Start with service.go, then resource_topic.go.
 package rmqprovider

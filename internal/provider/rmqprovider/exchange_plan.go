@@ -33,35 +33,35 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 		}
 		return
 	}
-	args, known, err := tfutil.DynamicArguments(plan.ExtraArguments)
+	args, argsKnown, err := tfutil.DynamicArguments(plan.ExtraArguments)
 	if err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", tfutil.Sentence(err))
 	}
-	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
+	isReplacement := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
 	tfutil.PassToDelete(ctx, resp.Private, plan.DeleteInUse, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	var shown map[string]string
+	var stateArgs map[string]string
 	if state == nil {
 		plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, &resp.Diagnostics)
 	} else {
 		plan.VHost = r.Runtime.PlannedVHost(config.VHost, &state.VHost, &resp.Diagnostics)
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, plan.VHost}})
-		shown = tfutil.MapOf(ctx, state.Arguments)
+		stateArgs = tfutil.MapOf(ctx, state.Arguments)
 	}
 	plan.ID, plan.Arguments, plan.Migrating = types.StringUnknown(), types.MapUnknown(types.StringType), types.BoolNull()
 	if !plan.VHost.IsUnknown() && !plan.Name.IsUnknown() {
 		plan.ID = types.StringValue(plan.importID())
 	}
-	if known && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() {
-		planned := routes.Exchange{Name: plan.Name.ValueString(), Type: plan.Type.ValueString(), Arguments: args}
-		r.Runtime.RoutingOf(plan.VHost.ValueString()).Plan(routes.VHost{Exchanges: []routes.Exchange{planned}})
+	if argsKnown && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() {
+		exchange := routes.Exchange{Name: plan.Name.ValueString(), Type: plan.Type.ValueString(), Arguments: args}
+		r.Runtime.RoutingOf(plan.VHost.ValueString()).Plan(routes.VHost{Exchanges: []routes.Exchange{exchange}})
 	}
-	if known {
-		plan.Arguments = tfutil.StringMap(rmqchange.PlannedArguments(args, shown, exchangeDifferences(args, shown)))
+	if argsKnown {
+		plan.Arguments = tfutil.StringMap(rmqchange.PlannedArguments(args, stateArgs, exchangeDifferences(args, stateArgs)))
 	}
-	if known && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() && !replacing {
+	if argsKnown && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() && !isReplacement {
 		r.check(ctx, plan, state, args, resp)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
@@ -69,30 +69,31 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 
 // check refuses an exchange that apply would refuse.
 func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel, args topology.Arguments, resp *resource.ModifyPlanResponse) {
-	diags, want := &resp.Diagnostics, plan.live(args)
-	var before []rmqchange.Object
+	diags, want := &resp.Diagnostics, plan.toExchange(args)
+	var oldObjects []rmqchange.Object
 	if state != nil {
-		before = state.objects()
+		oldObjects = state.objects()
 	}
-	if !r.Runtime.Claim(before, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
+	if !r.Runtime.Claim(oldObjects, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
 		return
 	}
-	same := slices.Equal(before, plan.objects())
-	if same && !rmqchange.DiffersFrom(state.live(rmqchange.ParseMirror("", tfutil.MapOf(ctx, state.Arguments)).Arguments),
-		want) {
+	keepsName := slices.Equal(oldObjects, plan.objects())
+	if keepsName && !rmqchange.DiffersFrom(
+		state.toExchange(rmqchange.ParseMirror("", tfutil.MapOf(ctx, state.Arguments)).Arguments), want,
+	) {
 		return
 	}
-	r.tryExchange(ctx, want, same || len(resp.RequiresReplace) > 0, diags)
-	if !same {
+	r.tryExchange(ctx, want, keepsName || len(resp.RequiresReplace) > 0, diags)
+	if !keepsName {
 		r.checkExisting(ctx, plan, args, diags)
 	}
 	switch {
 	case state == nil:
 	case len(resp.RequiresReplace) > 0:
 		allowLeaving(ctx, resp.Private, !plan.DeleteInUse.ValueBool() && r.checkUse(ctx, state, diags), diags)
-	case same && !plan.DeleteInUse.ValueBool():
+	case keepsName && !plan.DeleteInUse.ValueBool():
 		r.refuseRecreate(ctx, want, diags)
-	case !same:
+	case !keepsName:
 		if view, err := r.Runtime.View(); err == nil && !plan.DeleteInUse.ValueBool() && !diags.HasError() {
 			if live, err := view.Exchange(ctx, want.VHost, want.Name); err == nil && rmqchange.DiffersFrom(live, want) {
 				r.refuseRecreate(ctx, want, diags) // an earlier rename has left it in use
@@ -116,7 +117,7 @@ func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost
 	if err != nil || !r.Runtime.AsksLive(true) {
 		return
 	}
-	bindings, _ := rmqchange.ExchangeBindings(ctx, client.View(), vhost, s.From) // users reports an error
+	bindings, _ := rmqchange.ExchangeBindings(ctx, client.View(), vhost, s.From) // r.users below reports the error
 	err = rmqchange.CheckExchangeRename(ctx, client, vhost, s, bindings)
 	if err != nil && !r.Runtime.PlansReadOnly(ctx, vhost, s.From, diags) {
 		diags.AddError(fmt.Sprintf("Exchange %q cannot be renamed", s.From), tfutil.Sentence(err))
@@ -156,7 +157,7 @@ func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeMode
 		return
 	}
 	live, err := view.Exchange(ctx, vhost, name)
-	want := plan.live(args)
+	want := plan.toExchange(args)
 	switch {
 	case errors.Is(err, rmqadmin.ErrNotFound):
 	case err != nil:
@@ -177,12 +178,12 @@ func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeMode
 	}
 }
 
-// exchangeDifferences compares arguments with those in the state. It returns none if shown is nil.
-func exchangeDifferences(want topology.Arguments, shown map[string]string) []topology.Difference {
-	if shown == nil {
+// exchangeDifferences compares arguments with the state's arguments. It returns nil if stateArgs is nil.
+func exchangeDifferences(want topology.Arguments, stateArgs map[string]string) []topology.Difference {
+	if stateArgs == nil {
 		return nil
 	}
-	live, err := topology.ParseCanonical(shown)
+	live, err := topology.ParseCanonical(stateArgs)
 	if err != nil {
 		live = nil // not written by this provider: everything is missing, and shows as drift
 	}
@@ -210,34 +211,34 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rmqadmin.LiveEx
 	}
 }
 
-// builtInTypes need no plugin.
+// builtInTypes are the exchange types that need no plugin.
 var builtInTypes = []string{"direct", "fanout", "headers", "topic"}
 
 // checkUse reports the remaining users of an exchange that the plan destroys. In a full destroy Terraform first plans
 // the resources that refer to the exchange, so other users belong to another configuration. It returns whether Delete
 // may leave the exchange in place.
-func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags *diag.Diagnostics) (leave bool) {
+func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags *diag.Diagnostics) (mayLeave bool) {
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	users := r.users(ctx, vhost, name, diags)
-	used := func() bool {
+	isUsed := func() bool {
 		users = slices.DeleteFunc(users, func(user rmqadmin.ExchangeUser) bool {
 			return r.Runtime.RemovesUser(vhost, name, user)
 		})
 		return len(users) > 0
 	}
-	blocked := r.Runtime.BlocksDestroy(ctx, used)
-	if !used() {
+	isBlocked := r.Runtime.BlocksDestroy(ctx, isUsed)
+	if !isUsed() {
 		return r.Runtime.KeepsAny.Load() // a binding that a resource gives up is removed only by that resource's update
 	}
 	summary := fmt.Sprintf("Exchange %q is still used", name)
 	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost,
 		rmqchange.ListUsers(users))
-	if blocked {
+	if isBlocked {
 		diags.AddError(summary, detail+"Remove these first, or apply delete_in_use = true before the destroy. "+
 			"Messages published to the exchange are then lost."+rmqchange.DestroyThemFirst)
 	} else {
 		diags.AddWarning(summary, detail+rmqchange.LeftInPlaceNote+
 			"To delete it, remove them first or set delete_in_use = true.")
 	}
-	return !blocked
+	return !isBlocked
 }

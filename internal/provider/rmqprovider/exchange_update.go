@@ -15,25 +15,25 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Update renames or recreates an exchange. After a rename both exchanges have every binding, and the old one is deleted
-// once their owners have released them all.
+// Update renames or recreates an exchange. After a rename both exchanges have every binding. The old exchange is
+// deleted once the resources that own its bindings have removed them all.
 func (r *exchangeResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer exchangeForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer exchangeIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state exchangeModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	want, err := r.finish(&plan)
+	want, err := r.completePlan(&plan)
 	if err == nil {
 		err = r.update(ctx, &plan, state.Name.ValueString(), want)
 	}
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		old := []string{state.Name.ValueString()}
-		names := append(alternateOf(ctx, &state), old[0], want.Name)
-		err = r.Runtime.FinishUpdate(ctx, want.VHost, journal.NewExchange, old, names, &resp.Diagnostics)
+		oldNames := []string{state.Name.ValueString()}
+		names := append(alternateOf(ctx, &state), oldNames[0], want.Name)
+		err = r.Runtime.FinishUpdate(ctx, want.VHost, journal.NewExchange, oldNames, names, &resp.Diagnostics)
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the exchange", err)
 }
@@ -47,7 +47,9 @@ func alternateOf(ctx context.Context, m *exchangeModel) []string {
 	return nil
 }
 
-func (r *exchangeResource) update(ctx context.Context, plan *exchangeModel, old string, want rmqadmin.LiveExchange) error {
+func (r *exchangeResource) update(
+	ctx context.Context, plan *exchangeModel, oldName string, want rmqadmin.LiveExchange,
+) error {
 	admin, err := r.Runtime.Admin()
 	if err != nil {
 		return err
@@ -59,29 +61,29 @@ func (r *exchangeResource) update(ctx context.Context, plan *exchangeModel, old 
 	lock := r.Runtime.RoutesLock(want.VHost)
 	lock.Lock()
 	defer lock.Unlock()
-	family := j.Family([]string{old}, journal.NewExchange, journal.Rename)
-	own := slices.Contains(family, want.Name)
+	relatedNames := j.Family([]string{oldName}, journal.NewExchange, journal.Rename)
+	isOwnName := slices.Contains(relatedNames, want.Name)
 	live, err := admin.Exchange(ctx, want.VHost, want.Name)
 	exists := err == nil
 	switch {
 	case errors.Is(err, rmqadmin.ErrNotFound):
 		err = nil
-	case exists && !own:
+	case exists && !isOwnName:
 		err = refuseAdoption(plan, live, want)
 	}
 	if err != nil {
 		return err
 	}
-	if old != want.Name {
-		bindings, _ := rmqchange.ExchangeBindings(ctx, admin, want.VHost, old) // TakeOver reports an error
-		step := journal.Step{Kind: journal.Rename, From: old, To: want.Name}
+	if oldName != want.Name {
+		bindings, _ := rmqchange.ExchangeBindings(ctx, admin, want.VHost, oldName) // TakeOver reports an error
+		step := journal.Step{Kind: journal.Rename, From: oldName, To: want.Name}
 		if err := rmqchange.CheckExchangeRename(ctx, admin, want.VHost, step, bindings); err != nil {
 			return err
 		}
 	}
-	for _, name := range append(family, want.Name) {
-		if name != old {
-			j.Add(journal.Step{Kind: journal.NewExchange, From: old, To: name})
+	for _, name := range append(relatedNames, want.Name) {
+		if name != oldName {
+			j.Add(journal.Step{Kind: journal.NewExchange, From: oldName, To: name})
 		}
 	}
 	if err := j.Save(ctx); err != nil {
@@ -95,22 +97,27 @@ func (r *exchangeResource) update(ctx context.Context, plan *exchangeModel, old 
 	if err != nil {
 		return err
 	}
-	reverts := want.Name == old || j.Has(func(s journal.Step) bool { return s.Kind == journal.Rename && s.From == want.Name })
-	return rmqchange.TakeOver(ctx, admin, j, want, family, reverts)
+	isRevert := want.Name == oldName || j.Has(func(s journal.Step) bool {
+		return s.Kind == journal.Rename && s.From == want.Name
+	})
+	return rmqchange.TakeOver(ctx, admin, j, want, relatedNames, isRevert)
 }
 
-// readProgress reports whether a rename of the exchange is unfinished.
-func (r *exchangeResource) readProgress(ctx context.Context, vhost, name string, diags *diag.Diagnostics) (bool, error) {
+// hasUnfinishedRename reports whether a rename of the exchange is unfinished.
+func (r *exchangeResource) hasUnfinishedRename(
+	ctx context.Context, vhost, name string, diags *diag.Diagnostics,
+) (bool, error) {
 	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil {
 		return false, nil //nolint:nilerr // if the vhost cannot be listed, the next read says why
 	}
-	family := j.Family([]string{name}, journal.NewExchange, journal.Rename)
-	for _, member := range family {
-		r.Runtime.See(tfutil.ObjectKey("exchange", vhost, member))
+	relatedNames := j.Family([]string{name}, journal.NewExchange, journal.Rename)
+	for _, relatedName := range relatedNames {
+		r.Runtime.See(tfutil.ObjectKey("exchange", vhost, relatedName))
 	}
 	if j.Has(func(s journal.Step) bool {
-		return s.Kind == journal.NewExchange && slices.Contains(family, s.To) || s.Kind == journal.Rename && s.From == name
+		return s.Kind == journal.NewExchange && slices.Contains(relatedNames, s.To) ||
+			s.Kind == journal.Rename && s.From == name
 	}) {
 		return true, nil
 	}
@@ -119,21 +126,22 @@ func (r *exchangeResource) readProgress(ctx context.Context, vhost, name string,
 	}, diags)
 }
 
-// forget finishes the steps that keep an exchange in use or wait for it, and cancels the rest of its renames.
-func (r *exchangeResource) forget(ctx context.Context, vhost, name string, diags *diag.Diagnostics) error {
+// finishBeforeDelete prepares the delete of an exchange. It runs the pending steps that keep the exchange in use or
+// wait for it, and cancels its remaining renames.
+func (r *exchangeResource) finishBeforeDelete(ctx context.Context, vhost, name string, diags *diag.Diagnostics) error {
 	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil {
 		return nil //nolint:nilerr // the delete says why the vhost cannot be read
 	}
-	family := j.Family([]string{name}, journal.NewExchange, journal.Rename)
-	if err := r.Runtime.FinishSteps(ctx, vhost, family, diags); err != nil {
+	relatedNames := j.Family([]string{name}, journal.NewExchange, journal.Rename)
+	if err := r.Runtime.FinishSteps(ctx, vhost, relatedNames, diags); err != nil {
 		return err
 	}
 	for _, s := range j.Steps(func(s journal.Step) bool { return s.Kind == journal.Rename && s.To == name }) {
 		rmqchange.WarnOfLeft(rmqchange.Object{Kind: "exchange", VHost: vhost, Name: s.From}, diags)
 	}
 	j.Cancel(func(s journal.Step) bool {
-		return (s.Kind == journal.NewExchange || s.Kind == journal.Rename) && slices.Contains(family, s.To)
+		return (s.Kind == journal.NewExchange || s.Kind == journal.Rename) && slices.Contains(relatedNames, s.To)
 	})
 	return j.Save(ctx)
 }

@@ -15,7 +15,7 @@ const (
 	OnChangeMigrate = rmqchange.OnChangeMigrate
 )
 
-// These functions are defined in the packages below this package.
+// These functions are re-exported from the subpackages.
 var (
 	NewRuntime       = rmqconfig.NewRuntime
 	RabbitMQSettings = rmqconfig.RabbitMQSettings

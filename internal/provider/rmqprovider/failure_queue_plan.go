@@ -30,44 +30,46 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	}
 	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Name = config.VHost, config.Convention, config.ConsumerGroup, config.Name
 	plan.Bindings, plan.Migrating = config.Bindings, types.BoolNull()
-	var before *partModel
-	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
+	var statePart *partModel
+	isSecondPlan := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
 	if state != nil {
-		before = &state.partModel
+		statePart = &state.partModel
 	}
-	plan.planVia(&config.partModel, before, defaultVia())
-	known := planIdentity(ctx, r.Runtime, &plan.partModel, before, resp)
-	plan.refuseMisplaced(&plan.partModel, nil, map[string]attr.Value{"work_queue_type": plan.WorkQueueType}, &resp.Diagnostics)
-	extra, extraKnown := plan.extra(&resp.Diagnostics)
+	plan.planSettingsVia(&config.partModel, statePart, defaultSettingsVia())
+	identityKnown := planIdentity(ctx, r.Runtime, &plan.partModel, statePart, resp)
+	plan.refuseUnsupported(&plan.partModel, nil, map[string]attr.Value{"work_queue_type": plan.WorkQueueType},
+		&resp.Diagnostics)
+	extra, extraKnown := plan.extraArguments(&resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	replaced, current := len(resp.RequiresReplace) > 0, state
-	if replaced {
-		current = nil
+	requiresReplace, priorState := len(resp.RequiresReplace) > 0, state
+	if requiresReplace {
+		priorState = nil
 	}
-	if known && extraKnown && plan.known() && tfutil.AllKnown([]attr.Value{plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy}) {
-		r.planKnown(ctx, plan, current, rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: replacing}, req,
-			resp)
+	if identityKnown && extraKnown && plan.isKnown() &&
+		tfutil.AllKnown([]attr.Value{plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy}) {
+		r.planKnown(ctx, plan, priorState,
+			rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: isSecondPlan}, req, resp)
 	} else {
-		r.planUnknown(ctx, plan, current, req, resp)
+		r.planUnknown(ctx, plan, priorState, req, resp)
 	}
 	if resp.Diagnostics.HasError() {
 		return
 	}
 	queues := plan.queuePlan(state, plan)
-	queues.Replaced, queues.Second = replaced, replacing
+	queues.Replaced, queues.Second = requiresReplace, isSecondPlan
 	r.Runtime.CheckQueues(ctx, queues, &resp.Diagnostics)
-	if replaced {
+	if requiresReplace {
 		if !plan.DeleteNonEmpty.ValueBool() {
-			leave := r.Runtime.CheckDeadLetterSources(ctx, queues.Before[0], state.Topic.ValueString(), &resp.Diagnostics)
-			allowLeaving(ctx, resp.Private, leave, &resp.Diagnostics)
+			mayLeave := r.Runtime.CheckDeadLetterSources(ctx, queues.Before[0], state.Topic.ValueString(), &resp.Diagnostics)
+			allowLeaving(ctx, resp.Private, mayLeave, &resp.Diagnostics)
 		}
-		guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
+		refuseRecreateOnImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	if plan.mergesLater(ctx, req, resp) {
-		plan.Policy = plan.policyUnknown(types.StringType)
+	if plan.mergesAtApply(ctx, req, resp) {
+		plan.Policy = plan.unknownPolicyValue(types.StringType)
 		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 	}
 }
@@ -83,17 +85,18 @@ func (r *failureQueueResource) planKnown(
 	if err != nil {
 		return
 	}
-	r.fill(plan, objects, diags)
+	r.setComputed(plan, objects, diags)
 	name := plan.Name.ValueString()
 	plan.fillPlanned(ctx, &p, plan.AcknowledgeWarnings, r.typeName())
-	objects, unmerged := withPolicies(ctx, r.Runtime, &plan.partModel, p.Acknowledged, objects, diags)
-	r.warn(ctx, plan, objects.Queues[0].Settings(), diags)
-	var havePolicy map[string]map[string]string
-	if p.Objects = objects; state != nil {
-		p.Have = state.shown(ctx)
+	objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, p.Acknowledged, objects, diags)
+	r.warnOfDrops(ctx, plan, objects.Queues[0].Settings(), diags)
+	var statePolicy map[string]map[string]string
+	p.Objects = objects
+	if state != nil {
+		p.Have = state.queueArguments(ctx)
 	}
-	if p.Have[name] != nil && plan.viaPolicy() == state.viaPolicy() {
-		havePolicy = map[string]map[string]string{name: tfutil.MapOf(ctx, state.Policy)}
+	if p.Have[name] != nil && plan.usesPolicy() == state.usesPolicy() {
+		statePolicy = map[string]map[string]string{name: tfutil.MapOf(ctx, state.Policy)}
 	}
 	if !r.Runtime.CheckPlan(ctx, p, diags) {
 		return
@@ -103,19 +106,20 @@ func (r *failureQueueResource) planKnown(
 		queues = r.Runtime.KeepLive(ctx, p.VHost, queues, p.Ignore)
 	}
 	plan.Arguments = tfutil.StringMap(rmqchange.PlanArguments(queues, p.Have, p.Ignore)[name])
-	if plan.Policy = plan.policyUnknown(types.StringType); unmerged == nil {
-		plan.Policy = plan.policyOf(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, havePolicy, diags), name)
+	plan.Policy = plan.unknownPolicyValue(types.StringType)
+	if mergeErr == nil {
+		plan.Policy = plan.policyOf(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, statePolicy, diags), name)
 	} else {
-		r.Runtime.WarnUnchecked(diags, unmerged)
+		r.Runtime.WarnUnchecked(diags, mergeErr)
 	}
 	c := rmqchange.Change{VHost: p.VHost, After: objects}
 	if state != nil {
 		c = r.change(ctx, plan, state, objects, req.Private)
 		if r.Runtime.PlanChange(ctx, c, diags) && !plan.migrates() {
-			guardImport(ctx, p.VHost, state.Name.ValueString(), plan.AdoptExisting, req, resp)
+			refuseRecreateOnImport(ctx, p.VHost, state.Name.ValueString(), plan.AdoptExisting, req, resp)
 		}
 	}
-	if plan.custom() {
+	if plan.isCustom() {
 		r.Runtime.CheckAddedBindings(ctx, c, state != nil, true, diags)
 	}
 }
@@ -134,12 +138,12 @@ func (r *failureQueueResource) planUnknown(ctx context.Context, plan, state *fai
 	}
 	plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
 	plan.Arguments = types.MapUnknown(types.StringType)
-	plan.unknown()
-	plan.Policy = plan.policyUnknown(types.StringType)
+	plan.markBindingsUnknown()
+	plan.Policy = plan.unknownPolicyValue(types.StringType)
 }
 
-// shown returns the queue's arguments in the state, by its name.
-func (m *failureQueueModel) shown(ctx context.Context) map[string]map[string]string {
+// queueArguments returns the queue's arguments in the state, by its name.
+func (m *failureQueueModel) queueArguments(ctx context.Context) map[string]map[string]string {
 	return map[string]map[string]string{m.Name.ValueString(): tfutil.MapOf(ctx, m.Arguments)}
 }
 
@@ -148,11 +152,12 @@ func (r *failureQueueResource) change(
 	ctx context.Context, plan, state *failureQueueModel, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqchange.Change {
 	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, plan.migrates())
-	c.After, c.Have = after, state.shown(ctx)
-	if c.Before, _ = r.objects(state, nil); len(c.Before.Queues) == 0 { // Read reports an invalid state
+	c.After, c.Have = after, state.queueArguments(ctx)
+	c.Before, _ = r.objects(state, nil)
+	if len(c.Before.Queues) == 0 { // Read reports an invalid state
 		c.Before.Queues = rmqchange.NamedQueues([]string{state.Name.ValueString()})
 	}
-	if tfutil.WasImported(ctx, private) || plan.custom() && !state.custom() {
+	if tfutil.WasImported(ctx, private) || plan.isCustom() && !state.isCustom() {
 		c.KeepRoutes()
 	}
 	if !state.Topic.IsNull() {
@@ -161,7 +166,7 @@ func (r *failureQueueResource) change(
 	return c
 }
 
-// queuePlan lists the queue before and after. Either is nil if there is no queue.
+// queuePlan lists the queue before and after the apply. before is nil for a create, and after is nil for a destroy.
 func (m *failureQueueModel) queuePlan(before, after *failureQueueModel) rmqchange.QueuePlan {
 	p := rmqchange.QueuePlan{
 		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),
@@ -175,15 +180,18 @@ func (m *failureQueueModel) queuePlan(before, after *failureQueueModel) rmqchang
 	return p
 }
 
-// warn warns if the queue can drop messages, unless that is acknowledged. settings includes the keys of a merged
+// warnOfDrops warns if the queue can drop messages, unless that is acknowledged. settings includes the keys of a merged
 // policy.
-func (r *failureQueueResource) warn(ctx context.Context, m *failureQueueModel, settings topology.Arguments, diags *diag.Diagnostics) {
-	dropping := rmqtopology.Dropping(topology.Convention(m.Convention.ValueString()), settings)
-	if len(dropping) == 0 || slices.Contains(tfutil.StringsOf(ctx, m.AcknowledgeWarnings), warningBounded) {
+func (r *failureQueueResource) warnOfDrops(
+	ctx context.Context, m *failureQueueModel, settings topology.Arguments, diags *diag.Diagnostics,
+) {
+	lossySettings := rmqtopology.Dropping(topology.Convention(m.Convention.ValueString()), settings)
+	if len(lossySettings) == 0 || slices.Contains(tfutil.StringsOf(ctx, m.AcknowledgeWarnings), warningMessagesDropped) {
 		return
 	}
 	diags.AddAttributeWarning(path.Root("extra_arguments"), "Dead-lettered or parked messages can be dropped",
 		fmt.Sprintf("Because of %s, the broker can silently and permanently drop messages from the %s %q. Remove the setting, "+
 			"or give the queue an %s that routes to an archive. To accept the loss, set acknowledge_warnings = [%q].",
-			strings.Join(dropping, " and "), r.noun(), m.Name.ValueString(), rmqtopology.ArgDeadLetterExchange, warningBounded))
+			strings.Join(lossySettings, " and "), r.noun(), m.Name.ValueString(), rmqtopology.ArgDeadLetterExchange,
+			warningMessagesDropped))
 }

@@ -21,8 +21,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// A dead-letter or parked queue binds itself to its own topic's exchange. Any other topic that uses the queue creates
-// the binding to its exchange itself, and remembers that in its private state.
+// sharedRoutesKey is the private state key for a topic's shared routes. A failure route is the binding from a topic's
+// exchange to its dead-letter or parked queue. The queue's resource creates that binding for its own topic. Any other
+// topic that shares the queue creates the binding itself, and stores it as a shared route.
 const sharedRoutesKey = "shared_routes"
 
 func sharedRoutes(ctx context.Context, private tfutil.PrivateState) (routes []rmqtopology.Binding) {
@@ -68,13 +69,13 @@ func withRoutes(objects rmqtopology.Objects, routes []rmqtopology.Binding) rmqto
 	return objects
 }
 
-func noFailureQueue(vhost, queue string) error {
+func missingFailureQueueError(vhost, queue string) error {
 	return fmt.Errorf("queue %q does not exist in vhost %q, so the topic's failed messages would not reach it. "+
 		"Set dead_letter_queue or parked_queue to the name attribute of the queue's resource", queue, vhost)
 }
 
-// planFailureRoutes refuses an update after which a topic would not reach one of its other queues. A new topic
-// is checked at apply, because its queue's resource may be planned later.
+// planFailureRoutes refuses an update after which a topic would not reach its dead-letter, parked or hold queues. A
+// new topic is checked at apply, because its queue's resource may be planned later.
 func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exists bool, diags *diag.Diagnostics) {
 	view, err := r.Runtime.View()
 	plan := p.plan
@@ -83,24 +84,25 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 	}
 	m, err := brokers.All.Decode([]byte(plan.Manifest.ValueString()))
 	if err != nil {
-		return // fill has computed it
+		return // setComputed has produced a valid manifest
 	}
-	changed := p.state == nil || !p.state.Manifest.Equal(tfutil.ManifestValue(m, p.state.Paused))
-	if !changed && !r.Runtime.Claims.LeavesAny.Load() {
+	manifestChanged := p.state == nil || !p.state.Manifest.Equal(tfutil.ManifestValue(m, p.state.Paused))
+	if !manifestChanged && !r.Runtime.Claims.LeavesAny.Load() {
 		return
 	}
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 		if target == nil {
 			continue
 		}
-		added := p.state == nil || !slices.Contains(p.state.uses(ctx), target.Name) || !p.state.Convention.Equal(plan.Convention)
-		if problem := r.failureQueueProblem(ctx, view, m, target, added && !plan.custom()); problem != "" {
+		isNewTarget := p.state == nil || !slices.Contains(p.state.referencedQueues(ctx), target.Name) ||
+			!p.state.Convention.Equal(plan.Convention)
+		if problem := r.failureQueueProblem(ctx, view, m, target, isNewTarget && !plan.isCustom()); problem != "" {
 			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, target.Name), problem)
 		}
 	}
 	for _, hold := range m.HoldQueues {
 		route := routeTo(m.HoldTarget(hold))
-		if !plan.custom() && r.Runtime.Claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, route)),
+		if !plan.isCustom() && r.Runtime.Claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, route)),
 			rmqchange.Leaves) {
 			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, hold.Name), fmt.Sprintf("This plan unbinds the "+
 				"queue from exchange %q in vhost %q, through which retries reach it. Give the topic and the hold ladder "+
@@ -110,25 +112,29 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 	}
 }
 
-// failureQueueProblem returns why a topic could not use a queue, or "". added is true if it starts to use it.
-func (r *topicResource) failureQueueProblem(ctx context.Context, view *rmqadmin.View, m topology.Manifest, target *topology.ManifestTarget, added bool) string {
+// failureQueueProblem returns why a topic could not use a queue, or "". isNewTarget is true if the topic starts to use
+// the queue with this plan.
+func (r *topicResource) failureQueueProblem(
+	ctx context.Context, view *rmqadmin.View, m topology.Manifest, target *topology.ManifestTarget, isNewTarget bool,
+) string {
 	claims, key := r.Runtime.Claims, tfutil.ObjectKey("queue", m.VHost, target.Name)
-	planned := func() bool { return claims.Has(key, rmqchange.Provides) }
+	isPlanned := func() bool { return claims.Has(key, rmqchange.Provides) }
 	live, found, err := view.FindQueue(ctx, m.VHost, target.Name)
-	if !planned() && (claims.Has(key, rmqchange.Leaves) || added && err == nil && !found && !claims.Await(ctx, planned)) {
-		return tfutil.Sentence(noFailureQueue(m.VHost, target.Name)) + rmqchange.CreateItFirst
+	if !isPlanned() &&
+		(claims.Has(key, rmqchange.Leaves) || isNewTarget && err == nil && !found && !claims.Await(ctx, isPlanned)) {
+		return tfutil.Sentence(missingFailureQueueError(m.VHost, target.Name)) + rmqchange.CreateItFirst
 	}
 	const fix = "Give the topic and the queue the same convention."
-	have := topology.Arguments{rmqtopology.ArgQueueType: string(live.Type)} // a policy may set the rest
+	queueArgs := topology.Arguments{rmqtopology.ArgQueueType: string(live.Type)} // a policy may set the rest
 	keys := []string{rmqtopology.ArgQueueType}
 	if q, ok := r.Runtime.RoutingOf(m.VHost).Queue(target.Name); ok {
-		have, keys, found = q.Settings(), slices.Sorted(maps.Keys(target.Arguments)), true
+		queueArgs, keys, found = q.Settings(), slices.Sorted(maps.Keys(target.Arguments)), true
 	}
-	recreated := claims.Has(key, rmqchange.Recreates)
+	isRecreated := claims.Has(key, rmqchange.Recreates)
 	for _, key := range keys {
 		want := topology.CanonicalJSON(target.Arguments[key])
-		breaks := recreated && topology.CanonicalJSON(live.Arguments[key]) == want
-		if (added || breaks) && found && topology.CanonicalJSON(have[key]) != want {
+		matchedBeforeRecreate := isRecreated && topology.CanonicalJSON(live.Arguments[key]) == want
+		if (isNewTarget || matchedBeforeRecreate) && found && topology.CanonicalJSON(queueArgs[key]) != want {
 			return fmt.Sprintf("The topic's manifest would describe it with %s = %s, which it does not have. %s", key, want, fix)
 		}
 	}
@@ -139,9 +145,11 @@ func (r *topicResource) failureQueueProblem(ctx context.Context, view *rmqadmin.
 	return ""
 }
 
-// missingFailureRoutes returns the failure routes that the topic has to create. It waits for a queue that the same apply
-// creates, because a configuration may spell its name instead of referring to it.
-func (r *topicResource) missingFailureRoutes(ctx context.Context, manifest string) (missing []rmqtopology.Binding, err error) {
+// missingFailureRoutes returns the failure routes that the topic has to create. It waits for a queue that the same
+// apply creates, because a configuration may have the queue's literal name instead of a reference to its resource.
+func (r *topicResource) missingFailureRoutes(
+	ctx context.Context, manifest string,
+) (missingRoutes []rmqtopology.Binding, err error) {
 	admin, err := r.Runtime.Admin()
 	if err != nil {
 		return nil, err
@@ -149,35 +157,37 @@ func (r *topicResource) missingFailureRoutes(ctx context.Context, manifest strin
 	vhost, routes, err := failureRoutes(manifest)
 	for _, route := range routes {
 		for deadline := time.Now().Add(tfutil.RouteWait); !r.Runtime.WasRouted(vhost, route); {
-			bound, err := r.isBound(ctx, admin, vhost, route)
+			hasBinding, err := r.isBound(ctx, admin, vhost, route)
 			if errors.Is(err, rmqadmin.ErrNotFound) {
-				if err = noFailureQueue(vhost, route.Destination); time.Now().Before(deadline) && sleep.For(ctx, routePoll) == nil {
+				err = missingFailureQueueError(vhost, route.Destination)
+				if time.Now().Before(deadline) && sleep.For(ctx, routePollInterval) == nil {
 					continue
 				}
 			}
 			if err != nil {
 				return nil, err
 			}
-			if !bound {
-				missing = append(missing, route)
-				r.Runtime.NoteCreated(sharedKey(vhost, route))
+			if !hasBinding {
+				missingRoutes = append(missingRoutes, route)
+				r.Runtime.NoteCreated(createdRouteKey(vhost, route))
 			}
 			break
 		}
 	}
-	return missing, err
+	return missingRoutes, err
 }
 
-const routePoll = 250 * time.Millisecond
+const routePollInterval = 250 * time.Millisecond
 
-// sharedKey marks a failure route that a topic of this run creates. A binding resource may declare it too.
-func sharedKey(vhost string, b rmqtopology.Binding) string {
+// createdRouteKey returns the key under which a run records that a topic creates a failure route. A binding resource
+// may declare the same binding.
+func createdRouteKey(vhost string, b rmqtopology.Binding) string {
 	return tfutil.ObjectKey("shared route", vhost, b.Key())
 }
 
 // isBound reports whether a route exists. The error is [rmqadmin.ErrNotFound] if its queue does not.
 func (r *topicResource) isBound(ctx context.Context, admin *rmqadmin.Client, vhost string, route rmqtopology.Binding) (bool, error) {
-	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, route.Destination))() // its own resource may be at work
+	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, route.Destination))() // its resource may be changing it
 	if found, err := rmqchange.FindBinding(ctx, admin, vhost, route); found ||
 		err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 		return found, err
@@ -191,37 +201,39 @@ func (r *topicResource) isBound(ctx context.Context, admin *rmqadmin.Client, vho
 func (r *topicResource) bindFailureQueues(
 	ctx context.Context, manifest string, c *rmqchange.Change, resp *resource.UpdateResponse,
 ) ([]rmqtopology.Binding, error) {
-	missing, err := r.missingFailureRoutes(ctx, manifest)
+	missingRoutes, err := r.missingFailureRoutes(ctx, manifest)
 	if err != nil {
 		return nil, err
 	}
-	old := sharedRoutes(ctx, resp.Private)
-	all := rmqchange.Without(slices.Concat(old, missing), nil)
-	setSharedRoutes(ctx, resp.Private, all, &resp.Diagnostics) // in case the update fails
+	oldRoutes := sharedRoutes(ctx, resp.Private)
+	allRoutes := rmqchange.Without(slices.Concat(oldRoutes, missingRoutes), nil)
+	setSharedRoutes(ctx, resp.Private, allRoutes, &resp.Diagnostics) // in case the update fails
 	_, routes, _ := failureRoutes(manifest)
-	shared := rmqchange.Present(all, routes)
-	c.Before, c.After = withRoutes(c.Before, old), withRoutes(c.After, shared)
-	return shared, r.Runtime.RepairRoutes(ctx, c.VHost, withRoutes(rmqtopology.Objects{}, missing))
+	ownRoutes := rmqchange.Present(allRoutes, routes)
+	c.Before, c.After = withRoutes(c.Before, oldRoutes), withRoutes(c.After, ownRoutes)
+	return ownRoutes, r.Runtime.RepairRoutes(ctx, c.VHost, withRoutes(rmqtopology.Objects{}, missingRoutes))
 }
 
 // unbindFailureQueues removes the failure routes of a deleted topic.
-func (r *topicResource) unbindFailureQueues(ctx context.Context, state *topicModel, shared []rmqtopology.Binding, diags *diag.Diagnostics) error {
+func (r *topicResource) unbindFailureQueues(
+	ctx context.Context, state *topicModel, ownRoutes []rmqtopology.Binding, diags *diag.Diagnostics,
+) error {
 	vhost := state.VHost.ValueString()
 	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil {
 		return nil //nolint:nilerr // the topic is gone, and a leftover binding does no harm
 	}
-	objects, _ := state.routes(ctx)
+	objects, _ := state.baseObjects(ctx)
 	exchanges := rmqchange.Change{Before: objects}.OldExchanges()
-	rmqchange.Release(j, shared, exchanges, true)
-	return r.Runtime.FinishSteps(ctx, vhost, slices.Concat(state.uses(ctx), rmqchange.NamesOf(objects)), diags)
+	rmqchange.Release(j, ownRoutes, exchanges, true)
+	return r.Runtime.FinishSteps(ctx, vhost, slices.Concat(state.referencedQueues(ctx), rmqchange.NamesOf(objects)), diags)
 }
 
 // markLostRoutes shows a missing failure route as drift of the topic's exchanges.
 func markLostRoutes(
-	ctx context.Context, admin rmqchange.BrokerReader, vhost string, shared []rmqtopology.Binding, exchanges []string,
+	ctx context.Context, admin rmqchange.BrokerReader, vhost string, ownRoutes []rmqtopology.Binding, exchanges []string,
 ) ([]string, error) {
-	for _, b := range shared {
+	for _, b := range ownRoutes {
 		found, err := rmqchange.FindBinding(ctx, admin, vhost, b)
 		if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 			return nil, err

@@ -10,23 +10,23 @@ import (
 )
 
 var (
-	topicForm = tfutil.IdentityForm{
+	topicIdentity = tfutil.IdentityForm{
 		Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "name", Description: "The topic's name."}},
 		Params:   tfutil.InTopic,
 	}
-	ladderForm = tfutil.IdentityForm{
+	ladderIdentity = tfutil.IdentityForm{
 		Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "topic", Description: "The topic's name."}},
 		Params:   tfutil.InTopic,
 	}
-	failureQueueForm = tfutil.IdentityForm{
-		Segments: ladderForm.Segments,
+	failureQueueIdentity = tfutil.IdentityForm{
+		Segments: ladderIdentity.Segments,
 		Params: []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "name", Description: "The queue's name, " +
 			"if it differs from the name that the convention derives from the topic."}},
 	}
-	exchangeForm = tfutil.IdentityForm{
+	exchangeIdentity = tfutil.IdentityForm{
 		Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "name", Description: "The exchange's name."}},
 	}
-	bindingForm = tfutil.IdentityForm{
+	bindingIdentity = tfutil.IdentityForm{
 		Segments: []tfutil.IdentityPart{
 			rmqconfig.VHostPart,
 			{Name: "source", Description: "The source exchange."},
@@ -47,21 +47,21 @@ var (
 )
 
 func (*topicResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = topicForm.Schema()
+	resp.IdentitySchema = topicIdentity.Schema()
 }
 
 func (*holdLadderResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = ladderForm.Schema()
+	resp.IdentitySchema = ladderIdentity.Schema()
 }
 
 func (*failureQueueResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = failureQueueForm.Schema()
+	resp.IdentitySchema = failureQueueIdentity.Schema()
 }
 
 func (*exchangeResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = exchangeForm.Schema()
+	resp.IdentitySchema = exchangeIdentity.Schema()
 }
 
 func (*bindingResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = bindingForm.Schema()
+	resp.IdentitySchema = bindingIdentity.Schema()
 }

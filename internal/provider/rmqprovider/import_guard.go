@@ -14,9 +14,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// guardImport refuses to recreate a queue in the run that imports it. The difference is usually a mistake, such as the
-// wrong convention.
-func guardImport(ctx context.Context, vhost, queue string, adopt types.Bool, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+// refuseRecreateOnImport refuses to recreate a queue in the run that imports it. The difference is usually a mistake,
+// such as the wrong convention.
+func refuseRecreateOnImport(
+	ctx context.Context, vhost, queue string, adopt types.Bool, req resource.ModifyPlanRequest,
+	resp *resource.ModifyPlanResponse,
+) {
 	if tfutil.WasImported(ctx, req.Private) && !adopt.ValueBool() {
 		resp.Diagnostics.AddAttributeError(path.Root("arguments"), fmt.Sprintf("Queue %q is imported and would be replaced", queue),
 			fmt.Sprintf("Queue %q in vhost %q differs from the configuration that imports it, and RabbitMQ cannot change a queue's arguments. %s", queue, vhost, importAdvice))
@@ -32,16 +35,17 @@ func (m *topicModel) warnOfKeptBindings(ctx context.Context, state *topicModel, 
 	if !tfutil.WasImported(ctx, req.Private) || m.Bindings.IsUnknown() {
 		return
 	}
-	kept := rmqchange.Without(state.bindings(), m.bindings())
-	if len(kept) == 0 {
+	keptBindings := rmqchange.Without(state.bindings(), m.bindings())
+	if len(keptBindings) == 0 {
 		return
 	}
-	listed := make([]string, len(kept))
-	for i, b := range kept {
-		listed[i] = fmt.Sprintf("exchange %q with key %q", b.Source, b.RoutingKey)
+	descriptions := make([]string, len(keptBindings))
+	for i, b := range keptBindings {
+		descriptions[i] = fmt.Sprintf("exchange %q with key %q", b.Source, b.RoutingKey)
 	}
 	name := state.Name.ValueString()
 	diags.AddAttributeWarning(path.Root("bindings"), fmt.Sprintf("Topic %q has unmanaged bindings", name),
 		fmt.Sprintf("Imported topic %q in vhost %q has bindings that its configuration lacks: %s. They stay on the broker, "+
-			"unmanaged unless a %s has them. Add them to bindings, or unbind them by hand.", name, state.VHost.ValueString(), strings.Join(listed, ", "), bindingTypeName))
+			"unmanaged unless a %s has them. Add them to bindings, or unbind them by hand.", name, state.VHost.ValueString(),
+			strings.Join(descriptions, ", "), bindingTypeName))
 }

@@ -17,10 +17,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// importDelays fills in a ladder's tiers from its import id. If the convention numbers its hold queues, only the user
-// knows the delay of a missing queue. That queue then shows as drift, and an update creates it.
+// importDelays fills in a ladder's delays and hold queues from its import id. If the convention numbers its hold
+// queues, only the user knows the delay of a missing queue. That queue then shows as drift, and an update creates it.
 func (r *holdLadderResource) importDelays(ctx context.Context, m *holdLadderModel, text string) error {
-	if text == "" || m.custom() {
+	if text == "" || m.isCustom() {
 		return nil
 	}
 	delays := strings.Split(text, ",")
@@ -38,27 +38,28 @@ func (r *holdLadderResource) importDelays(ctx context.Context, m *holdLadderMode
 // unknown.
 func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopology.HoldRef, diags *diag.Diagnostics) {
 	id := m.identityOf(m.Topic)
-	left := id.Unrecognised(queues, refs)
-	if len(left) == 0 {
+	skippedQueues := id.Unrecognised(queues, refs)
+	if len(skippedQueues) == 0 {
 		return
 	}
-	var known, behind []time.Duration
+	var delaysBeforeGap, delaysAfterGap []time.Duration
 	for _, ref := range refs {
 		if ref.Shard == 0 {
-			known = append(known, ref.Delay)
+			delaysBeforeGap = append(delaysBeforeGap, ref.Delay)
 		}
 	}
-	for _, name := range left {
+	for _, name := range skippedQueues {
 		q := queues[slices.IndexFunc(queues, func(q rmqtopology.Queue) bool { return q.Name == name })]
 		if ttl, ok := q.Arguments[rmqtopology.ArgMessageTTL].(int64); ok {
-			behind = append(behind, time.Duration(ttl)*time.Millisecond)
+			delaysAfterGap = append(delaysAfterGap, time.Duration(ttl)*time.Millisecond)
 		}
 	}
-	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", left[0]),
+	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", skippedQueues[0]),
 		fmt.Sprintf("In vhost %q topic %q has more hold queues after a gap in the ladder: %s. The delay of the missing queue is unknown. "+
 			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost,
-			id.Topic, rmqchange.Quoted(left), missingDelay,
-			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.params()}.WithParam("delays", strings.Join(slices.Concat(delayTexts(known), []string{missingDelay}, delayTexts(behind)), ","))))
+			id.Topic, rmqchange.Quoted(skippedQueues), missingDelay,
+			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.importParams()}.WithParam("delays",
+				strings.Join(slices.Concat(delayTexts(delaysBeforeGap), []string{missingDelay}, delayTexts(delaysAfterGap)), ","))))
 }
 
 // missingDelay is a placeholder for a delay that the user must supply.
@@ -72,8 +73,8 @@ func delayTexts(delays []time.Duration) []string {
 	return out
 }
 
-// recogniseCustom fills in a custom hold queue that is being imported. It returns false if there is no such queue.
-func (r *holdLadderResource) recogniseCustom(
+// importCustomLadder fills in a custom hold queue that is being imported. It returns false if there is no such queue.
+func (r *holdLadderResource) importCustomLadder(
 	ctx context.Context, admin rmqchange.BrokerReader, m *holdLadderModel,
 ) (bool, error) {
 	live, err := rmqchange.ReadArguments(ctx, admin, m.VHost.ValueString(), []string{m.Name.ValueString()})

@@ -45,7 +45,8 @@ func ladderArguments(m *holdLadderModel) map[string]map[string]string {
 	return argumentsByQueue(context.Background(), m.Arguments)
 }
 
-// ownedQueues returns the hold queues in the state, both the last refreshed and the computed.
+// ownedQueues returns the sorted names of the ladder's hold queues. It combines the arguments attribute, which has the
+// queues that the last refresh found, with the computed queues attribute.
 func ownedQueues(m *holdLadderModel) []string {
 	names := map[string]bool{}
 	for name := range m.Arguments.Elements() {

@@ -20,54 +20,54 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	}
 	if plan == nil {
 		r.Runtime.CheckQueues(ctx, state.queuePlan(state, nil), &resp.Diagnostics)
-		if state.custom() {
+		if state.isCustom() {
 			planTargetDestroy(ctx, r.Runtime, &state.partModel, &state.sideQueueModel, resp)
 		}
 		return
 	}
 	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Bindings = config.VHost, config.Convention, config.ConsumerGroup, config.Bindings
-	var before *partModel
-	replacing := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
+	var statePart *partModel
+	isSecondPlan := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
 	if state != nil {
-		before = &state.partModel
+		statePart = &state.partModel
 	}
 	plan.Migrating = types.BoolNull()
-	plan.planVia(&config.partModel, before, defaultVia())
-	known := planIdentity(ctx, r.Runtime, &plan.partModel, before, resp)
-	plan.refuseMisplaced(&plan.partModel, map[string]attr.Value{"name": plan.Name}, map[string]attr.Value{
+	plan.planSettingsVia(&config.partModel, statePart, defaultSettingsVia())
+	identityKnown := planIdentity(ctx, r.Runtime, &plan.partModel, statePart, resp)
+	plan.refuseUnsupported(&plan.partModel, map[string]attr.Value{"name": plan.Name}, map[string]attr.Value{
 		"jitter_shards": plan.JitterShards, "jitter_factor": plan.JitterFactor, "sequence_shards": plan.SequenceShards,
 	}, &resp.Diagnostics)
-	extra, extraKnown := plan.extra(&resp.Diagnostics)
+	extra, extraKnown := plan.extraArguments(&resp.Diagnostics)
 	_, delaysKnown, _ := tfutil.Durations(ctx, plan.Delays)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	replaced, current := len(resp.RequiresReplace) > 0, state
-	if replaced {
-		current = nil
+	requiresReplace, priorState := len(resp.RequiresReplace) > 0, state
+	if requiresReplace {
+		priorState = nil
 	}
 	settings := []attr.Value{plan.JitterShards, plan.JitterFactor, plan.SequenceShards, plan.SettingsVia, plan.MergePolicy}
-	if known && extraKnown && delaysKnown && plan.known() && tfutil.AllKnown(settings) {
-		r.planKnown(ctx, plan, current, rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: replacing}, req,
-			&resp.Diagnostics)
+	if identityKnown && extraKnown && delaysKnown && plan.isKnown() && tfutil.AllKnown(settings) {
+		r.planKnown(ctx, plan, priorState,
+			rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: isSecondPlan}, req, &resp.Diagnostics)
 	} else {
 		plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
 		plan.Queues, plan.Arguments = types.ListUnknown(holdRefType), types.MapUnknown(queueArgumentsType)
-		plan.unknown()
-		plan.Policies = plan.policyUnknown(queueArgumentsType)
+		plan.markBindingsUnknown()
+		plan.Policies = plan.unknownPolicyValue(queueArgumentsType)
 	}
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	if !replacing {
-		setFlag(ctx, resp.Private, awaitKey, replaced, &resp.Diagnostics)
+	if !isSecondPlan {
+		setFlag(ctx, resp.Private, awaitUsersKey, requiresReplace, &resp.Diagnostics)
 	}
 	queues := plan.queuePlan(state, plan)
-	queues.Replaced, queues.Second = replaced, replacing
+	queues.Replaced, queues.Second = requiresReplace, isSecondPlan
 	r.Runtime.CheckQueues(ctx, queues, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	if plan.mergesLater(ctx, req, resp) {
-		plan.Policies = plan.policyUnknown(queueArgumentsType)
+	if plan.mergesAtApply(ctx, req, resp) {
+		plan.Policies = plan.unknownPolicyValue(queueArgumentsType)
 		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 	}
 }
@@ -82,13 +82,15 @@ func (r *holdLadderResource) planKnown(
 	if err != nil {
 		return
 	}
-	r.fill(plan, objects, diags)
+	r.setComputed(plan, objects, diags)
 	plan.fillPlanned(ctx, &p, plan.AcknowledgeWarnings, ladderTypeName)
-	objects, unmerged := withPolicies(ctx, r.Runtime, &plan.partModel, p.Acknowledged, objects, diags)
-	var havePolicies map[string]map[string]string
-	if p.Objects = objects; state != nil {
-		if p.Have = ladderArguments(state); plan.viaPolicy() == state.viaPolicy() {
-			havePolicies = argumentsByQueue(ctx, state.Policies)
+	objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, p.Acknowledged, objects, diags)
+	var statePolicies map[string]map[string]string
+	p.Objects = objects
+	if state != nil {
+		p.Have = ladderArguments(state)
+		if plan.usesPolicy() == state.usesPolicy() {
+			statePolicies = argumentsByQueue(ctx, state.Policies)
 		}
 	}
 	if !r.Runtime.CheckPlan(ctx, p, diags) {
@@ -99,20 +101,22 @@ func (r *holdLadderResource) planKnown(
 		queues = r.Runtime.KeepLive(ctx, p.VHost, queues, p.Ignore)
 	}
 	arguments := rmqchange.PlanArguments(queues, p.Have, p.Ignore)
-	if plan.Arguments = argumentsMap(arguments); !plan.AllowMessageLoss.ValueBool() {
+	plan.Arguments = argumentsMap(arguments)
+	if !plan.AllowMessageLoss.ValueBool() {
 		r.Runtime.CheckRoutes(ctx, p.VHost, "", objects.Queues, arguments, p.Acknowledged, diags)
 	}
-	if plan.Policies = plan.policyUnknown(queueArgumentsType); unmerged == nil {
-		plan.Policies = plan.policiesOf(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, havePolicies, diags))
+	plan.Policies = plan.unknownPolicyValue(queueArgumentsType)
+	if mergeErr == nil {
+		plan.Policies = plan.policiesOf(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, statePolicies, diags))
 	} else {
-		r.Runtime.WarnUnchecked(diags, unmerged)
+		r.Runtime.WarnUnchecked(diags, mergeErr)
 	}
 	c := rmqchange.Change{VHost: p.VHost, After: objects}
 	if state != nil {
 		c = r.change(ctx, plan, state, objects, req.Private)
 		r.Runtime.PlanChange(ctx, c, diags)
 	}
-	if plan.custom() {
+	if plan.isCustom() {
 		r.Runtime.CheckAddedBindings(ctx, c, state != nil, false, diags)
 	}
 }
@@ -125,16 +129,18 @@ func (r *holdLadderResource) change(
 	c.After, c.Have = after, ladderArguments(state)
 	c.Options.AllowMessageLoss = plan.AllowMessageLoss.ValueBool()
 	c.Options.Discard = plan.DeleteNonEmpty.ValueBool()
-	if c.Before, _ = r.objects(ctx, state, nil); len(c.Before.Queues) == 0 { // Read reports an invalid state
+	c.Before, _ = r.objects(ctx, state, nil)
+	if len(c.Before.Queues) == 0 { // Read reports an invalid state
 		c.Before.Queues = rmqchange.NamedQueues(ownedQueues(state))
 	}
-	if tfutil.WasImported(ctx, private) || plan.custom() && !state.custom() {
+	if tfutil.WasImported(ctx, private) || plan.isCustom() && !state.isCustom() {
 		c.KeepRoutes()
 	}
 	return c
 }
 
-// queuePlan lists the hold queues before and after. Either is nil if there is no ladder.
+// queuePlan lists the hold queues before and after the apply. before is nil for a create, and after is nil for a
+// destroy.
 func (m *holdLadderModel) queuePlan(before, after *holdLadderModel) rmqchange.QueuePlan {
 	p := rmqchange.QueuePlan{
 		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),

@@ -12,20 +12,22 @@ import (
 // remaining users belong to resources that are planned later. So the plan lets Delete leave an object that is still
 // used, and each later update of the run tries again.
 
-// leaveKey is the key of that permission in the private state.
-const leaveKey = "leave_if_used"
+// leaveIfUsedKey is the private state key of the flag that lets Delete leave an object that is still used.
+const leaveIfUsedKey = "leave_if_used"
 
-// awaitKey marks a ladder that moves to another vhost. A topic that does not refer to it may be deleted after it.
-const awaitKey = "await_users"
+// awaitUsersKey is the private state key of the flag that makes Delete wait until a ladder is no longer used. It is
+// set if the ladder moves to another vhost, because Terraform may delete the ladder before a topic that has no
+// reference to it.
+const awaitUsersKey = "await_users"
 
 // allowLeaving sets whether Delete may leave an object that is still used.
-func allowLeaving(ctx context.Context, private tfutil.PrivateState, allowed bool, diags *diag.Diagnostics) {
-	setFlag(ctx, private, leaveKey, allowed, diags)
+func allowLeaving(ctx context.Context, private tfutil.PrivateState, isAllowed bool, diags *diag.Diagnostics) {
+	setFlag(ctx, private, leaveIfUsedKey, isAllowed, diags)
 }
 
-func setFlag(ctx context.Context, private tfutil.PrivateState, key string, set bool, diags *diag.Diagnostics) {
+func setFlag(ctx context.Context, private tfutil.PrivateState, key string, isSet bool, diags *diag.Diagnostics) {
 	var value []byte // removes the key
-	if set {
+	if isSet {
 		value = []byte("true")
 	}
 	diags.Append(private.SetKey(ctx, key, value)...)

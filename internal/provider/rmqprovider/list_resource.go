@@ -24,13 +24,13 @@ import (
 // and arguments, even if Terraform did not create them.
 type listResource struct {
 	rmqconfig.Base
-	// managed is the resource that is listed.
-	managed tfutil.ManagedResource
-	form    tfutil.IdentityForm
+	// listedResource is the resource that is listed.
+	listedResource tfutil.ManagedResource
+	identityForm   tfutil.IdentityForm
 	// description is the text for the documentation.
 	description string
-	// found returns the import ids of the live objects.
-	found func(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error)
+	// findIDs returns the import ids of the live objects.
+	findIDs func(ctx context.Context, admin *rmqadmin.View, scope rmqtopology.Identity) ([]tfutil.ImportID, error)
 	// role is the role of the resource's queues, or "" if it has no queues.
 	role topology.Role
 }
@@ -52,60 +52,75 @@ type listModel struct {
 
 // listResources returns the list resources for RabbitMQ.
 func listResources() []func() list.ListResource {
-	byConvention := func(managed tfutil.ManagedResource, form tfutil.IdentityForm, role topology.Role, what string, is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func() list.ListResource {
+	byConvention := func(
+		listedResource tfutil.ManagedResource, identityForm tfutil.IdentityForm, role topology.Role, description string,
+		resourceID func(rmqtopology.Recognised) (tfutil.ImportID, bool),
+	) func() list.ListResource {
 		return func() list.ListResource {
-			return &listResource{managed: managed, form: form, description: what, found: recognised(is), role: role}
+			return &listResource{
+				listedResource: listedResource, identityForm: identityForm, description: description,
+				findIDs: conventionFinder(resourceID), role: role,
+			}
 		}
 	}
 	return []func() list.ListResource{
-		byConvention(&topicResource{}, topicForm, topology.RoleWork, "Lists the topics of a vhost. A queue counts as a topic if it has a dead-letter, "+
-			"parked or hold queue named by the convention, or uses the convention's dead-letter route.",
+		byConvention(&topicResource{}, topicIdentity, topology.RoleWork,
+			"Lists the topics of a vhost. A queue counts as a topic if it has a dead-letter, "+
+				"parked or hold queue named by the convention, or uses the convention's dead-letter route.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.WorkQueue }),
-		byConvention(&holdLadderResource{}, ladderForm, topology.RoleHold, "Lists the hold ladders of a vhost: "+
+		byConvention(&holdLadderResource{}, ladderIdentity, topology.RoleHold, "Lists the hold ladders of a vhost: "+
 			"hold queues that are named by the convention and dead-letter to their topic.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.Ladder }),
-		byConvention(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter, "Lists the dead-letter queues of a vhost: "+
-			"queues that are named by the convention, or that a topic's work queue dead-letters to.",
+		byConvention(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueIdentity, topology.RoleDeadLetter,
+			"Lists the dead-letter queues of a vhost: "+
+				"queues that are named by the convention, or that a topic's work queue dead-letters to.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
-				return idOf(r.Identity, unlessDerived(r.DeadLetterQueue, r.DeadLetterQueueName())), r.DeadLetterQueue != ""
+				return idOf(r.Identity, nameUnlessDefault(r.DeadLetterQueue, r.DeadLetterQueueName())), r.DeadLetterQueue != ""
 			}),
-		byConvention(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked, "Lists the parked queues of a vhost that are named by the convention.",
+		byConvention(&failureQueueResource{role: topology.RoleParked}, failureQueueIdentity, topology.RoleParked,
+			"Lists the parked queues of a vhost that are named by the convention.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, ""), r.ParkedQueue != ""
 			}),
 		func() list.ListResource {
-			return &listResource{managed: &exchangeResource{}, form: exchangeForm, description: "Lists the exchanges of a vhost, " +
-				"except RabbitMQ's built-in ones.", found: exchanges}
+			return &listResource{
+				listedResource: &exchangeResource{}, identityForm: exchangeIdentity,
+				description: "Lists the exchanges of a vhost, except RabbitMQ's built-in ones.",
+				findIDs:     findExchangeIDs,
+			}
 		},
 	}
 }
 
-// idOf is the import id of a part of a topic.
+// idOf returns the import id of one of a topic's resources. name is the queue's name, or "" if the convention derives
+// it.
 func idOf(id rmqtopology.Identity, name string) tfutil.ImportID {
 	part := partModel{Convention: types.StringValue(string(id.Convention)), ConsumerGroup: types.StringValue(id.ConsumerGroup)}
-	params := part.params()
+	params := part.importParams()
 	params["name"] = name
 	return tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: params}
 }
 
-func unlessDerived(name, derived string) string {
-	if name == derived {
+func nameUnlessDefault(name, defaultName string) string {
+	if name == defaultName {
 		return ""
 	}
 	return name
 }
 
-// recognised returns a function that lists import ids. For each recognised topic, the callback returns the id of one of
-// its resources, and whether that resource exists.
-func recognised(is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func(context.Context, *rmqadmin.View, rmqtopology.Identity) ([]tfutil.ImportID, error) {
-	return func(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
-		queues, err := rmqchange.LiveQueues(ctx, admin, like.VHost)
+// conventionFinder returns a findIDs function that recognises topics by their convention. For each topic, resourceID
+// returns the id of the listed resource, and whether that resource exists.
+func conventionFinder(
+	resourceID func(rmqtopology.Recognised) (tfutil.ImportID, bool),
+) func(context.Context, *rmqadmin.View, rmqtopology.Identity) ([]tfutil.ImportID, error) {
+	return func(ctx context.Context, admin *rmqadmin.View, scope rmqtopology.Identity) ([]tfutil.ImportID, error) {
+		queues, err := rmqchange.LiveQueues(ctx, admin, scope.VHost)
 		if err != nil {
 			return nil, err
 		}
 		var out []tfutil.ImportID
-		for _, r := range rmqtopology.RecogniseTopics(like, queues) {
-			if id, there := is(r); there {
+		for _, r := range rmqtopology.RecogniseTopics(scope, queues) {
+			if id, exists := resourceID(r); exists {
 				out = append(out, id)
 			}
 		}
@@ -113,40 +128,43 @@ func recognised(is func(rmqtopology.Recognised) (tfutil.ImportID, bool)) func(co
 	}
 }
 
-// custom finds the queues that appear to have the resource's role.
-func (l *listResource) custom(ctx context.Context, _ *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
-	vhost, err := l.Runtime.AdoptionSnapshot(ctx, like.VHost)
+// findCustomIDs finds the queues that appear to have the resource's role, for the custom convention.
+func (l *listResource) findCustomIDs(
+	ctx context.Context, _ *rmqadmin.View, scope rmqtopology.Identity,
+) ([]tfutil.ImportID, error) {
+	vhost, err := l.Runtime.AdoptionSnapshot(ctx, scope.VHost)
 	if err != nil {
 		return nil, err
 	}
 	var out []tfutil.ImportID
-	for _, like.Topic = range vhost.Names {
-		if vhost.Role(like.Topic) == l.role {
-			out = append(out, idOf(like, ""))
+	for _, scope.Topic = range vhost.Names {
+		if vhost.Role(scope.Topic) == l.role {
+			out = append(out, idOf(scope, ""))
 		}
 	}
 	return out, nil
 }
 
-// exchanges lists a vhost's exchanges, except built-in exchanges and the temporary exchanges of unfinished changes.
-func exchanges(ctx context.Context, admin *rmqadmin.View, like rmqtopology.Identity) ([]tfutil.ImportID, error) {
-	all, err := admin.Exchanges(ctx, like.VHost)
+// findExchangeIDs lists a vhost's exchanges, except built-in exchanges and the temporary exchanges of unfinished
+// changes.
+func findExchangeIDs(ctx context.Context, admin *rmqadmin.View, scope rmqtopology.Identity) ([]tfutil.ImportID, error) {
+	exchanges, err := admin.Exchanges(ctx, scope.VHost)
 	var out []tfutil.ImportID
-	for _, e := range all {
+	for _, e := range exchanges {
 		if e.Name != "" && !strings.HasPrefix(e.Name, "amq.") && rmqchange.MigratedFrom(e.Name) == e.Name {
-			out = append(out, tfutil.ImportID{Segments: []string{like.VHost, e.Name}})
+			out = append(out, tfutil.ImportID{Segments: []string{scope.VHost, e.Name}})
 		}
 	}
 	return out, err
 }
 
 func (l *listResource) Metadata(ctx context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	l.managed.Metadata(ctx, req, resp)
+	l.listedResource.Metadata(ctx, req, resp)
 }
 
 func (l *listResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
 	l.Attach(ctx, req.ProviderData, &resp.Diagnostics)
-	l.managed.Configure(ctx, req, resp)
+	l.listedResource.Configure(ctx, req, resp)
 }
 
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
@@ -189,18 +207,18 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 	if l.role != "" {
 		diags.Append(config.Get(ctx, &m)...)
 	} else {
-		var only struct {
+		var vhostConfig struct {
 			VHost types.String `tfsdk:"vhost"`
 		}
-		diags.Append(config.Get(ctx, &only)...)
-		m.VHost = only.VHost
+		diags.Append(config.Get(ctx, &vhostConfig)...)
+		m.VHost = vhostConfig.VHost
 	}
 	view, ok := l.Runtime.Reader(diags)
 	if !ok || diags.HasError() {
 		return nil
 	}
 	part := partModel{VHost: m.VHost, Convention: m.Convention, ConsumerGroup: m.ConsumerGroup}
-	if !part.resolve(l.Runtime, nil) {
+	if !part.resolveDefaults(l.Runtime, nil) {
 		AddBrokerError(diags, "Could not list", rmqchange.ErrConfigUnknown)
 		return nil
 	}
@@ -209,11 +227,11 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 		diags.AddError("Could not list", fmt.Sprintf("Vhost %q does not exist.", identity.VHost))
 		return nil
 	}
-	found := l.found
-	if part.custom() && l.role != "" {
-		found = l.custom
+	findIDs := l.findIDs
+	if part.isCustom() && l.role != "" {
+		findIDs = l.findCustomIDs
 	}
-	ids, err := found(ctx, view, identity)
+	ids, err := findIDs(ctx, view, identity)
 	AddBrokerError(diags, "Could not list", err)
 	return ids
 }
@@ -225,9 +243,9 @@ func (l *listResource) result(ctx context.Context, req list.ListRequest, id tfut
 	if name := id.Params["name"]; name != "" {
 		result.DisplayName = fmt.Sprintf("%s of topic %s", name, result.DisplayName)
 	}
-	l.form.IdentifyAs(ctx, id.String(), result.Identity, &result.Diagnostics)
+	l.identityForm.IdentifyAs(ctx, id.String(), result.Identity, &result.Diagnostics)
 	if req.IncludeResource {
-		tfutil.IncludeResource(ctx, l.managed, id.String(), &result)
+		tfutil.IncludeResource(ctx, l.listedResource, id.String(), &result)
 	}
 	return result
 }

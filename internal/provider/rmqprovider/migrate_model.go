@@ -22,13 +22,14 @@ type changeModel struct {
 	Timeouts                 timeouts.Value `tfsdk:"timeouts"`
 }
 
-// migrateModel adds the choice that a ladder lacks: its queues always keep their messages.
+// migrateModel adds on_argument_change to [changeModel]. A ladder lacks that attribute, because its queues are always
+// migrated with their messages.
 type migrateModel struct {
 	changeModel
 	OnArgumentChange types.String `tfsdk:"on_argument_change"`
 }
 
-func nullChange(operations ...string) changeModel {
+func nullChangeModel(operations ...string) changeModel {
 	attributes := map[string]attr.Type{}
 	for _, operation := range operations {
 		attributes[operation] = types.StringType
@@ -36,13 +37,15 @@ func nullChange(operations ...string) changeModel {
 	return changeModel{Timeouts: timeouts.Value{Object: types.ObjectNull(attributes)}}
 }
 
-func nullMigrate() migrateModel { return migrateModel{changeModel: nullChange("update", "delete")} }
+func nullMigrateModel() migrateModel {
+	return migrateModel{changeModel: nullChangeModel("update", "delete")}
+}
 
 func (m *migrateModel) migrates() bool { return m.OnArgumentChange.ValueString() == OnChangeMigrate }
 
-// migrating returns the value of the attribute of that name.
-func migrating(unfinished bool) types.Bool {
-	if unfinished {
+// migratingValue returns the value of the migrating attribute, which is true or null.
+func migratingValue(isUnfinished bool) types.Bool {
+	if isUnfinished {
 		return types.BoolValue(true)
 	}
 	return types.BoolNull()

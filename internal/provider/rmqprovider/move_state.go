@@ -17,10 +17,10 @@ import (
 
 // The resources of the community provider for RabbitMQ (cyrilgdn/rabbitmq) that a moved block may name as the source.
 const (
-	communityProvider = "/rabbitmq" // the suffix of its address, in any registry and namespace
-	communityQueue    = "rabbitmq_queue"
-	communityExchange = "rabbitmq_exchange"
-	communityBinding  = "rabbitmq_binding"
+	communityProviderSuffix = "/rabbitmq" // the suffix of its address, in any registry and namespace
+	communityQueue          = "rabbitmq_queue"
+	communityExchange       = "rabbitmq_exchange"
+	communityBinding        = "rabbitmq_binding"
 )
 
 var (
@@ -63,11 +63,14 @@ func (a communityArgs) arguments() (topology.Arguments, error) {
 	return args, nil
 }
 
-// mover moves a resource of the community provider. Like an import, it keeps only the object's identity. The refresh
-// that follows reads the rest from the broker.
-func mover(from string, target resource.ResourceWithImportState, form tfutil.IdentityForm, id func(communityState) (tfutil.ImportID, error)) []resource.StateMover {
+// stateMovers returns the state mover for one resource type of the community provider. Like an import, it keeps only
+// the object's identity. The refresh that follows reads the rest from the broker.
+func stateMovers(
+	sourceType string, target resource.ResourceWithImportState, form tfutil.IdentityForm,
+	importIDOf func(communityState) (tfutil.ImportID, error),
+) []resource.StateMover {
 	return []resource.StateMover{{StateMover: func(ctx context.Context, req resource.MoveStateRequest, resp *resource.MoveStateResponse) {
-		if req.SourceTypeName != from || !strings.HasSuffix(req.SourceProviderAddress, communityProvider) {
+		if req.SourceTypeName != sourceType || !strings.HasSuffix(req.SourceProviderAddress, communityProviderSuffix) {
 			return // Terraform says that this provider does not know the source
 		}
 		var source communityState
@@ -75,29 +78,32 @@ func mover(from string, target resource.ResourceWithImportState, form tfutil.Ide
 		if req.SourceRawState != nil {
 			err = json.Unmarshal(req.SourceRawState.JSON, &source)
 		}
-		var text tfutil.ImportID
+		var importID tfutil.ImportID
 		if err == nil {
-			text, err = id(source)
+			importID, err = importIDOf(source)
 		}
 		if err != nil {
 			AddBrokerError(&resp.Diagnostics, "Could not move the state", fmt.Errorf("state of %s %q: %w.\nInstead, "+
-				"use a removed block with destroy = false for the old resource and an import block for the new one", from, source.Name, err))
+				"use a removed block with destroy = false for the old resource and an import block for the new one", sourceType,
+				source.Name, err))
 			return
 		}
-		imported := resource.ImportStateResponse{State: tfsdk.State{Raw: resp.TargetState.Raw, Schema: resp.TargetState.Schema}}
-		target.ImportState(ctx, resource.ImportStateRequest{ID: text.String()}, &imported)
-		resp.Diagnostics.Append(imported.Diagnostics...)
+		importResp := resource.ImportStateResponse{
+			State: tfsdk.State{Raw: resp.TargetState.Raw, Schema: resp.TargetState.Schema},
+		}
+		target.ImportState(ctx, resource.ImportStateRequest{ID: importID.String()}, &importResp)
+		resp.Diagnostics.Append(importResp.Diagnostics...)
 		if resp.Diagnostics.HasError() {
 			return
 		}
-		resp.TargetState = imported.State
+		resp.TargetState = importResp.State
 		form.Identify(ctx, &resp.TargetState, resp.TargetIdentity, &resp.Diagnostics)
 	}}}
 }
 
-// queueOf guesses a queue's topic and convention from its name and arguments, because a moved block cannot state them.
-// The plan then changes them to the configuration's, in place.
-func queueOf(role topology.Role) func(communityState) (tfutil.ImportID, error) {
+// queueIDGuesser returns a function that guesses a queue's topic and convention from its name and arguments, because a
+// moved block cannot state them. The plan then changes them to the configuration's, in place.
+func queueIDGuesser(role topology.Role) func(communityState) (tfutil.ImportID, error) {
 	return func(source communityState) (tfutil.ImportID, error) {
 		var args topology.Arguments
 		if len(source.Settings) > 0 {
@@ -115,25 +121,25 @@ func queueOf(role topology.Role) func(communityState) (tfutil.ImportID, error) {
 }
 
 func (r *topicResource) MoveState(context.Context) []resource.StateMover {
-	return mover(communityQueue, r, topicForm, queueOf(topology.RoleWork))
+	return stateMovers(communityQueue, r, topicIdentity, queueIDGuesser(topology.RoleWork))
 }
 
 func (r *failureQueueResource) MoveState(context.Context) []resource.StateMover {
-	return mover(communityQueue, r, failureQueueForm, queueOf(r.role))
+	return stateMovers(communityQueue, r, failureQueueIdentity, queueIDGuesser(r.role))
 }
 
 func (r *holdLadderResource) MoveState(context.Context) []resource.StateMover {
-	return mover(communityQueue, r, ladderForm, queueOf(topology.RoleHold))
+	return stateMovers(communityQueue, r, ladderIdentity, queueIDGuesser(topology.RoleHold))
 }
 
 func (r *exchangeResource) MoveState(context.Context) []resource.StateMover {
-	return mover(communityExchange, r, exchangeForm, func(source communityState) (tfutil.ImportID, error) {
+	return stateMovers(communityExchange, r, exchangeIdentity, func(source communityState) (tfutil.ImportID, error) {
 		return tfutil.ImportID{Segments: []string{source.VHost, source.Name}}, nil
 	})
 }
 
 func (r *bindingResource) MoveState(context.Context) []resource.StateMover {
-	return mover(communityBinding, r, bindingForm, func(source communityState) (tfutil.ImportID, error) {
+	return stateMovers(communityBinding, r, bindingIdentity, func(source communityState) (tfutil.ImportID, error) {
 		args, err := communityArgs{source.Arguments, source.ArgumentsJSON}.arguments()
 		id := tfutil.ImportID{
 			Segments: []string{source.VHost, source.Source, source.DestinationType, source.Destination},

@@ -17,8 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// partModel are the attributes that every resource of a topic has: the topic's
-// own, its ladder, its dead-letter queue and its parked queue.
+// partModel has the attributes that all parts of a topic share. The parts are four resources: the topic itself, its
+// ladder of hold queues, its dead-letter queue and its parked queue.
 type partModel struct {
 	ID              types.String  `tfsdk:"id"`
 	VHost           types.String  `tfsdk:"vhost"`
@@ -37,13 +37,15 @@ var bindingType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"exchange": types.StringType, "routing_key": types.StringType,
 }}
 
-// partAttributes adds the attributes of [partModel] to a resource's own. object names the resource's queues in the
+// partAttributes adds the attributes of [partModel] to resourceAttrs. object names the resource's queues in the
 // documentation.
-func partAttributes(object, importForm string, own map[string]schema.Attribute) map[string]schema.Attribute {
+func partAttributes(
+	object, importSyntax string, resourceAttrs map[string]schema.Attribute,
+) map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{
 		"id": schema.StringAttribute{
 			Computed:            true,
-			MarkdownDescription: "The import id: `" + importForm + "`, percent-encoded.",
+			MarkdownDescription: "The import id: `" + importSyntax + "`, percent-encoded.",
 		},
 		"vhost": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: tfutil.VhostName(),
@@ -87,37 +89,37 @@ func partAttributes(object, importForm string, own map[string]schema.Attribute) 
 		},
 	}
 	maps.Copy(attributes, settingsViaAttributes(object))
-	maps.Copy(attributes, own)
+	maps.Copy(attributes, resourceAttrs)
 	return attributes
 }
 
-func argumentsAttribute(of string) schema.Attribute {
+func argumentsAttribute(object string) schema.Attribute {
 	return schema.MapAttribute{
 		Computed: true, ElementType: types.StringType,
-		MarkdownDescription: "All arguments of " + of + " as canonical JSON, by name. " +
+		MarkdownDescription: "All arguments of " + object + " as canonical JSON, by name. " +
 			"A difference between the broker and the configuration recreates the queue. With `settings_via = \"policy\"`, " +
 			"it has only the arguments that a policy cannot set.",
 	}
 }
 
-// resolve fills in the provider's defaults for the vhost, convention and consumer group. known is false if any is
-// unknown.
-func (m *partModel) resolve(rt *Runtime, state *partModel) (known bool) {
+// resolveDefaults fills in the provider's defaults for the vhost, convention and consumer group. known is false if any
+// is unknown.
+func (m *partModel) resolveDefaults(rt *Runtime, state *partModel) (known bool) {
 	m.VHost, m.Convention, m.ConsumerGroup = resolveIdentity(rt, m, state)
 	return tfutil.AllKnown([]attr.Value{m.VHost, m.Convention, m.ConsumerGroup})
 }
 
-// settle is resolve for an apply. It keeps the values that were known in the plan.
-func (m *partModel) settle(rt *Runtime) (known bool) {
+// resolveForApply is resolveDefaults for an apply. It keeps the values that were known in the plan.
+func (m *partModel) resolveForApply(rt *Runtime) (known bool) {
 	for _, attribute := range []*types.String{&m.VHost, &m.Convention, &m.ConsumerGroup} {
 		if attribute.IsUnknown() {
 			*attribute = types.StringNull()
 		}
 	}
-	return m.resolve(rt, nil)
+	return m.resolveDefaults(rt, nil)
 }
 
-// identityOf is the identity that state or a finished plan holds.
+// identityOf returns the topic's identity. m must be a state or a plan whose defaults are resolved.
 func (m *partModel) identityOf(topic types.String) rmqtopology.Identity {
 	return rmqtopology.Identity{
 		Topic: topic.ValueString(), VHost: m.VHost.ValueString(),
@@ -125,13 +127,13 @@ func (m *partModel) identityOf(topic types.String) rmqtopology.Identity {
 	}
 }
 
-// params returns the import id's parameters that differ from the defaults.
-func (m *partModel) params() map[string]string {
+// importParams returns the import id's parameters that differ from the defaults.
+func (m *partModel) importParams() map[string]string {
 	return tfutil.NamesParams(m.Convention, m.ConsumerGroup)
 }
 
-// extra reads extra_arguments. known is false if extra_arguments or ignore_arguments is unknown.
-func (m *partModel) extra(diags *diag.Diagnostics) (args topology.Arguments, known bool) {
+// extraArguments reads extra_arguments. known is false if extra_arguments or ignore_arguments is unknown.
+func (m *partModel) extraArguments(diags *diag.Diagnostics) (args topology.Arguments, known bool) {
 	args, known, err := tfutil.DynamicArguments(m.ExtraArguments)
 	if err != nil {
 		diags.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", tfutil.Sentence(err))
@@ -139,13 +141,15 @@ func (m *partModel) extra(diags *diag.Diagnostics) (args topology.Arguments, kno
 	return args, known && tfutil.FullyKnown(m.IgnoreArguments)
 }
 
-// recogniseExtra fills in extra_arguments during an import. It takes the arguments and own policy settings that the
-// convention does not compute, except settings that were copied from another policy.
-func (m *partModel) recogniseExtra(queues []rmqtopology.Queue, shown map[string]map[string]string, copied topology.Arguments) {
-	extra := rmqchange.ExtraArguments(queues, shown)
+// importExtraArguments fills in extra_arguments during an import. It takes the arguments and the settings of the
+// queues' own policies that the convention does not compute, except settings that were copied from another policy.
+func (m *partModel) importExtraArguments(
+	queues []rmqtopology.Queue, liveArgs map[string]map[string]string, mergedSettings topology.Arguments,
+) {
+	extra := rmqchange.ExtraArguments(queues, liveArgs)
 	maps.DeleteFunc(extra, func(key string, value any) bool {
-		from, ok := copied[key]
-		return ok && topology.CanonicalJSON(from) == topology.CanonicalJSON(value)
+		mergedValue, ok := mergedSettings[key]
+		return ok && topology.CanonicalJSON(mergedValue) == topology.CanonicalJSON(value)
 	})
 	if len(extra) > 0 {
 		m.ExtraArguments = types.DynamicValue(tfutil.AttrValue(map[string]any(extra)))
@@ -173,7 +177,7 @@ func (m *partModel) importPart(text string, params ...string) (id tfutil.ImportI
 	return id, types.StringValue(identity.Topic), nil
 }
 
-// nullPart is a model in which nothing is set, in the types that the framework wants.
+// nullPart returns a model without configured attributes. Its null values have the types that the framework requires.
 func nullPart() partModel {
 	return partModel{
 		IgnoreArguments: types.SetNull(types.StringType), Exchanges: types.SetNull(types.StringType),

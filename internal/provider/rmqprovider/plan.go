@@ -18,13 +18,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// planIdentity fills in the provider's defaults. Only another vhost replaces a resource, because no route can span two.
+// planIdentity fills in the provider's defaults. Only a change of the vhost replaces a resource, because messages
+// cannot be routed between vhosts.
 func planIdentity(
 	ctx context.Context, rt *Runtime, m, state *partModel, resp *resource.ModifyPlanResponse,
 ) (known bool) {
 	rt.RefuseUnconfigured(&resp.Diagnostics)
 	tfutil.PassToDelete(ctx, resp.Private, m.DeleteNonEmpty, &resp.Diagnostics)
-	known = m.resolve(rt, state)
+	known = m.resolveDefaults(rt, state)
 	if state != nil {
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, m.VHost}})
 	}
@@ -33,7 +34,7 @@ func planIdentity(
 
 // checkCapabilities returns an error if the broker lacks a feature for a topic, and the attribute that needs the
 // feature.
-func checkCapabilities(broker rmqadmin.Broker, spec rmqtopology.Spec) (at path.Path, err error) {
+func checkCapabilities(broker rmqadmin.Broker, spec rmqtopology.Spec) (attrPath path.Path, err error) {
 	if err := spec.CheckVersion(broker.Version); err != nil {
 		return path.Root("retry").AtName("strategy"), err
 	}
@@ -42,12 +43,12 @@ func checkCapabilities(broker rmqadmin.Broker, spec rmqtopology.Spec) (at path.P
 
 // newChange returns a change with the settings that all queue resources share.
 func newChange(ctx context.Context, part *partModel, plan, state *changeModel, keepsBacklog bool) rmqchange.Change {
-	lose := part.DeleteNonEmpty.ValueBool()
+	acceptsLoss := part.DeleteNonEmpty.ValueBool()
 	return rmqchange.Change{
 		VHost: part.VHost.ValueString(), Unfinished: state.Migrating.ValueBool(), KeepsBacklog: keepsBacklog,
 		Options: journal.Options{
 			Ignore: tfutil.StringsOf(ctx, part.IgnoreArguments), MergePolicy: part.MergePolicy.ValueBool(),
-			Discard: lose && !keepsBacklog, AllowOverflow: lose,
+			Discard: acceptsLoss && !keepsBacklog, AllowOverflow: acceptsLoss,
 			AllowDefaultExchangeLoss: plan.AllowDefaultExchangeLoss.ValueBool(),
 		},
 	}
@@ -55,11 +56,11 @@ func newChange(ctx context.Context, part *partModel, plan, state *changeModel, k
 
 // planUnknownChange plans a change whose queues depend on values that are not known yet. Apply checks its steps.
 func planUnknownChange(
-	ctx context.Context, rt *Runtime, c rmqchange.Change, depends map[string]attr.Value, diags *diag.Diagnostics,
+	ctx context.Context, rt *Runtime, c rmqchange.Change, inputs map[string]attr.Value, diags *diag.Diagnostics,
 ) {
 	queues := slices.Sorted(maps.Keys(c.Have))
-	for _, name := range slices.Sorted(maps.Keys(depends)) {
-		if tfutil.FullyKnown(depends[name]) || len(queues) == 0 {
+	for _, name := range slices.Sorted(maps.Keys(inputs)) {
+		if tfutil.FullyKnown(inputs[name]) || len(queues) == 0 {
 			continue
 		}
 		diags.AddAttributeWarning(path.Root(name), fmt.Sprintf("Queue %q may have to be migrated", queues[0]),

@@ -97,7 +97,7 @@ func (r *bindingResource) Configure(ctx context.Context, req resource.ConfigureR
 	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
-// binding is the model as a binding; known is false while its arguments are not known.
+// binding converts the model to a binding. known is false while its arguments are unknown.
 func (m *bindingResourceModel) binding() (b rmqtopology.Binding, known bool, err error) {
 	args, known, err := tfutil.DynamicArguments(m.Arguments)
 	return rmqtopology.Binding{
@@ -117,7 +117,7 @@ func (m *bindingResourceModel) objects() []rmqchange.Object {
 }
 
 func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer bindingForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer bindingIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan bindingResourceModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -145,22 +145,23 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 		return err
 	}
 	plan.ID = types.StringValue(plan.importID(b.Arguments))
-	// which may be migrating
+	// Lock the destination queue too, because another resource may be migrating it.
 	defer r.Runtime.Locks.Lock(plan.ID.ValueString(), tfutil.ObjectKey("queue", plan.VHost.ValueString(), b.Destination))()
 	found, err := rmqchange.FindBinding(ctx, admin, plan.VHost.ValueString(), b)
 	if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 		return err
 	}
-	only := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
-	// A topic of this run may have created it as its failure route, or -replace may have left it for dead letters.
-	own := r.Runtime.WasCreated(sharedKey(plan.VHost.ValueString(), b))
+	objects := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
+	// A topic of this run may have created the binding as the route to its dead-letter or parked queue. Or -replace
+	// may have left the binding in place, because dead letters need it.
+	isOwned := r.Runtime.WasCreated(createdRouteKey(plan.VHost.ValueString(), b))
 	if j, err := r.Runtime.Journal(ctx, plan.VHost.ValueString()); err == nil {
-		own = own || j.Has(func(s journal.Step) bool { return s.Changes(only) })
-		if own || !found || plan.AdoptExisting.ValueBool() {
-			j.Keep(only)
+		isOwned = isOwned || j.Has(func(s journal.Step) bool { return s.Changes(objects) })
+		if isOwned || !found || plan.AdoptExisting.ValueBool() {
+			j.Keep(objects)
 		}
 	}
-	if found && !own && !plan.AdoptExisting.ValueBool() {
+	if found && !isOwned && !plan.AdoptExisting.ValueBool() {
 		return fmt.Errorf("the binding from exchange %q to %s %q with key %q in vhost %q already exists, so it was not created. "+
 			"It may belong to a topic's bindings, or to another resource.\nTo manage it, import it:\n%s\nor set adopt_existing = true",
 			b.Source, b.DestinationType, b.Destination, b.RoutingKey, plan.VHost.ValueString(),
@@ -181,7 +182,7 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 }
 
 func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer bindingForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer bindingIdentity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state bindingResourceModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -202,22 +203,23 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 		AddBrokerError(&resp.Diagnostics, "Could not read the binding", err)
 		return
 	}
-	unfinished := r.isUnfinished(ctx, admin, state.VHost.ValueString(), b, found)
-	imported := state.Migrating.Equal(types.BoolValue(false))
-	if !found && (!unfinished || imported) {
+	isUnfinished := r.isUnfinished(ctx, admin, state.VHost.ValueString(), b, found)
+	isImport := state.Migrating.Equal(types.BoolValue(false))
+	if !found && (!isUnfinished || isImport) {
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	state.Migrating = migrating(unfinished)
+	state.Migrating = migratingValue(isUnfinished)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
 func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer bindingForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer bindingIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}
-	id, err := tfutil.ParseImportID(bindingForm.ImportText(ctx, req, &resp.Diagnostics), "VHOST/SOURCE/DESTINATION_TYPE/DESTINATION", "routing_key", "arguments")
+	id, err := tfutil.ParseImportID(bindingIdentity.ImportText(ctx, req, &resp.Diagnostics),
+		"VHOST/SOURCE/DESTINATION_TYPE/DESTINATION", "routing_key", "arguments")
 	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
 	if err != nil {
 		return

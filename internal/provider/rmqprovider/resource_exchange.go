@@ -118,8 +118,8 @@ func (m *exchangeModel) importID() string {
 	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.Name.ValueString()}}.String()
 }
 
-// live is the exchange as the model describes it.
-func (m *exchangeModel) live(args topology.Arguments) rmqadmin.LiveExchange {
+// toExchange returns the exchange that the model describes, with the given arguments.
+func (m *exchangeModel) toExchange(args topology.Arguments) rmqadmin.LiveExchange {
 	return rmqadmin.LiveExchange{
 		Name: m.Name.ValueString(), VHost: m.VHost.ValueString(), Type: m.Type.ValueString(), Durable: m.Durable.ValueBool(),
 		AutoDelete: m.AutoDelete.ValueBool(), Internal: m.Internal.ValueBool(), Arguments: args,
@@ -127,7 +127,7 @@ func (m *exchangeModel) live(args topology.Arguments) rmqadmin.LiveExchange {
 }
 
 func (r *exchangeResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer exchangeForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer exchangeIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan exchangeModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -140,8 +140,8 @@ func (r *exchangeResource) Create(ctx context.Context, req resource.CreateReques
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 }
 
-// finish computes the attributes that the plan left unknown, and returns the exchange.
-func (r *exchangeResource) finish(plan *exchangeModel) (rmqadmin.LiveExchange, error) {
+// completePlan computes the attributes that the plan left unknown, and returns the exchange.
+func (r *exchangeResource) completePlan(plan *exchangeModel) (rmqadmin.LiveExchange, error) {
 	if plan.VHost.IsUnknown() {
 		plan.VHost = r.Runtime.DefaultVHost
 	}
@@ -150,7 +150,7 @@ func (r *exchangeResource) finish(plan *exchangeModel) (rmqadmin.LiveExchange, e
 	if plan.Arguments.IsUnknown() {
 		plan.Arguments = tfutil.StringMap(args.Canonical())
 	}
-	return plan.live(args), err
+	return plan.toExchange(args), err
 }
 
 // refuseAdoption refuses an exchange that exists and is not the resource's, unless it may be adopted.
@@ -174,7 +174,7 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 	if err != nil {
 		return err
 	}
-	want, err := r.finish(plan)
+	want, err := r.completePlan(plan)
 	if err != nil {
 		return err
 	}
@@ -216,21 +216,21 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 
 // describeExchange lists every property in which two exchanges of the same name can differ.
 func describeExchange(e rmqadmin.LiveExchange) string {
-	traits := []string{e.Type, map[bool]string{true: "durable", false: "transient"}[e.Durable]}
+	properties := []string{e.Type, map[bool]string{true: "durable", false: "transient"}[e.Durable]}
 	if e.AutoDelete {
-		traits = append(traits, "auto-delete")
+		properties = append(properties, "auto-delete")
 	}
 	if e.Internal {
-		traits = append(traits, "internal")
+		properties = append(properties, "internal")
 	}
 	if len(e.Arguments) > 0 {
-		traits = append(traits, "with "+topology.CanonicalJSON(e.Arguments))
+		properties = append(properties, "with "+topology.CanonicalJSON(e.Arguments))
 	}
-	return strings.Join(traits, ", ")
+	return strings.Join(properties, ", ")
 }
 
 func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer exchangeForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer exchangeIdentity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state exchangeModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -241,12 +241,13 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 		return
 	}
 	r.Runtime.See(state.objects()[0].Key())
-	unfinished, err := r.readProgress(ctx, state.VHost.ValueString(), state.Name.ValueString(), &resp.Diagnostics)
+	isUnfinished, err := r.hasUnfinishedRename(ctx, state.VHost.ValueString(), state.Name.ValueString(), &resp.Diagnostics)
 	AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err)
 	if err != nil {
 		return
 	}
-	if state.Migrating = migrating(unfinished); unfinished && !state.Arguments.IsNull() { // it may be gone already
+	state.Migrating = migratingValue(isUnfinished)
+	if isUnfinished && !state.Arguments.IsNull() { // the old exchange may already be deleted
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 		return
 	}
@@ -276,7 +277,8 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse), hasFlag(ctx, req.Private, leaveKey), &resp.Diagnostics)
+	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse),
+		hasFlag(ctx, req.Private, leaveIfUsedKey), &resp.Diagnostics)
 	if err != nil {
 		r.Runtime.AddFailure(&resp.Diagnostics, "Could not delete the exchange", err)
 		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
@@ -284,7 +286,9 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 	}
 }
 
-func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inUse, leave bool, diags *diag.Diagnostics) error {
+func (r *exchangeResource) delete(
+	ctx context.Context, state *exchangeModel, deleteInUse, mayLeave bool, diags *diag.Diagnostics,
+) error {
 	admin, err := r.Runtime.Admin()
 	if err != nil {
 		return err
@@ -294,11 +298,11 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 	if r.Runtime.WasAdopted(key) {
 		return nil
 	}
-	if err := r.forget(ctx, vhost, name, diags); err != nil {
+	if err := r.finishBeforeDelete(ctx, vhost, name, diags); err != nil {
 		return err
 	}
 	defer r.Runtime.Locks.Lock(key)()
-	if inUse {
+	if deleteInUse {
 		source, destination, err := admin.ExchangeBindings(ctx, vhost, name)
 		if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 			return err
@@ -314,7 +318,7 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 		return err
 	}
 	if !deleted && len(usedBy) > 0 {
-		if leave {
+		if mayLeave {
 			diags.AddWarning(fmt.Sprintf("Exchange %q was left in place", name),
 				rmqchange.LeftInPlace(state.objects()[0], strings.Join(usedBy, "\n  ")))
 			r.Runtime.DeleteLater(vhost, func(ctx context.Context) bool {
@@ -332,11 +336,11 @@ func (r *exchangeResource) delete(ctx context.Context, state *exchangeModel, inU
 }
 
 func (r *exchangeResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer exchangeForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer exchangeIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}
-	id, err := tfutil.ParseImportID(exchangeForm.ImportText(ctx, req, &resp.Diagnostics), "VHOST/NAME")
+	id, err := tfutil.ParseImportID(exchangeIdentity.ImportText(ctx, req, &resp.Diagnostics), "VHOST/NAME")
 	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
 	if err != nil {
 		return

@@ -19,8 +19,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// warningBounded accepts that the queue drops messages at a length limit or a TTL.
-const warningBounded = "messages_dropped"
+// warningMessagesDropped is the acknowledge_warnings value that accepts that the queue drops messages at a length
+// limit or a TTL.
+const warningMessagesDropped = "messages_dropped"
 
 // failureQueueResource is a dead-letter or parked queue. The two differ only in their role.
 type failureQueueResource struct {
@@ -89,7 +90,7 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 				MarkdownDescription: "The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. " +
 					"Defaults to the convention's default.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(warningBounded, rmqchange.WarningPolicy,
+			"acknowledge_warnings": tfutil.WarningsAttribute(warningMessagesDropped, rmqchange.WarningPolicy,
 				rmqchange.WarningDefaultType, rmqchange.WarningCycle, rmqchange.WarningLibraryArguments,
 				rmqchange.WarningDeliveryLimit),
 			"arguments": argumentsAttribute("the queue"),
@@ -105,7 +106,7 @@ func (r *failureQueueResource) Configure(ctx context.Context, req resource.Confi
 
 // objects computes the resource's queues, exchanges and bindings.
 func (r *failureQueueResource) objects(m *failureQueueModel, extra topology.Arguments) (rmqtopology.Objects, error) {
-	if m.custom() {
+	if m.isCustom() {
 		return m.customQueue(&m.partModel, r.role, extra).Build()
 	}
 	spec := rmqtopology.Spec{
@@ -121,50 +122,52 @@ func (r *failureQueueResource) objects(m *failureQueueModel, extra topology.Argu
 }
 
 func (r *failureQueueResource) importID(m *failureQueueModel) string {
-	params := m.params()
-	derived := m.identityOf(m.Topic).DeadLetterQueueName()
+	params := m.importParams()
+	defaultName := m.identityOf(m.Topic).DeadLetterQueueName()
 	if r.role == topology.RoleParked {
-		derived = m.identityOf(m.Topic).ParkedQueueName()
+		defaultName = m.identityOf(m.Topic).ParkedQueueName()
 	}
-	if m.Name.ValueString() != derived && !m.custom() {
+	if m.Name.ValueString() != defaultName && !m.isCustom() {
 		params["name"] = m.Name.ValueString()
 	}
-	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.subject(&m.partModel)}, Params: params}.String()
+	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.idName(&m.partModel)}, Params: params}.String()
 }
 
-// fill sets the computed attributes that follow from the configuration alone.
-func (r *failureQueueResource) fill(m *failureQueueModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
+// setComputed sets the computed attributes that follow from the configuration alone.
+func (r *failureQueueResource) setComputed(m *failureQueueModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
 	m.Name = types.StringValue(objects.Queues[0].Name)
 	m.ID = types.StringValue(r.importID(m))
 	m.Exchanges = tfutil.StringSet(rmqchange.ExchangeNames(objects.Exchanges))
 	m.planBindings(&m.partModel, objects, diags)
 }
 
-// finish computes the attributes that the plan left unknown.
-func (r *failureQueueResource) finish(ctx context.Context, plan *failureQueueModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
-	plan.settleVia(defaultVia())
-	if !plan.settle(r.Runtime) {
+// completePlan computes the attributes that the plan left unknown.
+func (r *failureQueueResource) completePlan(
+	ctx context.Context, plan *failureQueueModel, diags *diag.Diagnostics,
+) (rmqtopology.Objects, bool) {
+	plan.resolveSettingsVia(defaultSettingsVia())
+	if !plan.resolveForApply(r.Runtime) {
 		AddBrokerError(diags, "Could not apply the "+r.noun(), rmqchange.ErrConfigUnknown)
 		return rmqtopology.Objects{}, false
 	}
 	if plan.Name.IsUnknown() {
 		plan.Name = types.StringNull()
 	}
-	extra, _ := plan.extra(diags)
+	extra, _ := plan.extraArguments(diags)
 	objects, err := r.objects(plan, extra)
 	AddBrokerError(diags, "Invalid "+r.noun(), err)
 	if diags.HasError() {
 		return objects, false
 	}
-	r.fill(plan, objects, diags)
+	r.setComputed(plan, objects, diags)
 	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects,
 		diags)
 	AddBrokerError(diags, "Could not read the policies to merge", err)
 	if diags.HasError() {
 		return objects, false
 	}
-	planned := map[string]map[string]string{plan.Name.ValueString(): tfutil.MapOf(ctx, plan.Arguments)}
-	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned,
+	plannedArgs := map[string]map[string]string{plan.Name.ValueString(): tfutil.MapOf(ctx, plan.Arguments)}
+	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, plannedArgs,
 		tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
 		plan.Arguments = tfutil.StringMap(objects.Queues[0].Arguments.Canonical())
@@ -174,13 +177,13 @@ func (r *failureQueueResource) finish(ctx context.Context, plan *failureQueueMod
 }
 
 func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan failureQueueModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	objects, ok := r.completePlan(ctx, &plan, &resp.Diagnostics)
 	if !ok {
 		return
 	}
@@ -192,7 +195,7 @@ func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRe
 }
 
 func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer failureQueueForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueIdentity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state failureQueueModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -206,30 +209,31 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 	r.Runtime.See(tfutil.ObjectKey("queue", vhost, state.Name.ValueString()))
 	tfutil.NoteImported(ctx, state.Arguments.IsNull(), resp)
 	live, err := admin.Queue(ctx, vhost, state.Name.ValueString())
-	gone, unfinished := errors.Is(err, rmqadmin.ErrNotFound), false
-	if err == nil || gone {
-		owned, _ := r.objects(&state, nil) // an error is reported below
-		owned.Queues = rmqchange.NamedQueues([]string{state.Name.ValueString()})
-		unfinished, err = r.Runtime.ReadQueueProgress(ctx, vhost, owned, state.Arguments.IsNull(), &resp.Diagnostics)
+	isGone, isUnfinished := errors.Is(err, rmqadmin.ErrNotFound), false
+	if err == nil || isGone {
+		ownedObjects, _ := r.objects(&state, nil) // an error is reported below
+		ownedObjects.Queues = rmqchange.NamedQueues([]string{state.Name.ValueString()})
+		isUnfinished, err = r.Runtime.ReadQueueProgress(ctx, vhost, ownedObjects, state.Arguments.IsNull(), &resp.Diagnostics)
 	}
 	AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err)
 	if err != nil {
 		return
 	}
 	// During a change the queue may be missing and its bindings elsewhere, so the state stays as it is.
-	if state.Migrating = migrating(unfinished); unfinished && !state.Arguments.IsNull() {
+	state.Migrating = migratingValue(isUnfinished)
+	if isUnfinished && !state.Arguments.IsNull() {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 		return
 	}
-	if gone {
-		if left, err := state.readPolicies(ctx, admin, []string{state.Name.ValueString()}); err == nil {
-			warnOfLeftPolicies(&resp.Diagnostics, vhost, left)
+	if isGone {
+		if orphanedPolicies, err := state.readPolicies(ctx, admin, []string{state.Name.ValueString()}); err == nil {
+			warnOfOrphanedPolicies(&resp.Diagnostics, vhost, orphanedPolicies)
 		}
 		resp.State.RemoveResource(ctx)
 		return
 	}
 	if state.Arguments.IsNull() { // it is being imported
-		err := r.recognise(ctx, admin, &state, live)
+		err := r.importAttributes(ctx, admin, &state, live)
 		AddBrokerError(&resp.Diagnostics, "Could not import the "+r.noun(), err)
 		if err != nil {
 			return
@@ -256,15 +260,15 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// recognise fills in an imported queue's attributes from the broker.
-func (r *failureQueueResource) recognise(
+// importAttributes fills in an imported queue's attributes from the broker.
+func (r *failureQueueResource) importAttributes(
 	ctx context.Context, admin rmqchange.BrokerReader, state *failureQueueModel, live rmqadmin.LiveQueue,
 ) error {
-	if state.custom() {
+	if state.isCustom() {
 		_, err := state.importCustom(ctx, r.Runtime, &state.partModel, r.role)
 		return err
 	}
-	settings, copied, err := state.recogniseVia(ctx, admin,
+	settings, mergedSettings, err := state.importSettingsVia(ctx, admin,
 		map[string]map[string]string{live.Name: rmqchange.MirrorArguments(live)})
 	if err != nil {
 		return err
@@ -274,20 +278,20 @@ func (r *failureQueueResource) recognise(
 		state.WorkQueueType = types.StringValue(string(live.Type))
 	}
 	if objects, err := r.objects(state, nil); err == nil {
-		state.recogniseExtra(objects.Queues, settings, copied)
+		state.importExtraArguments(objects.Queues, settings, mergedSettings)
 	}
 	return nil
 }
 
 func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state failureQueueModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	objects, ok := r.completePlan(ctx, &plan, &resp.Diagnostics)
 	if !ok {
 		return
 	}
@@ -313,7 +317,7 @@ func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRe
 	if err != nil {
 		return
 	}
-	r.Runtime.CarryArguments(state.VHost.ValueString(), state.shown(ctx))
+	r.Runtime.CarryArguments(state.VHost.ValueString(), state.queueArguments(ctx))
 	request := rmqadmin.SafeDelete{
 		VHost: state.VHost.ValueString(), Queues: []string{state.Name.ValueString()}, NotPointedAt: true,
 		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
@@ -324,12 +328,15 @@ func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRe
 }
 
 func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}
-	m := failureQueueModel{partModel: nullPart(), migrateModel: nullMigrate(), AcknowledgeWarnings: types.SetNull(types.StringType), Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType)}
-	id, topic, err := m.importPart(failureQueueForm.ImportText(ctx, req, &resp.Diagnostics), "name")
+	m := failureQueueModel{
+		partModel: nullPart(), migrateModel: nullMigrateModel(), AcknowledgeWarnings: types.SetNull(types.StringType),
+		Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType),
+	}
+	id, topic, err := m.importPart(failureQueueIdentity.ImportText(ctx, req, &resp.Diagnostics), "name")
 	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
 	if err != nil {
 		return

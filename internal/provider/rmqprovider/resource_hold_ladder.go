@@ -118,7 +118,7 @@ func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, ex
 	if err != nil {
 		return rmqtopology.Objects{}, err
 	}
-	if m.custom() {
+	if m.isCustom() {
 		if len(delays) != 1 {
 			return rmqtopology.Objects{}, fmt.Errorf("the ladder has %d delays, and under the %s convention it is one hold queue; use one ladder for each delay", len(delays), topology.Custom)
 		}
@@ -134,31 +134,35 @@ func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, ex
 }
 
 func (r *holdLadderResource) importID(m *holdLadderModel) string {
-	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.subject(&m.partModel)}, Params: m.params()}.String()
+	return tfutil.ImportID{
+		Segments: []string{m.VHost.ValueString(), m.idName(&m.partModel)}, Params: m.importParams(),
+	}.String()
 }
 
-// fill sets the computed attributes that follow from the configuration alone.
-func (r *holdLadderResource) fill(m *holdLadderModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
+// setComputed sets the computed attributes that follow from the configuration alone.
+func (r *holdLadderResource) setComputed(m *holdLadderModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
 	m.ID = types.StringValue(r.importID(m))
 	m.Exchanges = tfutil.StringSet(rmqchange.ExchangeNames(objects.Exchanges))
 	m.planBindings(&m.partModel, objects, diags)
 	m.Queues = holdRefList(objects.HoldRefs())
 }
 
-// finish computes the attributes that the plan left unknown.
-func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
-	plan.settleVia(defaultVia())
-	if !plan.settle(r.Runtime) {
+// completePlan computes the attributes that the plan left unknown.
+func (r *holdLadderResource) completePlan(
+	ctx context.Context, plan *holdLadderModel, diags *diag.Diagnostics,
+) (rmqtopology.Objects, bool) {
+	plan.resolveSettingsVia(defaultSettingsVia())
+	if !plan.resolveForApply(r.Runtime) {
 		AddBrokerError(diags, "Could not apply the hold ladder", rmqchange.ErrConfigUnknown)
 		return rmqtopology.Objects{}, false
 	}
-	extra, _ := plan.extra(diags)
+	extra, _ := plan.extraArguments(diags)
 	objects, err := r.objects(ctx, plan, extra)
 	AddBrokerError(diags, "Invalid hold ladder", err)
 	if diags.HasError() {
 		return objects, false
 	}
-	r.fill(plan, objects, diags)
+	r.setComputed(plan, objects, diags)
 	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects,
 		diags)
 	AddBrokerError(diags, "Could not read the policies to merge", err)
@@ -169,30 +173,30 @@ func (r *holdLadderResource) finish(ctx context.Context, plan *holdLadderModel, 
 	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, ladderArguments(plan),
 		tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
-		computed := map[string]map[string]string{}
+		computedArgs := map[string]map[string]string{}
 		for _, q := range objects.Queues {
-			computed[q.Name] = q.Arguments.Canonical()
+			computedArgs[q.Name] = q.Arguments.Canonical()
 		}
-		plan.Arguments = argumentsMap(computed)
+		plan.Arguments = argumentsMap(computedArgs)
 	}
 	return objects, true
 }
 
 func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer ladderForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer ladderIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan holdLadderModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	objects, ok := r.completePlan(ctx, &plan, &resp.Diagnostics)
 	if !ok {
 		return
 	}
 	err := r.Runtime.CreateResource(ctx, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics), nil,
-		func(left []string) {
-			if len(left) > 0 {
-				plan.keepOnly(ctx, objects, left)
+		func(leftoverQueues []string) {
+			if len(leftoverQueues) > 0 {
+				plan.keepOnly(ctx, objects, leftoverQueues)
 			}
 			resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 		})
@@ -200,30 +204,30 @@ func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequ
 }
 
 // keepOnly reduces the state of a failed create to the queues that it left on the broker.
-func (m *holdLadderModel) keepOnly(ctx context.Context, objects rmqtopology.Objects, left []string) {
-	notLeft := func(name string, _ map[string]string) bool { return !slices.Contains(left, name) }
-	owned, policies := ladderArguments(m), argumentsByQueue(ctx, m.Policies)
-	maps.DeleteFunc(owned, notLeft)
-	maps.DeleteFunc(policies, notLeft)
-	refs := slices.DeleteFunc(objects.HoldRefs(), func(ref rmqtopology.HoldRef) bool { return notLeft(ref.Name, nil) })
-	m.Arguments, m.Policies, m.Queues = argumentsMap(owned), m.policiesOf(policies), holdRefList(refs)
+func (m *holdLadderModel) keepOnly(ctx context.Context, objects rmqtopology.Objects, leftoverQueues []string) {
+	isAbsent := func(name string, _ map[string]string) bool { return !slices.Contains(leftoverQueues, name) }
+	arguments, policies := ladderArguments(m), argumentsByQueue(ctx, m.Policies)
+	maps.DeleteFunc(arguments, isAbsent)
+	maps.DeleteFunc(policies, isAbsent)
+	refs := slices.DeleteFunc(objects.HoldRefs(), func(ref rmqtopology.HoldRef) bool { return isAbsent(ref.Name, nil) })
+	m.Arguments, m.Policies, m.Queues = argumentsMap(arguments), m.policiesOf(policies), holdRefList(refs)
 }
 
 func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer ladderForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer ladderIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state holdLadderModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	objects, ok := r.finish(ctx, &plan, &resp.Diagnostics)
+	objects, ok := r.completePlan(ctx, &plan, &resp.Diagnostics)
 	if !ok {
 		return
 	}
 	c := r.change(ctx, &plan, &state, objects, req.Private)
-	limit := defaultChangeTimeout + c.Before.Queues[len(c.Before.Queues)-1].Delay
-	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", limit))
+	defaultTimeout := defaultChangeTimeout + c.Before.Queues[len(c.Before.Queues)-1].Delay
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultTimeout))
 	defer cancel()
 	err := r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics))
 	if err == nil {
@@ -234,7 +238,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 }
 
 func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer ladderForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer ladderIdentity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state holdLadderModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -245,9 +249,9 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 		return
 	}
 	vhost := state.VHost.ValueString()
-	imported := state.Arguments.IsNull()
+	isImport := state.Arguments.IsNull()
 	if state.Delays.IsNull() {
-		found, err := r.recognise(ctx, admin, &state, &resp.Diagnostics)
+		found, err := r.importAttributes(ctx, admin, &state, &resp.Diagnostics)
 		AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
 		if err != nil {
 			return
@@ -257,34 +261,35 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 			return
 		}
 	}
-	owned, _ := r.objects(ctx, &state, nil) // an error is reported below
-	owned.Queues = rmqchange.NamedQueues(ownedQueues(&state))
-	unfinished, err := r.Runtime.ReadQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
+	ownedObjects, _ := r.objects(ctx, &state, nil) // an error is reported below
+	ownedObjects.Queues = rmqchange.NamedQueues(ownedQueues(&state))
+	isUnfinished, err := r.Runtime.ReadQueueProgress(ctx, vhost, ownedObjects, isImport, &resp.Diagnostics)
 	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
 	if err != nil {
 		return
 	}
 	// During a change a queue may be missing and its bindings elsewhere, so the state stays as it is.
-	if state.Migrating = migrating(unfinished); unfinished && !imported {
+	state.Migrating = migratingValue(isUnfinished)
+	if isUnfinished && !isImport {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 		return
 	}
-	live, err := rmqchange.ReadArguments(ctx, admin, vhost, ownedQueues(&state))
+	liveArgs, err := rmqchange.ReadArguments(ctx, admin, vhost, ownedQueues(&state))
 	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
 	if err != nil {
 		return
 	}
-	settings, copied := live, topology.Arguments(nil)
-	if imported && !state.custom() {
-		settings, copied, err = state.recogniseVia(ctx, admin, live)
+	settings, mergedSettings := liveArgs, topology.Arguments(nil)
+	if isImport && !state.isCustom() {
+		settings, mergedSettings, err = state.importSettingsVia(ctx, admin, liveArgs)
 		AddBrokerError(&resp.Diagnostics, "Could not import the hold ladder", err)
 		if err != nil {
 			return
 		}
 	}
 	policies, err := state.readPolicies(ctx, admin, ownedQueues(&state))
-	if len(live) == 0 {
-		warnOfLeftPolicies(&resp.Diagnostics, vhost, policies)
+	if len(liveArgs) == 0 {
+		warnOfOrphanedPolicies(&resp.Diagnostics, vhost, policies)
 		resp.State.RemoveResource(ctx)
 		return
 	}
@@ -292,14 +297,14 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	if err != nil {
 		return
 	}
-	state.Arguments, state.Policies = argumentsMap(live), state.policiesOf(policies)
+	state.Arguments, state.Policies = argumentsMap(liveArgs), state.policiesOf(policies)
 	objects, err := r.objects(ctx, &state, nil)
 	AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err)
 	if err != nil {
 		return
 	}
-	if imported && !state.custom() {
-		state.recogniseExtra(objects.Queues, settings, copied)
+	if isImport && !state.isCustom() {
+		state.importExtraArguments(objects.Queues, settings, mergedSettings)
 	}
 	exchanges, bindings, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
 	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
@@ -310,12 +315,13 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// recognise fills in the tiers of a ladder that is being imported.
-func (r *holdLadderResource) recognise(
+// importAttributes fills in the delays, shards and hold queues of a ladder that is being imported. It returns false if
+// the broker has no such ladder.
+func (r *holdLadderResource) importAttributes(
 	ctx context.Context, admin rmqchange.BrokerReader, state *holdLadderModel, diags *diag.Diagnostics,
 ) (bool, error) {
-	if state.custom() {
-		return r.recogniseCustom(ctx, admin, state)
+	if state.isCustom() {
+		return r.importCustomLadder(ctx, admin, state)
 	}
 	queues, err := rmqchange.LiveQueues(ctx, admin, state.VHost.ValueString())
 	if err != nil {
@@ -360,7 +366,7 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 	r.Runtime.CarryArguments(state.VHost.ValueString(), ladderArguments(&state))
 	request := rmqadmin.SafeDelete{
 		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: rmqchange.BindingsTo(objects.Bindings, queues...),
-		NotPointedAt: state.custom(), DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
+		NotPointedAt: state.isCustom(), DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}
 	deleteTarget(ctx, r.Runtime, "hold ladder", func(ctx context.Context, diags *diag.Diagnostics) error {
 		return deleteQueues(ctx, r.Runtime, &migrateModel{changeModel: state.changeModel}, request, objects.Exchanges, diags)
@@ -368,16 +374,16 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 }
 
 func (r *holdLadderResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer ladderForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer ladderIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}
 	m := holdLadderModel{
 		partModel: nullPart(), Delays: types.ListNull(types.StringType), Queues: types.ListNull(holdRefType),
 		Arguments: types.MapNull(queueArgumentsType), Policies: types.MapNull(queueArgumentsType), AcknowledgeWarnings: types.SetNull(types.StringType),
-		changeModel: nullChange("update"),
+		changeModel: nullChangeModel("update"),
 	}
-	id, topic, err := m.importPart(ladderForm.ImportText(ctx, req, &resp.Diagnostics), "delays")
+	id, topic, err := m.importPart(ladderIdentity.ImportText(ctx, req, &resp.Diagnostics), "delays")
 	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
 	if err != nil {
 		return

@@ -51,7 +51,7 @@ func (r *topicResource) ValidateConfig(ctx context.Context, req resource.Validat
 	var config topicModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	if !resp.Diagnostics.HasError() {
-		config.refuseDelaysTwice(ctx, &resp.Diagnostics)
+		config.refuseConflictingDelays(ctx, &resp.Diagnostics)
 	}
 }
 
@@ -64,8 +64,10 @@ func topicQueues(ctx context.Context, m *topicModel) []string {
 	return queues
 }
 
-// fill sets the computed attributes that follow from the configuration alone, and returns the topic's objects.
-func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopology.Spec, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
+// setComputed sets the computed attributes that follow from the configuration alone, and returns the topic's objects.
+func (r *topicResource) setComputed(
+	ctx context.Context, m *topicModel, spec rmqtopology.Spec, diags *diag.Diagnostics,
+) (rmqtopology.Objects, bool) {
 	objects, err := spec.BuildWorkQueue()
 	if err != nil {
 		AddBrokerError(diags, "Invalid topic", err)
@@ -80,23 +82,25 @@ func (r *topicResource) fill(ctx context.Context, m *topicModel, spec rmqtopolog
 	m.QueueType = types.StringValue(string(objects.Queues[0].Type))
 	m.Park = types.StringValue(string(manifest.Park))
 	m.Exchanges = tfutil.StringSet(rmqchange.ExchangeNames(objects.Exchanges))
-	home, err := m.home()
+	requiredBindings, err := m.conventionBindings()
 	if err != nil {
 		AddBrokerError(diags, "Invalid topic", err)
 		return objects, false
 	}
-	m.HomeBindings = homeBindings(home, home)
+	m.HomeBindings = homeBindings(requiredBindings, requiredBindings)
 	m.Manifest = tfutil.ManifestValue(manifest, m.Paused)
-	m.Retry = m.retryWith(ctx, manifest.Retry, diags)
+	m.Retry = m.retryWithDefaults(ctx, manifest.Retry, diags)
 	return objects, !diags.HasError()
 }
 
-// finish computes the attributes that the plan left unknown.
-func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, diags *diag.Diagnostics) (rmqtopology.Objects, bool) {
-	arguments, shards, planned := plan.Arguments, plan.ShardArguments, plan.shown(ctx)
-	plan.takeConfigured(config)
-	plan.settleVia(plan.defaultVia(ctx))
-	if !plan.settle(r.Runtime) {
+// completePlan computes the attributes that the plan left unknown.
+func (r *topicResource) completePlan(
+	ctx context.Context, plan, config *topicModel, diags *diag.Diagnostics,
+) (rmqtopology.Objects, bool) {
+	arguments, shardArguments, plannedArgs := plan.Arguments, plan.ShardArguments, plan.queueArguments(ctx)
+	plan.resetToConfig(config)
+	plan.resolveSettingsVia(plan.defaultSettingsVia(ctx))
+	if !plan.resolveForApply(r.Runtime) {
 		AddBrokerError(diags, "Could not apply the topic", rmqchange.ErrConfigUnknown)
 		return rmqtopology.Objects{}, false
 	}
@@ -106,7 +110,7 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 	if diags.HasError() {
 		return rmqtopology.Objects{}, false
 	}
-	objects, ok := r.fill(ctx, plan, spec, diags)
+	objects, ok := r.setComputed(ctx, plan, spec, diags)
 	if !ok || !checkSupport(ctx, admin, spec, true, diags) {
 		return objects, false
 	}
@@ -116,69 +120,70 @@ func (r *topicResource) finish(ctx context.Context, plan, config *topicModel, di
 	if diags.HasError() {
 		return objects, false
 	}
-	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, planned,
+	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, plannedArgs,
 		tfutil.StringsOf(ctx, plan.IgnoreArguments))
-	computed := map[string]map[string]string{}
+	computedArgs := map[string]map[string]string{}
 	for _, q := range objects.Queues {
-		computed[q.Name] = q.Arguments.Canonical()
+		computedArgs[q.Name] = q.Arguments.Canonical()
 	}
-	plan.show(computed)
-	plan.showPolicies(plannedPolicies(objects.Queues))
+	plan.setQueueArguments(computedArgs)
+	plan.setQueuePolicies(plannedPolicies(objects.Queues))
 	if !arguments.IsUnknown() {
 		plan.Arguments = arguments
 	}
-	if !shards.IsUnknown() {
-		plan.ShardArguments = shards
+	if !shardArguments.IsUnknown() {
+		plan.ShardArguments = shardArguments
 	}
 	return objects, true
 }
 
-// checkSupport refuses a topic that the broker does not support. must makes an unreachable broker an error.
+// checkSupport refuses a topic that the broker does not support. An unreachable broker is an error only if
+// requireBroker is true.
 func checkSupport(
-	ctx context.Context, admin *rmqadmin.Client, spec rmqtopology.Spec, must bool, diags *diag.Diagnostics,
+	ctx context.Context, admin *rmqadmin.Client, spec rmqtopology.Spec, requireBroker bool, diags *diag.Diagnostics,
 ) bool {
 	broker, err := admin.Ping(ctx)
 	if err != nil {
-		if must {
+		if requireBroker {
 			AddBrokerError(diags, "Could not read the broker's capabilities", err)
 		}
-		return !must
+		return !requireBroker
 	}
-	at, err := checkCapabilities(broker, spec)
+	attrPath, err := checkCapabilities(broker, spec)
 	if err != nil {
-		diags.AddAttributeError(at, "The broker does not support the topic", tfutil.Sentence(err))
+		diags.AddAttributeError(attrPath, "The broker does not support the topic", tfutil.Sentence(err))
 	}
 	return err == nil
 }
 
 func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer topicIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, config topicModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	objects, ok := r.finish(ctx, &plan, &config, &resp.Diagnostics)
+	objects, ok := r.completePlan(ctx, &plan, &config, &resp.Diagnostics)
 	if !ok {
 		return
 	}
-	shared, err := r.missingFailureRoutes(ctx, plan.Manifest.ValueString())
+	ownRoutes, err := r.missingFailureRoutes(ctx, plan.Manifest.ValueString())
 	if err != nil {
 		r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the topic", err)
 		return
 	}
-	objects = withRoutes(objects, shared)
+	objects = withRoutes(objects, ownRoutes)
 	err = r.Runtime.CreateResource(ctx, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics),
-		plan.uses(ctx), func([]string) {
+		plan.referencedQueues(ctx), func([]string) {
 			resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-			setSharedRoutes(ctx, resp.Private, shared, &resp.Diagnostics)
+			setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
 		})
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the topic", err)
 }
 
 func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer topicForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer topicIdentity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state topicModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -188,36 +193,37 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if !ok {
 		return
 	}
-	vhost, imported := state.VHost.ValueString(), state.Arguments.IsNull()
+	vhost, isImport := state.VHost.ValueString(), state.Arguments.IsNull()
 	r.Runtime.See(rmqchange.QueueKeys(vhost, state.workQueues())...)
-	tfutil.NoteImported(ctx, imported, resp)
-	if imported {
-		err := r.recogniseShards(ctx, admin, &state)
+	tfutil.NoteImported(ctx, isImport, resp)
+	if isImport {
+		err := r.importShards(ctx, admin, &state)
 		AddBrokerError(&resp.Diagnostics, "Could not import the topic", err)
 		if err != nil {
 			return
 		}
 	}
-	shown, err := rmqchange.ReadArguments(ctx, admin, vhost, state.workQueues())
+	liveArgs, err := rmqchange.ReadArguments(ctx, admin, vhost, state.workQueues())
 	AddBrokerError(&resp.Diagnostics, "Could not read the topic", err)
 	if err != nil {
 		return
 	}
-	owned, _ := state.routes(ctx) // an import may not have enough yet, and an error is reported below
-	owned.Queues = rmqchange.NamedQueues(state.workQueues())
-	unfinished, err := r.Runtime.ReadQueueProgress(ctx, vhost, owned, imported, &resp.Diagnostics)
+	ownedObjects, _ := state.baseObjects(ctx) // an imported state may be incomplete; an error is reported below
+	ownedObjects.Queues = rmqchange.NamedQueues(state.workQueues())
+	isUnfinished, err := r.Runtime.ReadQueueProgress(ctx, vhost, ownedObjects, isImport, &resp.Diagnostics)
 	AddBrokerError(&resp.Diagnostics, "Could not read the topic", err)
 	if err != nil {
 		return
 	}
 	// During a change the queue may be missing and its bindings elsewhere, so the state stays as it is.
-	if state.Migrating = migrating(unfinished); unfinished && !imported {
+	state.Migrating = migratingValue(isUnfinished)
+	if isUnfinished && !isImport {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 		return
 	}
 	policies, err := state.readPolicies(ctx, admin, state.workQueues())
-	if len(shown) == 0 {
-		warnOfLeftPolicies(&resp.Diagnostics, vhost, policies)
+	if len(liveArgs) == 0 {
+		warnOfOrphanedPolicies(&resp.Diagnostics, vhost, policies)
 		resp.State.RemoveResource(ctx)
 		return
 	}
@@ -225,21 +231,21 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if err != nil {
 		return
 	}
-	if imported {
-		err := r.recognise(ctx, admin, &state, shown)
+	if isImport {
+		err := r.importAttributes(ctx, admin, &state, liveArgs)
 		AddBrokerError(&resp.Diagnostics, "Could not import the topic", err)
 		if err != nil {
 			return
 		}
 	}
-	state.show(shown)
-	state.showPolicies(policies)
-	objects, err := state.routes(ctx)
+	state.setQueueArguments(liveArgs)
+	state.setQueuePolicies(policies)
+	objects, err := state.baseObjects(ctx)
 	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
 	if err != nil {
 		return
 	}
-	exchanges, found, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
+	exchanges, liveBindings, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
 	AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
 	if err != nil {
 		return
@@ -248,10 +254,10 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		// An imported topic may lack settings that only its configuration has, such as its delays. The plan then computes the
 		// rest.
 		if spec, _ := state.spec(ctx, &resp.Diagnostics); spec.Validate() == nil {
-			r.fill(ctx, &state, spec, &resp.Diagnostics)
+			r.setComputed(ctx, &state, spec, &resp.Diagnostics)
 		}
 	}
-	home, err := state.home()
+	requiredBindings, err := state.conventionBindings()
 	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
 	if err != nil {
 		return
@@ -261,15 +267,15 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if err != nil {
 		return
 	}
-	state.Exchanges, state.HomeBindings = tfutil.StringSet(exchanges), homeBindings(home, found)
+	state.Exchanges, state.HomeBindings = tfutil.StringSet(exchanges), homeBindings(requiredBindings, liveBindings)
 	if !state.Bindings.IsNull() {
-		state.Bindings = bindingSet(rmqchange.Present(state.bindings(), found))
+		state.Bindings = bindingSet(rmqchange.Present(state.bindings(), liveBindings))
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
 func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer topicIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if tfutil.ApplyPause(req, resp) {
 		return
 	}
@@ -280,24 +286,24 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	objects, ok := r.finish(ctx, &plan, &config, &resp.Diagnostics)
+	objects, ok := r.completePlan(ctx, &plan, &config, &resp.Diagnostics)
 	if !ok {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultChangeTimeout))
 	defer cancel()
 	c := plan.change(ctx, &state, objects, req.Private)
-	var shared []rmqtopology.Binding
+	var ownRoutes []rmqtopology.Binding
 	err := r.checkShards(ctx, c, &state)
 	if err == nil {
-		shared, err = r.bindFailureQueues(ctx, plan.Manifest.ValueString(), &c, resp)
+		ownRoutes, err = r.bindFailureQueues(ctx, plan.Manifest.ValueString(), &c, resp)
 	}
 	if err == nil {
 		err = r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics))
 	}
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		setSharedRoutes(ctx, resp.Private, shared, &resp.Diagnostics)
+		setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
 		err = r.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the topic", err)
@@ -308,11 +314,13 @@ func (m *topicModel) change(
 	ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqchange.Change {
 	c := newChange(ctx, &m.partModel, &m.changeModel, &state.changeModel, m.migrates())
-	c.After, c.Have, c.Uses = after, state.shown(ctx), slices.Concat(m.uses(ctx), state.uses(ctx))
-	if c.Before, _ = state.routes(ctx); len(c.Before.Queues) == 0 { // Read reports an invalid state
+	c.After, c.Have, c.Uses = after, state.queueArguments(ctx),
+		slices.Concat(m.referencedQueues(ctx), state.referencedQueues(ctx))
+	c.Before, _ = state.baseObjects(ctx)
+	if len(c.Before.Queues) == 0 { // Read reports an invalid state
 		c.Before.Queues = rmqchange.NamedQueues(state.workQueues())
 	}
-	if tfutil.WasImported(ctx, private) || m.custom() && !state.custom() { // see warnOfKeptBindings
+	if tfutil.WasImported(ctx, private) || m.isCustom() && !state.isCustom() { // see warnOfKeptBindings
 		c.Before.Exchanges, c.Before.Bindings = nil, state.bindings()
 		if tfutil.WasImported(ctx, private) {
 			c.KeepRoutes()
@@ -322,8 +330,8 @@ func (m *topicModel) change(
 	return c
 }
 
-// uses returns the topic's dead-letter, parked and hold queues.
-func (m *topicModel) uses(ctx context.Context) []string {
+// referencedQueues returns the names of the topic's work, dead-letter, parked and hold queues.
+func (m *topicModel) referencedQueues(ctx context.Context) []string {
 	return append(topicQueues(ctx, m), m.DeadLetterQueue.ValueString(), m.ParkedQueue.ValueString())
 }
 
@@ -333,13 +341,13 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	objects, err := state.routes(ctx)
+	objects, err := state.baseObjects(ctx)
 	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
 	if err != nil {
 		return
 	}
-	r.Runtime.CarryArguments(state.VHost.ValueString(), state.shown(ctx))
-	sources, err := sourcesOf(ctx, r.Runtime, &state)
+	r.Runtime.CarryArguments(state.VHost.ValueString(), state.queueArguments(ctx))
+	sources, err := deadLetterSources(ctx, r.Runtime, &state)
 	if err == nil {
 		err = deleteQueues(ctx, r.Runtime, &state.migrateModel, rmqadmin.SafeDelete{
 			VHost: state.VHost.ValueString(), Queues: state.workQueues(), AlsoEmpty: append(topicQueues(ctx, &state)[len(state.workQueues()):], sources...),

@@ -21,7 +21,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// settingsViaAttributes returns settings_via and merge_policy, which every queue resource has.
+// settingsViaAttributes returns settings_via and merge_policy, which every queue resource has. With settings_via =
+// "policy", each queue's settings go into a policy that matches only that queue, called the queue's own policy.
 func settingsViaAttributes(object string) map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"settings_via": schema.StringAttribute{
@@ -44,27 +45,28 @@ const policyDescription = "as canonical JSON, by key: `name`, `pattern`, `apply-
 	"Drift is corrected in place; with `merge_policy`, the value is known only after an apply that changes the resource. " +
 	"Null with `settings_via = \"arguments\"`."
 
-func policyAttribute(of string) schema.Attribute {
+func policyAttribute(object string) schema.Attribute {
 	return schema.MapAttribute{
 		Computed: true, ElementType: types.StringType,
-		MarkdownDescription: "With `settings_via = \"policy\"`, the policy of " + of + " " + policyDescription,
+		MarkdownDescription: "With `settings_via = \"policy\"`, the policy of " + object + " " + policyDescription,
 	}
 }
 
-func policiesAttribute(of string) schema.Attribute {
+func policiesAttribute(object string) schema.Attribute {
 	return schema.MapAttribute{
 		Computed: true, ElementType: queueArgumentsType,
-		MarkdownDescription: "With `settings_via = \"policy\"`, the policy of every " + of + ", by queue, " + policyDescription,
+		MarkdownDescription: "With `settings_via = \"policy\"`, the policy of every " + object + ", by queue, " +
+			policyDescription,
 	}
 }
 
-// viaPolicy reports whether the settings of the resource's queues are in policies.
-func (m *partModel) viaPolicy() bool {
+// usesPolicy reports whether the settings of the resource's queues are in policies.
+func (m *partModel) usesPolicy() bool {
 	return m.SettingsVia.ValueString() == string(rmqtopology.ViaPolicy)
 }
 
-// planVia fills in settings_via from the configuration, or else the state, or else the default.
-func (m *partModel) planVia(config, state *partModel, fallback types.String) {
+// planSettingsVia fills in settings_via from the configuration, or else the state, or else the default.
+func (m *partModel) planSettingsVia(config, state *partModel, fallback types.String) {
 	switch {
 	case !config.SettingsVia.IsNull():
 		m.SettingsVia = config.SettingsVia
@@ -75,15 +77,15 @@ func (m *partModel) planVia(config, state *partModel, fallback types.String) {
 	}
 }
 
-// settleVia is planVia for an apply.
-func (m *partModel) settleVia(fallback types.String) {
+// resolveSettingsVia sets settings_via to its default during an apply, if the plan left it unknown.
+func (m *partModel) resolveSettingsVia(fallback types.String) {
 	if m.SettingsVia.IsUnknown() {
 		m.SettingsVia = fallback
 	}
 }
 
-// defaultVia is the default of settings_via for a resource without a retry strategy.
-func defaultVia() types.String { return types.StringValue(string(rmqtopology.ViaArguments)) }
+// defaultSettingsVia is the default of settings_via for a resource without a retry strategy.
+func defaultSettingsVia() types.String { return types.StringValue(string(rmqtopology.ViaArguments)) }
 
 // withPolicies applies settings_via and merge_policy to the queues. It reads other policies only for a merge, and once
 // in a run.
@@ -91,7 +93,7 @@ func withPolicies(
 	ctx context.Context, rt *Runtime, m *partModel, acknowledged []string, objects rmqtopology.Objects,
 	diags *diag.Diagnostics,
 ) (rmqtopology.Objects, error) {
-	if !m.viaPolicy() {
+	if !m.usesPolicy() {
 		return objects, nil
 	}
 	objects = objects.ViaPolicy()
@@ -109,15 +111,16 @@ func withPolicies(
 	}
 	var texts []string
 	for i, q := range objects.Queues {
-		others := q.Others(policies, "")
-		merged, kept, err := q.Merge(others)
+		otherPolicies := q.Others(policies, "")
+		mergedQueue, conflicts, err := q.Merge(otherPolicies)
 		if err != nil {
 			diags.AddAttributeError(path.Root("merge_policy"), "A policy cannot be merged", fmt.Sprintf("In vhost %q %s.", vhost, err))
 			return objects, nil
 		}
-		objects.Queues[i] = merged
-		for _, d := range kept {
-			texts = append(texts, fmt.Sprintf("  queue %q: %s sets %s to %s, and the queue's own policy keeps %s", q.Name, others[0], d.Key, d.Live, d.Want))
+		objects.Queues[i] = mergedQueue
+		for _, d := range conflicts {
+			texts = append(texts, fmt.Sprintf("  queue %q: %s sets %s to %s, and the queue's own policy keeps %s", q.Name,
+				otherPolicies[0], d.Key, d.Live, d.Want))
 		}
 	}
 	if len(texts) > 0 && !slices.Contains(acknowledged, rmqchange.WarningPolicy) {
@@ -128,82 +131,85 @@ func withPolicies(
 	return objects, nil
 }
 
-// mergesLater reports whether the plan must leave the queues' own policies unknown. They copy other policies, which may
-// change before the apply, and Terraform rejects a result that differs from the plan. An unchanged resource is not
+// mergesAtApply reports whether the plan must leave the queues' own policies unknown. They copy other policies, which
+// may change before the apply, and Terraform rejects a result that differs from the plan. An unchanged resource is not
 // written, so its policies stay known.
-func (m *partModel) mergesLater(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) bool {
-	if !m.viaPolicy() || !m.MergePolicy.ValueBool() {
+func (m *partModel) mergesAtApply(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) bool {
+	if !m.usesPolicy() || !m.MergePolicy.ValueBool() {
 		return false
 	}
 	if req.State.Raw.IsNull() {
 		return true
 	}
-	var planned, state types.Object // unlike raw values, these compare sets without order
-	resp.Diagnostics.Append(resp.Plan.Get(ctx, &planned)...)
+	var plan, state types.Object // unlike raw values, these compare sets without order
+	resp.Diagnostics.Append(resp.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	for name, value := range planned.Attributes() {
+	for name, value := range plan.Attributes() {
 		// A number from a state file can differ in its last bits, so compare its text too.
-		if have := state.Attributes()[name]; !value.Equal(have) && value.String() != have.String() {
+		if stateValue := state.Attributes()[name]; !value.Equal(stateValue) && value.String() != stateValue.String() {
 			return true
 		}
 	}
 	return false
 }
 
-// planPolicies plans the queues' own policies. have has the policies in the state, or is nil if there is nothing to
-// compare with.
+// planPolicies plans the queues' own policies. statePolicies has the policies in the state, or is nil if there is
+// nothing to compare with.
 func planPolicies(
-	ctx context.Context, rt *Runtime, m *partModel, queues []rmqtopology.Queue, have map[string]map[string]string,
+	ctx context.Context, rt *Runtime, m *partModel, queues []rmqtopology.Queue, statePolicies map[string]map[string]string,
 	diags *diag.Diagnostics,
 ) map[string]map[string]string {
-	planned := plannedPolicies(queues)
+	policies := plannedPolicies(queues)
 	var texts []string
-	differ, fresh, delays := "", false, false
+	firstChangedPolicy, createsPolicy, changesDelay := "", false, false
 	for _, q := range queues {
-		if have == nil {
-			fresh = fresh || q.Policy != nil
+		if statePolicies == nil {
+			createsPolicy = createsPolicy || q.Policy != nil
 			continue
 		}
-		if differences := rmqtopology.DiffPolicy(q.Policy, have[q.Name]); len(differences) > 0 {
+		if differences := rmqtopology.DiffPolicy(q.Policy, statePolicies[q.Name]); len(differences) > 0 {
 			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, rmqchange.DescribeDifferences(differences)))
-			refuseDropped(ctx, rt, m, q, diags)
-			delays = delays || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
-			if differ == "" {
-				differ = rmqtopology.OwnPolicyName(q.Name)
+			refuseLossyPolicy(ctx, rt, m, q, diags)
+			changesDelay = changesDelay || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
+			if firstChangedPolicy == "" {
+				firstChangedPolicy = rmqtopology.OwnPolicyName(q.Name)
 			}
 		}
 	}
 	if len(texts) > 0 {
-		fate := "Apply updates it in place and keeps the queue's messages."
+		effect := "Apply updates it in place and keeps the queue's messages."
 		switch {
-		case !m.viaPolicy():
-			fate = "Apply deletes it, because the queue's settings are in its arguments."
-		case delays:
-			fate += " Existing messages keep their old delay, and newer messages wait behind them."
+		case !m.usesPolicy():
+			effect = "Apply deletes it, because the queue's settings are in its arguments."
+		case changesDelay:
+			effect += " Existing messages keep their old delay, and newer messages wait behind them."
 		}
-		diags.AddAttributeWarning(path.Root("settings_via"), fmt.Sprintf("Policy %q differs from the configuration", differ), fate+"\n"+strings.Join(texts, "\n"))
+		diags.AddAttributeWarning(path.Root("settings_via"),
+			fmt.Sprintf("Policy %q differs from the configuration", firstChangedPolicy), effect+"\n"+strings.Join(texts, "\n"))
 	}
-	if client, err := rt.ReachableClient(); err == nil && (fresh || len(texts) > 0) && !rt.Applying.Load() {
-		may, err := client.MayWritePolicies(ctx)
-		if err == nil && !may && !rt.PlansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags) {
+	if client, err := rt.ReachableClient(); err == nil && (createsPolicy || len(texts) > 0) && !rt.Applying.Load() {
+		mayWrite, err := client.MayWritePolicies(ctx)
+		if err == nil && !mayWrite && !rt.PlansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags) {
 			diags.AddAttributeError(path.Root("settings_via"), "Policies cannot be written",
 				tfutil.Sentence(rmqchange.ErrNoPolicymaker))
 		}
 	}
-	return planned
+	return policies
 }
 
-// refuseDropped refuses a change of a queue's own policy that would drop messages.
-func refuseDropped(ctx context.Context, rt *Runtime, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
+// refuseLossyPolicy refuses a change of a queue's own policy that would drop messages.
+func refuseLossyPolicy(ctx context.Context, rt *Runtime, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
 	view, err := rt.View()
 	if err != nil || rt.Applying.Load() {
 		return
 	}
 	depth := rmqadmin.Depth{Queue: q.Name, Exists: true, Known: true}
 	count := func(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error) {
-		held, err := view.Held(ctx, vhost, queues)
-		if len(held) > 0 {
-			depth = held[0]
+		depths, err := view.Held(ctx, vhost, queues)
+		if len(depths) > 0 {
+			depth = depths[0]
 		}
 		return []rmqadmin.Depth{depth}, err
 	}
@@ -223,20 +229,20 @@ func refuseDropped(ctx context.Context, rt *Runtime, m *partModel, q rmqtopology
 }
 
 // policyOf returns the policy attribute of a resource with one queue.
-func (m *partModel) policyOf(shown map[string]map[string]string, queue string) types.Map {
-	policy, ok := shown[queue]
-	if !ok && !m.viaPolicy() {
+func (m *partModel) policyOf(byQueue map[string]map[string]string, queue string) types.Map {
+	policy, ok := byQueue[queue]
+	if !ok && !m.usesPolicy() {
 		return types.MapNull(types.StringType)
 	}
 	return tfutil.StringMap(policy)
 }
 
 // policiesOf returns the policies attribute of a resource with several queues.
-func (m *partModel) policiesOf(shown map[string]map[string]string) types.Map {
-	if len(shown) == 0 && !m.viaPolicy() {
+func (m *partModel) policiesOf(byQueue map[string]map[string]string) types.Map {
+	if len(byQueue) == 0 && !m.usesPolicy() {
 		return types.MapNull(queueArgumentsType)
 	}
-	return argumentsMap(shown)
+	return argumentsMap(byQueue)
 }
 
 // readPolicies reads the queues' own policies, and fills in settings_via if an old state lacks it. If the settings are
@@ -245,10 +251,10 @@ func (m *partModel) readPolicies(
 	ctx context.Context, admin rmqchange.BrokerReader, queues []string,
 ) (map[string]map[string]string, error) {
 	if m.SettingsVia.IsNull() {
-		m.SettingsVia = defaultVia()
+		m.SettingsVia = defaultSettingsVia()
 	}
 	policies, err := admin.Policies(ctx, m.VHost.ValueString())
-	if err != nil && m.viaPolicy() {
+	if err != nil && m.usesPolicy() {
 		return nil, err
 	}
 	return ownPolicies(policies, queues), nil
@@ -256,28 +262,28 @@ func (m *partModel) readPolicies(
 
 // plannedPolicies returns the queues' wanted policies, as the state stores them.
 func plannedPolicies(queues []rmqtopology.Queue) map[string]map[string]string {
-	shown := map[string]map[string]string{}
+	byQueue := map[string]map[string]string{}
 	for _, q := range queues {
 		if q.Policy != nil {
-			shown[q.Name] = q.Policy.Canonical()
+			byQueue[q.Name] = q.Policy.Canonical()
 		}
 	}
-	return shown
+	return byQueue
 }
 
 // ownPolicies returns the queues' own live policies, as the state stores them.
 func ownPolicies(policies []rmqtopology.Policy, queues []string) map[string]map[string]string {
-	shown := map[string]map[string]string{}
+	byQueue := map[string]map[string]string{}
 	for _, name := range queues {
-		if own := rmqtopology.OwnPolicy(name, policies); own != nil {
-			shown[name] = own.Canonical()
+		if ownPolicy := rmqtopology.OwnPolicy(name, policies); ownPolicy != nil {
+			byQueue[name] = ownPolicy.Canonical()
 		}
 	}
-	return shown
+	return byQueue
 }
 
-// warnOfLeftPolicies warns of policies whose queues no longer exist.
-func warnOfLeftPolicies(diags *diag.Diagnostics, vhost string, policies map[string]map[string]string) {
+// warnOfOrphanedPolicies warns of policies whose queues no longer exist.
+func warnOfOrphanedPolicies(diags *diag.Diagnostics, vhost string, policies map[string]map[string]string) {
 	for _, queue := range slices.Sorted(maps.Keys(policies)) {
 		name := rmqtopology.OwnPolicyName(queue)
 		diags.AddWarning(fmt.Sprintf("Policy %q belongs to a deleted queue", name),
@@ -286,39 +292,39 @@ func warnOfLeftPolicies(diags *diag.Diagnostics, vhost string, policies map[stri
 	}
 }
 
-// recogniseVia infers settings_via during an import. It returns the queues' arguments, combined with the settings of
-// their own policies. copied has the settings that may have been merged from another policy.
-func (m *partModel) recogniseVia(
-	ctx context.Context, admin rmqchange.BrokerReader, shown map[string]map[string]string,
-) (settings map[string]map[string]string, copied topology.Arguments, err error) {
+// importSettingsVia infers settings_via during an import. It returns the queues' arguments, combined with the settings
+// of their own policies. mergedSettings has the settings that may have been merged from another policy.
+func (m *partModel) importSettingsVia(
+	ctx context.Context, admin rmqchange.BrokerReader, liveArgs map[string]map[string]string,
+) (settings map[string]map[string]string, mergedSettings topology.Arguments, err error) {
 	policies, err := admin.Policies(ctx, m.VHost.ValueString())
 	if err != nil {
 		return nil, nil, err
 	}
 	settings = map[string]map[string]string{}
-	for name, arguments := range shown {
+	for name, arguments := range liveArgs {
 		settings[name] = arguments
-		own := rmqtopology.OwnPolicy(name, policies)
+		ownPolicy := rmqtopology.OwnPolicy(name, policies)
 		live := rmqchange.ParseMirror(name, arguments)
 		q := rmqtopology.Queue{Name: name, Type: live.Type}
-		if own == nil || len(q.Policies([]rmqtopology.Policy{*own}, "")) == 0 {
+		if ownPolicy == nil || len(q.Policies([]rmqtopology.Policy{*ownPolicy}, "")) == 0 {
 			continue
 		}
 		m.SettingsVia = types.StringValue(string(rmqtopology.ViaPolicy))
 		settings[name] = maps.Clone(arguments)
-		maps.Copy(settings[name], own.Over(live.Arguments).Canonical())
-		if others := q.Others(policies, ""); len(others) > 0 && !others[0].MayMatch(q) {
-			m.MergePolicy, copied = types.BoolValue(true), others[0].Over(nil)
+		maps.Copy(settings[name], ownPolicy.Over(live.Arguments).Canonical())
+		if otherPolicies := q.Others(policies, ""); len(otherPolicies) > 0 && !otherPolicies[0].MayMatch(q) {
+			m.MergePolicy, mergedSettings = types.BoolValue(true), otherPolicies[0].Over(nil)
 		}
 	}
-	return settings, copied, nil
+	return settings, mergedSettings, nil
 }
 
-// policyUnknown returns the value of a policy attribute that depends on unknown values. It is null if the settings are
-// in arguments.
-func (m *partModel) policyUnknown(of attr.Type) types.Map {
-	if !m.SettingsVia.IsUnknown() && !m.viaPolicy() {
-		return types.MapNull(of)
+// unknownPolicyValue returns the value of a policy attribute that depends on unknown values. It is null if the
+// settings are in arguments.
+func (m *partModel) unknownPolicyValue(elementType attr.Type) types.Map {
+	if !m.SettingsVia.IsUnknown() && !m.usesPolicy() {
+		return types.MapNull(elementType)
 	}
-	return types.MapUnknown(of)
+	return types.MapUnknown(elementType)
 }

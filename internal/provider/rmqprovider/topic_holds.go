@@ -29,7 +29,7 @@ func (m *topicModel) holdRefs(ctx context.Context) []holdRefModel {
 	return refs
 }
 
-// route is nil if the element states none.
+// route returns the exchange and routing key that retries are published with, or nil if neither is configured.
 func (m holdRefModel) route() *topology.ManifestRoute {
 	if m.Exchange.IsNull() && m.RoutingKey.IsNull() {
 		return nil

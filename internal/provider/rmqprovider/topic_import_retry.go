@@ -11,20 +11,20 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// recogniseRetry gives an imported topic a retry policy if the default is invalid for it. The broker does not know how
+// inferRetry gives an imported topic a retry policy if the default is invalid for it. The broker does not know how
 // often consumers retry. So the first policy that fits the live queues is chosen: the generated configuration is then
 // valid, and shows the settings to review.
-func (m *topicModel) recogniseRetry(ctx context.Context) {
+func (m *topicModel) inferRetry(ctx context.Context) {
 	if m.DeadLetterQueue.IsNull() {
 		m.AllowMessageLoss = types.BoolValue(true) // the live topic already loses its failed messages
 	}
 	if !m.Retry.IsNull() {
 		return
 	}
-	tiers := 0
+	tierCount := 0
 	for _, ref := range m.holdRefs(ctx) {
 		if ref.Shard.ValueInt64() == 0 {
-			tiers++
+			tierCount++
 		}
 	}
 	for _, policy := range []struct {
@@ -34,17 +34,18 @@ func (m *topicModel) recogniseRetry(ctx context.Context) {
 		{"", topology.DefaultMaxRetries},
 		{topology.Republish, topology.DefaultMaxRetries},
 		// Some conventions have one hold queue for each attempt.
-		{"", tiers},
-		{topology.Republish, tiers},
+		{"", tierCount},
+		{topology.Republish, tierCount},
 		{"", 0},
 	} {
-		tried := *m
+		candidate := *m
 		if policy.strategy != "" || policy.maxRetries != topology.DefaultMaxRetries {
-			tried.Retry = retryObject(policy.strategy, policy.maxRetries)
+			candidate.Retry = retryObject(policy.strategy, policy.maxRetries)
 		}
-		var unsaid diag.Diagnostics
-		if spec, known := tried.spec(ctx, &unsaid); known && !unsaid.HasError() && spec.Validate() == nil {
-			m.Retry = tried.Retry
+		var candidateDiags diag.Diagnostics
+		if spec, known := candidate.spec(ctx, &candidateDiags); known && !candidateDiags.HasError() &&
+			spec.Validate() == nil {
+			m.Retry = candidate.Retry
 			return
 		}
 	}
@@ -59,9 +60,9 @@ func retryObject(strategy topology.Strategy, maxRetries int) types.Object {
 	})
 }
 
-// delaysOf returns the hold queues' delays in the form of retry.delays. It is null if there are none, or if a delay is
-// unknown.
-func (m *topicModel) delaysOf() types.List {
+// holdDelays returns the hold queues' delays in the form of retry.delays. It is null if there are none, or if a delay
+// is unknown.
+func (m *topicModel) holdDelays() types.List {
 	var delays []attr.Value
 	for _, ref := range m.holdRefs(context.Background()) {
 		if ref.Shard.ValueInt64() == 0 {

@@ -68,13 +68,14 @@ type bindingModel struct {
 	RoutingKey types.String `tfsdk:"routing_key"`
 }
 
-// takeConfigured resets the optional computed attributes, except the identity, to their configured values.
-func (m *topicModel) takeConfigured(config *topicModel) {
+// resetToConfig resets the optional computed attributes, except the identity, to their configured values.
+func (m *topicModel) resetToConfig(config *topicModel) {
 	m.QueueType, m.Park, m.Retry = config.QueueType, config.Park, config.Retry
 }
 
-// unknown marks the computed attributes that are not configured as unknown, except the queues' arguments and policies.
-func (m *topicModel) unknown(ctx context.Context) {
+// markComputedUnknown marks the computed attributes that are not configured as unknown, except the queues' arguments
+// and policies.
+func (m *topicModel) markComputedUnknown(ctx context.Context) {
 	m.ID, m.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
 	if m.QueueType.IsNull() {
 		m.QueueType = types.StringUnknown()
@@ -82,22 +83,22 @@ func (m *topicModel) unknown(ctx context.Context) {
 	if m.Park.IsNull() {
 		m.Park = types.StringUnknown()
 	}
-	m.Retry = m.retryUnknown(ctx)
+	m.Retry = m.retryWithUnknowns(ctx)
 	m.HomeBindings = types.SetUnknown(bindingType)
 	m.Manifest = types.StringUnknown()
 }
 
-// retryNotComputed lists the attributes of retry that stay null if they are not configured.
-var retryNotComputed = []string{"delay_min", "delay_max", "last_delay_repeats", "give_up_after"}
+// nonComputedRetryAttrs lists the attributes of retry that stay null if they are not configured.
+var nonComputedRetryAttrs = []string{"delay_min", "delay_max", "last_delay_repeats", "give_up_after"}
 
-// retryUnknown keeps the configured parts of retry and sets those that are computed to unknown.
-func (m *topicModel) retryUnknown(ctx context.Context) types.Object {
+// retryWithUnknowns keeps the configured parts of retry and sets the computed parts to unknown.
+func (m *topicModel) retryWithUnknowns(ctx context.Context) types.Object {
 	if m.Retry.IsNull() || m.Retry.IsUnknown() {
 		return types.ObjectUnknown(retryAttrTypes)
 	}
 	fields := map[string]attr.Value{}
 	for name, value := range m.Retry.Attributes() {
-		if value.IsNull() && !slices.Contains(retryNotComputed, name) {
+		if value.IsNull() && !slices.Contains(nonComputedRetryAttrs, name) {
 			value = tfutil.UnknownOf(ctx, retryAttrTypes[name])
 		}
 		fields[name] = value
@@ -105,28 +106,30 @@ func (m *topicModel) retryUnknown(ctx context.Context) types.Object {
 	return types.ObjectValueMust(retryAttrTypes, fields)
 }
 
-// retryWith returns the configured retry attribute, with its unset values taken from the manifest.
-func (m *topicModel) retryWith(ctx context.Context, computed topology.ManifestRetry, diags *diag.Diagnostics) types.Object {
+// retryWithDefaults returns the configured retry attribute, with its unset values taken from the manifest.
+func (m *topicModel) retryWithDefaults(
+	ctx context.Context, manifestRetry topology.ManifestRetry, diags *diag.Diagnostics,
+) types.Object {
 	var r retryModel
 	if m.Retry.IsNull() || m.Retry.IsUnknown() {
 		r.Delays = types.ListNull(types.StringType)
 	} else {
 		diags.Append(m.Retry.As(ctx, &r, basetypes.ObjectAsOptions{})...)
 	}
-	r.Strategy = types.StringValue(string(computed.Strategy))
-	r.MaxRetries = types.Int64Value(int64(computed.MaxRetries))
-	r.Jitter = types.Float64Value(computed.Jitter)
+	r.Strategy = types.StringValue(string(manifestRetry.Strategy))
+	r.MaxRetries = types.Int64Value(int64(manifestRetry.MaxRetries))
+	r.Jitter = types.Float64Value(manifestRetry.Jitter)
 	if r.Delays.IsNull() || r.Delays.IsUnknown() {
-		delays := make([]attr.Value, len(computed.Delays))
-		for i, delay := range computed.Delays {
+		delays := make([]attr.Value, len(manifestRetry.Delays))
+		for i, delay := range manifestRetry.Delays {
 			delays[i] = types.StringValue(delay.String())
 		}
 		r.Delays = types.ListValueMust(types.StringType, delays)
 	}
 	if r.HoldFrom.IsNull() || r.HoldFrom.IsUnknown() {
 		r.HoldFrom = types.StringNull()
-		if computed.HoldFrom > 0 {
-			r.HoldFrom = types.StringValue(computed.HoldFrom.String())
+		if manifestRetry.HoldFrom > 0 {
+			r.HoldFrom = types.StringValue(manifestRetry.HoldFrom.String())
 		}
 	}
 	object, d := types.ObjectValueFrom(ctx, retryAttrTypes, r)
@@ -134,25 +137,27 @@ func (m *topicModel) retryWith(ctx context.Context, computed topology.ManifestRe
 	return object
 }
 
-// brokerDelayed returns the retry attribute of a queue that delays requeued messages. The delays are in milliseconds.
-func brokerDelayed(shortest, longest int64) types.Object {
+// brokerDelayedRetry returns the retry attribute of a queue that delays requeued messages. The delays are in
+// milliseconds.
+func brokerDelayedRetry(minDelay, maxDelay int64) types.Object {
 	text := func(ms int64) types.String {
 		return types.StringValue(topology.FormatDuration(time.Duration(ms) * time.Millisecond))
 	}
 	return types.ObjectValueMust(retryAttrTypes, map[string]attr.Value{
-		"strategy": types.StringValue(string(topology.BrokerDelayed)), "delay_min": text(shortest), "delay_max": text(longest),
+		"strategy": types.StringValue(string(topology.BrokerDelayed)), "delay_min": text(minDelay),
+		"delay_max":   text(maxDelay),
 		"max_retries": types.Int64Null(), "delays": types.ListNull(types.StringType), "last_delay_repeats": types.BoolNull(),
 		"hold_from": types.StringNull(), "give_up_after": types.StringNull(), "jitter": types.Float64Null(),
 	})
 }
 
-// buildable reports whether the convention supports the topic's settings.
-func (m *topicModel) buildable(ctx context.Context) bool {
-	_, err := m.routes(ctx)
+// isBuildable reports whether the convention supports the topic's settings.
+func (m *topicModel) isBuildable(ctx context.Context) bool {
+	_, err := m.baseObjects(ctx)
 	return err == nil
 }
 
-// bindings are the topic's own, as its configuration or state has them.
+// bindings returns the bindings in the topic's bindings attribute.
 func (m *topicModel) bindings() []rmqtopology.Binding {
 	if m.SequenceShards.ValueInt64() > 0 {
 		return bindingsOf(m.Bindings, m.identityOf(m.Name).SequenceExchangeName(), rmqtopology.BindingToExchange)
@@ -172,8 +177,9 @@ func (m *topicModel) workQueues() []string {
 	return names
 }
 
-// show sets the arguments of the work queue or, by name, of the shards.
-func (m *topicModel) show(arguments map[string]map[string]string) {
+// setQueueArguments sets the arguments attribute, or shard_arguments if the topic has shards. The map is keyed by
+// queue name.
+func (m *topicModel) setQueueArguments(arguments map[string]map[string]string) {
 	if m.SequenceShards.ValueInt64() > 0 {
 		m.Arguments, m.ShardArguments = tfutil.StringMap(nil), argumentsMap(arguments)
 		return
@@ -181,16 +187,17 @@ func (m *topicModel) show(arguments map[string]map[string]string) {
 	m.Arguments, m.ShardArguments = tfutil.StringMap(arguments[m.Name.ValueString()]), types.MapNull(queueArgumentsType)
 }
 
-// shown are the arguments that [topicModel.show] set.
-func (m *topicModel) shown(ctx context.Context) map[string]map[string]string {
+// queueArguments returns the arguments of the work queue or the shards, by queue name.
+func (m *topicModel) queueArguments(ctx context.Context) map[string]map[string]string {
 	if m.SequenceShards.ValueInt64() > 0 {
 		return argumentsByQueue(ctx, m.ShardArguments)
 	}
 	return map[string]map[string]string{m.Name.ValueString(): tfutil.MapOf(ctx, m.Arguments)}
 }
 
-// showPolicies sets the policy of the work queue or, by name, those of the shards.
-func (m *topicModel) showPolicies(policies map[string]map[string]string) {
+// setQueuePolicies sets the policy attribute, or shard_policies if the topic has shards. The map is keyed by queue
+// name.
+func (m *topicModel) setQueuePolicies(policies map[string]map[string]string) {
 	if m.SequenceShards.ValueInt64() > 0 {
 		m.Policy, m.ShardPolicies = types.MapNull(types.StringType), m.policiesOf(policies)
 		return
@@ -198,22 +205,22 @@ func (m *topicModel) showPolicies(policies map[string]map[string]string) {
 	m.Policy, m.ShardPolicies = m.policyOf(policies, m.Name.ValueString()), types.MapNull(queueArgumentsType)
 }
 
-// shownPolicies are the policies that [topicModel.showPolicies] set.
-func (m *topicModel) shownPolicies(ctx context.Context) map[string]map[string]string {
+// queuePolicies returns the policies of the work queue or the shards, by queue name.
+func (m *topicModel) queuePolicies(ctx context.Context) map[string]map[string]string {
 	if m.SequenceShards.ValueInt64() > 0 {
 		return argumentsByQueue(ctx, m.ShardPolicies)
 	}
 	return map[string]map[string]string{m.Name.ValueString(): tfutil.MapOf(ctx, m.Policy)}
 }
 
-// defaultVia returns the default of settings_via, which depends on the strategy.
-func (m *topicModel) defaultVia(ctx context.Context) types.String {
+// defaultSettingsVia returns the default of settings_via, which depends on the strategy.
+func (m *topicModel) defaultSettingsVia(ctx context.Context) types.String {
 	if m.Retry.IsUnknown() {
 		return types.StringUnknown()
 	}
 	var r retryModel
 	if m.Retry.IsNull() || m.Retry.As(ctx, &r, basetypes.ObjectAsOptions{}).HasError() {
-		return defaultVia()
+		return defaultSettingsVia()
 	}
 	if r.Strategy.IsUnknown() {
 		return types.StringUnknown()
@@ -223,7 +230,7 @@ func (m *topicModel) defaultVia(ctx context.Context) types.String {
 
 // spec converts the model to a spec. known is false if names or arguments depend on an unknown value.
 func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
-	extra, known := m.extra(diags)
+	extra, known := m.extraArguments(diags)
 	for _, value := range []attr.Value{m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park, m.DeadLetterVia, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings} {
 		known = known && !value.IsUnknown()
 	}
@@ -258,18 +265,18 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 		diags.AddAttributeError(path.Root("hold_queues"), "Invalid hold queues", tfutil.Sentence(err))
 		return spec, true
 	}
-	spec.Retry = m.policy(ctx, spec.HoldDelays, diags)
+	spec.Retry = m.retryPolicy(ctx, spec.HoldDelays, diags)
 	return spec, true
 }
 
 // queueSpec reads only the attributes that the work queue's arguments depend on. The arguments can thus be planned
 // while a binding, for example, is unknown. known is false if one of these attributes is unknown.
 func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
-	extra, known := m.extra(diags)
+	extra, known := m.extraArguments(diags)
 	for _, value := range []attr.Value{m.Name, m.VHost, m.Convention, m.ConsumerGroup, m.QueueType, m.DeadLetterQueue, m.Sequenced, m.SequenceShards, m.DeliveryLimit, m.MaxPriority} {
 		known = known && !value.IsUnknown()
 	}
-	policy, ok := m.queuePolicy(ctx)
+	policy, ok := m.retryPolicyForQueue(ctx)
 	if diags.HasError() || !known || !ok {
 		return rmqtopology.Spec{}, false
 	}
@@ -279,7 +286,7 @@ func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (sp
 	}
 	switch {
 	case policy.Strategy == topology.BrokerDelayed:
-	case kind == rmqtopology.Classic, m.custom():
+	case kind == rmqtopology.Classic, m.isCustom():
 		policy.MaxRetries = 0 // no delivery limit follows from it
 	default:
 		policy.Delays = []time.Duration{time.Millisecond} // the work queue's arguments do not depend on the delay
@@ -292,9 +299,9 @@ func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (sp
 	}, true
 }
 
-// queuePolicy reads the parts of retry that the work queue's arguments depend on: max_retries, which may set the
-// delivery limit, and the settings of broker_delayed. ok is false if any is unknown.
-func (m *topicModel) queuePolicy(ctx context.Context) (policy topology.RetryPolicy, ok bool) {
+// retryPolicyForQueue reads the parts of retry that the work queue's arguments depend on: max_retries, which may set
+// the delivery limit, and the settings of broker_delayed. ok is false if any is unknown.
+func (m *topicModel) retryPolicyForQueue(ctx context.Context) (policy topology.RetryPolicy, ok bool) {
 	policy.MaxRetries = topology.DefaultMaxRetries
 	if m.Retry.IsUnknown() {
 		return policy, false
@@ -319,8 +326,8 @@ func (m *topicModel) queuePolicy(ctx context.Context) (policy topology.RetryPoli
 	return policy, minErr == nil && maxErr == nil
 }
 
-// retryDecides reports whether the queue's arguments follow from a part of retry that is not known.
-func (m *topicModel) retryDecides(ctx context.Context) bool {
+// dependsOnUnknownRetry reports whether the queue's arguments follow from a part of retry that is not known.
+func (m *topicModel) dependsOnUnknownRetry(ctx context.Context) bool {
 	var r retryModel
 	if m.Retry.IsUnknown() {
 		return true
@@ -331,8 +338,10 @@ func (m *topicModel) retryDecides(ctx context.Context) bool {
 	return !tfutil.AllKnown([]attr.Value{r.Strategy, r.DelayMin, r.DelayMax}) || r.MaxRetries.IsUnknown() && m.DeliveryLimit.IsNull()
 }
 
-// policy reads retry, with the provider's defaults for unset attributes.
-func (m *topicModel) policy(ctx context.Context, holdDelays []time.Duration, diags *diag.Diagnostics) topology.RetryPolicy {
+// retryPolicy reads retry, with the provider's defaults for unset attributes.
+func (m *topicModel) retryPolicy(
+	ctx context.Context, holdDelays []time.Duration, diags *diag.Diagnostics,
+) topology.RetryPolicy {
 	policy := topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter, Delays: holdDelays}
 	if m.Retry.IsNull() {
 		return policy
@@ -342,7 +351,7 @@ func (m *topicModel) policy(ctx context.Context, holdDelays []time.Duration, dia
 		diags.Append(d...)
 		return policy
 	}
-	at := path.Root("retry")
+	retryPath := path.Root("retry")
 	policy.Strategy = topology.Strategy(r.Strategy.ValueString())
 	policy.LastDelayRepeats = r.LastDelayRepeats.ValueBool()
 	if !r.MaxRetries.IsNull() {
@@ -352,10 +361,10 @@ func (m *topicModel) policy(ctx context.Context, holdDelays []time.Duration, dia
 		policy.Jitter = r.Jitter.ValueFloat64()
 	}
 	for _, d := range []struct {
-		name string
-		text types.String
-		into *time.Duration
-		zero string // the meaning of a duration of 0s
+		name       string
+		text       types.String
+		target     *time.Duration
+		zeroAdvice string // the meaning of a duration of 0s
 	}{
 		{"hold_from", r.HoldFrom, &policy.HoldFrom, fmt.Sprintf(": omit it for the default. To always or never use hold queues, "+
 			"use the strategy %q or %q", topology.Republish, topology.InPlace)},
@@ -369,53 +378,53 @@ func (m *topicModel) policy(ctx context.Context, holdDelays []time.Duration, dia
 		}
 		delay, err := topology.ParseDuration(d.text.ValueString())
 		if err == nil && delay == 0 {
-			err = fmt.Errorf("retry.%s is 0s%s", d.name, d.zero)
+			err = fmt.Errorf("retry.%s is 0s%s", d.name, d.zeroAdvice)
 		}
 		if err != nil {
-			diags.AddAttributeError(at.AtName(d.name), "Invalid retry policy", tfutil.Sentence(err))
+			diags.AddAttributeError(retryPath.AtName(d.name), "Invalid retry policy", tfutil.Sentence(err))
 		}
-		*d.into = delay
+		*d.target = delay
 	}
 	if r.Delays.IsNull() || len(holdDelays) > 0 {
 		return policy
 	}
 	delays, _, err := tfutil.Durations(ctx, r.Delays)
 	if err != nil {
-		diags.AddAttributeError(at.AtName("delays"), "Invalid retry policy", tfutil.Sentence(err))
+		diags.AddAttributeError(retryPath.AtName("delays"), "Invalid retry policy", tfutil.Sentence(err))
 	}
 	policy.Delays = delays
 	return policy
 }
 
-// home returns the bindings that the convention itself needs, even if the configuration repeats them.
-func (m *topicModel) home() ([]rmqtopology.Binding, error) {
-	bare := *m
-	bare.Bindings = types.SetNull(bindingType)
-	objects, err := bare.routes(context.Background())
+// conventionBindings returns the bindings that the convention itself needs, even if the configuration repeats them.
+func (m *topicModel) conventionBindings() ([]rmqtopology.Binding, error) {
+	withoutBindings := *m
+	withoutBindings.Bindings = types.SetNull(bindingType)
+	objects, err := withoutBindings.baseObjects(context.Background())
 	return objects.Bindings, err
 }
 
-// homeBindings returns the home_bindings attribute. It lists an exchange and key once, and only if the binding was
-// found for every destination, such as all shards of a topic.
-func homeBindings(home, found []rmqtopology.Binding) types.Set {
-	same := func(a, b rmqtopology.Binding) bool { return a.Source == b.Source && a.RoutingKey == b.RoutingKey }
-	missing := rmqchange.Without(home, found)
-	whole := slices.DeleteFunc(slices.Clone(home), func(b rmqtopology.Binding) bool {
-		return slices.ContainsFunc(missing, func(m rmqtopology.Binding) bool { return same(m, b) })
+// homeBindings returns the home_bindings attribute, which shows the bindings that the convention needs. It lists an
+// exchange and key once, and only if the binding was found for every destination, such as all shards of a topic.
+func homeBindings(requiredBindings, liveBindings []rmqtopology.Binding) types.Set {
+	isSameRoute := func(a, b rmqtopology.Binding) bool { return a.Source == b.Source && a.RoutingKey == b.RoutingKey }
+	missingBindings := rmqchange.Without(requiredBindings, liveBindings)
+	completeBindings := slices.DeleteFunc(slices.Clone(requiredBindings), func(b rmqtopology.Binding) bool {
+		return slices.ContainsFunc(missingBindings, func(m rmqtopology.Binding) bool { return isSameRoute(m, b) })
 	})
-	return bindingSet(slices.CompactFunc(whole, same))
+	return bindingSet(slices.CompactFunc(completeBindings, isSameRoute))
 }
 
-// routes computes the topic's objects as far as they do not depend on its retry policy: exchanges, bindings, and most
-// queue arguments. It does include the arguments of broker_delayed.
-func (m *topicModel) routes(ctx context.Context) (rmqtopology.Objects, error) {
+// baseObjects computes the topic's objects as far as they do not depend on its retry policy: exchanges, bindings, and
+// most queue arguments. It does include the arguments of broker_delayed.
+func (m *topicModel) baseObjects(ctx context.Context) (rmqtopology.Objects, error) {
 	spec := rmqtopology.Spec{
 		Identity: m.identityOf(m.Name), QueueType: topology.QueueType(m.QueueType.ValueString()),
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), AllowMessageLoss: true, Bindings: m.bindings(),
 		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
 		DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(),
 	}
-	if policy, ok := m.queuePolicy(ctx); ok && policy.Strategy == topology.BrokerDelayed {
+	if policy, ok := m.retryPolicyForQueue(ctx); ok && policy.Strategy == topology.BrokerDelayed {
 		spec.Retry = topology.RetryPolicy{Strategy: policy.Strategy, DelayMin: policy.DelayMin, DelayMax: policy.DelayMax}
 	}
 	return spec.BuildWorkQueue()

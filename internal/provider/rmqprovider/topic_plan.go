@@ -18,18 +18,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// refuseDelaysTwice refuses retry.delays that differ from the ladder's. Equal delays are allowed, because Terraform
-// generates them for an imported topic.
-func (m *topicModel) refuseDelaysTwice(ctx context.Context, diags *diag.Diagnostics) {
+// refuseConflictingDelays refuses retry.delays that differ from the ladder's. Equal delays are allowed, because
+// Terraform generates them for an imported topic.
+func (m *topicModel) refuseConflictingDelays(ctx context.Context, diags *diag.Diagnostics) {
 	if m.HoldQueues.IsNull() || m.HoldQueues.IsUnknown() || m.Retry.IsNull() || m.Retry.IsUnknown() {
 		return
 	}
 	delays, _ := m.Retry.Attributes()["delays"].(types.List)
-	if delays.IsNull() || m.delaysOf().Equal(delays) {
+	if delays.IsNull() || m.holdDelays().Equal(delays) {
 		return
 	}
-	own, known, _ := tfutil.Durations(ctx, delays)
-	if ladder, _, _ := tfutil.Durations(ctx, m.delaysOf()); !known || own == nil || !slices.Equal(own, ladder) {
+	retryDelays, known, _ := tfutil.Durations(ctx, delays)
+	if ladderDelays, _, _ := tfutil.Durations(ctx, m.holdDelays()); !known || retryDelays == nil ||
+		!slices.Equal(retryDelays, ladderDelays) {
 		diags.AddAttributeError(path.Root("retry").AtName("delays"), "Delays are given twice",
 			"The topic takes its delays from hold_queues. Remove either retry.delays or hold_queues.")
 	}
@@ -43,45 +44,45 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if plan == nil {
 		r.Runtime.CheckQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
 		warnOfConsumers(ctx, r.Runtime, state, &resp.Diagnostics)
-		planSourcesOf(ctx, r.Runtime, state, rmqchange.FateDestroy, &resp.Diagnostics)
+		checkTopicSources(ctx, r.Runtime, state, rmqchange.FateDestroy, &resp.Diagnostics)
 		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.Destroys)
 		return
 	}
 	// Computed attributes start from the configuration, so that removing an attribute unsets it.
 	plan.VHost, plan.Convention, plan.ConsumerGroup = config.VHost, config.Convention, config.ConsumerGroup
-	plan.takeConfigured(config)
+	plan.resetToConfig(config)
 	plan.Migrating = types.BoolNull()
-	plan.refuseDelaysTwice(ctx, &resp.Diagnostics)
-	queues := topicPlan{plan: plan, state: state, req: req, second: state == nil && tfutil.IsSecondPlan(ctx, req.Private)}
-	var before *partModel
+	plan.refuseConflictingDelays(ctx, &resp.Diagnostics)
+	p := topicPlan{plan: plan, state: state, req: req, isSecondPlan: state == nil && tfutil.IsSecondPlan(ctx, req.Private)}
+	var statePart *partModel
 	if state != nil {
-		before = &state.partModel
+		statePart = &state.partModel
 	}
-	plan.planVia(&config.partModel, before, plan.defaultVia(ctx))
-	known := planIdentity(ctx, r.Runtime, &plan.partModel, before, resp)
+	plan.planSettingsVia(&config.partModel, statePart, plan.defaultSettingsVia(ctx))
+	identityKnown := planIdentity(ctx, r.Runtime, &plan.partModel, statePart, resp)
 	spec, specKnown := plan.spec(ctx, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	replaced := len(resp.RequiresReplace) > 0
-	if replaced {
-		queues.state = nil
+	requiresReplace := len(resp.RequiresReplace) > 0
+	if requiresReplace {
+		p.state = nil
 		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.Leaves)
 	}
-	if known && specKnown && tfutil.AllKnown([]attr.Value{plan.Name, plan.SettingsVia, plan.MergePolicy}) {
-		r.planKnown(ctx, queues, spec, state != nil, resp)
+	if identityKnown && specKnown && tfutil.AllKnown([]attr.Value{plan.Name, plan.SettingsVia, plan.MergePolicy}) {
+		r.planKnown(ctx, p, spec, state != nil, resp)
 	} else {
-		r.planUnknown(ctx, queues, resp)
+		r.planUnknown(ctx, p, resp)
 	}
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	all := plan.queuePlan(ctx, state, plan)
-	all.Replaced, all.Second = replaced, queues.second
-	r.Runtime.CheckQueues(ctx, all, &resp.Diagnostics)
+	queuePlan := plan.queuePlan(ctx, state, plan)
+	queuePlan.Replaced, queuePlan.Second = requiresReplace, p.isSecondPlan
+	r.Runtime.CheckQueues(ctx, queuePlan, &resp.Diagnostics)
 	r.Runtime.ClaimTarget(plan.VHost.ValueString(), plan.Name.ValueString(), plan.DeadLetterQueue.ValueString(),
 		&resp.Diagnostics)
-	if replaced {
+	if requiresReplace {
 		r.planReplacement(ctx, plan, state, req, resp)
 	} else if state != nil {
 		plan.warnOfKeptBindings(ctx, state, req, &resp.Diagnostics)
@@ -90,53 +91,54 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		tfutil.WarnOfRedeploy(ctx, req.Private, rmqtopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	if plan.mergesLater(ctx, req, resp) {
-		plan.policiesUnknown()
+	if plan.mergesAtApply(ctx, req, resp) {
+		plan.markPoliciesUnknown()
 		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 	}
 }
 
-// topicPlan is one call of ModifyPlan.
+// topicPlan holds the inputs of one ModifyPlan call.
 type topicPlan struct {
 	// state is nil if the topic is created, or replaced in another vhost.
 	plan, state *topicModel
 	req         resource.ModifyPlanRequest
-	// second marks the create half of a replacement.
-	second bool
+	// isSecondPlan marks the create half of a replacement.
+	isSecondPlan bool
 }
 
 // planKnown plans a topic whose configuration is known. exists is true if the state has the resource.
 func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopology.Spec, exists bool, resp *resource.ModifyPlanResponse) {
 	plan, diags := p.plan, &resp.Diagnostics
-	objects, ok := r.fill(ctx, plan, spec, diags)
+	objects, ok := r.setComputed(ctx, plan, spec, diags)
 	if !ok {
 		return
 	}
 	if admin, err := r.Runtime.ReachableClient(); err == nil && !checkSupport(ctx, admin, spec, false, diags) {
 		return
 	}
-	plan.warn(ctx, spec, diags)
+	plan.warnOfRiskySettings(ctx, spec, diags)
 	acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
-	objects, unmerged := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, diags)
-	live := rmqchange.Planned{
-		Objects: objects, Spec: &spec, Exists: exists, Replacing: p.second, Extra: spec.Extra[topology.RoleWork],
+	objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, diags)
+	plannedTopic := rmqchange.Planned{
+		Objects: objects, Spec: &spec, Exists: exists, Replacing: p.isSecondPlan, Extra: spec.Extra[topology.RoleWork],
 	}
-	plan.fillPlanned(ctx, &live, plan.AcknowledgeWarnings, TopicTypeName)
+	plan.fillPlanned(ctx, &plannedTopic, plan.AcknowledgeWarnings, TopicTypeName)
 	if p.state != nil {
-		live.Have = p.state.shown(ctx)
+		plannedTopic.Have = p.state.queueArguments(ctx)
 	}
-	if !r.Runtime.CheckPlan(ctx, live, diags) {
+	if !r.Runtime.CheckPlan(ctx, plannedTopic, diags) {
 		return
 	}
-	r.planWorkQueues(ctx, p, objects, unmerged, resp)
-	if plan.custom() {
-		r.Runtime.CheckCustomRoutes(ctx, spec, objects.Queues[0], plan.shown(ctx)[spec.Topic], acknowledged, diags)
+	r.planWorkQueues(ctx, p, objects, mergeErr, resp)
+	if plan.isCustom() {
+		r.Runtime.CheckCustomRoutes(ctx, spec, objects.Queues[0], plan.queueArguments(ctx)[spec.Topic], acknowledged, diags)
 	} else if spec.DeadLetterQueue != "" && !spec.AllowMessageLoss {
-		r.Runtime.CheckRoutes(ctx, spec.VHost, spec.DeadLetterQueue, objects.Queues, plan.shown(ctx), acknowledged, diags)
+		r.Runtime.CheckRoutes(ctx, spec.VHost, spec.DeadLetterQueue, objects.Queues, plan.queueArguments(ctx),
+			acknowledged, diags)
 	}
 	if p.state != nil {
 		r.Runtime.CheckExchangesExist(ctx, spec.VHost, rmqchange.Without(plan.bindings(), p.state.bindings()), true, diags)
-	} else if !exists && !p.second {
+	} else if !exists && !p.isSecondPlan {
 		r.Runtime.CheckExchangesExist(ctx, spec.VHost, plan.bindings(), false, diags)
 	}
 	r.planFailureRoutes(ctx, p, exists, diags)
@@ -148,37 +150,39 @@ func (r *topicResource) planReplacement(ctx context.Context, plan, state *topicM
 		r.Runtime.CheckExchangesExist(ctx, plan.VHost.ValueString(), plan.bindings(), true, &resp.Diagnostics)
 	}
 	if !plan.DeleteNonEmpty.ValueBool() {
-		planSourcesOf(ctx, r.Runtime, state, rmqchange.FateReplace, &resp.Diagnostics)
+		checkTopicSources(ctx, r.Runtime, state, rmqchange.FateReplace, &resp.Diagnostics)
 	}
 	warnOfConsumers(ctx, r.Runtime, state, &resp.Diagnostics)
 	r.warnOfLostBindings(ctx, state, &resp.Diagnostics)
-	guardImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
+	refuseRecreateOnImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 }
 
 // warnOfLostBindings names other configurations' bindings, which cannot follow a topic to another vhost.
 func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicModel, diags *diag.Diagnostics) {
 	view, err := r.Runtime.View()
-	own, invalid := state.routes(ctx)
-	if err != nil || invalid != nil || r.Runtime.Applying.Load() {
+	ownObjects, stateErr := state.baseObjects(ctx)
+	if err != nil || stateErr != nil || r.Runtime.Applying.Load() {
 		return
 	}
-	var lost []rmqtopology.Binding
+	var lostBindings []rmqtopology.Binding
 	for _, queue := range state.workQueues() {
 		live, err := view.QueueBindings(ctx, state.VHost.ValueString(), queue)
 		if err != nil {
 			r.Runtime.WarnUnchecked(diags, err)
 			return
 		}
-		lost = append(lost, rmqchange.Without(live, own.Bindings)...)
+		lostBindings = append(lostBindings, rmqchange.Without(live, ownObjects.Bindings)...)
 	}
-	if lost = slices.DeleteFunc(lost, func(b rmqtopology.Binding) bool { return b.Source == "" }); len(lost) > 0 {
+	lostBindings = slices.DeleteFunc(lostBindings, func(b rmqtopology.Binding) bool { return b.Source == "" })
+	if len(lostBindings) > 0 {
 		diags.AddWarning(fmt.Sprintf("Topic %q loses bindings", state.Name.ValueString()),
 			fmt.Sprintf("The new queue gets only the bindings of this configuration. These are deleted with the old queue:\n%s\n"+
-				"Add them to bindings, unless a %s already has them.", rmqchange.ListBindings(lost), bindingTypeName))
+				"Add them to bindings, unless a %s already has them.", rmqchange.ListBindings(lostBindings), bindingTypeName))
 	}
 }
 
-// queuePlan lists the work queues before and after. Either is nil if there is no topic.
+// queuePlan lists the work queues before and after the apply. before is nil for a create, and after is nil for a
+// destroy.
 func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) rmqchange.QueuePlan {
 	p := rmqchange.QueuePlan{
 		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),
@@ -186,31 +190,36 @@ func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) r
 	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Convention, after.Name, after.SequenceShards}) {
 		p.After = rmqchange.QueueObjects(after.VHost.ValueString(), after.workQueues())
 	}
-	held := after
+	topic := after
 	if before != nil {
-		held = before
+		topic = before
 		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), before.workQueues())
 	}
-	p.AlsoEmpty = topicQueues(ctx, held)[len(held.workQueues()):]
+	p.AlsoEmpty = topicQueues(ctx, topic)[len(topic.workQueues()):]
 	return p
 }
 
-// planWorkQueues plans the arguments and policies of the work queue or the shards, and the steps to them. unmerged is
-// the reason if the policies are unknown.
-func (r *topicResource) planWorkQueues(ctx context.Context, p topicPlan, objects rmqtopology.Objects, unmerged error, resp *resource.ModifyPlanResponse) {
+// planWorkQueues plans the arguments and policies of the work queue or the shards, and the steps that apply them.
+// mergeErr is set if the policies to merge could not be read, which leaves the planned policies unknown.
+func (r *topicResource) planWorkQueues(
+	ctx context.Context, p topicPlan, objects rmqtopology.Objects, mergeErr error, resp *resource.ModifyPlanResponse,
+) {
 	plan, ignore := p.plan, tfutil.StringsOf(ctx, p.plan.IgnoreArguments)
-	var have, havePolicies map[string]map[string]string
+	var stateArgs, statePolicies map[string]map[string]string
 	if p.state == nil {
 		objects.Queues = r.Runtime.KeepLive(ctx, plan.VHost.ValueString(), objects.Queues, ignore)
-	} else if have = p.state.shown(ctx); have[objects.Queues[0].Name] != nil && plan.viaPolicy() == p.state.viaPolicy() {
-		havePolicies = p.state.shownPolicies(ctx)
-	}
-	plan.show(rmqchange.PlanArguments(objects.Queues, have, ignore))
-	if unmerged == nil {
-		plan.showPolicies(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, havePolicies, &resp.Diagnostics))
 	} else {
-		plan.policiesUnknown()
-		r.Runtime.WarnUnchecked(&resp.Diagnostics, unmerged)
+		stateArgs = p.state.queueArguments(ctx)
+		if stateArgs[objects.Queues[0].Name] != nil && plan.usesPolicy() == p.state.usesPolicy() {
+			statePolicies = p.state.queuePolicies(ctx)
+		}
+	}
+	plan.setQueueArguments(rmqchange.PlanArguments(objects.Queues, stateArgs, ignore))
+	if mergeErr == nil {
+		plan.setQueuePolicies(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, statePolicies, &resp.Diagnostics))
+	} else {
+		plan.markPoliciesUnknown()
+		r.Runtime.WarnUnchecked(&resp.Diagnostics, mergeErr)
 	}
 	if p.state == nil {
 		return
@@ -220,7 +229,7 @@ func (r *topicResource) planWorkQueues(ctx context.Context, p topicPlan, objects
 		c.KeepRoutes()
 	}
 	if r.Runtime.PlanChange(ctx, c, &resp.Diagnostics) && !plan.migrates() {
-		guardImport(ctx, c.VHost, p.state.Name.ValueString(), plan.AdoptExisting, p.req, resp)
+		refuseRecreateOnImport(ctx, c.VHost, p.state.Name.ValueString(), plan.AdoptExisting, p.req, resp)
 	}
 	if !r.Runtime.Applying.Load() {
 		summary := fmt.Sprintf("The shards of topic %q cannot be changed", p.state.Name.ValueString())
@@ -228,34 +237,36 @@ func (r *topicResource) planWorkQueues(ctx context.Context, p topicPlan, objects
 	}
 }
 
-// checkShards refuses another set of shards while the topic is in use, or while other bindings route to the old set.
+// checkShards refuses to change the set of shards while the topic is in use, or while other bindings route to the old
+// set.
 func (r *topicResource) checkShards(ctx context.Context, c rmqchange.Change, state *topicModel) error {
-	old := rmqchange.QueueNames(c.Before.Queues)
+	oldShards := rmqchange.QueueNames(c.Before.Queues)
 	client, err := r.Runtime.ReachableClient()
-	if err != nil || state.SequenceShards.IsNull() || slices.Equal(old, rmqchange.QueueNames(c.After.Queues)) ||
+	if err != nil || state.SequenceShards.IsNull() || slices.Equal(oldShards, rmqchange.QueueNames(c.After.Queues)) ||
 		c.Options.Discard {
 		return nil //nolint:nilerr // the change itself reports an unreachable broker
 	}
-	for _, queue := range old {
-		if use, err := migration.InUse(ctx, client, c.VHost, queue, true); err != nil {
+	for _, queue := range oldShards {
+		if usage, err := migration.InUse(ctx, client, c.VHost, queue, true); err != nil {
 			return err
-		} else if use != "" {
+		} else if usage != "" {
 			return fmt.Errorf("in vhost %q %s. Keys would move to other shards and lose their order. "+
-				"Stop the topic's publishers and consumers, and drain it first", c.VHost, use)
+				"Stop the topic's publishers and consumers, and drain it first", c.VHost, usage)
 		}
 	}
-	hash := state.identityOf(state.Name).SequenceExchangeName()
-	_, inbound, err := client.View().ExchangeBindings(ctx, c.VHost, hash)
-	if other := rmqchange.Without(inbound, state.bindings()); len(other) > 0 && slices.Contains(c.OldExchanges(), hash) {
+	hashExchange := state.identityOf(state.Name).SequenceExchangeName()
+	_, inbound, err := client.View().ExchangeBindings(ctx, c.VHost, hashExchange)
+	if foreignBindings := rmqchange.Without(inbound, state.bindings()); len(foreignBindings) > 0 &&
+		slices.Contains(c.OldExchanges(), hashExchange) {
 		return fmt.Errorf("in vhost %q the topic would stop using exchange %q, which would then drop the messages of "+
-			"these bindings:\n%s\nRemove them first", c.VHost, hash, rmqchange.ListBindings(other))
+			"these bindings:\n%s\nRemove them first", c.VHost, hashExchange, rmqchange.ListBindings(foreignBindings))
 	}
 	return err
 }
 
-// policiesUnknown marks the policies as unknown.
-func (m *topicModel) policiesUnknown() {
-	m.Policy, m.ShardPolicies = m.policyUnknown(types.StringType), m.policyUnknown(queueArgumentsType)
+// markPoliciesUnknown marks the policies as unknown.
+func (m *topicModel) markPoliciesUnknown() {
+	m.Policy, m.ShardPolicies = m.unknownPolicyValue(types.StringType), m.unknownPolicyValue(queueArgumentsType)
 	switch {
 	case m.SequenceShards.IsUnknown():
 	case m.SequenceShards.ValueInt64() > 0:
@@ -265,12 +276,13 @@ func (m *topicModel) policiesUnknown() {
 	}
 }
 
-// planUnknown plans a topic that depends on unknown values. Its arguments are unknown only if they depend on those.
+// planUnknown plans a topic that depends on unknown values. Its arguments are unknown only if they depend on these
+// values.
 func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *resource.ModifyPlanResponse) {
 	plan := p.plan
 	plan.Arguments, plan.ShardArguments = types.MapUnknown(types.StringType), types.MapUnknown(queueArgumentsType)
 	plan.Manifest = types.StringUnknown()
-	plan.policiesUnknown()
+	plan.markPoliciesUnknown()
 	spec, known := plan.queueSpec(ctx, &resp.Diagnostics)
 	switch {
 	case known && tfutil.AllKnown([]attr.Value{plan.SettingsVia, plan.MergePolicy}):
@@ -280,25 +292,25 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 			return
 		}
 		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
-		objects, unmerged := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
-		r.planWorkQueues(ctx, p, objects, unmerged, resp)
+		objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
+		r.planWorkQueues(ctx, p, objects, mergeErr, resp)
 	case p.state != nil:
-		depends := map[string]attr.Value{
+		inputs := map[string]attr.Value{
 			"name": plan.Name, "convention": plan.Convention, "extra_arguments": plan.ExtraArguments,
 			"queue_type": plan.QueueType, "max_priority": plan.MaxPriority, "sequenced": plan.Sequenced,
 			"sequence_shards": plan.SequenceShards, "settings_via": plan.SettingsVia,
 		}
-		if !plan.viaPolicy() {
-			depends["dead_letter_queue"], depends["delivery_limit"] = plan.DeadLetterQueue, plan.DeliveryLimit
-			if plan.retryDecides(ctx) {
-				depends["retry"] = types.ObjectUnknown(retryAttrTypes)
+		if !plan.usesPolicy() {
+			inputs["dead_letter_queue"], inputs["delivery_limit"] = plan.DeadLetterQueue, plan.DeliveryLimit
+			if plan.dependsOnUnknownRetry(ctx) {
+				inputs["retry"] = types.ObjectUnknown(retryAttrTypes)
 			}
 		}
-		planUnknownChange(ctx, r.Runtime, plan.change(ctx, p.state, rmqtopology.Objects{}, p.req.Private), depends,
+		planUnknownChange(ctx, r.Runtime, plan.change(ctx, p.state, rmqtopology.Objects{}, p.req.Private), inputs,
 			&resp.Diagnostics)
 	}
-	plan.unknown(ctx)
-	if plan.custom() && !r.Runtime.Applying.Load() {
+	plan.markComputedUnknown(ctx)
+	if plan.isCustom() && !r.Runtime.Applying.Load() {
 		resp.Diagnostics.AddWarning("The routes were not checked",
 			"The topic depends on values that are not known yet. Plan again after the apply, before you publish to it.")
 	}

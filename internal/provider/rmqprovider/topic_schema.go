@@ -46,7 +46,8 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			"hold_queues": schema.ListNestedAttribute{
 				Optional: true, Validators: []validator.List{listvalidator.SizeAtLeast(1)},
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					// The plan requires these two. The framework would refuse an element that is not known yet, such as ladder.queues[0].
+					// delay and name are required, but the plan checks that. If the schema required them, the
+					// framework would refuse an element that is not known yet, such as ladder.queues[0].
 					"delay": schema.StringAttribute{Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: "The queue's delay. Required."},
 					"name":  schema.StringAttribute{Optional: true, MarkdownDescription: "The queue's name. Required."},
 					"shard": schema.Int64Attribute{Optional: true, MarkdownDescription: "The queue's jitter shard or sequence shard number. " +

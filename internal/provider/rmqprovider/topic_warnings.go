@@ -15,8 +15,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// warn adds the topic's standing warnings that are not acknowledged.
-func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *diag.Diagnostics) {
+// warnOfRiskySettings warns of settings that are risky or have no effect, unless acknowledge_warnings lists them.
+func (m *topicModel) warnOfRiskySettings(ctx context.Context, spec rmqtopology.Spec, diags *diag.Diagnostics) {
 	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
 	rmqchange.WarnOfMissingTiers(spec, acknowledged, diags)
 	if spec.ParkedQueue != "" && m.Park.ValueString() == string(topology.ParkReject) && !slices.Contains(acknowledged, warningUnusedParkedQueue) {
@@ -45,18 +45,20 @@ func (m *topicModel) warn(ctx context.Context, spec rmqtopology.Spec, diags *dia
 	if slices.Contains(acknowledged, tfutil.WarningForeignFailureQueue) {
 		return
 	}
-	for _, end := range []struct{ attribute, name string }{
+	for _, target := range []struct{ attribute, name string }{
 		{"dead_letter_queue", spec.DeadLetterQueue}, {"parked_queue", spec.ParkedQueue},
 	} {
-		if other := spec.ForeignFailureQueue(end.name); other != "" {
-			diags.AddAttributeWarning(path.Root(end.attribute), "The queue looks like another topic's",
+		if otherTopic := spec.ForeignFailureQueue(target.name); otherTopic != "" {
+			diags.AddAttributeWarning(path.Root(target.attribute), "The queue looks like another topic's",
 				fmt.Sprintf("Topic %q sends failed messages to %q, which appears to belong to topic %q. If this is intended, "+
-					"set acknowledge_warnings = [%q]. This topic's own route must also reach the queue.", spec.Topic, end.name, other, tfutil.WarningForeignFailureQueue))
+					"set acknowledge_warnings = [%q]. This topic's own route must also reach the queue.", spec.Topic, target.name,
+					otherTopic, tfutil.WarningForeignFailureQueue))
 		}
 	}
 }
 
-// warnOfConsumers warns before a topic with consumers is deleted. They keep its queue empty, so no count shows its use.
+// warnOfConsumers warns before a topic with consumers is deleted. Consumers keep the queue empty, so its message count
+// does not show that it is in use.
 func warnOfConsumers(ctx context.Context, rt *Runtime, topic *topicModel, diags *diag.Diagnostics) {
 	client, err := rt.ReachableClient()
 	if err != nil || rt.Applying.Load() || diags.HasError() {
