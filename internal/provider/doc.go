@@ -1,10 +1,10 @@
-// Package provider is the Terraform provider: its configuration, its functions, and the table of brokers whose resources it
-// has. Each broker's part is a package below it; provider/tfutil is what they share.
+// Package provider is the Terraform provider: its configuration, its functions, and the table of supported brokers.
+// Each broker's resources are in a subpackage, and provider/tfutil has the code that they share.
 //
-// Every resource follows one shape. Computed attributes mirror the broker in Read and are set to what the configuration
-// computes in ModifyPlan, so that drift of any object shows in the plan as a difference of that attribute. ModifyPlan
-// computes from the configuration alone, and then compares the result with the live broker, which adds diagnostics and
-// never values.
+// All resources work the same way. Read sets the computed attributes to the broker's live values, and ModifyPlan sets
+// them to the values that the configuration calls for, so a plan shows drift as a change of these attributes.
+// ModifyPlan computes from the configuration alone. It then compares the result with the live broker, which may add
+// diagnostics but never changes a value.
 //
 // The tests here drive the whole provider with real Terraform and real brokers.
 package provider

@@ -21,16 +21,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// options reads the object that a function takes as its last parameter, field
-// by field, and refuses fields that nobody asked for.
+// options reads the object that a function takes as its last parameter, field by field. Reading a field adds its name
+// to knownNames, and finish rejects all other fields.
 type options struct {
-	fields map[string]any
-	asked  map[string]bool
-	err    error
+	fields     map[string]any
+	knownNames map[string]bool
+	err        error
 }
 
 func newOptions(value types.Dynamic) options {
-	o := options{asked: map[string]bool{}}
+	o := options{knownNames: map[string]bool{}}
 	if value.IsNull() || value.IsUnderlyingValueNull() {
 		return o
 	}
@@ -48,7 +48,7 @@ func newOptions(value types.Dynamic) options {
 }
 
 func option[T any](o *options, name, kind string) (value T) {
-	o.asked[name] = true
+	o.knownNames[name] = true
 	field, present := o.fields[name]
 	if !present || field == nil || o.err != nil {
 		return value
@@ -66,7 +66,7 @@ func (o *options) number(name string) int { return int(option[int64](o, name, "a
 
 func (o *options) Flag(name string) bool { return option[bool](o, name, "true or false") }
 
-// broker is the kind of broker that a function is asked about: RabbitMQ unless told otherwise.
+// broker returns the broker that the "broker" option selects. The default is RabbitMQ.
 func (o *options) broker() topology.Broker {
 	broker, err := brokers.All.Find(cmp.Or(o.Text("broker"), rmqtopology.Name))
 	if err != nil && o.err == nil {
@@ -76,9 +76,9 @@ func (o *options) broker() topology.Broker {
 }
 
 func (o *options) fraction(name string) float64 {
-	if whole, ok := o.fields[name].(int64); ok {
-		o.asked[name] = true
-		return float64(whole)
+	if integer, ok := o.fields[name].(int64); ok {
+		o.knownNames[name] = true
+		return float64(integer)
 	}
 	return option[float64](o, name, "a number")
 }
@@ -109,14 +109,15 @@ func (o *options) durations(name string) []time.Duration {
 	return delays
 }
 
-// finish returns the first error, an option that does not exist included.
+// finish returns the error from reading the options, or else an error for the first unknown option.
 func (o *options) finish() error {
 	if o.err != nil {
 		return o.err
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.fields)) {
-		if !o.asked[name] {
-			return fmt.Errorf("option %q is unknown: use one of %s", name, strings.Join(slices.Sorted(maps.Keys(o.asked)), ", "))
+		if !o.knownNames[name] {
+			return fmt.Errorf("option %q is unknown: use one of %s", name,
+				strings.Join(slices.Sorted(maps.Keys(o.knownNames)), ", "))
 		}
 	}
 	return nil
@@ -174,7 +175,7 @@ func (buildNamesFunction) Run(ctx context.Context, req function.RunRequest, resp
 	}
 }
 
-// setLadderNames answers with the names of a topic on RabbitMQ.
+// setLadderNames sets result to the names of a topic on RabbitMQ, including its ladder of hold queues.
 func setLadderNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
 	spec := rmqtopology.Spec{
 		Identity:   rmqtopology.Identity{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.Text("consumer_group")},
@@ -193,14 +194,14 @@ func setLadderNames(ctx context.Context, topic, convention string, o *options, r
 	if err := spec.ValidateLadder(); err != nil {
 		return argumentError(2, err)
 	}
-	holds := []attr.Value{}
+	holdQueues := []attr.Value{}
 	if len(spec.HoldDelays) > 0 {
 		objects, err := spec.BuildLadder()
 		if err != nil {
 			return argumentError(2, err)
 		}
 		for _, ref := range objects.HoldRefs() {
-			holds = append(holds, types.StringValue(ref.Name))
+			holdQueues = append(holdQueues, types.StringValue(ref.Name))
 		}
 	}
 	work, sequenceExchange := []attr.Value{types.StringValue(spec.WorkQueueName())}, types.StringNull()
@@ -214,21 +215,23 @@ func setLadderNames(ctx context.Context, topic, convention string, o *options, r
 		"work_queue": work[0], "work_queues": types.ListValueMust(types.StringType, work), "sequence_exchange": sequenceExchange,
 		"dead_letter_queue": types.StringValue(spec.DeadLetterQueueName()),
 		"parked_queue":      textOrNull(spec.ParkedQueueName()), "retry_exchange": textOrNull(spec.RetryExchangeName()),
-		"hold_queues": types.ListValueMust(types.StringType, holds),
+		"hold_queues": types.ListValueMust(types.StringType, holdQueues),
 	}))
 }
 
-// setInPlaceNames answers with the names of a topic on a broker without hold queues and exchanges.
+// setInPlaceNames sets result to the names of a topic on a broker without hold queues and exchanges.
 func setInPlaceNames(ctx context.Context, broker topology.Broker, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
-	names, invalid := broker.Names(topology.Names{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.Text("consumer_group")}, o)
+	names, namesErr := broker.Names(topology.Names{
+		Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.Text("consumer_group"),
+	}, o)
 	if err := o.finish(); err != nil {
 		return argumentError(2, err)
 	}
 	if _, err := topology.ParseConvention(convention); err != nil {
 		return argumentError(1, err)
 	}
-	if invalid != nil {
-		return argumentError(0, invalid)
+	if namesErr != nil {
+		return argumentError(0, namesErr)
 	}
 	work := types.StringValue(names.Work)
 	return result.Set(ctx, types.ObjectValueMust(namesAttrTypes, map[string]attr.Value{
@@ -283,8 +286,8 @@ func (buildScheduleFunction) Run(ctx context.Context, req function.RunRequest, r
 		delay := o.duration("delay")
 		build = func() ([]time.Duration, error) { return topology.Fixed(attempts, delay) }
 	case "exponential":
-		initial, longest := o.duration("initial"), o.duration("max")
-		build = func() ([]time.Duration, error) { return topology.Exponential(attempts, initial, longest) }
+		initial, maxDelay := o.duration("initial"), o.duration("max")
+		build = func() ([]time.Duration, error) { return topology.Exponential(attempts, initial, maxDelay) }
 	default:
 		resp.Error = argumentError(0, fmt.Errorf("kind %q: use \"fixed\" or \"exponential\"", kind))
 		return
@@ -312,7 +315,7 @@ func (buildScheduleFunction) Run(ctx context.Context, req function.RunRequest, r
 	resp.Error = resp.Result.Set(ctx, texts)
 }
 
-// buildPermissionsFunction computes the least permissions of a role.
+// buildPermissionsFunction computes the minimum permissions of a role.
 type buildPermissionsFunction struct{}
 
 func newBuildPermissionsFunction() function.Function { return buildPermissionsFunction{} }
@@ -355,28 +358,30 @@ func (buildPermissionsFunction) Run(ctx context.Context, req function.RunRequest
 	}))
 }
 
-// permissionsOn names the functions that compute permissions. Topics on the other brokers have an attribute instead.
-var permissionsOn = map[string]string{
+// permissionsFunctions maps a broker to the provider function that computes its permissions. Topics on the other
+// brokers have a permissions attribute instead.
+var permissionsFunctions = map[string]string{
 	rmqtopology.Name: "build_permissions", sqstopology.Name: "build_iam_policy", kafkatopology.Name: "build_acls",
 }
 
-// manifestAndRole are the arguments of a function about access to a topic on one kind of broker.
+// manifestAndRole reads the two arguments of a permissions function. It sets resp.Error and returns false if the
+// manifest is invalid or belongs to another broker.
 func manifestAndRole(ctx context.Context, req function.RunRequest, resp *function.RunResponse, broker string) (m topology.Manifest, role topology.AccessRole, ok bool) {
-	var text, named string
-	if resp.Error = req.Arguments.Get(ctx, &text, &named); resp.Error != nil {
+	var text, roleName string
+	if resp.Error = req.Arguments.Get(ctx, &text, &roleName); resp.Error != nil {
 		return m, "", false
 	}
 	m, err := brokers.All.Decode([]byte(text))
 	if err == nil {
 		if err = brokers.All.Require(m, broker); err != nil {
-			err = fmt.Errorf("%w, or use %s", err, cmp.Or(permissionsOn[m.Broker], "the topic's attribute permissions"))
+			err = fmt.Errorf("%w, or use %s", err, cmp.Or(permissionsFunctions[m.Broker], "the topic's attribute permissions"))
 		}
 	}
 	if err != nil {
 		resp.Error = argumentError(0, err)
 		return m, "", false
 	}
-	return m, topology.AccessRole(named), true
+	return m, topology.AccessRole(roleName), true
 }
 
 func noteList(notes []string) attr.Value {

@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// buildACLsFunction computes the least ACLs of a role on a topic on Kafka.
+// buildACLsFunction computes the minimum ACLs that a role needs on a Kafka topic.
 type buildACLsFunction struct{}
 
 func newBuildACLsFunction() function.Function { return buildACLsFunction{} }

@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// buildIAMPolicyFunction computes the least IAM policy of a role on a topic on SQS.
+// buildIAMPolicyFunction computes the least-privilege IAM policy for a role on an SQS topic.
 type buildIAMPolicyFunction struct{}
 
 func newBuildIAMPolicyFunction() function.Function { return buildIAMPolicyFunction{} }

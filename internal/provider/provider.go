@@ -23,7 +23,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Address is where Terraform finds the provider.
+// Address is the provider's source address in the Terraform registry.
 const Address = "registry.terraform.io/redeliver/redeliver"
 
 var (
@@ -46,11 +46,11 @@ func NewWithEnv(version string, getenv func(string) string) provider.Provider {
 
 type redeliverProvider struct {
 	version string
-	// getenv reads the environment variables that stand in for attributes.
+	// getenv reads the environment variables that provide defaults for the provider's attributes.
 	getenv func(string) string
 }
 
-// services are the brokers. A new one adds its entry here.
+// services returns one entry for each supported broker. Register a new broker here.
 func services() []tfutil.Service {
 	return []tfutil.Service{
 		rmqprovider.Service(), sqsprovider.Service(), natsprovider.Service(), redisprovider.Service(),
@@ -105,25 +105,25 @@ func (p *redeliverProvider) Configure(ctx context.Context, req provider.Configur
 }
 
 func (p *redeliverProvider) Resources(context.Context) []func() resource.Resource {
-	return ofAll(func(s tfutil.Service) []func() resource.Resource { return s.Resources })
+	return collectFromServices(func(s tfutil.Service) []func() resource.Resource { return s.Resources })
 }
 
 func (p *redeliverProvider) DataSources(context.Context) []func() datasource.DataSource {
-	return ofAll(func(s tfutil.Service) []func() datasource.DataSource { return s.DataSources })
+	return collectFromServices(func(s tfutil.Service) []func() datasource.DataSource { return s.DataSources })
 }
 
 func (p *redeliverProvider) ListResources(context.Context) []func() list.ListResource {
-	return ofAll(func(s tfutil.Service) []func() list.ListResource { return s.ListResources })
+	return collectFromServices(func(s tfutil.Service) []func() list.ListResource { return s.ListResources })
 }
 
 func (p *redeliverProvider) Actions(context.Context) []func() action.Action {
-	return ofAll(func(s tfutil.Service) []func() action.Action { return s.Actions })
+	return collectFromServices(func(s tfutil.Service) []func() action.Action { return s.Actions })
 }
 
-// ofAll joins what the services have of one kind.
-func ofAll[T any](of func(tfutil.Service) []T) (all []T) {
+// collectFromServices concatenates the slices that field returns for each service.
+func collectFromServices[T any](field func(tfutil.Service) []T) (all []T) {
 	for _, service := range services() {
-		all = append(all, of(service)...)
+		all = append(all, field(service)...)
 	}
 	return all
 }

@@ -38,8 +38,8 @@ func Serve(version string, debug bool) error {
 	return tf6server.Serve(Address, func() tfprotov6.ProviderServer { return inner }, options...)
 }
 
-// QuietLogs turns off logs that nobody reads. By default a provider writes its SDK's whole trace to Terraform,
-// which drops it. That is a quarter of the CPU time of a plan.
+// QuietLogs turns off the provider's logs unless the user has enabled them. By default a provider sends its SDK's
+// whole trace to Terraform, which discards it. That takes a quarter of a plan's CPU time.
 func QuietLogs() error {
 	for _, name := range []string{"TF_LOG", "TF_LOG_PROVIDER"} {
 		if os.Getenv(name) != "" {
@@ -62,12 +62,12 @@ func QuietLogs() error {
 	return nil
 }
 
-// NewServer makes the server that answers Terraform.
+// NewServer returns the provider's plugin protocol server.
 func NewServer(version string) (tfprotov6.ProviderServer, error) {
 	return NewServerOf(New(version)())
 }
 
-// NewServerOf makes the server for a given provider.
+// NewServerOf returns the plugin protocol server for p.
 func NewServerOf(p provider.Provider) (tfprotov6.ProviderServer, error) {
 	inner, ok := providerserver.NewProtocol6(p)().(frameworkServer)
 	if !ok {
@@ -76,78 +76,81 @@ func NewServerOf(p provider.Provider) (tfprotov6.ProviderServer, error) {
 	return server{inner}, nil
 }
 
-// frameworkServer is what the plugin framework's server can do.
+// frameworkServer combines the interfaces that the plugin framework's server implements.
 type frameworkServer interface {
 	tfprotov6.ProviderServer
 	tfprotov6.ListResourceServer
 	tfprotov6.ActionServer
 }
 
-// server is the framework's, which is given contexts that it may keep: it keeps the context of every request until the process
-// ends, and with it 10 to 20 KB of loggers and of the connection's state (terraform-plugin-framework 1.19.0, the cancel
-// functions of its server). A plan of 4,000 resources makes 16,000 requests.
+// server wraps the framework's server to limit a memory leak. terraform-plugin-framework 1.19.0 stores the cancel
+// function of every request until the process ends. That retains the request's context, with 10 to 20 KB of loggers
+// and connection state, and a plan of 4,000 resources makes 16,000 requests.
 type server struct{ frameworkServer }
 
-// The requests that are made for every resource.
+// The methods below wrap the requests that Terraform makes for every resource.
 
 func (s server) ValidateResourceConfig(ctx context.Context, req *tfprotov6.ValidateResourceConfigRequest) (*tfprotov6.ValidateResourceConfigResponse, error) {
-	return released(ctx, req, s.frameworkServer.ValidateResourceConfig)
+	return callAndRelease(ctx, req, s.frameworkServer.ValidateResourceConfig)
 }
 
 func (s server) UpgradeResourceState(ctx context.Context, req *tfprotov6.UpgradeResourceStateRequest) (*tfprotov6.UpgradeResourceStateResponse, error) {
-	return released(ctx, req, s.frameworkServer.UpgradeResourceState)
+	return callAndRelease(ctx, req, s.frameworkServer.UpgradeResourceState)
 }
 
 func (s server) UpgradeResourceIdentity(ctx context.Context, req *tfprotov6.UpgradeResourceIdentityRequest) (*tfprotov6.UpgradeResourceIdentityResponse, error) {
-	return released(ctx, req, s.frameworkServer.UpgradeResourceIdentity)
+	return callAndRelease(ctx, req, s.frameworkServer.UpgradeResourceIdentity)
 }
 
 func (s server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
-	return released(ctx, req, s.frameworkServer.ReadResource)
+	return callAndRelease(ctx, req, s.frameworkServer.ReadResource)
 }
 
 func (s server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
-	return released(ctx, req, s.frameworkServer.PlanResourceChange)
+	return callAndRelease(ctx, req, s.frameworkServer.PlanResourceChange)
 }
 
 func (s server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
-	return released(ctx, req, s.frameworkServer.ApplyResourceChange)
+	return callAndRelease(ctx, req, s.frameworkServer.ApplyResourceChange)
 }
 
 func (s server) ImportResourceState(ctx context.Context, req *tfprotov6.ImportResourceStateRequest) (*tfprotov6.ImportResourceStateResponse, error) {
-	return released(ctx, req, s.frameworkServer.ImportResourceState)
+	return callAndRelease(ctx, req, s.frameworkServer.ImportResourceState)
 }
 
 func (s server) ReadDataSource(ctx context.Context, req *tfprotov6.ReadDataSourceRequest) (*tfprotov6.ReadDataSourceResponse, error) {
-	return released(ctx, req, s.frameworkServer.ReadDataSource)
+	return callAndRelease(ctx, req, s.frameworkServer.ReadDataSource)
 }
 
 func (s server) CallFunction(ctx context.Context, req *tfprotov6.CallFunctionRequest) (*tfprotov6.CallFunctionResponse, error) {
-	return released(ctx, req, s.frameworkServer.CallFunction)
+	return callAndRelease(ctx, req, s.frameworkServer.CallFunction)
 }
 
-// released answers a request with a context that holds nothing any more once the answer is there.
-func released[Req, Resp any](ctx context.Context, req Req, answer func(context.Context, Req) (Resp, error)) (Resp, error) {
-	own := &releasedContext{}
-	own.of.Store(&ctx)
-	defer own.of.Store(&ended)
-	return answer(own, req)
+// callAndRelease calls handle with a wrapper around ctx. When handle returns, the wrapper drops its reference to ctx,
+// so that ctx can be garbage collected.
+func callAndRelease[Req, Resp any](
+	ctx context.Context, req Req, handle func(context.Context, Req) (Resp, error),
+) (Resp, error) {
+	wrapper := &releasableContext{}
+	wrapper.delegate.Store(&ctx)
+	defer wrapper.delegate.Store(&cancelledContext)
+	return handle(wrapper, req)
 }
 
-// releasedContext is another context until it is released, and one that has ended from then on.
-type releasedContext struct {
-	of atomic.Pointer[context.Context]
+// releasableContext delegates to a request's context until it is released, and to cancelledContext after that.
+type releasableContext struct {
+	delegate atomic.Pointer[context.Context]
 }
 
-// ended is a context that has ended.
-var ended = func() context.Context {
+// cancelledContext is already cancelled and holds no values.
+var cancelledContext = func() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
 }()
 
-func (c *releasedContext) now() context.Context        { return *c.of.Load() }
-func (c *releasedContext) Deadline() (time.Time, bool) { return c.now().Deadline() }
-func (c *releasedContext) Done() <-chan struct{}       { return c.now().Done() }
-func (c *releasedContext) Err() error                  { return c.now().Err() }
-func (c *releasedContext) Value(key any) any           { return c.now().Value(key) }
+func (c *releasableContext) current() context.Context    { return *c.delegate.Load() }
+func (c *releasableContext) Deadline() (time.Time, bool) { return c.current().Deadline() }
+func (c *releasableContext) Done() <-chan struct{}       { return c.current().Done() }
+func (c *releasableContext) Err() error                  { return c.current().Err() }
+func (c *releasableContext) Value(key any) any           { return c.current().Value(key) }

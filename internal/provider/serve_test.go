@@ -62,7 +62,7 @@ func TestReleasedContext(t *testing.T) {
 	defer cancel()
 	var kept, child context.Context
 	var stop context.CancelFunc
-	got, err := released(ctx, "question", func(ctx context.Context, req string) (string, error) {
+	got, err := callAndRelease(ctx, "question", func(ctx context.Context, req string) (string, error) {
 		kept = ctx
 		child, stop = context.WithCancel(ctx)
 		if _, ok := ctx.Deadline(); !ok || ctx.Err() != nil || ctx.Value(key{}) != 1 {
