@@ -12,9 +12,11 @@ import (
 // queueKey identifies a queue across the run.
 func queueKey(arn string) string { return tfutil.ObjectKey("sqs", "", arn) }
 
-// claim records what a plan does to a queue, and refuses it if another resource has a conflicting claim. Terraform
-// does not order the two, so one would fail, or delete the other's queue. Leaves is the claim on a retired queue.
-func (rt *runtime) claim(arn string, what tfutil.Claim, diags *diag.Diagnostics) {
+// claim records the plan's action on a queue, such as creating, keeping or destroying it. It adds an error if another
+// resource has recorded a conflicting action: Terraform does not order the two resources, so either would fail or
+// delete the other's queue. Ensures means create or adopt, Takes means adopt in a rename, and Leaves means that the
+// queue is retired: it remains from before a rename.
+func (rt *runtime) claim(arn string, claim tfutil.Claim, diags *diag.Diagnostics) {
 	conflicts := map[tfutil.Claim]tfutil.Claim{
 		tfutil.Keeps:    tfutil.Creates | tfutil.Destroys | tfutil.Leaves,
 		tfutil.Creates:  tfutil.Creates | tfutil.Keeps | tfutil.Destroys | tfutil.Leaves,
@@ -22,8 +24,8 @@ func (rt *runtime) claim(arn string, what tfutil.Claim, diags *diag.Diagnostics)
 		tfutil.Leaves:   tfutil.Creates | tfutil.Keeps | tfutil.Ensures,
 		tfutil.Destroys: tfutil.Creates | tfutil.Keeps | tfutil.Takes,
 		tfutil.Takes:    tfutil.Destroys,
-	}[what]
-	if arn == "" || rt.Applying.Load() || rt.claims.Add(queueKey(arn), what)&conflicts == 0 {
+	}[claim]
+	if arn == "" || rt.Applying.Load() || rt.claims.Add(queueKey(arn), claim)&conflicts == 0 {
 		return
 	}
 	_, name, _ := sqstopology.ParseARN(arn)
@@ -33,45 +35,46 @@ func (rt *runtime) claim(arn string, what tfutil.Claim, diags *diag.Diagnostics)
 }
 
 // claim records the resource's claim on its planned queue.
-func (p *planning) claim() {
-	what := tfutil.Creates
+func (p *resourcePlan) claim() {
+	claim := tfutil.Creates
 	switch {
-	case p.before != nil && !p.renames():
-		what = tfutil.Keeps
-	case p.replacing: // its first plan has claimed the queue, unless the refresh found the queue deleted
-		what = tfutil.Ensures
+	case p.state != nil && !p.isRename():
+		claim = tfutil.Keeps
+	case p.isReplacement:
+		// Terraform plans a replacement twice. The first plan has claimed the queue, unless the queue was deleted.
+		claim = tfutil.Ensures
 	case p.plan.AdoptExisting.ValueBool() || p.plan.AdoptExisting.IsUnknown():
-		what = tfutil.Ensures
-		if p.before != nil {
+		claim = tfutil.Ensures
+		if p.state != nil {
 			p.rt.claim(p.plan.ARN.ValueString(), tfutil.Takes, &p.resp.Diagnostics)
 		}
 	}
-	p.rt.claim(p.plan.ARN.ValueString(), what, &p.resp.Diagnostics)
+	p.rt.claim(p.plan.ARN.ValueString(), claim, &p.resp.Diagnostics)
 }
 
-// provides reports whether a resource of the plan creates, adopts or keeps a queue.
-func (rt *runtime) provides(arn string) bool {
+// planProvides reports whether a resource of the plan creates, adopts or keeps a queue.
+func (rt *runtime) planProvides(arn string) bool {
 	return rt.claims.Has(queueKey(arn), tfutil.Creates|tfutil.Keeps|tfutil.Ensures|tfutil.Leaves)
 }
 
-// deletes reports whether the plan deletes a queue.
-func (rt *runtime) deletes(arn string) bool {
+// planDeletes reports whether the plan deletes a queue.
+func (rt *runtime) planDeletes(arn string) bool {
 	return rt.claims.Has(string(namedByTopic)+arn, tfutil.Destroys)
 }
 
-// use is a way in which a topic needs another queue.
-type use string
+// queueUse is a way in which a topic needs another queue.
+type queueUse string
 
 const (
 	// namedByTopic: the topic's new configuration names the queue.
-	namedByTopic use = "named "
+	namedByTopic queueUse = "named "
 	// redriveTarget: the topic redrives to the queue until its update, which Terraform runs after any destroy.
-	redriveTarget use = "target "
+	redriveTarget queueUse = "target "
 )
 
-// claimUse records that a topic Uses a queue or that the plan Destroys it, and refuses the second of the two.
-func (rt *runtime) claimUse(u use, arn string, what tfutil.Claim, diags *diag.Diagnostics) {
-	if rt.Applying.Load() || rt.claims.Add(string(u)+arn, what)|what != tfutil.Uses|tfutil.Destroys {
+// claimUse records that a topic Uses a queue or that the plan Destroys it. It adds an error once both are recorded.
+func (rt *runtime) claimUse(u queueUse, arn string, claim tfutil.Claim, diags *diag.Diagnostics) {
+	if rt.Applying.Load() || rt.claims.Add(string(u)+arn, claim)|claim != tfutil.Uses|tfutil.Destroys {
 		return
 	}
 	_, name, _ := sqstopology.ParseARN(arn)

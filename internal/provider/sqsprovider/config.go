@@ -18,7 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// runtime is what the SQS resources of one run share. The first resource that needs the client creates it, so a
+// runtime is the shared state of a run's SQS resources. The first resource that needs the client creates it, so a
 // configuration without SQS resources never contacts AWS.
 type runtime struct {
 	*tfutil.Run
@@ -26,31 +26,31 @@ type runtime struct {
 	cfg sqsadmin.Config
 	// defaultTags may be unknown while planning, or have unknown values.
 	defaultTags types.Map
-	// unknown is true if some part of the configuration is only known after another resource was applied.
-	unknown bool
+	// isConfigUnknown is true if some part of the configuration is only known after another resource was applied.
+	isConfigUnknown bool
 
 	once   sync.Once
 	client *sqsadmin.Client
 	err    error
 	mu     sync.Mutex
-	// live has the queues that this run has refreshed, and planned those that it has planned, by ARN. Planned
-	// attributes are nil if they are unknown.
-	live, planned map[string]sqstopology.Attributes
-	// needs has the checks of the topics that redrive to a queue, by its ARN.
-	needs map[string][]deadLetterCheck
-	// keys has the keys of the planned queues, by ARN.
-	keys map[string]plannedKey
-	// serving has the names of the planned dead-letter and parked queues.
-	serving map[served]string
+	// liveAttributes has the queues that this run has refreshed, and plannedAttributes the queues that it has planned,
+	// by ARN. Planned attributes are nil if they are unknown.
+	liveAttributes, plannedAttributes map[string]sqstopology.Attributes
+	// deadLetterChecks has the checks of the topics that redrive to a queue, by its ARN.
+	deadLetterChecks map[string][]deadLetterCheck
+	// kmsKeys has the KMS keys of the planned queues, by ARN.
+	kmsKeys map[string]plannedKey
+	// failureQueueNames has the names of the planned dead-letter and parked queues.
+	failureQueueNames map[failureQueueKey]string
 
-	claims tfutil.Claims
-	gone   tfutil.Gone
+	claims        tfutil.Claims
+	deletedQueues tfutil.Gone
 
-	// unusable and unchecked limit their diagnostics to one for each run.
-	unusable, unchecked sync.Once
+	// unusableOnce and uncheckedOnce limit reportUnusable and warnUnchecked to one diagnostic each per run.
+	unusableOnce, uncheckedOnce sync.Once
 }
 
-var errUnknown = errors.New("the provider's SQS configuration is not known yet: " +
+var errConfigUnknown = errors.New("the provider's SQS configuration is not known yet: " +
 	"it depends on a resource that has not been applied; apply that first (terraform apply -target=...)")
 
 // configure reads the configuration. The client resolves unset values later.
@@ -58,12 +58,13 @@ func (rt *runtime) configure(ctx context.Context, object types.Object, version s
 	var diags diag.Diagnostics
 	rt.defaultTags = types.MapNull(types.StringType)
 	if object.IsUnknown() {
-		rt.unknown, rt.defaultTags = true, types.MapUnknown(types.StringType)
+		rt.isConfigUnknown, rt.defaultTags = true, types.MapUnknown(types.StringType)
 		return diags
 	}
 	var m configModel
 	if !object.IsNull() {
-		if diags.Append(object.As(ctx, &m, basetypes.ObjectAsOptions{})...); diags.HasError() {
+		diags.Append(object.As(ctx, &m, basetypes.ObjectAsOptions{})...)
+		if diags.HasError() {
 			return diags
 		}
 		rt.defaultTags = m.DefaultTags
@@ -77,9 +78,9 @@ func (rt *runtime) configure(ctx context.Context, object types.Object, version s
 		rt.cfg.IgnoreTags = sqsadmin.IgnoreTags{Keys: tfutil.StringsOf(ctx, ignored.Keys), Prefixes: tfutil.StringsOf(ctx, ignored.KeyPrefixes)}
 	}
 	for _, value := range []attr.Value{m.Region, m.Profile, m.Endpoint, m.AccessKey, m.SecretKey, m.SessionToken, m.AssumeRole, m.AccountID, m.MaxRetries, m.IgnoreTags} {
-		rt.unknown = rt.unknown || !tfutil.FullyKnown(value)
+		rt.isConfigUnknown = rt.isConfigUnknown || !tfutil.FullyKnown(value)
 	}
-	if rt.unknown {
+	if rt.isConfigUnknown {
 		return diags
 	}
 	rt.cfg = sqsadmin.Config{
@@ -107,15 +108,15 @@ func (rt *runtime) configure(ctx context.Context, object types.Object, version s
 // location is a region and account, with the client for their queues.
 type location struct {
 	client *sqsadmin.Client
-	// where has only the region, account and partition.
-	where    sqstopology.Identity
+	// scope has only the region, account and partition.
+	scope    sqstopology.Identity
 	endpoint string
 }
 
 // locate returns the client, region and account. A plan can continue without them.
 func (rt *runtime) locate(ctx context.Context) (location, error) {
-	if rt.unknown {
-		return location{}, errUnknown
+	if rt.isConfigUnknown {
+		return location{}, errConfigUnknown
 	}
 	rt.once.Do(func() { rt.client, rt.err = sqsadmin.New(context.WithoutCancel(ctx), rt.cfg) })
 	if rt.err != nil {
@@ -128,70 +129,70 @@ func (rt *runtime) locate(ctx context.Context) (location, error) {
 	region := rt.client.Region()
 	return location{
 		client: rt.client, endpoint: rt.client.Endpoint(),
-		where: sqstopology.Identity{Region: region, Account: account, Partition: sqstopology.PartitionOf(region)},
+		scope: sqstopology.Identity{Region: region, Account: account, Partition: sqstopology.PartitionOf(region)},
 	}, nil
 }
 
 // address returns a queue's URL and ARN.
-func (p location) address(queue string) sqsadmin.Address {
-	return sqsadmin.Address{Name: queue, URL: p.where.URL(queue, p.endpoint), ARN: p.where.ARN(queue)}
+func (loc location) address(queue string) sqsadmin.Address {
+	return sqsadmin.Address{Name: queue, URL: loc.scope.URL(queue, loc.endpoint), ARN: loc.scope.ARN(queue)}
 }
 
-// in adds the region and account to an identity.
-func (p location) in(id sqstopology.Identity) sqstopology.Identity {
-	id.Region, id.Account, id.Partition = p.where.Region, p.where.Account, p.where.Partition
+// qualify adds the region and account to an identity.
+func (loc location) qualify(id sqstopology.Identity) sqstopology.Identity {
+	id.Region, id.Account, id.Partition = loc.scope.Region, loc.scope.Account, loc.scope.Partition
 	return id
 }
 
-// refuseElsewhere refuses a queue whose state names another region or account. The provider would orphan it, or
+// checkSameLocation refuses a queue whose state names another region or account. The provider would orphan it, or
 // mistake a local queue of the same name for it.
-func (p location) refuseElsewhere(arn string) error {
+func (loc location) checkSameLocation(arn string) error {
 	if arn == "" {
 		return nil // it is being imported
 	}
-	was, queue, err := sqstopology.ParseARN(arn)
+	stateScope, queue, err := sqstopology.ParseARN(arn)
 	switch {
 	case err != nil:
 		return err
-	case was.Region == p.where.Region && was.Account == p.where.Account:
+	case stateScope.Region == loc.scope.Region && stateScope.Account == loc.scope.Account:
 		return nil
 	}
 	return fmt.Errorf("the state has queue %q in region %s of account %s, but the provider uses region %s of account "+
 		"%s, so nothing was read or changed. Restore sqs.region and the credentials (or sqs.account_id), "+
 		"or give the resource its own provider (provider = redeliver.ALIAS). "+
 		"To leave that queue alone and create a new one here, remove it from the state (terraform state rm)",
-		queue, was.Region, was.Account, p.where.Region, p.where.Account)
+		queue, stateScope.Region, stateScope.Account, loc.scope.Region, loc.scope.Account)
 }
 
 // reportUnusable reports why SQS cannot be used, once for all resources.
 func (rt *runtime) reportUnusable(diags *diag.Diagnostics, err error) {
-	rt.unusable.Do(func() { tfutil.AddError(diags, "SQS cannot be used", err) })
+	rt.unusableOnce.Do(func() { tfutil.AddError(diags, "SQS cannot be used", err) })
 }
 
 // locateForRead is locate for a refresh. If it returns false, the state stays as it is.
 func (rt *runtime) locateForRead(ctx context.Context, diags *diag.Diagnostics) (location, bool) {
 	rt.Refreshed.Store(true)
-	place, err := rt.locate(ctx)
+	loc, err := rt.locate(ctx)
 	switch {
-	case errors.Is(err, errUnknown):
+	case errors.Is(err, errConfigUnknown):
 		diags.AddWarning("Not compared with SQS", "The provider's SQS configuration is not known yet, "+
 			"so this plan uses the last known state.")
 	case err != nil:
 		rt.reportUnusable(diags, err)
 	default:
-		return place, true
+		return loc, true
 	}
-	return place, false
+	return loc, false
 }
 
 // mergedTags are the default tags overridden by the resource's own, without ignored ones. The result is unknown if
 // any tag is.
-func (rt *runtime) mergedTags(own types.Map) types.Map {
-	if !tfutil.FullyKnown(own) || !tfutil.FullyKnown(rt.defaultTags) {
+func (rt *runtime) mergedTags(resourceTags types.Map) types.Map {
+	if !tfutil.FullyKnown(resourceTags) || !tfutil.FullyKnown(rt.defaultTags) {
 		return types.MapUnknown(types.StringType)
 	}
 	merged := map[string]attr.Value{}
-	for _, tags := range []types.Map{rt.defaultTags, own} {
+	for _, tags := range []types.Map{rt.defaultTags, resourceTags} {
 		for key, value := range tags.Elements() {
 			if !value.IsNull() && !rt.cfg.IgnoreTags.Match(key) { // null lets a condition leave out a tag
 				merged[key] = value
@@ -201,9 +202,9 @@ func (rt *runtime) mergedTags(own types.Map) types.Map {
 	return types.MapValueMust(types.StringType, merged)
 }
 
-// configured gives a resource the provider's runtime.
-type configured struct{ rt *runtime }
+// runtimeHolder gives a resource the provider's runtime.
+type runtimeHolder struct{ rt *runtime }
 
-func (c *configured) configure(data any, diags *diag.Diagnostics) {
+func (c *runtimeHolder) configure(data any, diags *diag.Diagnostics) {
 	tfutil.RuntimeOf(data, &c.rt, diags)
 }

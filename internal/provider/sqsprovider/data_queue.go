@@ -41,7 +41,7 @@ func (*queueDataSource) Metadata(_ context.Context, _ datasource.MetadataRequest
 func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Reads the attributes, tags, dead-letter queue and message counts of any queue on Amazon " +
-			"SQS. A missing queue is an error. It needs `sqs:GetQueueAttributes` and `sqs:ListQueueTags`." + whenRead,
+			"SQS. A missing queue is an error. It needs `sqs:GetQueueAttributes` and `sqs:ListQueueTags`." + readTimeNote,
 		Attributes: map[string]schema.Attribute{
 			"name": schema.StringAttribute{Required: true, MarkdownDescription: "The queue's name, with the suffix `.fifo` if it is a FIFO queue."},
 			"arn":  computedText("The queue's ARN."),
@@ -65,26 +65,30 @@ func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, re
 
 func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	var m queueDataModel
-	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Config.Get(ctx, &m)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
-	place, ok := d.place(ctx, &resp.Diagnostics)
+	loc, ok := d.locate(ctx, &resp.Diagnostics)
 	if !ok {
 		return
 	}
-	address := place.address(m.Name.ValueString())
+	address := loc.address(m.Name.ValueString())
 	if _, _, err := sqstopology.ParseARN(address.ARN); err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("name"), "Invalid queue name",
 			fmt.Sprintf("%q is not the name of a queue. Use the name alone, not a URL or an ARN.", address.Name))
 		return
 	}
-	live, err := place.client.KnownQueue(ctx, address)
+	live, err := loc.client.KnownQueue(ctx, address)
 	if errors.Is(err, sqsadmin.ErrNotFound) {
 		resp.Diagnostics.AddAttributeError(path.Root("name"), "There is no such queue",
-			fmt.Sprintf("Region %s of account %s has no queue %q. Correct the name, or take it from the resource that creates the queue.", place.where.Region, place.where.Account, address.Name))
+			fmt.Sprintf("Region %s of account %s has no queue %q. "+
+				"Correct the name, or take it from the resource that creates the queue.",
+				loc.scope.Region, loc.scope.Account, address.Name))
 		return
 	}
-	if tfutil.AddError(&resp.Diagnostics, "Could not read the queue", err); err != nil {
+	tfutil.AddError(&resp.Diagnostics, "Could not read the queue", err)
+	if err != nil {
 		return
 	}
 	m.ARN, m.URL, m.FIFO = types.StringValue(address.ARN), types.StringValue(address.URL), types.BoolValue(live.Attributes.FIFO())

@@ -10,18 +10,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// whenRead ends the description of a data source.
-const whenRead = "\n\nTerraform reads it during the plan, or during the apply if it depends on a resource with pending changes."
+// readTimeNote ends the description of a data source.
+const readTimeNote = "\n\nTerraform reads it during the plan, " +
+	"or during the apply if it depends on a resource with pending changes."
 
-// dataSource is what the data sources have in common.
-type dataSource struct{ configured }
+// dataSource is embedded by every SQS data source.
+type dataSource struct{ runtimeHolder }
 
 func (d *dataSource) Configure(_ context.Context, req datasource.ConfigureRequest, resp *datasource.ConfigureResponse) {
 	d.configure(req.ProviderData, &resp.Diagnostics)
 }
 
-// place returns the provider's region and account, with their client.
-func (d *dataSource) place(ctx context.Context, diags *diag.Diagnostics) (location, bool) {
+// locate returns the provider's region and account, with their client.
+func (d *dataSource) locate(ctx context.Context, diags *diag.Diagnostics) (location, bool) {
 	place, err := d.rt.locate(ctx)
 	tfutil.AddError(diags, "Could not read from SQS", err)
 	return place, err == nil

@@ -57,7 +57,8 @@ func (*topologyDataSource) Metadata(_ context.Context, _ datasource.MetadataRequ
 func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Compares a topic's manifest with its queues on Amazon SQS, as `redeliver verify` does. " +
-			"A `check` block can assert `in_order`, even in a configuration that owns none of the queues. It needs only `sqs:GetQueueAttributes`." + whenRead,
+			"A `check` block can assert `in_order`, even in a configuration that owns none of the queues. " +
+			"It needs only `sqs:GetQueueAttributes`." + readTimeNote,
 		Attributes: map[string]schema.Attribute{
 			"manifest": schema.StringAttribute{
 				Required:            true,
@@ -101,7 +102,8 @@ func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest,
 
 func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	var m topologyDataModel
-	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Config.Get(ctx, &m)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	manifest, err := brokers.All.Decode([]byte(m.Manifest.ValueString()))
@@ -112,12 +114,13 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 		resp.Diagnostics.AddAttributeError(path.Root("manifest"), "Invalid manifest", tfutil.Sentence(err))
 		return
 	}
-	place, ok := d.place(ctx, &resp.Diagnostics)
+	loc, ok := d.locate(ctx, &resp.Diagnostics)
 	if !ok {
 		return
 	}
-	report, err := sqsadmin.Verify(ctx, place.readManifestQueue, manifest)
-	if tfutil.AddError(&resp.Diagnostics, "Could not compare the manifest with SQS", err); err != nil {
+	report, err := sqsadmin.Verify(ctx, loc.readManifestQueue, manifest)
+	tfutil.AddError(&resp.Diagnostics, "Could not compare the manifest with SQS", err)
+	if err != nil {
 		return
 	}
 	m.Topic, m.InOrder = types.StringValue(report.Topic), types.BoolValue(report.InOrder())
@@ -129,14 +132,14 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 }
 
 // readManifestQueue reads a queue at the provider's endpoint, whatever URL the manifest has.
-func (p location) readManifestQueue(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
-	address := p.address(q.Name)
+func (loc location) readManifestQueue(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
+	address := loc.address(q.Name)
 	if address.ARN != q.ARN {
 		return sqsadmin.LiveQueue{}, fmt.Errorf("the manifest has queue %s, but the provider uses region %s of account "+
 			"%s; use a provider for the queue's region and account (provider = redeliver.ALIAS)",
-			q.ARN, p.where.Region, p.where.Account)
+			q.ARN, loc.scope.Region, loc.scope.Account)
 	}
-	return p.client.KnownAttributes(ctx, address)
+	return loc.client.KnownAttributes(ctx, address)
 }
 
 func objectOf(o verify.Object) objectModel {

@@ -18,31 +18,33 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// deadLetterCheck refuses the attributes of a dead-letter queue that cannot take a topic's dead letters.
+// deadLetterCheck returns an error if a queue with these attributes cannot accept a topic's dead letters.
 type deadLetterCheck func(sqstopology.Attributes) error
 
 // withDeadLetterQueue adds the limits of its dead-letter queue to a topic.
-func withDeadLetterQueue(spec sqstopology.Spec, dead sqstopology.Attributes) sqstopology.Spec {
-	spec.DeadLetterRetention, spec.DeadLetterMessageSize = dead.Retention(), dead.MaxMessageSize()
+func withDeadLetterQueue(spec sqstopology.Spec, dlqAttributes sqstopology.Attributes) sqstopology.Spec {
+	spec.DeadLetterRetention, spec.DeadLetterMessageSize = dlqAttributes.Retention(), dlqAttributes.MaxMessageSize()
 	return spec
 }
 
-// checkFor is a topic's check, in a plan and in an apply. sources are the queues that must be allowed to redrive.
-func checkFor(spec sqstopology.Spec, sources []string) deadLetterCheck {
-	return func(dead sqstopology.Attributes) error {
-		if i := slices.IndexFunc(sources, func(name string) bool { return !dead.Allows(spec.ARN(name)) }); i >= 0 {
+// newDeadLetterCheck returns a topic's check of its dead-letter queue, for both plan and apply. sources are the queues
+// that must be allowed to redrive.
+func newDeadLetterCheck(spec sqstopology.Spec, sources []string) deadLetterCheck {
+	return func(dlqAttributes sqstopology.Attributes) error {
+		if i := slices.IndexFunc(sources, func(name string) bool { return !dlqAttributes.Allows(spec.ARN(name)) }); i >= 0 {
 			return fmt.Errorf("dead-letter queue %q does not allow queue %q to redrive to it, so failed messages would "+
 				"expire in that queue; include %s in the dead-letter queue's source_queues, or set its allowed_sources = %q",
 				spec.DeadLetterQueue, sources[i], topology.QuotedList(sources), sqstopology.SourcesAll)
 		}
-		return withDeadLetterQueue(spec, dead).Validate()
+		return withDeadLetterQueue(spec, dlqAttributes).Validate()
 	}
 }
 
-// newSources returns the topic's work queue, or nil if it already redrives to the dead-letter queue. before may be nil.
-func newSources(ctx context.Context, before *queueModel, spec sqstopology.Spec) []string {
-	if before != nil && before.queueName() == spec.WorkQueueName() &&
-		before.redriveTarget(ctx) == spec.ARN(spec.DeadLetterQueue) {
+// newSources returns the queues that start to redrive to the dead-letter queue with this change: the topic's work
+// queue, or nil if it already does. state is nil in a create.
+func newSources(ctx context.Context, state *queueModel, spec sqstopology.Spec) []string {
+	if state != nil && state.queueName() == spec.WorkQueueName() &&
+		state.redriveTarget(ctx) == spec.ARN(spec.DeadLetterQueue) {
 		return nil
 	}
 	return []string{spec.WorkQueueName()}
@@ -53,153 +55,159 @@ func (m *queueModel) redriveTarget(ctx context.Context) string {
 	return arn
 }
 
-// claimRedriveTarget claims the queue that an existing topic redrives to now.
-func (p *planning) claimRedriveTarget(ctx context.Context) {
-	if arn := p.before.redriveTarget(ctx); arn != "" {
+// claimRedriveTarget records that an existing topic still uses its current dead-letter queue.
+func (p *resourcePlan) claimRedriveTarget(ctx context.Context) {
+	if arn := p.state.redriveTarget(ctx); arn != "" {
 		p.rt.claimUse(redriveTarget, arn, tfutil.Uses, &p.resp.Diagnostics)
 	}
 }
 
 // checkFailureQueues checks a topic's dead-letter and parked queues as they are after the apply. It returns the topic
 // with the dead-letter queue's limits, if those are known.
-func (p *planning) checkFailureQueues(ctx context.Context, spec sqstopology.Spec) sqstopology.Spec {
+func (p *resourcePlan) checkFailureQueues(ctx context.Context, spec sqstopology.Spec) sqstopology.Spec {
 	if spec.ParkedQueue != "" {
-		p.findFailureQueue(ctx, "parked_queue", spec.ParkedQueue, served{spec.WorkQueueName(), topology.RoleParked})
+		p.findFailureQueue(ctx, "parked_queue", spec.ParkedQueue, failureQueueKey{spec.WorkQueueName(), topology.RoleParked})
 	}
 	if spec.DeadLetterQueue == "" {
 		return spec
 	}
-	arn, topic := spec.ARN(spec.DeadLetterQueue), served{spec.WorkQueueName(), topology.RoleDeadLetter}
-	live := p.findFailureQueue(ctx, "dead_letter_queue", spec.DeadLetterQueue, topic)
-	// Queues that may redrive now, including retired queues, must stay allowed. A queue that is already excluded can be
-	// imported unchanged.
-	sources := newSources(ctx, p.before, spec)
-	for _, name := range p.before.queueNames(ctx) {
-		target, _, _ := p.rt.refreshed(spec.ARN(name)).RedriveTarget()
-		stays := name == topic.workQueue || !p.plan.DeleteNonEmpty.ValueBool()
-		if stays && target == arn && live.Allows(spec.ARN(name)) && !slices.Contains(sources, name) {
+	arn, key := spec.ARN(spec.DeadLetterQueue), failureQueueKey{spec.WorkQueueName(), topology.RoleDeadLetter}
+	live := p.findFailureQueue(ctx, "dead_letter_queue", spec.DeadLetterQueue, key)
+	// Queues that may redrive now must stay allowed, including old queues that a rename has kept. A queue that is
+	// already excluded can be imported unchanged.
+	sources := newSources(ctx, p.state, spec)
+	for _, name := range p.state.queueNames(ctx) {
+		target, _, _ := p.rt.liveAttributesOf(spec.ARN(name)).RedriveTarget()
+		isKept := name == key.workQueue || !p.plan.DeleteNonEmpty.ValueBool()
+		if isKept && target == arn && live.Allows(spec.ARN(name)) && !slices.Contains(sources, name) {
 			sources = append(sources, name)
 		}
 	}
-	check := checkFor(spec, sources)
-	var dead sqstopology.Attributes
+	check := newDeadLetterCheck(spec, sources)
+	var dlqAttributes sqstopology.Attributes
 	// A literal queue name creates no dependency, so Terraform may plan the dead-letter queue later. That plan then
 	// runs the check.
 	p.rt.claims.Await(ctx, func() bool {
 		p.rt.mu.Lock()
 		defer p.rt.mu.Unlock()
-		var planned bool
-		if dead, planned = p.rt.planned[arn]; !planned {
-			dead = live
+		var isPlanned bool
+		dlqAttributes, isPlanned = p.rt.plannedAttributes[arn]
+		if !isPlanned {
+			dlqAttributes = live
 		}
-		done := planned || dead == nil || check(dead) == nil
-		if done && !planned {
-			p.rt.needs[arn] = append(p.rt.needs[arn], check)
+		isDecided := isPlanned || dlqAttributes == nil || check(dlqAttributes) == nil
+		if isDecided && !isPlanned {
+			p.rt.deadLetterChecks[arn] = append(p.rt.deadLetterChecks[arn], check)
 		}
-		return done
+		return isDecided
 	})
-	if dead == nil {
+	if dlqAttributes == nil {
 		return spec
 	}
-	tfutil.AddError(&p.resp.Diagnostics, "Invalid topic", check(dead))
-	return withDeadLetterQueue(spec, dead)
+	tfutil.AddError(&p.resp.Diagnostics, "Invalid topic", check(dlqAttributes))
+	return withDeadLetterQueue(spec, dlqAttributes)
 }
 
-// notePlanned records a queue's planned attributes, and runs the checks of the topics that were planned before it.
-func (p *planning) notePlanned(attributes sqstopology.Attributes) {
+// recordPlannedAttributes records a queue's planned attributes, and runs the checks of the topics that were planned
+// before it.
+func (p *resourcePlan) recordPlannedAttributes(attributes sqstopology.Attributes) {
 	arn := p.plan.ARN.ValueString()
 	p.rt.mu.Lock()
 	defer p.rt.mu.Unlock()
-	if p.rt.planned[arn] = maps.Clone(attributes); attributes == nil {
+	p.rt.plannedAttributes[arn] = maps.Clone(attributes)
+	if attributes == nil {
 		return
 	}
-	const allow = sqstopology.AttrRedriveAllowPolicy
-	if _, managed := attributes[allow]; !managed {
-		p.rt.planned[arn][allow] = p.rt.live[arn][allow]
+	const allowPolicy = sqstopology.AttrRedriveAllowPolicy
+	if _, isManaged := attributes[allowPolicy]; !isManaged {
+		p.rt.plannedAttributes[arn][allowPolicy] = p.rt.liveAttributes[arn][allowPolicy]
 	}
-	for _, check := range p.rt.needs[arn] {
-		tfutil.AddError(&p.resp.Diagnostics, "Invalid dead-letter queue", check(p.rt.planned[arn]))
+	for _, check := range p.rt.deadLetterChecks[arn] {
+		tfutil.AddError(&p.resp.Diagnostics, "Invalid dead-letter queue", check(p.rt.plannedAttributes[arn]))
 	}
 }
 
-// refreshed returns a queue's attributes as this run has read them, or nil.
-func (rt *runtime) refreshed(arn string) sqstopology.Attributes {
+// liveAttributesOf returns a queue's attributes as this run has read them, or nil.
+func (rt *runtime) liveAttributesOf(arn string) sqstopology.Attributes {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	return rt.live[arn]
+	return rt.liveAttributes[arn]
 }
 
-func (rt *runtime) noteRefreshed(arn string, attributes sqstopology.Attributes) {
+func (rt *runtime) recordLiveAttributes(arn string, attributes sqstopology.Attributes) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	rt.live[arn] = attributes
+	rt.liveAttributes[arn] = attributes
 }
 
-// served identifies a dead-letter or parked queue by its topic's work queue and its role.
-type served struct {
+// failureQueueKey identifies a dead-letter or parked queue by its topic's work queue and its role.
+type failureQueueKey struct {
 	workQueue string
 	role      topology.Role
 }
 
-// noteServing records the dead-letter or parked queue that the plan has for a topic.
-func (rt *runtime) noteServing(topic served, queue string) {
+// recordFailureQueue records the dead-letter or parked queue that the plan has for a topic.
+func (rt *runtime) recordFailureQueue(key failureQueueKey, queue string) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	rt.serving[topic] = queue
+	rt.failureQueueNames[key] = queue
 }
 
-// findFailureQueue claims a dead-letter or parked queue, and returns its live attributes or nil. A missing queue is an
-// error if the plan changes the topic's queues, or has another queue for that role. Otherwise it is a warning, because
-// another provider may create it.
-func (p *planning) findFailureQueue(ctx context.Context, attribute, queue string, topic served) sqstopology.Attributes {
-	address, diags := p.place.address(queue), &p.resp.Diagnostics
+// findFailureQueue records that the topic uses a dead-letter or parked queue, and returns that queue's live attributes
+// or nil. A missing queue is an error if the plan changes the topic's queues, or has another queue for that role.
+// Otherwise it is a warning, because another provider may create the queue.
+func (p *resourcePlan) findFailureQueue(
+	ctx context.Context, attribute, queue string, key failureQueueKey,
+) sqstopology.Attributes {
+	address, diags := p.loc.address(queue), &p.resp.Diagnostics
 	p.rt.claimUse(namedByTopic, address.ARN, tfutil.Uses, diags)
-	created := func() bool { return p.rt.Applying.Load() || p.rt.provides(address.ARN) }
-	if live := p.rt.refreshed(address.ARN); live != nil || !p.asksLive() ||
+	willExist := func() bool { return p.rt.Applying.Load() || p.rt.planProvides(address.ARN) }
+	if live := p.rt.liveAttributesOf(address.ARN); live != nil || !p.mayQuerySQS() ||
 		p.rt.claims.Has(queueKey(address.ARN), tfutil.Creates) {
 		return live
 	}
-	live, err := p.place.client.Attributes(ctx, address)
-	if p.rt.warnUnchecked(diags, err); !errors.Is(err, sqsadmin.ErrNotFound) || p.rt.claims.Await(ctx, created) {
+	live, err := p.loc.client.Attributes(ctx, address)
+	p.rt.warnUnchecked(diags, err)
+	if !errors.Is(err, sqsadmin.ErrNotFound) || p.rt.claims.Await(ctx, willExist) {
 		return live.Attributes
 	}
 	p.rt.mu.Lock()
-	meant := p.rt.serving[topic]
+	suggestion := p.rt.failureQueueNames[key]
 	p.rt.mu.Unlock()
-	if meant != "" || p.reroutes {
-		if meant != "" {
-			meant = fmt.Sprintf(" The configuration has queue %q for this topic.", meant)
+	if suggestion != "" || p.changesQueues {
+		if suggestion != "" {
+			suggestion = fmt.Sprintf(" The configuration has queue %q for this topic.", suggestion)
 		}
-		diags.AddAttributeError(path.Root(attribute), fmt.Sprintf("Topic %q needs queue %q", topic.workQueue, queue),
+		diags.AddAttributeError(path.Root(attribute), fmt.Sprintf("Topic %q needs queue %q", key.workQueue, queue),
 			fmt.Sprintf("That queue does not exist.%s Take %s from the name "+
 				"of the queue's resource. If another provider creates %q, apply that first (terraform apply -target=ADDRESS).",
-				meant, attribute, queue))
+				suggestion, attribute, queue))
 		return nil
 	}
 	diags.AddAttributeWarning(path.Root(attribute), fmt.Sprintf("Queue %q does not exist", queue),
 		fmt.Sprintf("Queue %q does not exist in region %s of account %s, and this provider's plan does not create it. "+
 			"Apply will not write the topic without it. Take the name from the queue's resource, so that the queue is "+
-			"created first.", queue, p.place.where.Region, p.place.where.Account))
+			"created first.", queue, p.loc.scope.Region, p.loc.scope.Account))
 	return nil
 }
 
-// awaitFailureQueues refuses a topic whose dead-letter or parked queue is missing or unfit. It waits for a queue that
-// the same apply is still writing, because a literal name creates no dependency in Terraform.
-func (rt *runtime) awaitFailureQueues(ctx context.Context, w write, spec sqstopology.Spec) error {
-	place := w.place
+// awaitFailureQueues refuses a topic whose dead-letter or parked queue is missing or unsuitable. It waits for a queue
+// that the same apply is still writing, because a literal name creates no dependency in Terraform.
+func (rt *runtime) awaitFailureQueues(ctx context.Context, w queueWrite, spec sqstopology.Spec) error {
+	loc := w.loc
 	for _, queue := range []string{spec.DeadLetterQueue, spec.ParkedQueue} {
 		for deadline := time.Now().Add(tfutil.RouteWait); queue != ""; {
 			rt.Locks.Lock(queueKey(spec.ARN(queue)))() // wait for the queue's write, which can take a minute
-			live, err := place.client.Attributes(ctx, place.address(queue))
+			live, err := loc.client.Attributes(ctx, loc.address(queue))
 			switch {
 			case errors.Is(err, sqsadmin.ErrNotFound):
 				err = fmt.Errorf("queue %q does not exist in region %s of account %s, so topic %q was not applied: "+
 					"messages sent there would be lost. Correct the name, or take it from the queue's resource, "+
-					"so that the queue is created first", queue, place.where.Region, place.where.Account, spec.Topic)
+					"so that the queue is created first", queue, loc.scope.Region, loc.scope.Account, spec.Topic)
 			case err != nil:
 				return err
 			case queue == spec.DeadLetterQueue:
-				err = checkFor(spec, newSources(ctx, w.before, spec))(live.Attributes)
+				err = newDeadLetterCheck(spec, newSources(ctx, w.state, spec))(live.Attributes)
 			}
 			if err == nil {
 				break
@@ -212,15 +220,16 @@ func (rt *runtime) awaitFailureQueues(ctx context.Context, w write, spec sqstopo
 	return nil
 }
 
-// warnOfExcluded names the queues that could no longer redrive to this one.
-func (p *planning) warnOfExcluded(ctx context.Context, name string, planned sqstopology.Attributes) {
-	const allow = sqstopology.AttrRedriveAllowPolicy
-	if _, managed := planned[allow]; !managed || p.before == nil || p.renames() || !p.asksLive() ||
-		planned.Managed()[allow] == tfutil.MapOf(ctx, p.before.Attributes)[allow] {
+// warnOfExcludedSources warns of source queues that the planned RedriveAllowPolicy would no longer allow.
+func (p *resourcePlan) warnOfExcludedSources(ctx context.Context, name string, planned sqstopology.Attributes) {
+	const allowPolicy = sqstopology.AttrRedriveAllowPolicy
+	if _, isManaged := planned[allowPolicy]; !isManaged || p.state == nil || p.isRename() || !p.mayQuerySQS() ||
+		planned.Managed()[allowPolicy] == tfutil.MapOf(ctx, p.state.Attributes)[allowPolicy] {
 		return
 	}
-	sources, err := p.place.client.PointingAt(ctx, p.place.address(name))
-	if sources = slices.DeleteFunc(sources, planned.Allows); err != nil || len(sources) == 0 {
+	sources, err := p.loc.client.PointingAt(ctx, p.loc.address(name))
+	sources = slices.DeleteFunc(sources, planned.Allows)
+	if err != nil || len(sources) == 0 {
 		return
 	}
 	p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q would refuse dead letters from other queues", name),
@@ -231,11 +240,11 @@ func (p *planning) warnOfExcluded(ctx context.Context, name string, planned sqst
 
 // warnOfRetention warns if a dead-letter queue gets a shorter retention than its live source. The same apply may
 // change the source too, which is planned later.
-func (p *planning) warnOfRetention(ctx context.Context, source string, retention time.Duration) {
-	if !p.asksLive() {
+func (p *resourcePlan) warnOfRetention(ctx context.Context, source string, retention time.Duration) {
+	if !p.mayQuerySQS() {
 		return
 	}
-	live, err := p.place.client.Attributes(ctx, p.place.address(source))
+	live, err := p.loc.client.Attributes(ctx, p.loc.address(source))
 	target, _, _ := live.Attributes.RedriveTarget()
 	if err != nil || target != p.plan.ARN.ValueString() || live.Attributes.Retention() <= retention {
 		return

@@ -21,7 +21,7 @@ import (
 
 // failureQueueResource is a topic's dead-letter or parked queue. The two differ only in their role.
 type failureQueueResource struct {
-	configured
+	runtimeHolder
 	role topology.Role
 }
 
@@ -49,7 +49,7 @@ type failureQueueModel struct {
 	AllowedSources types.String `tfsdk:"allowed_sources"`
 }
 
-// noun is what the queue is called in text.
+// noun returns the queue's kind for messages, such as "parked queue".
 func (r *failureQueueResource) noun() string { return r.role.Text() }
 
 func (r *failureQueueResource) typeName() string {
@@ -65,12 +65,12 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 	description := "Manages a topic's dead-letter queue on Amazon SQS, which stores messages that were rejected, " +
 		"ran out of retries or grew too old. By default only the topic's work queue may redrive to it; " +
 		"under the `custom` convention any queue may. It is created before the topic that references it, and destroyed after it."
-	derived := "orders-dlq"
+	exampleName := "orders-dlq"
 	if r.role == topology.RoleParked {
 		description = "Manages a topic's parked queue on Amazon SQS, where consumers send unreadable messages, " +
 			"such as an undecodable body or an unknown version. Under the `redeliver` convention no queue may redrive " +
 			"to it. Under `custom` it has no implied attributes."
-		derived = "orders-parked"
+		exampleName = "orders-parked"
 	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: description,
@@ -81,8 +81,8 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			"name": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
 				MarkdownDescription: "The queue's name, with the suffix `.fifo` for a FIFO queue. " +
-					"Defaults to the name that the convention derives from the topic, such as `" + derived +
-					"`; required under `custom`. " + retires,
+					"Defaults to the name that the convention derives from the topic, such as `" + exampleName +
+					"`; required under `custom`. " + renameNote,
 			},
 			"source_queue": schema.StringAttribute{
 				Optional: true,
@@ -110,16 +110,16 @@ func (r *failureQueueResource) Configure(_ context.Context, req resource.Configu
 	r.configure(req.ProviderData, &resp.Diagnostics)
 }
 
-// spec converts the model, without its settings. place may be empty.
-func (r *failureQueueResource) spec(ctx context.Context, m *failureQueueModel, place location) sqstopology.FailureQueue {
+// spec converts the model, without its settings. loc may be empty.
+func (r *failureQueueResource) spec(ctx context.Context, m *failureQueueModel, loc location) sqstopology.FailureQueue {
 	return sqstopology.FailureQueue{
-		Identity: place.in(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(),
+		Identity: loc.qualify(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(),
 		SourceQueue: m.SourceQueue.ValueString(), SourceQueues: tfutil.StringsOf(ctx, m.SourceQueues), Sources: sqstopology.Sources(m.AllowedSources.ValueString()),
 	}
 }
 
 func (r *failureQueueResource) importID(m *failureQueueModel) string {
-	params := m.params()
+	params := m.importParams()
 	if topic, role, _, ok := sqstopology.TopicOf(topology.Convention(m.Convention.ValueString()), m.ConsumerGroup.ValueString(), m.Name.ValueString()); !ok || role != r.role || topic != m.Topic.ValueString() {
 		params["topic"] = m.Topic.ValueString()
 	}
@@ -132,23 +132,26 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		return
 	}
 	if plan == nil {
-		own := state.identityOf(state.Topic).WorkQueueName()
-		r.rt.planDestroy(ctx, &state.queueModel, r.role == topology.RoleDeadLetter, own, &resp.Diagnostics)
+		workQueue := state.identityOf(state.Topic).WorkQueueName()
+		r.rt.planDestroy(ctx, &state.queueModel, r.role == topology.RoleDeadLetter, workQueue, &resp.Diagnostics)
 		return
 	}
 	plan.Name = config.Name
-	var before *queueModel
+	var oldQueue *queueModel
 	if state != nil {
-		before = &state.queueModel
+		oldQueue = &state.queueModel
 	}
-	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, before, r.typeName())
+	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, oldQueue, r.typeName())
 	settings, settingsKnown := plan.settings(ctx, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
 	var attributes sqstopology.Attributes
-	if known := p.known && tfutil.AllKnown([]attr.Value{plan.Topic, plan.Name, plan.SourceQueue, plan.SourceQueues, plan.AllowedSources}); known {
-		queue := r.spec(ctx, plan, p.place)
+	known := p.isNamingKnown && tfutil.AllKnown([]attr.Value{
+		plan.Topic, plan.Name, plan.SourceQueue, plan.SourceQueues, plan.AllowedSources,
+	})
+	if known {
+		queue := r.spec(ctx, plan, p.loc)
 		if settingsKnown {
 			queue.QueueSettings = settings
 		}
@@ -158,9 +161,9 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		}
 		plan.Name = types.StringValue(queue.QueueName())
 		for _, source := range queue.SourceQueueNames() {
-			r.rt.noteServing(served{source, r.role}, queue.QueueName())
+			r.rt.recordFailureQueue(failureQueueKey{source, r.role}, queue.QueueName())
 		}
-		if settingsKnown && p.placed {
+		if settingsKnown && p.hasLocation {
 			var err error
 			if attributes, err = queue.Attributes(); err != nil {
 				tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun(), err)
@@ -173,51 +176,53 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	p.planAddress(ctx, plan.Name, func() string { return r.importID(plan) })
 	p.planAttributes(ctx, plan.Name.ValueString(), attributes)
 	if attributes != nil && r.role == topology.RoleDeadLetter {
-		if !plan.FIFO.ValueBool() && !plan.custom() { // a custom topic has a warning that can be acknowledged
-			for _, source := range r.spec(ctx, plan, p.place).SourceQueueNames() {
+		if !plan.FIFO.ValueBool() && !plan.isCustom() { // a custom topic has a warning that can be acknowledged
+			for _, source := range r.spec(ctx, plan, p.loc).SourceQueueNames() {
 				p.warnOfRetention(ctx, source, attributes.Retention())
 			}
 		}
-		p.warnOfExcluded(ctx, plan.Name.ValueString(), attributes)
+		p.warnOfExcludedSources(ctx, plan.Name.ValueString(), attributes)
 	}
 	if state != nil {
-		was := r.spec(ctx, state, p.place)
-		was.QueueSettings, _ = state.settings(ctx, &diag.Diagnostics{})
-		configured, _ := was.Attributes()
-		p.explainDrift(ctx, attributes, configured)
+		oldSpec := r.spec(ctx, state, p.loc)
+		oldSpec.QueueSettings, _ = state.settings(ctx, &diag.Diagnostics{})
+		oldAttributes, _ := oldSpec.Attributes()
+		p.explainDrift(ctx, attributes, oldAttributes)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
 // apply creates or updates the queue. It reports whether plan is the new state.
 func (r *failureQueueResource) apply(
-	ctx context.Context, w write, plan *failureQueueModel, diags *diag.Diagnostics,
+	ctx context.Context, w queueWrite, plan *failureQueueModel, diags *diag.Diagnostics,
 ) bool {
-	place, err := r.rt.beginWrite(ctx, &plan.queueModel)
-	if r.rt.addFailure(diags, "Could not apply the "+r.noun(), err); err != nil {
+	loc, err := r.rt.beginWrite(ctx, &plan.queueModel)
+	r.rt.addFailure(diags, "Could not apply the "+r.noun(), err)
+	if err != nil {
 		return false
 	}
 	if plan.Name.IsUnknown() {
 		plan.Name = types.StringNull()
 	}
-	spec := r.spec(ctx, plan, place)
+	spec := r.spec(ctx, plan, loc)
 	spec.QueueSettings, _ = plan.settings(ctx, diags)
 	attributes, err := spec.Attributes()
-	if tfutil.AddError(diags, "Invalid "+r.noun(), err); diags.HasError() {
+	tfutil.AddError(diags, "Invalid "+r.noun(), err)
+	if diags.HasError() {
 		return false
 	}
 	plan.Name = types.StringValue(spec.QueueName())
-	w.place, w.plan, w.noun, w.resourceType = place, &plan.queueModel, r.noun(), r.typeName()
-	w.queue = plan.setComputed(ctx, place.address(spec.QueueName()), attributes)
+	w.loc, w.plan, w.noun, w.resourceType = loc, &plan.queueModel, r.noun(), r.typeName()
+	w.queue = plan.setComputed(ctx, loc.address(spec.QueueName()), attributes)
 	plan.ID = types.StringValue(r.importID(plan))
-	return r.rt.write(ctx, w, diags)
+	return r.rt.queueWrite(ctx, w, diags)
 }
 
 func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan failureQueueModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	if !resp.Diagnostics.HasError() && r.apply(ctx, write{}, &plan, &resp.Diagnostics) {
+	if !resp.Diagnostics.HasError() && r.apply(ctx, queueWrite{}, &plan, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -225,12 +230,13 @@ func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRe
 func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer failureQueueForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state failureQueueModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
-	imported := state.Attributes.IsNull()
-	tfutil.NoteImported(ctx, imported, resp)
-	live, place, found, ok := r.rt.read(ctx, &state.queueModel, state.Name.ValueString(), &resp.Diagnostics)
+	isImport := state.Attributes.IsNull()
+	tfutil.NoteImported(ctx, isImport, resp)
+	live, loc, found, ok := r.rt.read(ctx, &state.queueModel, state.Name.ValueString(), &resp.Diagnostics)
 	if !ok {
 		return
 	}
@@ -238,8 +244,9 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	if imported {
-		queue := sqstopology.FailureQueueOf(place.in(state.identityOf(state.Topic)), r.role, state.Name.ValueString(), live.Attributes)
+	if isImport {
+		queue := sqstopology.FailureQueueOf(loc.qualify(state.identityOf(state.Topic)), r.role, state.Name.ValueString(),
+			live.Attributes)
 		state.importSettings(queue.QueueSettings)
 		state.AllowedSources = tfutil.OptionalText(string(queue.Sources))
 		state.importTags(r.rt, live.Tags)
@@ -253,9 +260,9 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		}
 	}
 	if state.AllowedSources.ValueString() == string(sqstopology.SourcesUnmanaged) {
-		shown := tfutil.MapOf(ctx, state.Attributes)
-		delete(shown, sqstopology.AttrRedriveAllowPolicy)
-		state.Attributes = tfutil.StringMap(shown)
+		attributes := tfutil.MapOf(ctx, state.Attributes)
+		delete(attributes, sqstopology.AttrRedriveAllowPolicy)
+		state.Attributes = tfutil.StringMap(attributes)
 	}
 	state.ID = types.StringValue(r.importID(&state))
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
@@ -266,7 +273,7 @@ func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRe
 	var plan, state failureQueueModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	w := write{before: &state.queueModel, private: req.Private}
+	w := queueWrite{state: &state.queueModel, private: req.Private}
 	if !resp.Diagnostics.HasError() && r.apply(ctx, w, &plan, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -274,7 +281,8 @@ func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRe
 
 func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state failureQueueModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	err := r.rt.destroy(ctx, &state.queueModel, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
@@ -287,13 +295,14 @@ func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRe
 func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	id, err := r.rt.resolveImport(ctx, failureQueueForm.ImportText(ctx, req, &resp.Diagnostics), r.role)
-	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err == nil {
-		resp.Diagnostics.Append(resp.State.Set(ctx, r.imported(id))...)
+	tfutil.AddError(&resp.Diagnostics, "Invalid import id", err)
+	if err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, r.importedState(id))...)
 	}
 }
 
-// imported is the state of an import before its first refresh.
-func (r *failureQueueResource) imported(q importedQueue) *failureQueueModel {
+// importedState is the state of an import before its first refresh.
+func (r *failureQueueResource) importedState(q importedQueue) *failureQueueModel {
 	m := &failureQueueModel{queueModel: q.model(), Topic: tfutil.OptionalText(q.Topic), Name: types.StringValue(q.name), SourceQueues: types.SetNull(types.StringType)}
 	m.ID = types.StringValue(r.importID(m))
 	return m

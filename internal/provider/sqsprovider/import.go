@@ -34,31 +34,33 @@ func formatImportID(arn types.String, params map[string]string) string {
 	return strings.ReplaceAll(tfutil.ImportID{Segments: []string{arn.ValueString()}, Params: params}.String(), "%3A", ":")
 }
 
-// sqsImport is a parsed import id.
-type sqsImport struct {
+// parsedImportID is a parsed import id.
+type parsedImportID struct {
 	queue string
 	// region and account are "" if the id does not include them.
 	region, account string
 	params          map[string]string
 }
 
-// parseSQSImport parses an import id: a queue's name, URL or ARN, optionally followed by the given parameters.
-func parseSQSImport(text string, params ...string) (sqsImport, error) {
-	fail := func(why string) (sqsImport, error) {
-		return sqsImport{}, fmt.Errorf("import id %q: %s; use the queue's name, URL or ARN, followed by ?%s if needed", text, why, strings.Join(params, "=...&")+"=...")
+// parseImportID parses an import id: a queue's name, URL or ARN, optionally followed by the given parameters.
+func parseImportID(text string, params ...string) (parsedImportID, error) {
+	fail := func(reason string) (parsedImportID, error) {
+		return parsedImportID{}, fmt.Errorf(
+			"import id %q: %s; use the queue's name, URL or ARN, followed by ?%s if needed", text, reason,
+			strings.Join(params, "=...&")+"=...")
 	}
 	head, query, _ := strings.Cut(text, "?")
 	if decoded, err := url.PathUnescape(head); err == nil {
 		head = decoded
 	}
-	id := sqsImport{queue: head, params: map[string]string{}}
+	id := parsedImportID{queue: head, params: map[string]string{}}
 	switch {
 	case strings.HasPrefix(head, "arn:"):
-		where, queue, err := sqstopology.ParseARN(head)
+		scope, queue, err := sqstopology.ParseARN(head)
 		if err != nil {
 			return fail(err.Error())
 		}
-		id.queue, id.region, id.account = queue, where.Region, where.Account
+		id.queue, id.region, id.account = queue, scope.Region, scope.Account
 	case strings.Contains(head, "://"):
 		u, err := url.Parse(head)
 		if err != nil {
@@ -98,7 +100,7 @@ type importedQueue struct {
 	name string
 }
 
-// model is a model that has only the queue's identity.
+// model returns a queueModel that has only the queue's identity.
 func (q importedQueue) model() queueModel {
 	m := emptyQueueModel()
 	m.Convention, m.ConsumerGroup = types.StringValue(string(q.Convention)), tfutil.OptionalText(q.ConsumerGroup)
@@ -112,7 +114,7 @@ func (rt *runtime) resolveImport(ctx context.Context, text string, role topology
 	if role != topology.RoleWork {
 		params = append(params, "topic")
 	}
-	id, err := parseSQSImport(text, params...)
+	id, err := parseImportID(text, params...)
 	if err != nil {
 		return q, err
 	}
@@ -120,31 +122,35 @@ func (rt *runtime) resolveImport(ctx context.Context, text string, role topology
 	if err != nil {
 		return q, err
 	}
-	place, err := rt.locate(ctx)
+	loc, err := rt.locate(ctx)
 	if err != nil {
 		return q, err
 	}
-	if id.region != "" && id.region != place.where.Region || id.account != "" && id.account != place.where.Account {
+	if id.region != "" && id.region != loc.scope.Region || id.account != "" && id.account != loc.scope.Account {
 		return q, fmt.Errorf("import id %q names a queue in another region or account: "+
 			"the provider uses region %s of account %s; use a provider for the queue's region and account (provider = redeliver.ALIAS)",
-			text, place.where.Region, place.where.Account)
+			text, loc.scope.Region, loc.scope.Account)
 	}
-	return queueAt(place.where.ARN(id.queue), role, topology.Names{Topic: id.params["topic"], Convention: convention, ConsumerGroup: id.params["consumer_group"]})
+	return queueAt(loc.scope.ARN(id.queue), role, topology.Names{
+		Topic: id.params["topic"], Convention: convention, ConsumerGroup: id.params["consumer_group"],
+	})
 }
 
-// queueAt identifies the queue of an ARN. If given has no topic, the topic is read from the queue's name.
-func queueAt(arn string, role topology.Role, given topology.Names) (q importedQueue, err error) {
+// queueAt identifies the queue of an ARN. If names has no topic, the topic is read from the queue's name.
+func queueAt(arn string, role topology.Role, names topology.Names) (q importedQueue, err error) {
 	if q.Identity, q.name, err = sqstopology.ParseARN(arn); err != nil {
 		return q, err
 	}
-	q.Topic, q.Convention, q.ConsumerGroup = given.Topic, given.Convention, given.ConsumerGroup
-	topic, is, _, ok := sqstopology.TopicOf(q.Convention, q.ConsumerGroup, q.name)
+	q.Topic, q.Convention, q.ConsumerGroup = names.Topic, names.Convention, names.ConsumerGroup
+	topic, nameRole, _, ok := sqstopology.TopicOf(q.Convention, q.ConsumerGroup, q.name)
 	switch {
 	case q.Topic != "", q.Custom() && role != topology.RoleWork:
-	case ok && is == role:
+	case ok && nameRole == role:
 		q.Topic = topic
-	case ok && is != topology.RoleWork:
-		return q, fmt.Errorf("queue %q is named like the %s of topic %q: import it as that resource type, or as %[1]s?convention=custom", q.name, (&failureQueueResource{role: is}).typeName(), topic)
+	case ok && nameRole != topology.RoleWork:
+		return q, fmt.Errorf("queue %q is named like the %s of topic %q: "+
+			"import it as that resource type, or as %[1]s?convention=custom", q.name,
+			(&failureQueueResource{role: nameRole}).typeName(), topic)
 	case role == topology.RoleWork:
 		return q, fmt.Errorf("queue %q cannot be the work queue of a topic under the %s convention; import it as %[1]s?convention=custom", q.name, q.Convention)
 	default:

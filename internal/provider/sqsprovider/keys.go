@@ -13,47 +13,49 @@ import (
 
 // plannedKey is a queue's kms_key in this plan. It is unknown if the same apply creates the key.
 type plannedKey struct {
-	value   types.String
-	changes bool
+	value     types.String
+	isChanged bool
 }
 
-// needsGrant reports whether a role needs permissions on a key.
+// needsGrant reports whether an IAM role needs permissions on a KMS key. It needs none on the AWS managed key.
 func needsGrant(key types.String) bool {
 	attributes := sqstopology.Attributes{sqstopology.AttrKMSKey: key.ValueString()}
 	return key.IsUnknown() || key.ValueString() != "" && !attributes.HasManagedKey()
 }
 
 // planKey records the queue's key for its topics, and warns if stored messages still need the old key.
-func (p *planning) planKey(ctx context.Context) {
-	var old types.String
-	if p.before != nil {
-		old = tfutil.OptionalText(tfutil.MapOf(ctx, p.before.Attributes)[sqstopology.AttrKMSKey])
+func (p *resourcePlan) planKey(ctx context.Context) {
+	var oldKey types.String
+	if p.state != nil {
+		oldKey = tfutil.OptionalText(tfutil.MapOf(ctx, p.state.Attributes)[sqstopology.AttrKMSKey])
 	}
-	key := plannedKey{p.plan.KMSKey, !p.plan.KMSKey.Equal(old)}
+	key := plannedKey{p.plan.KMSKey, !p.plan.KMSKey.Equal(oldKey)}
 	p.rt.mu.Lock()
-	p.rt.keys[p.plan.ARN.ValueString()] = key
+	p.rt.kmsKeys[p.plan.ARN.ValueString()] = key
 	p.rt.mu.Unlock()
-	if key.changes && needsGrant(old) && !p.rt.Applying.Load() {
+	if key.isChanged && needsGrant(oldKey) && !p.rt.Applying.Load() {
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("kms_key"),
-			fmt.Sprintf("Messages in queue %q still need the old key", p.before.queueName()),
+			fmt.Sprintf("Messages in queue %q still need the old key", p.state.queueName()),
 			fmt.Sprintf("SQS does not encrypt stored messages again, and build_iam_policy grants only the current key. "+
 				"Keep the key %s enabled, and give consumers and operators kms:Decrypt on it in a separate policy. "+
-				"Remove that policy once the stored messages and their dead letters are gone.", old))
+				"Remove that policy once the stored messages and their dead letters are gone.", oldKey))
 	}
 }
 
 // warnOfMissingKeys warns if the manifest lacks the key of a dead-letter or parked queue. It is silent if neither the
 // key nor the queue's use changes, because the user may grant the key elsewhere. state is nil in a create.
-func (p *planning) warnOfMissingKeys(plan, state *topicModel) {
-	newUse := state == nil || p.reroutes || !plan.DeadLetterVia.Equal(state.DeadLetterVia) || !plan.Park.Equal(state.Park)
-	check := func(attribute string, queue, configured types.String) {
-		if queue.ValueString() == "" || !p.placed || p.rt.Applying.Load() {
+func (p *resourcePlan) warnOfMissingKeys(plan, state *topicModel) {
+	isNewUse := state == nil || p.changesQueues || !plan.DeadLetterVia.Equal(state.DeadLetterVia) ||
+		!plan.Park.Equal(state.Park)
+	check := func(attribute string, queue, configuredKey types.String) {
+		if queue.ValueString() == "" || !p.hasLocation || p.rt.Applying.Load() {
 			return
 		}
 		p.rt.mu.Lock()
-		key := p.rt.keys[p.place.address(queue.ValueString()).ARN]
+		key := p.rt.kmsKeys[p.loc.address(queue.ValueString()).ARN]
 		p.rt.mu.Unlock()
-		if (newUse || key.changes) && needsGrant(key.value) && !configured.IsUnknown() && !configured.Equal(key.value) {
+		if (isNewUse || key.isChanged) && needsGrant(key.value) && !configuredKey.IsUnknown() &&
+			!configuredKey.Equal(key.value) {
 			p.resp.Diagnostics.AddAttributeWarning(path.Root(attribute),
 				fmt.Sprintf("IAM policies will lack the key of queue %s", queue),
 				fmt.Sprintf("Queue %s is encrypted with a key that topic %s does not name. A role from build_iam_policy "+

@@ -19,7 +19,7 @@ import (
 // listResource lists an account's resources of one type in a region, for terraform query. It recognises queues by a
 // convention's names, even if Terraform did not create them.
 type listResource struct {
-	configured
+	runtimeHolder
 	managed tfutil.ManagedResource
 	form    tfutil.IdentityForm
 	// description is the text for the documentation.
@@ -42,18 +42,22 @@ type sqsListModel struct {
 
 // listResources returns the list resources for SQS.
 func listResources() []func() list.ListResource {
-	of := func(managed tfutil.ManagedResource, form tfutil.IdentityForm, role topology.Role, description string) func() list.ListResource {
+	newList := func(
+		managed tfutil.ManagedResource, form tfutil.IdentityForm, role topology.Role, description string,
+	) func() list.ListResource {
 		return func() list.ListResource {
 			return &listResource{managed: managed, form: form, role: role, description: description + " Queues are recognised by their names alone."}
 		}
 	}
 	return []func() list.ListResource{
-		of(&topicResource{}, topicForm, topology.RoleWork, "Lists the topics in an account and region: "+
+		newList(&topicResource{}, topicForm, topology.RoleWork, "Lists the topics in an account and region: "+
 			"queues that have a dead-letter or parked queue named by the convention."),
-		of(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter, "Lists the dead-letter queues in an account "+
-			"and region that are named by the convention."),
-		of(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked, "Lists the parked queues in an account and "+
-			"region that are named by the convention."),
+		newList(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter,
+			"Lists the dead-letter queues in an account "+
+				"and region that are named by the convention."),
+		newList(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked,
+			"Lists the parked queues in an account and "+
+				"region that are named by the convention."),
 	}
 }
 
@@ -82,70 +86,75 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListRe
 
 func (l *listResource) List(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
 	var diags diag.Diagnostics
-	found := l.find(ctx, req.Config, &diags)
+	queues := l.find(ctx, req.Config, &diags)
 	if diags.HasError() {
 		stream.Results = list.ListResultsStreamDiagnostics(diags)
 		return
 	}
 	stream.Results = func(push func(list.ListResult) bool) {
-		for i, one := range found {
-			if req.Limit > 0 && int64(i) >= req.Limit || !push(l.result(ctx, req, one)) {
+		for i, queue := range queues {
+			if req.Limit > 0 && int64(i) >= req.Limit || !push(l.result(ctx, req, queue)) {
 				return
 			}
 		}
 	}
 }
 
-// sqsFound is a queue that a list found.
-type sqsFound struct{ id, name string }
+// listedQueue is a queue that a list found.
+type listedQueue struct{ id, name string }
 
 // find returns the account's queues whose names match the convention and role.
-func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) []sqsFound {
+func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) []listedQueue {
 	var m sqsListModel
-	if diags.Append(config.Get(ctx, &m)...); diags.HasError() {
+	diags.Append(config.Get(ctx, &m)...)
+	if diags.HasError() {
 		return nil
 	}
-	part := emptyQueueModel()
-	part.Convention, part.ConsumerGroup = m.Convention, m.ConsumerGroup
-	place, ok := l.rt.locateForRead(ctx, diags)
-	if !ok || !part.resolve(l.rt, nil) {
+	naming := emptyQueueModel()
+	naming.Convention, naming.ConsumerGroup = m.Convention, m.ConsumerGroup
+	loc, ok := l.rt.locateForRead(ctx, diags)
+	if !ok || !naming.applyDefaults(l.rt, nil) {
 		if !diags.HasError() {
-			tfutil.AddError(diags, "Could not list", errUnknown)
+			tfutil.AddError(diags, "Could not list", errConfigUnknown)
 		}
 		return nil
 	}
-	if part.custom() {
+	if naming.isCustom() {
 		diags.AddError("Could not list", "Lists recognise queues by their names, and the custom convention derives none. Set another convention in the list, or run redeliver import-config --sqs.")
 		return nil
 	}
-	names, err := place.client.Names(ctx, m.NamePrefix.ValueString())
-	if tfutil.AddError(diags, "Could not list", err); err != nil {
+	names, err := loc.client.Names(ctx, m.NamePrefix.ValueString())
+	tfutil.AddError(diags, "Could not list", err)
+	if err != nil {
 		return nil
 	}
-	var found []sqsFound
+	var queues []listedQueue
 	for _, name := range names {
-		topic, role, fifo, ok := sqstopology.TopicOf(topology.Convention(part.Convention.ValueString()), part.ConsumerGroup.ValueString(), name)
+		topic, role, fifo, ok := sqstopology.TopicOf(topology.Convention(naming.Convention.ValueString()),
+			naming.ConsumerGroup.ValueString(), name)
 		if !ok || role != l.role {
 			continue
 		}
-		of := part
-		of.FIFO = types.BoolValue(fifo)
-		if id := of.identityOf(types.StringValue(topic)); role == topology.RoleWork &&
+		queue := naming
+		queue.FIFO = types.BoolValue(fifo)
+		if id := queue.identityOf(types.StringValue(topic)); role == topology.RoleWork &&
 			!slices.Contains(names, id.DeadLetterQueueName()) && !slices.Contains(names, id.ParkedQueueName()) {
 			continue // nothing suggests that this queue is part of a topic
 		}
-		found = append(found, sqsFound{id: formatImportID(types.StringValue(place.where.ARN(name)), of.params()), name: name})
+		queues = append(queues, listedQueue{
+			id: formatImportID(types.StringValue(loc.scope.ARN(name)), queue.importParams()), name: name,
+		})
 	}
-	return found
+	return queues
 }
 
 // result returns a resource's identity and, if requested, the state that an import would give it.
-func (l *listResource) result(ctx context.Context, req list.ListRequest, one sqsFound) list.ListResult {
+func (l *listResource) result(ctx context.Context, req list.ListRequest, queue listedQueue) list.ListResult {
 	result := req.NewListResult(ctx)
-	result.DisplayName = one.name
-	l.form.IdentifyAs(ctx, one.id, result.Identity, &result.Diagnostics)
+	result.DisplayName = queue.name
+	l.form.IdentifyAs(ctx, queue.id, result.Identity, &result.Diagnostics)
 	if req.IncludeResource {
-		tfutil.IncludeResource(ctx, l.managed, one.id, &result)
+		tfutil.IncludeResource(ctx, l.managed, queue.id, &result)
 	}
 	return result
 }

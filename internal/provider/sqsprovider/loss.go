@@ -13,62 +13,64 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// The verbs for [loss.fate].
+// The verbs for [plannedDeletion.verb].
 const (
-	destroys = "destroys"
-	replaces = "replaces"
+	verbDestroys = "destroys"
+	verbReplaces = "replaces"
 )
 
-// loss describes the planned deletion of a queue.
-type loss struct {
-	fate string
-	// accepted says that delete_non_empty is true.
-	accepted bool
-	// adopted says that the replacement adopts the queue under create_before_destroy, which a plan cannot see.
-	adopted bool
+// plannedDeletion describes the planned deletion of a queue.
+type plannedDeletion struct {
+	// verb completes "this plan ... it" in diagnostics.
+	verb string
+	// acceptsLoss is the value of delete_non_empty.
+	acceptsLoss bool
+	// isAdopted is true if the replacement has adopt_existing. It then adopts the queue, but only under
+	// create_before_destroy, which the provider cannot see in a plan.
+	isAdopted bool
 }
 
-// planDestroy checks the deletion of a resource's queue and of its retired ones. isTarget says that other queues may
-// redrive to them, and own is the work queue of the resource's topic.
+// planDestroy checks the deletion of a resource's queue and of the queues that it has kept from renames.
+// isRedriveTarget is true if other queues may redrive to them. workQueue is the work queue of the resource's topic.
 func (rt *runtime) planDestroy(
-	ctx context.Context, state *queueModel, isTarget bool, own string, diags *diag.Diagnostics,
+	ctx context.Context, state *queueModel, isRedriveTarget bool, workQueue string, diags *diag.Diagnostics,
 ) {
-	accepted := state.DeleteNonEmpty.ValueBool()
+	acceptsLoss := state.DeleteNonEmpty.ValueBool()
 	for _, name := range state.queueNames(ctx) {
 		arn := state.siblingARN(name)
 		rt.claim(arn, tfutil.Destroys, diags)
 		rt.claimUse(namedByTopic, arn, tfutil.Destroys, diags)
-		if !accepted {
+		if !acceptsLoss {
 			rt.claimUse(redriveTarget, arn, tfutil.Destroys, diags)
 		}
 	}
-	place, err := rt.locate(ctx)
-	if err != nil || rt.Applying.Load() || place.refuseElsewhere(state.ARN.ValueString()) != nil {
-		return // the apply reports or checks it
+	loc, err := rt.locate(ctx)
+	if err != nil || rt.Applying.Load() || loc.checkSameLocation(state.ARN.ValueString()) != nil {
+		return // the apply reports the error, and checks the queues itself
 	}
 	for _, name := range state.queueNames(ctx) {
-		rt.refuseLoss(ctx, diags, name, loss{fate: destroys, accepted: accepted})
-		if isTarget && !accepted {
-			rt.refuseRedriven(ctx, place, name, own, diags)
+		rt.refuseLoss(ctx, diags, name, plannedDeletion{verb: verbDestroys, acceptsLoss: acceptsLoss})
+		if isRedriveTarget && !acceptsLoss {
+			rt.checkRedriveSources(ctx, loc, name, workQueue, diags)
 		}
 	}
 }
 
 // refuseLoss refuses to plan the deletion of a queue that has messages.
-func (rt *runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, name string, l loss) {
+func (rt *runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, name string, deletion plannedDeletion) {
 	depth := rt.depth(ctx, name, diags)
 	if depth.Total() == 0 {
 		return
 	}
 	summary := fmt.Sprintf("Queue %q holds messages", name)
-	detail := fmt.Sprintf("It holds %s, and this plan %s it. ", depth, l.fate)
+	detail := fmt.Sprintf("It holds %s, and this plan %s it. ", depth, deletion.verb)
 	switch {
-	case l.accepted:
+	case deletion.acceptsLoss:
 		diags.AddWarning(summary, detail+"delete_non_empty is true: they will be lost.")
-	case l.adopted:
+	case deletion.isAdopted:
 		diags.AddWarning(summary, detail+"With create_before_destroy the new resource adopts the queue and its messages. "+
 			"Without it apply refuses: drain the queue first.")
-	case l.fate == destroys:
+	case deletion.verb == verbDestroys:
 		diags.AddError(summary, detail+"Drain it first. If only the resource's address changed, add a moved block "+
 			"instead. To lose the messages, set delete_non_empty = true in an apply before the destroy.")
 	default:
@@ -78,18 +80,18 @@ func (rt *runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, name
 
 // depth counts a queue's messages. It is zero if they cannot be counted; an apply counts again.
 func (rt *runtime) depth(ctx context.Context, name string, diags *diag.Diagnostics) sqsadmin.Depth {
-	place, err := rt.locate(ctx)
+	loc, err := rt.locate(ctx)
 	if err != nil {
 		return sqsadmin.Depth{}
 	}
-	live, err := place.client.KnownAttributes(ctx, place.address(name))
+	live, err := loc.client.KnownAttributes(ctx, loc.address(name))
 	rt.warnUnchecked(diags, err)
 	return live.Depth()
 }
 
 // checkRetention refuses a shorter retention while the queue has a backlog, and warns if it has other messages.
-func (p *planning) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQueue) {
-	accepted, summary := queue.DeleteNonEmpty, fmt.Sprintf("Queue %q would lose messages", queue.Name)
+func (p *resourcePlan) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQueue) {
+	acceptsLoss, summary := queue.DeleteNonEmpty, fmt.Sprintf("Queue %q would lose messages", queue.Name)
 	queue.DeleteNonEmpty = false
 	switch err := queue.CheckRetention(live); {
 	case err == nil && live.Depth().Total() > 0 && queue.Attributes.Retention() < live.Attributes.Retention():
@@ -98,7 +100,7 @@ func (p *planning) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQueue)
 				"and its retries end in time. SQS deletes a message that is older than the new retention all the same, for "+
 				"example after an outage. CloudWatch shows the age as ApproximateAgeOfOldestMessage.", live.Depth()))
 	case err == nil:
-	case accepted:
+	case acceptsLoss:
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), summary, fmt.Sprintf(
 			"It holds %s, and this plan lowers its retention. delete_non_empty is true: they may be lost.", live.Depth()))
 	default:
@@ -106,26 +108,30 @@ func (p *planning) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQueue)
 	}
 }
 
-// refuseRedriven refuses to destroy a dead-letter queue and its topic if another queue still redrives to it, because
-// the topic would be deleted first. If no topic is destroyed, it only warns: another provider may destroy that queue.
-func (rt *runtime) refuseRedriven(ctx context.Context, place location, name, own string, diags *diag.Diagnostics) {
-	sources, err := place.client.PointingAt(ctx, place.address(name))
+// checkRedriveSources refuses to destroy a dead-letter queue and its topic if another queue still redrives to it,
+// because the topic would be deleted first. If no topic is destroyed, it only warns: another provider may destroy that
+// queue.
+func (rt *runtime) checkRedriveSources(
+	ctx context.Context, loc location, name, workQueue string, diags *diag.Diagnostics,
+) {
+	sources, err := loc.client.PointingAt(ctx, loc.address(name))
 	rt.warnUnchecked(diags, err)
-	if len(sources) == 0 || slices.Equal(sources, []string{place.address(own).ARN}) {
+	if len(sources) == 0 || slices.Equal(sources, []string{loc.address(workQueue).ARN}) {
 		return // its own topic is destroyed too, or refuses the plan
 	}
-	var staying []string
+	var remainingSources []string
 	if rt.claims.Await(ctx, func() bool {
-		staying = slices.DeleteFunc(slices.Clone(sources), rt.deletes)
-		return len(staying) == 0
+		remainingSources = slices.DeleteFunc(slices.Clone(sources), rt.planDeletes)
+		return len(remainingSources) == 0
 	}) {
 		return
 	}
 	summary := fmt.Sprintf("Queue %q is still a redrive target", name)
-	detail := fmt.Sprintf("This plan destroys it, and these queues redrive to it: %s. ", strings.Join(staying, ", "))
+	detail := fmt.Sprintf("This plan destroys it, and these queues redrive to it: %s. ",
+		strings.Join(remainingSources, ", "))
 	const advice = "Delete or change these queues first; use -target if this configuration has them. " +
 		"To accept losing their dead letters, set delete_non_empty = true in an apply before the destroy."
-	if slices.ContainsFunc(sources, rt.deletes) {
+	if slices.ContainsFunc(sources, rt.planDeletes) {
 		diags.AddError(summary, detail+"Apply would delete its topic and then refuse to delete this queue. "+advice)
 	} else {
 		diags.AddWarning(summary, detail+"Apply refuses to delete it while they do. "+advice)

@@ -26,16 +26,19 @@ var (
 )
 
 func (r *topicResource) MoveState(context.Context) []resource.StateMover {
-	return mover(topology.RoleWork, topicForm, r.imported)
+	return stateMovers(topology.RoleWork, topicForm, r.importedState)
 }
 
 func (r *failureQueueResource) MoveState(context.Context) []resource.StateMover {
-	return mover(r.role, failureQueueForm, r.imported)
+	return stateMovers(r.role, failureQueueForm, r.importedState)
 }
 
-// mover turns the state of an aws_sqs_queue into that of an import; the next refresh reads the rest from SQS. A move
-// cannot see the configuration, so it chooses the custom convention, which the plan can change to any other in place.
-func mover[Model any](role topology.Role, form tfutil.IdentityForm, imported func(importedQueue) *Model) []resource.StateMover {
+// stateMovers turns the state of an aws_sqs_queue into that of an import; the next refresh reads the rest from SQS. A
+// move cannot see the configuration, so it chooses the custom convention, which the plan can change to any other in
+// place.
+func stateMovers[Model any](
+	role topology.Role, form tfutil.IdentityForm, importedState func(importedQueue) *Model,
+) []resource.StateMover {
 	return []resource.StateMover{{StateMover: func(ctx context.Context, req resource.MoveStateRequest, resp *resource.MoveStateResponse) {
 		if req.SourceTypeName != awsQueue || !strings.HasSuffix(req.SourceProviderAddress, awsProvider) || req.SourceRawState == nil {
 			return // Terraform reports that the move is not supported
@@ -53,7 +56,7 @@ func mover[Model any](role topology.Role, form tfutil.IdentityForm, imported fun
 				fmt.Errorf("the state of the %s names no queue: %w. Use a removed block with destroy = false and an import block instead", awsQueue, err))
 			return
 		}
-		resp.Diagnostics.Append(resp.TargetState.Set(ctx, imported(queue))...)
+		resp.Diagnostics.Append(resp.TargetState.Set(ctx, importedState(queue))...)
 		resp.Diagnostics.Append(resp.TargetPrivate.SetKey(ctx, movedKey, []byte("true"))...)
 		form.Identify(ctx, &resp.TargetState, resp.TargetIdentity, &resp.Diagnostics)
 	}}}
@@ -64,31 +67,33 @@ const movedKey = "moved"
 
 // isMoving reports whether this run moves the resource.
 func isMoving(ctx context.Context, private tfutil.PrivateState) bool {
-	moved, _ := private.GetKey(ctx, movedKey)
-	return moved != nil && tfutil.WasImported(ctx, private)
+	marker, _ := private.GetKey(ctx, movedKey)
+	return marker != nil && tfutil.WasImported(ctx, private)
 }
 
-const useURL = "This resource's id is an ARN, but the id of an aws_sqs_queue is a URL. Change each reference such as " +
-	"queue_url = X.id to X.url before you apply. Otherwise Terraform replaces an aws_sqs_queue_policy, " +
+const useURLAdvice = "This resource's id is an ARN, but the id of an aws_sqs_queue is a URL. " +
+	"Change each reference such as queue_url = X.id to X.url before you apply. " +
+	"Otherwise Terraform replaces an aws_sqs_queue_policy, " +
 	"which removes the access policy and then fails."
 
 // warnOfMove warns of the references that a move breaks, and of the tags that a move or an import removes.
-func (p *planning) warnOfMove(ctx context.Context, private tfutil.PrivateState) {
-	if p.before == nil || !tfutil.WasImported(ctx, private) || p.rt.Applying.Load() {
+func (p *resourcePlan) warnOfMove(ctx context.Context, private tfutil.PrivateState) {
+	if p.state == nil || !tfutil.WasImported(ctx, private) || p.rt.Applying.Load() {
 		return
 	}
-	name, diags := p.before.queueName(), &p.resp.Diagnostics
+	name, diags := p.state.queueName(), &p.resp.Diagnostics
 	if isMoving(ctx, private) {
-		diags.AddWarning("A moved queue's id is no longer its URL", fmt.Sprintf("Queue %q moves here. %s", name, useURL))
+		diags.AddWarning("A moved queue's id is no longer its URL",
+			fmt.Sprintf("Queue %q moves here. %s", name, useURLAdvice))
 	}
-	dropped := p.before.TagsAll.Elements()
+	droppedTags := p.state.TagsAll.Elements()
 	for key := range p.plan.TagsAll.Elements() {
-		delete(dropped, key)
+		delete(droppedTags, key)
 	}
-	if len(dropped) > 0 && !p.plan.TagsAll.IsUnknown() {
+	if len(droppedTags) > 0 && !p.plan.TagsAll.IsUnknown() {
 		diags.AddWarning(fmt.Sprintf("Queue %q loses tags", name),
 			fmt.Sprintf("The configuration lacks the tags %s, so apply removes them. The AWS provider's default_tags do "+
 				"not apply here. To keep the tags, add them to tags, or to this provider's sqs.default_tags.",
-				topology.QuotedList(slices.Sorted(maps.Keys(dropped)))))
+				topology.QuotedList(slices.Sorted(maps.Keys(droppedTags)))))
 	}
 }

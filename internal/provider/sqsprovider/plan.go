@@ -16,25 +16,26 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// planning is the plan of one resource in progress.
-type planning struct {
+// resourcePlan holds the data of one ModifyPlan call.
+type resourcePlan struct {
 	rt   *runtime
 	resp *resource.ModifyPlanResponse
-	// before is the state, or nil in a create.
-	plan, before *queueModel
-	// place is valid if placed is set. It has no client if it was taken from the state.
-	place  location
-	placed bool
-	// known says that the convention, consumer group and queue type are known.
-	known bool
-	// ownsPolicy says that the resource manages the queue's access policy.
+	// state is nil in a create.
+	plan, state *queueModel
+	// loc is valid if hasLocation is set. It has no client if it was taken from the state.
+	loc         location
+	hasLocation bool
+	// isNamingKnown is true if the convention, consumer group and queue type are known.
+	isNamingKnown bool
+	// ownsPolicy is true if the resource manages the queue's access policy.
 	ownsPolicy bool
-	// replacing says that this is the create of a replacement, which only the user can ask for.
-	replacing bool
-	// reroutes says that an existing topic gets another work, dead-letter or parked queue.
-	reroutes bool
-	// former is the state of an existing topic.
-	former *sqstopology.Spec
+	// isReplacement is true if this plan is the create half of a replacement, which Terraform plans in a second call. Only
+	// the user can ask for a replacement.
+	isReplacement bool
+	// changesQueues is true if an existing topic gets another work, dead-letter or parked queue.
+	changesQueues bool
+	// oldSpec is the spec of an existing topic, built from its state.
+	oldSpec *sqstopology.Spec
 	// resourceType is for the import block in a diagnostic.
 	resourceType string
 }
@@ -42,18 +43,18 @@ type planning struct {
 // beginPlan recomputes the shared attributes from the configuration, so that removing one unsets it.
 func (rt *runtime) beginPlan(
 	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
-	config, plan, before *queueModel, resourceType string,
-) *planning {
-	p := &planning{
-		rt: rt, resp: resp, plan: plan, before: before, resourceType: resourceType,
-		replacing: before == nil && tfutil.IsSecondPlan(ctx, req.Private),
+	config, plan, state *queueModel, resourceType string,
+) *resourcePlan {
+	p := &resourcePlan{
+		rt: rt, resp: resp, plan: plan, state: state, resourceType: resourceType,
+		isReplacement: state == nil && tfutil.IsSecondPlan(ctx, req.Private),
 	}
 	tfutil.PassToDelete(ctx, resp.Private, plan.DeleteNonEmpty, &resp.Diagnostics)
 	plan.Convention, plan.ConsumerGroup = config.Convention, config.ConsumerGroup
 	plan.TagsAll = rt.mergedTags(plan.Tags)
-	p.known = plan.resolve(rt, before)
-	if before != nil && sameAccessPolicy(before.AccessPolicy, plan.AccessPolicy) {
-		plan.AccessPolicy = before.AccessPolicy // only the spelling differs
+	p.isNamingKnown = plan.applyDefaults(rt, state)
+	if state != nil && sameAccessPolicy(state.AccessPolicy, plan.AccessPolicy) {
+		plan.AccessPolicy = state.AccessPolicy // only the spelling differs
 	}
 	p.planPolicy(ctx, req)
 	p.warnOfMove(ctx, req.Private)
@@ -63,38 +64,38 @@ func (rt *runtime) beginPlan(
 
 // locate finds the queue's region and account. If the provider's configuration is unknown, it takes them from the
 // state, so that the queue does not look renamed.
-func (p *planning) locate(ctx context.Context) {
-	place, err := p.rt.locate(ctx)
+func (p *resourcePlan) locate(ctx context.Context) {
+	loc, err := p.rt.locate(ctx)
 	switch {
 	case err == nil:
-		p.place, p.placed = place, true
-		if p.before != nil {
-			err := place.refuseElsewhere(p.before.ARN.ValueString())
+		p.loc, p.hasLocation = loc, true
+		if p.state != nil {
+			err := loc.checkSameLocation(p.state.ARN.ValueString())
 			tfutil.AddError(&p.resp.Diagnostics, "The queue is in another region or account", err)
 		}
-	case !errors.Is(err, errUnknown):
+	case !errors.Is(err, errConfigUnknown):
 		p.rt.reportUnusable(&p.resp.Diagnostics, err)
-	case p.before != nil:
-		where, queue, err := sqstopology.ParseARN(p.before.ARN.ValueString())
-		if endpoint, ok := strings.CutSuffix(p.before.URL.ValueString(), "/"+where.Account+"/"+queue); err == nil && ok {
-			p.place, p.placed = location{where: where, endpoint: endpoint}, true
+	case p.state != nil:
+		scope, queue, err := sqstopology.ParseARN(p.state.ARN.ValueString())
+		if endpoint, ok := strings.CutSuffix(p.state.URL.ValueString(), "/"+scope.Account+"/"+queue); err == nil && ok {
+			p.loc, p.hasLocation = location{scope: scope, endpoint: endpoint}, true
 		}
 	}
 }
 
-// renames reports whether an existing resource gets, or may get, another queue.
-func (p *planning) renames() bool { return p.before != nil && !p.before.ARN.Equal(p.plan.ARN) }
+// isRename reports whether an existing resource gets, or may get, another queue.
+func (p *resourcePlan) isRename() bool { return p.state != nil && !p.state.ARN.Equal(p.plan.ARN) }
 
-// asksLive reports whether the plan may send requests.
-func (p *planning) asksLive() bool {
-	return p.place.client != nil && p.rt.AsksLive(p.before != nil && !p.renames())
+// mayQuerySQS reports whether the plan may send requests.
+func (p *resourcePlan) mayQuerySQS() bool {
+	return p.loc.client != nil && p.rt.AsksLive(p.state != nil && !p.isRename())
 }
 
 // planAddress sets the attributes that follow from the queue's name, which may be null or unknown.
-func (p *planning) planAddress(ctx context.Context, name types.String, id func() string) {
+func (p *resourcePlan) planAddress(ctx context.Context, name types.String, id func() string) {
 	p.plan.ID, p.plan.ARN, p.plan.URL = types.StringUnknown(), types.StringUnknown(), types.StringUnknown()
-	if p.placed && !name.IsNull() && !name.IsUnknown() {
-		address := p.place.address(name.ValueString())
+	if p.hasLocation && !name.IsNull() && !name.IsUnknown() {
+		address := p.loc.address(name.ValueString())
 		p.plan.ARN, p.plan.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
 		p.plan.ID = types.StringValue(id())
 	}
@@ -104,63 +105,64 @@ func (p *planning) planAddress(ctx context.Context, name types.String, id func()
 }
 
 // planAttributes plans the queue's attributes, which are nil if they are unknown, and checks them against SQS.
-func (p *planning) planAttributes(ctx context.Context, name string, attributes sqstopology.Attributes) {
+func (p *resourcePlan) planAttributes(ctx context.Context, name string, attributes sqstopology.Attributes) {
 	if !p.ownsPolicy {
 		delete(attributes, sqstopology.AttrPolicy)
 	}
-	p.notePlanned(attributes)
-	if p.plan.Attributes = types.MapUnknown(types.StringType); attributes == nil {
+	p.recordPlannedAttributes(attributes)
+	p.plan.Attributes = types.MapUnknown(types.StringType)
+	if attributes == nil {
 		return
 	}
 	p.checkSenders(ctx, name, attributes)
-	if p.place.client != nil && !p.rt.Applying.Load() {
+	if p.loc.client != nil && !p.rt.Applying.Load() {
 		p.checkWrite(ctx, sqsadmin.Queue{
-			Address: p.place.address(name), Attributes: attributes, DeleteNonEmpty: p.plan.DeleteNonEmpty.ValueBool(),
-			Former: p.former,
+			Address: p.loc.address(name), Attributes: attributes, DeleteNonEmpty: p.plan.DeleteNonEmpty.ValueBool(),
+			Former: p.oldSpec,
 		})
 	}
 	if p.plan.AccessPolicy.IsUnknown() {
 		return
 	}
 	managed := attributes.Managed()
-	if p.before != nil && !p.renames() {
-		had := tfutil.MapOf(ctx, p.before.Attributes)
-		managed = attributes.ManagedOn(had)
-		const allow = sqstopology.AttrRedriveAllowPolicy
-		if _, set := attributes[allow]; !set && p.plan.custom() && had[allow] != "" {
-			managed[allow] = had[allow] // shown, but not changed
+	if p.state != nil && !p.isRename() {
+		oldAttributes := tfutil.MapOf(ctx, p.state.Attributes)
+		managed = attributes.ManagedOn(oldAttributes)
+		const allowPolicy = sqstopology.AttrRedriveAllowPolicy
+		if _, isSet := attributes[allowPolicy]; !isSet && p.plan.isCustom() && oldAttributes[allowPolicy] != "" {
+			managed[allowPolicy] = oldAttributes[allowPolicy] // shown, but not changed
 		}
 	}
 	p.plan.Attributes = tfutil.StringMap(managed)
 }
 
 // checkWrite reports at plan time the errors that the apply would raise: a name that is taken, and a shorter retention.
-func (p *planning) checkWrite(ctx context.Context, queue sqsadmin.Queue) {
-	diags, owned := &p.resp.Diagnostics, p.before.owns(ctx, queue.Name)
-	read := p.place.client.Attributes
+func (p *resourcePlan) checkWrite(ctx context.Context, queue sqsadmin.Queue) {
+	diags, isOwned := &p.resp.Diagnostics, p.state.owns(ctx, queue.Name)
+	read := p.loc.client.Attributes
 	switch {
 	case p.recreates():
-		p.rt.refuseLoss(ctx, diags, queue.Name, loss{
-			fate: replaces, accepted: queue.DeleteNonEmpty, adopted: p.plan.AdoptExisting.ValueBool(),
+		p.rt.refuseLoss(ctx, diags, queue.Name, plannedDeletion{
+			verb: verbReplaces, acceptsLoss: queue.DeleteNonEmpty, isAdopted: p.plan.AdoptExisting.ValueBool(),
 		})
 		return
-	case p.replacing: // its first plan has checked the name
+	case p.isReplacement: // the replacement's first plan has checked the name
 		return
-	case owned && !p.renames():
-		if queue.Attributes.Retention() >= sqstopology.Attributes(tfutil.MapOf(ctx, p.before.Attributes)).Retention() {
+	case isOwned && !p.isRename():
+		if queue.Attributes.Retention() >= sqstopology.Attributes(tfutil.MapOf(ctx, p.state.Attributes)).Retention() {
 			return
 		}
-		read = p.place.client.KnownAttributes
+		read = p.loc.client.KnownAttributes
 	}
 	live, err := read(ctx, queue.Address)
-	if err == nil && owned && p.former != nil && live.Depth().InFlight > 0 {
-		live, err = p.place.client.Recount(ctx, queue, live)
+	if err == nil && isOwned && p.oldSpec != nil && live.Depth().InFlight > 0 {
+		live, err = p.loc.client.Recount(ctx, queue, live)
 	}
 	switch {
 	case err != nil:
 		p.rt.warnUnchecked(diags, err)
 		return
-	case owned, p.plan.AdoptExisting.IsUnknown():
+	case isOwned, p.plan.AdoptExisting.IsUnknown():
 	case p.plan.AdoptExisting.ValueBool():
 		diags.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", queue.Name),
 			"adopt_existing is true: apply adopts the queue with its messages and consumers, and updates its attributes.\n"+
@@ -174,32 +176,32 @@ func (p *planning) checkWrite(ctx context.Context, queue sqsadmin.Queue) {
 }
 
 // recreates reports whether this create replaces a queue of the same name, as for -replace or a tainted resource.
-func (p *planning) recreates() bool {
+func (p *resourcePlan) recreates() bool {
 	key := queueKey(p.plan.ARN.ValueString())
-	if p.replacing {
+	if p.isReplacement {
 		return p.rt.claims.Has(key, tfutil.Keeps)
 	}
-	return p.before == nil && p.rt.WasSeen(key)
+	return p.state == nil && p.rt.WasSeen(key)
 }
 
 // explainDrift warns of the attributes in which the queue differs from the last apply's configuration, unless the
 // plan changes them anyway.
-func (p *planning) explainDrift(ctx context.Context, planned, configured sqstopology.Attributes) {
-	if planned == nil || configured == nil || p.renames() {
+func (p *resourcePlan) explainDrift(ctx context.Context, planned, lastApplied sqstopology.Attributes) {
+	if planned == nil || lastApplied == nil || p.isRename() {
 		return
 	}
-	live := sqstopology.Attributes(tfutil.MapOf(ctx, p.before.Attributes))
-	was, is := configured.ManagedOn(live), planned.ManagedOn(live)
+	live := sqstopology.Attributes(tfutil.MapOf(ctx, p.state.Attributes))
+	oldValues, newValues := lastApplied.ManagedOn(live), planned.ManagedOn(live)
 	var lines []string
 	for _, d := range sqstopology.DiffAttributes(planned, live) {
-		if was[d.Key] == is[d.Key] {
+		if oldValues[d.Key] == newValues[d.Key] {
 			lines = append(lines, "  "+d.String())
 		}
 	}
 	if len(lines) == 0 {
 		return
 	}
-	name := p.before.queueName()
+	name := p.state.queueName()
 	p.resp.Diagnostics.AddAttributeWarning(path.Root("attributes"),
 		fmt.Sprintf("Queue %q differs from the configuration", name),
 		fmt.Sprintf("Queue %q was changed outside of this configuration, and apply will revert the change:\n%s",
@@ -224,7 +226,7 @@ func (rt *runtime) warnUnchecked(diags *diag.Diagnostics, err error) {
 	if err == nil || errors.Is(err, sqsadmin.ErrNotFound) || rt.Applying.Load() {
 		return
 	}
-	rt.unchecked.Do(func() {
+	rt.uncheckedOnce.Do(func() {
 		diags.AddWarning("The plan was not checked against SQS", tfutil.Sentence(err)+" This plan may not show whether "+
 			"its queues already exist or have messages. Apply still refuses to adopt an existing queue or to delete one "+
 			"that has messages.")

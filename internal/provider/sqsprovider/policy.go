@@ -15,52 +15,53 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// foundPolicyKey marks, in the private state, that the access policy in the state was found by an import. Until the
+// importedPolicyKey marks, in the private state, that the access policy in the state was found by an import. Until the
 // configuration sets a policy, another resource may manage it.
-const foundPolicyKey = "policy_found"
+const importedPolicyKey = "policy_found"
 
 // markImported records whether an import found a policy. A list resource has no private state.
-func markImported(ctx context.Context, found bool, resp *resource.ReadResponse) {
+func markImported(ctx context.Context, hasPolicy bool, resp *resource.ReadResponse) {
 	if resp.Private != nil {
-		markPolicy(ctx, resp.Private, found, &resp.Diagnostics)
+		setPolicyImported(ctx, resp.Private, hasPolicy, &resp.Diagnostics)
 	}
 }
 
-func markPolicy(ctx context.Context, private tfutil.PrivateState, found bool, diags *diag.Diagnostics) {
+func setPolicyImported(ctx context.Context, private tfutil.PrivateState, wasImported bool, diags *diag.Diagnostics) {
 	text := "false"
-	if found {
+	if wasImported {
 		text = "true"
 	}
-	diags.Append(private.SetKey(ctx, foundPolicyKey, []byte(text))...)
+	diags.Append(private.SetKey(ctx, importedPolicyKey, []byte(text))...)
 }
 
 // ownsPolicy reports whether the resource manages the queue's access policy. It does if a policy is configured, or was
 // configured and is being removed. Any other policy is left alone, because an aws_sqs_queue_policy may have attached
 // it.
-func ownsPolicy(ctx context.Context, private tfutil.PrivateState, before, planned types.String) bool {
-	if !planned.IsNull() || before.IsNull() {
+func ownsPolicy(ctx context.Context, private tfutil.PrivateState, oldPolicy, planned types.String) bool {
+	if !planned.IsNull() || oldPolicy.IsNull() {
 		return !planned.IsNull()
 	}
-	found, _ := private.GetKey(ctx, foundPolicyKey)
-	return string(found) != "true"
+	marker, _ := private.GetKey(ctx, importedPolicyKey)
+	return string(marker) != "true"
 }
 
-// planPolicy takes the access policy out of the planned attributes if the resource does not own it.
-func (p *planning) planPolicy(ctx context.Context, req resource.ModifyPlanRequest) {
-	before := types.StringNull()
-	if p.before != nil {
-		before = p.before.AccessPolicy
+// planPolicy decides whether the resource manages the access policy, and warns of an imported policy that it does not
+// manage.
+func (p *resourcePlan) planPolicy(ctx context.Context, req resource.ModifyPlanRequest) {
+	oldPolicy := types.StringNull()
+	if p.state != nil {
+		oldPolicy = p.state.AccessPolicy
 	}
-	p.ownsPolicy = ownsPolicy(ctx, req.Private, before, p.plan.AccessPolicy)
+	p.ownsPolicy = ownsPolicy(ctx, req.Private, oldPolicy, p.plan.AccessPolicy)
 	if !p.plan.AccessPolicy.IsNull() {
-		markPolicy(ctx, p.resp.Private, false, &p.resp.Diagnostics)
+		setPolicyImported(ctx, p.resp.Private, false, &p.resp.Diagnostics)
 	}
-	if !p.ownsPolicy && !before.IsNull() {
-		_, queue, _ := sqstopology.ParseARN(p.before.ARN.ValueString())
+	if !p.ownsPolicy && !oldPolicy.IsNull() {
+		_, queue, _ := sqstopology.ParseARN(p.state.ARN.ValueString())
 		detail := "The imported queue has an access policy, but the configuration has none. " +
 			"This resource does not change the policy. To manage it here, set policy."
 		if !isMoving(ctx, req.Private) { // a move has its own warning
-			detail += " " + useURL
+			detail += " " + useURLAdvice
 		}
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("policy"),
 			fmt.Sprintf("The access policy of queue %q is not managed here", queue), detail)
@@ -72,31 +73,31 @@ func sameAccessPolicy(a, b types.String) bool {
 	if a.IsNull() != b.IsNull() || a.IsUnknown() || b.IsUnknown() {
 		return false
 	}
-	one, errOne := sqstopology.CanonicalPolicy(a.ValueString())
-	other, errOther := sqstopology.CanonicalPolicy(b.ValueString())
-	return errOne == nil && errOther == nil && one == other
+	canonicalA, errA := sqstopology.CanonicalPolicy(a.ValueString())
+	canonicalB, errB := sqstopology.CanonicalPolicy(b.ValueString())
+	return errA == nil && errB == nil && canonicalA == canonicalB
 }
 
-// checkSenders refuses a key that the services in the access policy cannot use. It only warns if the queue has that
+// checkSenders refuses a KMS key that the services in the access policy cannot use. It only warns if the queue has that
 // fault already, so that it can be imported and edited.
-func (p *planning) checkSenders(ctx context.Context, name string, planned sqstopology.Attributes) {
+func (p *resourcePlan) checkSenders(ctx context.Context, name string, planned sqstopology.Attributes) {
 	if p.plan.AccessPolicy.IsUnknown() && planned.HasManagedKey() {
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("kms_key"), fmt.Sprintf("Queue %q has the AWS managed key", name),
 			"Its policy is not known yet. Apply refuses the queue if the policy is for an AWS service such as SNS, "+
 				"which cannot use that key. "+sqstopology.ManagedKeyFix)
 		return
 	}
-	had, planned := sqstopology.Attributes{}, maps.Clone(planned)
-	if p.before != nil {
-		maps.Copy(had, tfutil.MapOf(ctx, p.before.Attributes))
-		if !p.ownsPolicy && !p.renames() {
-			attached := p.rt.refreshed(p.before.ARN.ValueString())[sqstopology.AttrPolicy]
-			had[sqstopology.AttrPolicy], planned[sqstopology.AttrPolicy] = attached, attached
+	oldAttributes, planned := sqstopology.Attributes{}, maps.Clone(planned)
+	if p.state != nil {
+		maps.Copy(oldAttributes, tfutil.MapOf(ctx, p.state.Attributes))
+		if !p.ownsPolicy && !p.isRename() {
+			livePolicy := p.rt.liveAttributesOf(p.state.ARN.ValueString())[sqstopology.AttrPolicy]
+			oldAttributes[sqstopology.AttrPolicy], planned[sqstopology.AttrPolicy] = livePolicy, livePolicy
 		}
 	}
 	for _, f := range sqstopology.AuditSenders(name, planned) {
 		report := p.resp.Diagnostics.AddAttributeError
-		if slices.Equal(had.BlockedServices(), planned.BlockedServices()) {
+		if slices.Equal(oldAttributes.BlockedServices(), planned.BlockedServices()) {
 			report = p.resp.Diagnostics.AddAttributeWarning
 		}
 		report(path.Root("kms_key"), fmt.Sprintf("AWS services cannot send to queue %q", name), f.Consequence+" "+f.Fix)

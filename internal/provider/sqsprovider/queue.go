@@ -15,13 +15,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// write is the create or update of one resource.
-type write struct {
-	place location
-	// before and private are nil in a create.
-	plan, before *queueModel
-	private      tfutil.PrivateState
-	queue        sqsadmin.Queue
+// queueWrite is the create or update of one resource.
+type queueWrite struct {
+	loc location
+	// state and private are nil in a create.
+	plan, state *queueModel
+	private     tfutil.PrivateState
+	queue       sqsadmin.Queue
 	// noun and resourceType name the resource in errors.
 	noun, resourceType string
 }
@@ -31,13 +31,13 @@ func (rt *runtime) beginWrite(ctx context.Context, plan *queueModel) (location, 
 	rt.Applying.Store(true)
 	plan.TagsAll = rt.mergedTags(plan.Tags)
 	if !plan.resolveUnknown(rt) || plan.TagsAll.IsUnknown() {
-		return location{}, errUnknown
+		return location{}, errConfigUnknown
 	}
-	place, err := rt.locate(ctx)
+	loc, err := rt.locate(ctx)
 	if err != nil {
-		return place, fmt.Errorf("SQS cannot be used: %w", err)
+		return loc, fmt.Errorf("SQS cannot be used: %w", err)
 	}
-	return place, nil
+	return loc, nil
 }
 
 // setComputed sets the attributes that follow from the configuration, and returns the queue to write.
@@ -54,46 +54,46 @@ func (m *queueModel) setComputed(
 	}
 }
 
-// write creates, adopts or updates the planned queue, and then retires or deletes the earlier ones. It reports whether
-// the plan is the new state, which can be true after an error.
-func (rt *runtime) write(ctx context.Context, w write, diags *diag.Diagnostics) (save bool) {
-	operation, hadPolicy := "create", types.StringNull()
-	if w.before != nil {
-		operation, hadPolicy = "update", w.before.AccessPolicy
+// queueWrite creates, adopts or updates the planned queue. Queues from before a rename are then kept as retired, or
+// deleted if delete_non_empty is set. It reports whether the plan is the new state, which can be true after an error.
+func (rt *runtime) queueWrite(ctx context.Context, w queueWrite, diags *diag.Diagnostics) (shouldSave bool) {
+	operation, oldPolicy := "create", types.StringNull()
+	if w.state != nil {
+		operation, oldPolicy = "update", w.state.AccessPolicy
 	}
-	if !ownsPolicy(ctx, w.private, hadPolicy, w.plan.AccessPolicy) {
+	if !ownsPolicy(ctx, w.private, oldPolicy, w.plan.AccessPolicy) {
 		delete(w.queue.Attributes, sqstopology.AttrPolicy)
 	}
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(w.plan.Timeouts, operation, defaultTimeout))
 	defer cancel()
-	created, err := rt.ensure(ctx, w)
-	if created && err != nil && w.before == nil {
+	created, err := rt.ensureQueue(ctx, w)
+	if created && err != nil && w.state == nil {
 		// An error would taint the resource, and the next apply would replace a queue that may be in use by then.
 		diags.AddWarning(fmt.Sprintf("Queue %q was created, but could not be confirmed", w.queue.Name),
 			tfutil.Sentence(err)+" The next plan reads it again.")
 		err = nil
 	}
-	save = created || err == nil
-	retired := w.before.queuesBeside(ctx, w.queue.Name)
-	for w.queue.DeleteNonEmpty && err == nil && len(retired) > 0 {
-		if err = rt.deleteQueue(ctx, w.place, retired[0], true); err == nil {
-			retired = retired[1:]
+	shouldSave = created || err == nil
+	retiredNames := w.state.queuesExcept(ctx, w.queue.Name)
+	for w.queue.DeleteNonEmpty && err == nil && len(retiredNames) > 0 {
+		if err = rt.deleteQueue(ctx, w.loc, retiredNames[0], true); err == nil {
+			retiredNames = retiredNames[1:]
 		}
 	}
-	w.plan.setRetired(retired)
+	w.plan.setRetired(retiredNames)
 	rt.addFailure(diags, "Could not "+operation+" the "+w.noun, err)
-	return save
+	return shouldSave
 }
 
-// ensure makes the planned queue exist with the planned settings. created can be true despite an error.
-func (rt *runtime) ensure(ctx context.Context, w write) (created bool, err error) {
-	client, queue, key := w.place.client, w.queue, queueKey(w.queue.ARN)
+// ensureQueue makes the planned queue exist with the planned settings. created can be true despite an error.
+func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool, err error) {
+	client, queue, key := w.loc.client, w.queue, queueKey(w.queue.ARN)
 	defer rt.Locks.Lock(key)()
-	if w.before != nil {
-		if err := w.place.refuseElsewhere(w.before.ARN.ValueString()); err != nil {
+	if w.state != nil {
+		if err := w.loc.checkSameLocation(w.state.ARN.ValueString()); err != nil {
 			return false, err
 		}
-		if w.before.queueName() == queue.Name {
+		if w.state.queueName() == queue.Name {
 			return false, client.Update(ctx, queue)
 		}
 	}
@@ -101,19 +101,19 @@ func (rt *runtime) ensure(ctx context.Context, w write) (created bool, err error
 	missing, live, err := client.Missing(ctx, queue.Address)
 	switch {
 	case missing:
-		if w.before != nil {
+		if w.state != nil {
 			// IAM may forbid tagging. The tag is needed only to recover from a killed apply, and adopt_existing can
 			// also do that.
-			_ = client.Tag(ctx, w.place.address(w.before.queueName()), map[string]string{successorTag: queue.Name})
+			_ = client.Tag(ctx, w.loc.address(w.state.queueName()), map[string]string{successorTag: queue.Name})
 		}
 		if created, err = client.Create(ctx, queue); created {
 			rt.NoteCreated(key)
-			rt.gone.Restored(queue.ARN)
+			rt.deletedQueues.Restored(queue.ARN)
 		}
 		return created, err
 	case err != nil:
 		return false, err
-	case w.before.owns(ctx, queue.Name):
+	case w.state.owns(ctx, queue.Name):
 		return false, client.Update(ctx, queue)
 	case w.plan.AdoptExisting.ValueBool() && !rt.WasCreated(key):
 		if err = client.Update(ctx, queue); err == nil {
@@ -144,70 +144,70 @@ func existsError(queue sqsadmin.Queue, live sqsadmin.LiveQueue, cause, resourceT
 // destroy deletes a resource's retired queues and then its current one.
 func (rt *runtime) destroy(ctx context.Context, state *queueModel, deleteNonEmpty bool) error {
 	rt.Applying.Store(true)
-	place, err := rt.locate(ctx)
+	loc, err := rt.locate(ctx)
 	if err != nil {
 		return fmt.Errorf("SQS cannot be used: %w", err)
 	}
-	err = place.refuseElsewhere(state.ARN.ValueString())
+	err = loc.checkSameLocation(state.ARN.ValueString())
 	for _, name := range state.queueNames(ctx) {
 		if err == nil {
 			ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(state.Timeouts, "delete", defaultTimeout))
-			err = rt.deleteQueue(ctx, place, name, deleteNonEmpty)
+			err = rt.deleteQueue(ctx, loc, name, deleteNonEmpty)
 			cancel()
 		}
 	}
 	return err
 }
 
-func (rt *runtime) deleteQueue(ctx context.Context, place location, name string, deleteNonEmpty bool) error {
-	address := place.address(name)
+func (rt *runtime) deleteQueue(ctx context.Context, loc location, name string, deleteNonEmpty bool) error {
+	address := loc.address(name)
 	key := queueKey(address.ARN)
 	defer rt.Locks.Lock(key)()
 	if rt.WasAdopted(key) {
 		return nil
 	}
-	if err := place.client.Delete(ctx, sqsadmin.Deletion{Address: address, DeleteNonEmpty: deleteNonEmpty}); err != nil {
+	if err := loc.client.Delete(ctx, sqsadmin.Deletion{Address: address, DeleteNonEmpty: deleteNonEmpty}); err != nil {
 		return err
 	}
 	rt.ForgetCreated(key)
-	rt.gone.Add(address.ARN)
+	rt.deletedQueues.Add(address.ARN)
 	return nil
 }
 
 // read refreshes the shared attributes. found is false if the queue is gone, and ok is false if it could not be read.
 func (rt *runtime) read(
 	ctx context.Context, m *queueModel, name string, diags *diag.Diagnostics,
-) (live sqsadmin.LiveQueue, place location, found, ok bool) {
-	if place, ok = rt.locateForRead(ctx, diags); !ok {
-		return live, place, false, false
+) (live sqsadmin.LiveQueue, loc location, found, ok bool) {
+	if loc, ok = rt.locateForRead(ctx, diags); !ok {
+		return live, loc, false, false
 	}
 	summary := fmt.Sprintf("Could not read queue %q", name)
-	if err := place.refuseElsewhere(m.ARN.ValueString()); err != nil {
+	if err := loc.checkSameLocation(m.ARN.ValueString()); err != nil {
 		tfutil.AddError(diags, summary, err)
-		return live, place, false, false
+		return live, loc, false, false
 	}
-	address, imported := place.address(name), m.Attributes.IsNull()
+	address, isImport := loc.address(name), m.Attributes.IsNull()
 	rt.See(queueKey(address.ARN))
-	live, err := place.client.KnownQueue(ctx, address)
+	live, err := loc.client.KnownQueue(ctx, address)
 	if errors.Is(err, sqsadmin.ErrNotFound) {
-		return live, place, false, true
+		return live, loc, false, true
 	}
 	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
-	if err = cmp.Or(err, checkARN(address, live.Attributes.ARN())); err == nil && !imported {
-		err = rt.refreshRetired(ctx, m, place, live.Tags)
+	if err = cmp.Or(err, checkARN(address, live.Attributes.ARN())); err == nil && !isImport {
+		err = rt.refreshRetired(ctx, m, loc, live.Tags)
 	}
 	if err != nil {
 		tfutil.AddError(diags, summary, err)
-		return live, place, false, false
+		return live, loc, false, false
 	}
-	rt.noteRefreshed(address.ARN, live.Attributes)
-	shown := live.Attributes.Managed()
-	importsPolicy := imported && sqstopology.SettingsOf(live.Attributes, topology.RoleWork).Policy != ""
+	rt.recordLiveAttributes(address.ARN, live.Attributes)
+	attributes := live.Attributes.Managed()
+	importsPolicy := isImport && sqstopology.SettingsOf(live.Attributes, topology.RoleWork).Policy != ""
 	if m.AccessPolicy.IsNull() && !importsPolicy {
-		delete(shown, sqstopology.AttrPolicy) // another resource may manage it
+		delete(attributes, sqstopology.AttrPolicy) // another resource may manage it
 	}
-	m.Attributes, m.TagsAll = tfutil.StringMap(shown), tfutil.StringMap(live.Tags)
-	return live, place, true, true
+	m.Attributes, m.TagsAll = tfutil.StringMap(attributes), tfutil.StringMap(live.Tags)
+	return live, loc, true, true
 }
 
 // checkARN refuses a response that is about another queue.
@@ -237,5 +237,5 @@ func (rt *runtime) addDeleteError(diags *diag.Diagnostics, summary string, err e
 
 // addFailure adds the error of a write, and the queues that the apply has deleted so far.
 func (rt *runtime) addFailure(diags *diag.Diagnostics, summary string, err error) {
-	tfutil.AddError(diags, summary, err, rt.gone.String())
+	tfutil.AddError(diags, summary, err, rt.deletedQueues.String())
 }

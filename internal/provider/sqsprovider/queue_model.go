@@ -17,7 +17,7 @@ import (
 )
 
 // queueModel has the attributes that topics, dead-letter queues and parked queues share. A refresh leaves the
-// configured ones alone, and sets ARN, URL, Attributes, TagsAll and Retired to the live values.
+// configured attributes alone, and sets ARN, URL, Attributes, TagsAll and Retired to the live values.
 type queueModel struct {
 	ID                        types.String   `tfsdk:"id"`
 	Convention                types.String   `tfsdk:"convention"`
@@ -56,13 +56,13 @@ func emptyQueueModel() queueModel {
 	}
 }
 
-// resolve applies the provider's defaults. known is false if the convention, group or type is still unknown.
-func (m *queueModel) resolve(rt *runtime, state *queueModel) (known bool) {
-	before := &queueModel{Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown()}
+// applyDefaults applies the provider's defaults. known is false if the convention, group or type is still unknown.
+func (m *queueModel) applyDefaults(rt *runtime, state *queueModel) (known bool) {
+	oldState := &queueModel{Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown()}
 	if state != nil {
-		before = state
+		oldState = state
 	}
-	m.Convention, m.ConsumerGroup = rt.Names(m.Convention, m.ConsumerGroup, before.Convention, before.ConsumerGroup)
+	m.Convention, m.ConsumerGroup = rt.Names(m.Convention, m.ConsumerGroup, oldState.Convention, oldState.ConsumerGroup)
 	return !m.Convention.IsUnknown() && !m.ConsumerGroup.IsUnknown() && !m.FIFO.IsUnknown()
 }
 
@@ -73,7 +73,7 @@ func (m *queueModel) resolveUnknown(rt *runtime) (known bool) {
 			*attribute = types.StringNull()
 		}
 	}
-	return m.resolve(rt, nil)
+	return m.applyDefaults(rt, nil)
 }
 
 // identityOf is the topic's identity, without region and account.
@@ -83,11 +83,11 @@ func (m *queueModel) identityOf(topic types.String) sqstopology.Identity {
 	}
 }
 
-// custom reports whether the queue follows no convention.
-func (m *queueModel) custom() bool { return m.Convention.ValueString() == string(topology.Custom) }
+// isCustom reports whether the queue follows no convention.
+func (m *queueModel) isCustom() bool { return m.Convention.ValueString() == string(topology.Custom) }
 
-// params are the import id's parameters that differ from the defaults.
-func (m *queueModel) params() map[string]string {
+// importParams are the import id's parameters that differ from the defaults.
+func (m *queueModel) importParams() map[string]string {
 	return tfutil.NamesParams(m.Convention, m.ConsumerGroup)
 }
 
@@ -102,11 +102,11 @@ func (m *queueModel) settings(ctx context.Context, diags *diag.Diagnostics) (q s
 			return q, false
 		}
 	}
-	noZero := "every message would be received again at once"
-	if m.custom() || m.Convention.IsUnknown() {
-		noZero = ""
+	whyNotZero := "every message would be received again at once"
+	if m.isCustom() || m.Convention.IsUnknown() {
+		whyNotZero = ""
 	}
-	visibility := tfutil.DurationOf(path.Root("visibility_timeout"), m.VisibilityTimeout, noZero, diags)
+	visibility := tfutil.DurationOf(path.Root("visibility_timeout"), m.VisibilityTimeout, whyNotZero, diags)
 	return sqstopology.QueueSettings{
 		VisibilityTimeout: visibility, ZeroVisibility: visibility == 0 && !m.VisibilityTimeout.IsNull(),
 		Retention:      tfutil.DurationOf(path.Root("retention"), m.Retention, "SQS keeps messages for at least a minute", diags),
@@ -123,17 +123,18 @@ func (m *queueModel) settings(ctx context.Context, diags *diag.Diagnostics) (q s
 
 // importSettings sets an imported queue's settings that differ from the defaults.
 func (m *queueModel) importSettings(q sqstopology.QueueSettings) {
-	length := func(d time.Duration) types.String {
+	durationText := func(d time.Duration) types.String {
 		if d == 0 {
 			return types.StringNull()
 		}
 		return types.StringValue(topology.FormatDuration(d))
 	}
-	m.VisibilityTimeout, m.Retention, m.Delay = length(q.VisibilityTimeout), length(q.Retention), length(q.Delay)
+	m.VisibilityTimeout, m.Retention, m.Delay = durationText(q.VisibilityTimeout), durationText(q.Retention),
+		durationText(q.Delay)
 	if q.ZeroVisibility {
 		m.VisibilityTimeout = types.StringValue(topology.FormatDuration(0))
 	}
-	m.ReceiveWait, m.KMSDataKeyReuse = length(q.ReceiveWait), length(q.KMSDataKeyReuse)
+	m.ReceiveWait, m.KMSDataKeyReuse = durationText(q.ReceiveWait), durationText(q.KMSDataKeyReuse)
 	if q.MaxMessageSize != 0 {
 		m.MaxMessageSize = types.Int64Value(int64(q.MaxMessageSize))
 	}
@@ -146,13 +147,13 @@ func (m *queueModel) importSettings(q sqstopology.QueueSettings) {
 
 // importTags sets an imported queue's tags that are not default tags.
 func (m *queueModel) importTags(rt *runtime, live map[string]string) {
-	own := maps.Clone(live)
+	resourceTags := maps.Clone(live)
 	for key, value := range rt.defaultTags.Elements() {
-		if text, ok := value.(types.String); ok && own[key] == text.ValueString() {
-			delete(own, key)
+		if text, ok := value.(types.String); ok && resourceTags[key] == text.ValueString() {
+			delete(resourceTags, key)
 		}
 	}
-	if len(own) > 0 {
-		m.Tags = tfutil.StringMap(own)
+	if len(resourceTags) > 0 {
+		m.Tags = tfutil.StringMap(resourceTags)
 	}
 }

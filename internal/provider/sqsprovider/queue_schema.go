@@ -22,18 +22,18 @@ import (
 // name of a deleted queue.
 const defaultTimeout = 5 * time.Minute
 
-// retires ends the description of an attribute that the queue's name depends on.
-const retires = "Changing it creates a queue and retires the old one."
+// renameNote ends the description of an attribute that the queue's name depends on.
+const renameNote = "Changing it creates a queue and retires the old one."
 
 // queueAttributes adds the attributes of [queueModel] to a resource's own. object names the queue in the
 // documentation, and retention is its default retention.
 func queueAttributes(
-	ctx context.Context, object, params string, retention time.Duration, own map[string]schema.Attribute,
+	ctx context.Context, object, params string, retention time.Duration, resourceAttributes map[string]schema.Attribute,
 ) map[string]schema.Attribute {
-	length := func(what string, otherwise time.Duration) schema.Attribute {
-		text := what
-		if otherwise > 0 {
-			text += " Defaults to `" + topology.FormatDuration(otherwise) + "`."
+	durationAttribute := func(description string, defaultValue time.Duration) schema.Attribute {
+		text := description
+		if defaultValue > 0 {
+			text += " Defaults to `" + topology.FormatDuration(defaultValue) + "`."
 		}
 		return schema.StringAttribute{Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: text}
 	}
@@ -62,17 +62,18 @@ func queueAttributes(
 		"fifo": schema.BoolAttribute{
 			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
 			MarkdownDescription: "Whether this is a FIFO queue, which keeps each message group in order and has the " +
-				"suffix `.fifo`. Defaults to `false`, and must be the same for all queues of a topic. " + retires,
+				"suffix `.fifo`. Defaults to `false`, and must be the same for all queues of a topic. " + renameNote,
 		},
-		"visibility_timeout": length("How long a received message stays invisible, "+
+		"visibility_timeout": durationAttribute("How long a received message stays invisible, "+
 			"unless its consumer sets another timeout. The Go consumer extends it while a handler runs.", sqstopology.DefaultVisibilityTimeout),
-		"retention": length("How long SQS keeps a message before silently deleting it, from `"+
+		"retention": durationAttribute("How long SQS keeps a message before silently deleting it, from `"+
 			topology.FormatDuration(sqstopology.MinRetention)+"` to `"+topology.FormatDuration(sqstopology.MaxRetention)+
 			"`. The time counts from the first send, even after a standard queue moves the message to its dead-letter "+
 			"queue. Defaults to "+retentionDefault+".", 0),
-		"delay": length("The delivery delay for new messages, at most `"+topology.FormatDuration(sqstopology.MaxQueueDelay)+
+		"delay": durationAttribute("The delivery delay for new messages, at most `"+
+			topology.FormatDuration(sqstopology.MaxQueueDelay)+
 			"`. Defaults to none.", 0),
-		"receive_wait": length("The long polling wait time for receives that do not set their own, at most `"+
+		"receive_wait": durationAttribute("The long polling wait time for receives that do not set their own, at most `"+
 			topology.FormatDuration(sqstopology.MaxReceiveWait)+"`. The Go consumer sets its own. Defaults to none (short polling).", 0),
 		"max_message_size": schema.Int64Attribute{
 			Optional: true, Validators: []validator.Int64{int64validator.Between(sqstopology.MinMessageSize, sqstopology.MaxMessageSize)},
@@ -89,7 +90,7 @@ func queueAttributes(
 			Optional: true, MarkdownDescription: "The id, ARN or alias (`alias/NAME`) of the key for `kms` encryption. " +
 				"Consumers and publishers need permissions on it, which `build_iam_policy` includes.",
 		},
-		"kms_data_key_reuse": length("How long SQS reuses a data key before it calls KMS again, at most `"+
+		"kms_data_key_reuse": durationAttribute("How long SQS reuses a data key before it calls KMS again, at most `"+
 			topology.FormatDuration(sqstopology.MaxKMSReuse)+"`.", sqstopology.DefaultKMSReuse),
 		"content_based_deduplication": schema.BoolAttribute{
 			Optional: true, MarkdownDescription: "Whether a FIFO queue uses a hash of the message body as the " +
@@ -142,17 +143,17 @@ func queueAttributes(
 		},
 		"timeouts": timeoutsAttribute(ctx),
 	}
-	maps.Copy(attributes, own)
+	maps.Copy(attributes, resourceAttributes)
 	return attributes
 }
 
 func timeoutsAttribute(ctx context.Context) schema.Attribute {
-	otherwise := " Defaults to `" + topology.FormatDuration(defaultTimeout) + "`."
+	defaultNote := " Defaults to `" + topology.FormatDuration(defaultTimeout) + "`."
 	return tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
 		Create: true, CreateDescription: "How long a create may take until SQS shows the queue. " +
-			"This includes the minute in which a deleted queue's name cannot be reused." + otherwise,
-		Update: true, UpdateDescription: "How long an update or a rename may take until SQS shows the change." + otherwise,
+			"This includes the minute in which a deleted queue's name cannot be reused." + defaultNote,
+		Update: true, UpdateDescription: "How long an update or a rename may take until SQS shows the change." + defaultNote,
 		Delete: true, DeleteDescription: "How long a delete may take, from counting the queue's messages until SQS no " +
-			"longer shows the queue." + otherwise,
+			"longer shows the queue." + defaultNote,
 	})
 }

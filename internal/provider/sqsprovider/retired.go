@@ -44,44 +44,46 @@ func (m *queueModel) owns(ctx context.Context, name string) bool {
 	return slices.Contains(m.queueNames(ctx), name)
 }
 
-// queuesBeside lists the resource's queues other than this one.
-func (m *queueModel) queuesBeside(ctx context.Context, name string) []string {
+// queuesExcept lists the resource's queues other than name.
+func (m *queueModel) queuesExcept(ctx context.Context, name string) []string {
 	return slices.DeleteFunc(m.queueNames(ctx), func(other string) bool { return other == name })
 }
 
 func (m *queueModel) setRetired(names []string) {
-	if m.Retired = types.SetNull(types.StringType); len(names) > 0 {
+	m.Retired = types.SetNull(types.StringType)
+	if len(names) > 0 {
 		m.Retired = tfutil.StringSet(names)
 	}
 }
 
 // refreshRetired forgets the retired queues that were deleted, and adds a queue that a killed rename has created.
-func (rt *runtime) refreshRetired(ctx context.Context, m *queueModel, place location, tags map[string]string) error {
-	names := m.queuesBeside(ctx, m.queueName())
-	// An import copies the tag into tags, so that another resource's successor is not taken over.
-	_, configured := m.Tags.Elements()[successorTag]
-	if successor := tags[successorTag]; successor != "" && !configured && !m.owns(ctx, successor) {
+func (rt *runtime) refreshRetired(ctx context.Context, m *queueModel, loc location, tags map[string]string) error {
+	names := m.queuesExcept(ctx, m.queueName())
+	// Ignore the tag if it is in the resource's tags attribute. An import copies it there, so that an imported queue
+	// does not take over the successor of another resource.
+	_, isConfigured := m.Tags.Elements()[successorTag]
+	if successor := tags[successorTag]; successor != "" && !isConfigured && !m.owns(ctx, successor) {
 		names = append(names, successor)
 	}
-	var left []string
+	var remainingNames []string
 	for _, name := range names {
-		switch live, err := place.client.KnownAttributes(ctx, place.address(name)); {
+		switch live, err := loc.client.KnownAttributes(ctx, loc.address(name)); {
 		case err == nil:
-			left = append(left, name)
-			rt.noteRefreshed(place.address(name).ARN, live.Attributes)
+			remainingNames = append(remainingNames, name)
+			rt.recordLiveAttributes(loc.address(name).ARN, live.Attributes)
 		case !errors.Is(err, sqsadmin.ErrNotFound):
 			return err
 		}
 	}
-	m.setRetired(left)
+	m.setRetired(remainingNames)
 	return nil
 }
 
 // planRetired plans which of the resource's earlier queues stay.
-func (p *planning) planRetired(ctx context.Context) {
-	names, drops := p.before.queuesBeside(ctx, p.plan.queueName()), p.plan.DeleteNonEmpty.ValueBool()
+func (p *resourcePlan) planRetired(ctx context.Context) {
+	names, deletesRetired := p.state.queuesExcept(ctx, p.plan.queueName()), p.plan.DeleteNonEmpty.ValueBool()
 	switch {
-	case len(names) == 0, drops:
+	case len(names) == 0, deletesRetired:
 		p.plan.setRetired(nil)
 	case p.plan.ARN.IsUnknown(), p.plan.DeleteNonEmpty.IsUnknown():
 		p.plan.Retired = types.SetUnknown(types.StringType)
@@ -93,22 +95,22 @@ func (p *planning) planRetired(ctx context.Context) {
 	}
 	diags := &p.resp.Diagnostics
 	for _, name := range names {
-		p.rt.claim(p.before.siblingARN(name), tfutil.Leaves, diags)
-		if drops {
-			p.rt.claimUse(namedByTopic, p.before.siblingARN(name), tfutil.Destroys, diags)
+		p.rt.claim(p.state.siblingARN(name), tfutil.Leaves, diags)
+		if deletesRetired {
+			p.rt.claimUse(namedByTopic, p.state.siblingARN(name), tfutil.Destroys, diags)
 		}
 		switch {
-		case !p.asksLive():
-		case drops:
-			p.rt.refuseLoss(ctx, diags, name, loss{fate: destroys, accepted: true})
+		case !p.mayQuerySQS():
+		case deletesRetired:
+			p.rt.refuseLoss(ctx, diags, name, plannedDeletion{verb: verbDestroys, acceptsLoss: true})
 		default:
 			p.warnOfRetired(ctx, name)
 		}
 	}
 }
 
-// warnOfRetired says what a retired queue holds, and how to remove it.
-func (p *planning) warnOfRetired(ctx context.Context, name string) {
+// warnOfRetired warns of a retired queue, with its message count and the steps to remove it.
+func (p *resourcePlan) warnOfRetired(ctx context.Context, name string) {
 	contents := "no messages now"
 	if depth := p.rt.depth(ctx, name, &p.resp.Diagnostics); depth.Total() > 0 {
 		contents = depth.String()
@@ -121,5 +123,5 @@ func (p *planning) warnOfRetired(ctx context.Context, name string) {
 		"The resource now has queue %q. Clients with the old manifest still use the old one, which holds %s. No message "+
 			"moves by itself, and SQS deletes each at the end of its retention.\nAfter the apply, %s. Then apply once with "+
 			"delete_non_empty = true, or run:\n  aws sqs delete-queue --region %s --queue-url %s",
-		p.plan.queueName(), contents, steps, p.place.where.Region, p.place.address(name).URL))
+		p.plan.queueName(), contents, steps, p.loc.scope.Region, p.loc.address(name).URL))
 }

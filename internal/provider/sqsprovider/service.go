@@ -18,10 +18,10 @@ func Service() tfutil.Service {
 		Name: "sqs", Schema: configSchema,
 		Configure: func(ctx context.Context, object types.Object, s tfutil.Setup) (any, diag.Diagnostics) {
 			rt := &runtime{
-				Run:  tfutil.NewRun(s.Convention, s.ConsumerGroup),
-				live: map[string]sqstopology.Attributes{}, planned: map[string]sqstopology.Attributes{},
-				keys:  map[string]plannedKey{},
-				needs: map[string][]deadLetterCheck{}, serving: map[served]string{},
+				Run:            tfutil.NewRun(s.Convention, s.ConsumerGroup),
+				liveAttributes: map[string]sqstopology.Attributes{}, plannedAttributes: map[string]sqstopology.Attributes{},
+				kmsKeys:          map[string]plannedKey{},
+				deadLetterChecks: map[string][]deadLetterCheck{}, failureQueueNames: map[failureQueueKey]string{},
 			}
 			return rt, rt.configure(ctx, object, s.Version)
 		},

@@ -17,7 +17,7 @@ import (
 
 const topicTypeName = tfutil.TypeName + "_sqs_topic"
 
-type topicResource struct{ configured }
+type topicResource struct{ runtimeHolder }
 
 var (
 	_ resource.ResourceWithConfigure   = (*topicResource)(nil)
@@ -37,7 +37,9 @@ func (r *topicResource) Configure(_ context.Context, req resource.ConfigureReque
 	r.configure(req.ProviderData, &resp.Diagnostics)
 }
 
-func (r *topicResource) importID(m *topicModel) string { return formatImportID(m.ARN, m.params()) }
+func (r *topicResource) importID(m *topicModel) string {
+	return formatImportID(m.ARN, m.importParams())
+}
 
 func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	config, plan, state := tfutil.PlanModels[topicModel](ctx, req, &resp.Diagnostics)
@@ -46,52 +48,55 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	if plan == nil {
 		// A custom topic may be the dead-letter queue of other topics.
-		r.rt.planDestroy(ctx, &state.queueModel, state.custom(), "", &resp.Diagnostics)
+		r.rt.planDestroy(ctx, &state.queueModel, state.isCustom(), "", &resp.Diagnostics)
 		return
 	}
-	var before *queueModel
+	var oldQueue *queueModel
 	if state != nil {
-		before = &state.queueModel
+		oldQueue = &state.queueModel
 	}
-	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, before, topicTypeName)
-	spec, known := plan.spec(ctx, p.place, &resp.Diagnostics)
+	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, oldQueue, topicTypeName)
+	spec, known := plan.spec(ctx, p.loc, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
 	name := plan.workQueue()
 	p.planAddress(ctx, name, func() string { return r.importID(plan) })
-	p.reroutes = state != nil &&
-		(p.renames() || !state.DeadLetterQueue.Equal(plan.DeadLetterQueue) || !state.ParkedQueue.Equal(plan.ParkedQueue))
+	p.changesQueues = state != nil &&
+		(p.isRename() || !state.DeadLetterQueue.Equal(plan.DeadLetterQueue) || !state.ParkedQueue.Equal(plan.ParkedQueue))
 	p.warnOfMissingKeys(plan, state)
 	plan.QueueName = types.StringUnknown()
-	if state != nil && !p.renames() {
+	if state != nil && !p.isRename() {
 		plan.QueueName = state.QueueName // null in an older state, until a refresh
 	} else if !plan.ARN.IsUnknown() {
 		plan.QueueName = name
 	}
 	var attributes sqstopology.Attributes
 	plan.Manifest = types.StringUnknown()
-	if p.known && known {
-		if tfutil.AddError(&resp.Diagnostics, "Invalid topic", spec.Validate()); resp.Diagnostics.HasError() {
+	if p.isNamingKnown && known {
+		tfutil.AddError(&resp.Diagnostics, "Invalid topic", spec.Validate())
+		if resp.Diagnostics.HasError() {
 			return
 		}
 	}
-	if p.known && known && p.placed {
-		if spec = p.checkFailureQueues(ctx, spec); resp.Diagnostics.HasError() {
+	if p.isNamingKnown && known && p.hasLocation {
+		spec = p.checkFailureQueues(ctx, spec)
+		if resp.Diagnostics.HasError() {
 			return
 		}
-		if attributes = setManifest(plan, spec, &resp.Diagnostics); attributes == nil {
+		attributes = setManifest(plan, spec, &resp.Diagnostics)
+		if attributes == nil {
 			return
 		}
 		plan.warn(ctx, spec, state, &resp.Diagnostics)
 	}
-	p.former = state.former(ctx, p.place)
+	p.oldSpec = state.specOrNil(ctx, p.loc)
 	p.planAttributes(ctx, name.ValueString(), attributes)
 	if state != nil {
 		p.claimRedriveTarget(ctx)
-		configured, _ := p.former.Attributes()
-		p.explainDrift(ctx, attributes, configured)
-		if !p.renames() || plan.DeleteNonEmpty.ValueBool() { // a retired queue has advice of its own
+		oldAttributes, _ := p.oldSpec.Attributes()
+		p.explainDrift(ctx, attributes, oldAttributes)
+		if !p.isRename() || plan.DeleteNonEmpty.ValueBool() { // otherwise warnOfRetired gives the advice
 			tfutil.WarnOfRedeploy(ctx, req.Private, sqstopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)
 		}
 	}
@@ -114,19 +119,20 @@ func setManifest(m *topicModel, spec sqstopology.Spec, diags *diag.Diagnostics) 
 	return attributes
 }
 
-// former returns the topic of a state, or nil without a state.
-func (m *topicModel) former(ctx context.Context, place location) *sqstopology.Spec {
+// specOrNil returns the topic's spec, or nil if m is nil.
+func (m *topicModel) specOrNil(ctx context.Context, loc location) *sqstopology.Spec {
 	if m == nil {
 		return nil
 	}
-	spec, _ := m.spec(ctx, place, &diag.Diagnostics{})
+	spec, _ := m.spec(ctx, loc, &diag.Diagnostics{})
 	return &spec
 }
 
 // warn adds the topic's warnings that are not acknowledged. state is nil in a create.
 func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, state *topicModel, diags *diag.Diagnostics) {
 	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
-	if state != nil && state.Retry.Equal(m.Retry) { // these explain a sound retry policy, so once is enough
+	if state != nil && state.Retry.Equal(m.Retry) {
+		// These two warnings only explain a valid retry policy, so they appear only when the policy changes.
 		acknowledged = append(acknowledged, sqstopology.WarnFewReceives, sqstopology.WarnInFlight)
 	}
 	for _, w := range spec.Warnings() {
@@ -137,25 +143,29 @@ func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, state *top
 	if slices.Contains(acknowledged, tfutil.WarningForeignFailureQueue) {
 		return
 	}
-	for _, end := range []struct{ attribute, name string }{{"dead_letter_queue", spec.DeadLetterQueue}, {"parked_queue", spec.ParkedQueue}} {
-		if other := spec.ForeignFailureQueue(end.name); other != "" {
-			diags.AddAttributeWarning(path.Root(end.attribute), "The queue looks like another topic's",
+	for _, queue := range []struct{ attribute, name string }{
+		{"dead_letter_queue", spec.DeadLetterQueue}, {"parked_queue", spec.ParkedQueue},
+	} {
+		if otherTopic := spec.ForeignFailureQueue(queue.name); otherTopic != "" {
+			diags.AddAttributeWarning(path.Root(queue.attribute), "The queue looks like another topic's",
 				fmt.Sprintf("Topic %q sends failed messages to %q, which is named like a queue of topic %q. "+
 					"If this is intended, set acknowledge_warnings = [%q]. "+
-					"A dead-letter queue must then also name this topic's queue as its source_queue.", spec.Topic, end.name, other, tfutil.WarningForeignFailureQueue))
+					"A dead-letter queue must then also name this topic's queue as its source_queue.", spec.Topic, queue.name,
+					otherTopic, tfutil.WarningForeignFailureQueue))
 		}
 	}
 }
 
 // apply creates or updates the topic. It reports whether plan is the new state.
 func (r *topicResource) apply(
-	ctx context.Context, w write, state, plan *topicModel, diags *diag.Diagnostics,
+	ctx context.Context, w queueWrite, state, plan *topicModel, diags *diag.Diagnostics,
 ) (save bool) {
-	place, err := r.rt.beginWrite(ctx, &plan.queueModel)
-	if r.rt.addFailure(diags, "Could not apply the topic", err); err != nil {
+	loc, err := r.rt.beginWrite(ctx, &plan.queueModel)
+	r.rt.addFailure(diags, "Could not apply the topic", err)
+	if err != nil {
 		return false
 	}
-	spec, known := plan.spec(ctx, place, diags)
+	spec, known := plan.spec(ctx, loc, diags)
 	if !known {
 		return false
 	}
@@ -163,23 +173,23 @@ func (r *topicResource) apply(
 	if attributes == nil {
 		return false
 	}
-	w.place, w.plan, w.noun, w.resourceType = place, &plan.queueModel, "topic", topicTypeName
-	w.queue = plan.setComputed(ctx, place.address(spec.WorkQueueName()), attributes)
-	w.queue.Former = state.former(ctx, place)
+	w.loc, w.plan, w.noun, w.resourceType = loc, &plan.queueModel, "topic", topicTypeName
+	w.queue = plan.setComputed(ctx, loc.address(spec.WorkQueueName()), attributes)
+	w.queue.Former = state.specOrNil(ctx, loc)
 	plan.ID = types.StringValue(r.importID(plan))
 	if plan.QueueName.IsUnknown() {
 		plan.QueueName = plan.workQueue()
 	}
 	err = r.rt.awaitFailureQueues(ctx, w, spec)
 	r.rt.addFailure(diags, "Could not apply the topic", err)
-	return err == nil && r.rt.write(ctx, w, diags)
+	return err == nil && r.rt.queueWrite(ctx, w, diags)
 }
 
 func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan topicModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	if !resp.Diagnostics.HasError() && r.apply(ctx, write{}, nil, &plan, &resp.Diagnostics) {
+	if !resp.Diagnostics.HasError() && r.apply(ctx, queueWrite{}, nil, &plan, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -187,12 +197,13 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer topicForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state topicModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
-	imported := state.Attributes.IsNull()
-	tfutil.NoteImported(ctx, imported, resp)
-	live, place, found, ok := r.rt.read(ctx, &state.queueModel, state.workQueue().ValueString(), &resp.Diagnostics)
+	isImport := state.Attributes.IsNull()
+	tfutil.NoteImported(ctx, isImport, resp)
+	live, loc, found, ok := r.rt.read(ctx, &state.queueModel, state.workQueue().ValueString(), &resp.Diagnostics)
 	if !ok {
 		return
 	}
@@ -200,13 +211,13 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	if imported {
+	if isImport {
 		state.importAttributes(live.Attributes)
 		state.importTags(r.rt, live.Tags)
 		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
-		r.importParkedQueue(ctx, place, &state)
-		r.importDeadLetterKey(ctx, place, &state)
-		if spec, known := state.spec(ctx, place, &resp.Diagnostics); known && spec.Validate() == nil {
+		r.importParkedQueue(ctx, loc, &state)
+		r.importDeadLetterKey(ctx, loc, &state)
+		if spec, known := state.spec(ctx, loc, &resp.Diagnostics); known && spec.Validate() == nil {
 			setManifest(&state, spec, &resp.Diagnostics)
 		}
 	}
@@ -215,22 +226,22 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 }
 
 // importParkedQueue sets an imported topic's parked queue, if one has the convention's name.
-func (r *topicResource) importParkedQueue(ctx context.Context, place location, state *topicModel) {
+func (r *topicResource) importParkedQueue(ctx context.Context, loc location, state *topicModel) {
 	parked := state.identityOf(state.Name).ParkedQueueName()
 	if parked == "" {
 		return
 	}
-	if _, err := place.client.Attributes(ctx, place.address(parked)); err == nil {
+	if _, err := loc.client.Attributes(ctx, loc.address(parked)); err == nil {
 		state.ParkedQueue = types.StringValue(parked)
 	}
 }
 
 // importDeadLetterKey sets the KMS key of an imported custom topic's dead-letter queue.
-func (r *topicResource) importDeadLetterKey(ctx context.Context, place location, state *topicModel) {
-	if !state.custom() || state.DeadLetterQueue.IsNull() {
+func (r *topicResource) importDeadLetterKey(ctx context.Context, loc location, state *topicModel) {
+	if !state.isCustom() || state.DeadLetterQueue.IsNull() {
 		return
 	}
-	if live, err := place.client.Attributes(ctx, place.address(state.DeadLetterQueue.ValueString())); err == nil {
+	if live, err := loc.client.Attributes(ctx, loc.address(state.DeadLetterQueue.ValueString())); err == nil {
 		state.DeadLetterKMSKey = tfutil.OptionalText(live.Attributes[sqstopology.AttrKMSKey])
 	}
 }
@@ -243,7 +254,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	var plan, state topicModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	w := write{before: &state.queueModel, private: req.Private}
+	w := queueWrite{state: &state.queueModel, private: req.Private}
 	if !resp.Diagnostics.HasError() && r.apply(ctx, w, &state, &plan, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -251,7 +262,8 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 
 func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state topicModel
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	err := r.rt.destroy(ctx, &state.queueModel, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
@@ -264,13 +276,14 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	id, err := r.rt.resolveImport(ctx, topicForm.ImportText(ctx, req, &resp.Diagnostics), topology.RoleWork)
-	if tfutil.AddError(&resp.Diagnostics, "Invalid import id", err); err == nil {
-		resp.Diagnostics.Append(resp.State.Set(ctx, r.imported(id))...)
+	tfutil.AddError(&resp.Diagnostics, "Invalid import id", err)
+	if err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, r.importedState(id))...)
 	}
 }
 
-// imported is the state of an import before its first refresh.
-func (r *topicResource) imported(q importedQueue) *topicModel {
+// importedState is the state of an import before its first refresh.
+func (r *topicResource) importedState(q importedQueue) *topicModel {
 	m := &topicModel{
 		queueModel: q.model(), Name: types.StringValue(q.Topic), Retry: types.ObjectNull(tfutil.RetryTypes),
 		AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),

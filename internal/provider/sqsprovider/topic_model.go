@@ -42,7 +42,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 		Attributes: queueAttributes(ctx, "the work queue", "convention=...&consumer_group=...", sqstopology.DefaultRetention, map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Required: true, MarkdownDescription: "The name of the topic and its work queue; " +
-					"a FIFO queue adds the suffix `.fifo`. " + retires,
+					"a FIFO queue adds the suffix `.fifo`. " + renameNote,
 			},
 			"queue_name": schema.StringAttribute{
 				Computed: true, MarkdownDescription: "The queue's name in SQS, with `.fifo` for a FIFO queue. " +
@@ -104,9 +104,11 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 	}
 }
 
-// spec converts the model. place may be empty. known is false if a value that the queue's attributes depend on is
+// spec converts the model. loc may be empty. known is false if a value that the queue's attributes depend on is
 // unknown.
-func (m *topicModel) spec(ctx context.Context, place location, diags *diag.Diagnostics) (spec sqstopology.Spec, known bool) {
+func (m *topicModel) spec(
+	ctx context.Context, loc location, diags *diag.Diagnostics,
+) (spec sqstopology.Spec, known bool) {
 	settings, known := m.settings(ctx, diags)
 	for _, value := range []attr.Value{m.Name, m.DeadLetterQueue, m.ParkedQueue, m.DeadLetterKMSKey, m.ParkedKMSKey, m.DeadLetterVia, m.Retry, m.Park, m.HandlerTimeout, m.AllowMessageLoss} {
 		known = known && tfutil.FullyKnown(value)
@@ -115,7 +117,7 @@ func (m *topicModel) spec(ctx context.Context, place location, diags *diag.Diagn
 		return spec, false
 	}
 	return sqstopology.Spec{
-		Identity: place.in(m.identityOf(m.Name)), QueueSettings: settings, Endpoint: place.endpoint,
+		Identity: loc.qualify(m.identityOf(m.Name)), QueueSettings: settings, Endpoint: loc.endpoint,
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(),
 		DeadLetterKMSKey: m.DeadLetterKMSKey.ValueString(), ParkedKMSKey: m.ParkedKMSKey.ValueString(),
 		DeadLetterVia: sqstopology.DeadLetterVia(m.DeadLetterVia.ValueString()), AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
