@@ -24,14 +24,14 @@ const warningUnmanaged, warningLossy = "kafka-unmanaged-config", "kafka-lossy-co
 const warningSizeLimit = string(kafkatopology.RuleSizeLimit)
 
 // Check implements [lifecycle.Driver].
-func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags, found *diag.Diagnostics) error {
+func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags, objections *diag.Diagnostics) error {
 	c := rt.changeOf(ctx, e)
-	if !c.checkable() {
+	if !c.isCheckable() {
 		return nil
 	}
-	report, err := rt.check(ctx, client, c, diags, found)
+	report, err := rt.check(ctx, client, c, diags, objections)
 	if kafkaapi.IsDenied(err) { // the apply would fail in the same way
-		tfutil.AddError(found, "Could not check the plan against Kafka", err)
+		tfutil.AddError(objections, "Could not check the plan against Kafka", err)
 		return nil
 	}
 	if err == nil && report.Unchecked != nil {
@@ -41,36 +41,37 @@ func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags,
 	return err
 }
 
-// check reports what the cluster has against a change. Plan and apply both call it.
+// check compares a change with the cluster, for both plan and apply. Diagnostics about the change itself go to
+// objections, and all others to diags.
 func (rt *runtime) check(
-	ctx context.Context, client *kgo.Client, c change, diags, found *diag.Diagnostics,
+	ctx context.Context, client *kgo.Client, c change, diags, objections *diag.Diagnostics,
 ) (kafkaadmin.Report, error) {
 	report, err := kafkaadmin.Check(ctx, client, c.Change)
 	if err != nil {
 		return report, err
 	}
 	c.To.Topics = report.Planned
-	rt.notePlanned(report.Planned)
+	rt.recordPlannedConfigs(report.Planned)
 	if report.Missing != "" && rt.await(ctx, c, func() bool { return rt.plannedConfigs(c, report.Missing) != nil }) {
 		report.Missing = ""
 	}
-	rt.explain(c, report, found)
+	rt.addReportDiagnostics(c, report, objections)
 	c.audit(ctx, report.Live, diags)
 	if c.FailureQueue && c.edit.Destroys && !c.Applying {
-		rt.warnOfUser(ctx, client, c, diags)
+		rt.warnIfStillUsed(ctx, client, c, diags)
 	}
-	if c.wanted.spec == nil || c.edit.Destroys {
+	if c.desired.spec == nil || c.edit.Destroys {
 		return report, nil
 	}
-	return report, rt.checkNeeds(ctx, client, c, diags, found)
+	return report, rt.checkDependencies(ctx, client, c, diags, objections)
 }
 
-// explain turns a report into diagnostics.
-func (rt *runtime) explain(c change, report kafkaadmin.Report, diags *diag.Diagnostics) {
+// addReportDiagnostics turns a report into diagnostics.
+func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diags *diag.Diagnostics) {
 	for _, name := range report.Taken {
 		advice := "Choose another name, or import it:\n" +
 			tfutil.ImportBlock(c.edit.TypeName, cmp.Or(c.edit.Plan.Common().ID.ValueString(), name))
-		if s := c.wanted.spec; s != nil && s.Topic == name {
+		if s := c.desired.spec; s != nil && s.Topic == name {
 			advice = "If it belongs to another application, set existing = true. " + advice
 		}
 		diags.AddError(fmt.Sprintf("Topic %q already exists", name),
@@ -83,13 +84,13 @@ func (rt *runtime) explain(c change, report kafkaadmin.Report, diags *diag.Diagn
 			"or remove existing. If another provider creates it, apply that first.")
 	}
 	rt.RefuseConflicts(c.name(), report.Conflicts, diags)
-	words := rt.Words
+	wording := rt.Words
 	if report.Running == len(report.Losses) {
-		words.Remedy = "Stop the consumers"
+		wording.Remedy = "Stop the consumers"
 	} else if report.Running > 0 {
-		words.Remedy = "Drain the queue and stop the consumers"
+		wording.Remedy = "Drain the queue and stop the consumers"
 	}
-	words.ReportLosses(c.name(), report.Losses, c.AcceptLoss, !c.edit.Destroys, diags)
+	wording.ReportLosses(c.name(), report.Losses, c.AcceptLoss, !c.edit.Destroys, diags)
 	warn(fmt.Sprintf("Messages of topic %q may be delivered twice", c.name()), report.Repeats, diags)
 	warn(fmt.Sprintf("The change affects the clients of topic %q", c.name()), report.Notes, diags)
 	for _, name := range slices.Sorted(maps.Keys(report.Retired)) {
@@ -109,39 +110,41 @@ func warn(summary string, lines []string, diags *diag.Diagnostics) {
 // audit warns of live settings that an apply leaves as they are.
 func (c change) audit(ctx context.Context, live map[string]kafkatopology.Topic, diags *diag.Diagnostics) {
 	acknowledged := tfutil.StringsOf(ctx, c.edit.Plan.Common().AcknowledgeWarnings)
-	optional := func(id, summary string, lines []string) {
+	warnUnlessAcknowledged := func(id, summary string, lines []string) {
 		if len(lines) > 0 && !slices.Contains(acknowledged, id) {
 			warn(summary, append(lines, fmt.Sprintf("To accept this, add %q to acknowledge_warnings.", id)), diags)
 		}
 	}
 	for _, q := range c.To.Topics {
-		t, found := live[q.Topic]
-		var lossy, unmanaged, fixed []string
+		t, exists := live[q.Topic]
+		var lossyConfigs, unmanagedConfigs, unrepairableDiffs []string
 		if q.Existing {
 			for _, d := range kafkatopology.Losses(t.Configs) {
-				lossy = append(lossy, fmt.Sprintf("It has %s=%s. %s", d.Key, d.Live, d.Explanation))
+				lossyConfigs = append(lossyConfigs, fmt.Sprintf("It has %s=%s. %s", d.Key, d.Live, d.Explanation))
 			}
 		}
 		unclean := cmp.Or(q.Configs[kafkatopology.UncleanElection], t.Configs[kafkatopology.UncleanElection])
 		if strings.EqualFold(unclean, "true") {
-			lossy = append(lossy, "It has "+kafkatopology.UncleanElection+"=true. A replica that lacks confirmed records "+
-				"can become the leader.")
+			lossyConfigs = append(lossyConfigs,
+				"It has "+kafkatopology.UncleanElection+"=true. A replica that lacks confirmed records "+
+					"can become the leader.")
 		}
-		optional(warningLossy, fmt.Sprintf("Topic %q can lose messages", q.Topic), lossy)
-		before := slices.IndexFunc(c.From.Topics, func(old topology.KafkaQueue) bool { return old.Topic == q.Topic })
-		if !found || q.Existing || before < 0 || c.Replace {
+		warnUnlessAcknowledged(warningLossy, fmt.Sprintf("Topic %q can lose messages", q.Topic), lossyConfigs)
+		oldIndex := slices.IndexFunc(c.From.Topics, func(old topology.KafkaQueue) bool { return old.Topic == q.Topic })
+		if !exists || q.Existing || oldIndex < 0 || c.Replace {
 			continue
 		}
 		for _, key := range kafkatopology.Unmanaged(q, t) {
-			if _, removed := c.From.Topics[before].Configs[key]; !removed {
-				unmanaged = append(unmanaged,
+			if _, wasManaged := c.From.Topics[oldIndex].Configs[key]; !wasManaged {
+				unmanagedConfigs = append(unmanagedConfigs,
 					fmt.Sprintf("It has %s=%s. To manage that, add it to extra_configs.", key, t.Configs[key]))
 			}
 		}
-		optional(warningUnmanaged, fmt.Sprintf("Topic %q has configs that are set elsewhere", q.Topic), unmanaged)
-		for _, d := range slices.DeleteFunc(kafkatopology.Diff(q, t), repairable) {
-			fixed = append(fixed, d.String())
+		warnUnlessAcknowledged(warningUnmanaged, fmt.Sprintf("Topic %q has configs that are set elsewhere", q.Topic),
+			unmanagedConfigs)
+		for _, d := range slices.DeleteFunc(kafkatopology.Diff(q, t), isRepairable) {
+			unrepairableDiffs = append(unrepairableDiffs, d.String())
 		}
-		warn(fmt.Sprintf("Topic %q differs in a way that apply cannot repair", q.Topic), fixed, diags)
+		warn(fmt.Sprintf("Topic %q differs in a way that apply cannot repair", q.Topic), unrepairableDiffs, diags)
 	}
 }

@@ -28,117 +28,122 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	m.ID, m.TopicSettings = types.StringUnknown(), types.MapUnknown(settingsType)
 	m.setRetired(nil)
 	topic, isTopic := e.Plan.(*topicModel)
-	keeps, _ := e.Private.GetKey(ctx, keepsPartitionsKey)
-	if len(keeps) > 0 && m.Partitions.IsNull() && (!isTopic || !topic.Existing.ValueBool()) {
+	keepsPartitions, _ := e.Private.GetKey(ctx, keepsPartitionsKey)
+	if len(keepsPartitions) > 0 && m.Partitions.IsNull() && (!isTopic || !topic.Existing.ValueBool()) {
 		m.Partitions = e.State.shared().Partitions
 	}
-	e.Plan.resolve(ctx)
-	w := e.Plan.wanted(ctx, diags)
+	e.Plan.applyDefaults(ctx)
+	desired := e.Plan.desiredState(ctx, diags)
 	if known && m.namesKnown() && !diags.HasError() {
-		e.Plan.complete(ctx, diags)
+		e.Plan.validateAndSetOutputs(ctx, diags)
 	}
-	if w.known {
-		m.TopicSettings = wantedMirror(w).value()
+	if desired.isKnown {
+		m.TopicSettings = desiredSettings(desired).value()
 	}
 }
 
-// change is what a plan or an apply does to one resource.
+// change describes the create, update or destroy of one resource, in a plan or an apply.
 type change struct {
 	kafkaadmin.Change
-	// wanted is that of the plan, or of the state in a destroy.
-	wanted wanted
-	edit   edit
-	// tainted says that only the state's topic of the same name suggests a replacement.
-	tainted bool
+	// desired is computed from the plan, or from the state in a destroy.
+	desired desiredState
+	edit    edit
+	// isTainted is true if this create is taken for a replacement only because the state has a Kafka topic of the same
+	// name, as happens for a tainted resource.
+	isTainted bool
 }
 
-// formerGroupsKey is the private state that lists the groups which a topic has left.
+// formerGroupsKey is the private state key that lists a topic's previous consumer groups.
 const formerGroupsKey = "former_groups"
 
-// keepsPartitionsKey is the private state of an imported resource. The default must not grow its Kafka topics.
+// keepsPartitionsKey marks an imported resource in the private state. If partitions is not configured, such a resource
+// keeps its partition count instead of growing to the default.
 const keepsPartitionsKey = "keeps_partitions"
 
-// assumedKey is the private state of a resource that has not been written since its import.
-const assumedKey = "assumed"
+// groupAssumedKey marks, in the private state, a resource that has not been written since its import. The consumer
+// group in its state is then only the import's assumption.
+const groupAssumedKey = "assumed"
 
 func (rt *runtime) changeOf(ctx context.Context, e edit) change {
-	c := change{edit: e, wanted: e.Plan.wanted(ctx, &diag.Diagnostics{})}
+	c := change{edit: e, desired: e.Plan.desiredState(ctx, &diag.Diagnostics{})}
 	role := e.Plan.Common().Role
 	c.FailureQueue = role == topology.RoleDeadLetter || role == topology.RoleParked
-	c.AcceptLoss, c.Applying, c.StartAtEnd = e.AcceptLoss, e.Applying, c.wanted.startAtEnd
-	if s := c.wanted.spec; s != nil {
+	c.AcceptLoss, c.Applying, c.StartAtEnd = e.AcceptLoss, e.Applying, c.desired.startAtEnd
+	if s := c.desired.spec; s != nil {
 		c.Wait, c.Sequenced = s.Wait(), s.Sequenced
 	}
 	if !e.Destroys {
-		c.To = c.wanted.Queues
+		c.To = c.desired.Queues
 	}
 	if text, _ := e.Private.GetKey(ctx, formerGroupsKey); len(text) > 0 {
 		_ = json.Unmarshal(text, &c.FormerGroups) // without the list, the checks are only stricter
 	}
 	if e.Exists {
-		before := e.State.wanted(ctx, &diag.Diagnostics{})
-		c.From, c.Retired = before.Queues, tfutil.StringsOf(ctx, e.State.shared().Retired)
-		if before.spec != nil {
-			c.FormerWait = before.spec.Wait()
-			assumed, _ := e.Private.GetKey(ctx, assumedKey)
-			c.GroupAssumed = string(assumed) == "true"
+		oldState := e.State.desiredState(ctx, &diag.Diagnostics{})
+		c.From, c.Retired = oldState.Queues, tfutil.StringsOf(ctx, e.State.shared().Retired)
+		if oldState.spec != nil {
+			c.FormerWait = oldState.spec.Wait()
+			groupAssumed, _ := e.Private.GetKey(ctx, groupAssumedKey)
+			c.GroupAssumed = string(groupAssumed) == "true"
 		}
 	} else if !e.Applying {
-		first := func(c kafkaadmin.Change) string { return append(c.From.Owned(), "")[0] }
-		same := &kafkaadmin.Change{From: c.To}
-		if prior := lifecycle.Replaced(ctx, rt.Run, e.Private, same, first); prior != nil {
-			c.From, c.Retired, c.Replace, c.tainted = prior.From, prior.Retired, true, prior == same
+		firstOwnedTopic := func(c kafkaadmin.Change) string { return append(c.From.Owned(), "")[0] }
+		sameNameChange := &kafkaadmin.Change{From: c.To}
+		if prior := lifecycle.Replaced(ctx, rt.Run, e.Private, sameNameChange, firstOwnedTopic); prior != nil {
+			c.From, c.Retired, c.Replace, c.isTainted = prior.From, prior.Retired, true, prior == sameNameChange
 		}
 	}
 	return c
 }
 
-// name is the Kafka topic by which messages refer to the change.
+// name is the Kafka topic by which diagnostics refer to the change.
 func (c change) name() string { return slices.Concat(c.From.Topics, c.To.Topics)[0].Topic }
 
-// checkable reports whether the change is known well enough for a comparison with the cluster.
-func (c change) checkable() bool { return c.wanted.known && len(c.wanted.Topics) > 0 }
+// isCheckable reports whether the change is known well enough for a comparison with the cluster.
+func (c change) isCheckable() bool { return c.desired.isKnown && len(c.desired.Topics) > 0 }
 
 // PlanUpdate plans every edit as an update: a replacement would delete the old Kafka topic first.
 func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], resp *resource.ModifyPlanResponse) {
 	c, m, diags := rt.changeOf(ctx, u.Edit), u.Plan.shared(), &resp.Diagnostics
 	lifecycle.NotePrior(ctx, u.Private, kafkaadmin.Change{From: c.From, Retired: c.Retired}, diags)
-	if !c.checkable() || m.DeleteNonEmpty.IsUnknown() {
+	if !c.isCheckable() || m.DeleteNonEmpty.IsUnknown() {
 		m.Retired = types.SetUnknown(types.StringType)
 	} else if !c.Deletes() {
 		m.setRetired(c.Left())
 	}
-	if before, ok := u.State.(*topicModel); ok {
-		tfutil.WarnOfRedeploy(ctx, u.Private, kafkatopology.Broker, before.Manifest, u.Plan.(*topicModel).Manifest, diags)
+	if oldState, ok := u.State.(*topicModel); ok {
+		tfutil.WarnOfRedeploy(ctx, u.Private, kafkatopology.Broker, oldState.Manifest, u.Plan.(*topicModel).Manifest, diags)
 	}
 	live := u.State.shared().TopicSettings
-	repairs := u.OnlyRepairs(ctx, "topic_settings", live)
+	onlyRepairsDrift := u.OnlyRepairs(ctx, "topic_settings", live)
 	if !rt.AsksLive(true) {
 		return
 	}
-	var found diag.Diagnostics
-	if u.Check(&found); found.HasError() && repairs {
+	var objections diag.Diagnostics
+	u.Check(&objections)
+	if objections.HasError() && onlyRepairsDrift {
 		// Terraform makes this plan before a destroy too, so drift that an apply cannot repair must not fail it.
 		m.TopicSettings = live
-		for _, d := range found.Errors() {
+		for _, d := range objections.Errors() {
 			diags.AddWarning(d.Summary(), d.Detail())
 		}
 		return
 	}
 	warnOfDrift(ctx, u.State, u.Plan, diags)
-	diags.Append(found...)
+	diags.Append(objections...)
 }
 
-// Claim implements [lifecycle.Driver].
+// Claim implements [lifecycle.Driver]. It records the Kafka topics that the edit creates, keeps, deletes or uses, and
+// reports conflicts with the other resources of the plan.
 func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	c := rt.changeOf(ctx, e)
-	if !c.checkable() {
+	if !c.isCheckable() {
 		return
 	}
 	for _, name := range c.Left() {
 		switch {
 		case !c.Deletes():
-			rt.claimOwn(name, tfutil.Keeps, diags)
+			rt.claimOwnership(name, tfutil.Keeps, diags)
 		case e.Destroys:
 			rt.ClaimDelete(name, diags)
 			rt.ClaimShift(name, tfutil.Destroys, diags)
@@ -147,40 +152,41 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 			rt.ClaimShift(name, tfutil.Leaves, diags)
 		}
 	}
-	if s := c.wanted.spec; s != nil {
-		rt.Claims.Add(readKey(s.Topic), tfutil.Keeps)
-		rt.claimHolds(*s, diags)
+	if s := c.desired.spec; s != nil {
+		rt.Claims.Add(readerKey(s.Topic), tfutil.Keeps)
+		rt.claimHoldQueues(*s, diags)
 	}
-	rt.ClaimUse(c.targets(), diags)
-	rt.notePlanned(c.To.Topics)
+	rt.ClaimUse(c.dependencies(), diags)
+	rt.recordPlannedConfigs(c.To.Topics)
 	for _, q := range c.To.Topics {
 		if q.Existing {
 			continue
 		}
-		if slices.Contains(c.Had(), q.Topic) && !c.tainted {
-			rt.claimOwn(q.Topic, tfutil.Keeps, diags)
+		if slices.Contains(c.Had(), q.Topic) && !c.isTainted {
+			rt.claimOwnership(q.Topic, tfutil.Keeps, diags)
 		} else {
-			rt.claimOwn(q.Topic, tfutil.Creates, diags)
+			rt.claimOwnership(q.Topic, tfutil.Creates, diags)
 		}
 	}
 }
 
-// claimHolds warns of a second group that writes to a hold queue. Spring's names have no group, so they can clash.
-func (rt *runtime) claimHolds(s kafkatopology.Spec, diags *diag.Diagnostics) {
-	written, _ := s.Holds()
-	for _, q := range written {
-		again := rt.Claims.Add("writer "+q.Group+" of "+q.Topic, tfutil.Uses) != 0
-		if rt.Claims.Add("writer of "+q.Topic, tfutil.Uses) != 0 && !again && !rt.Applying.Load() {
+// claimHoldQueues warns of a second group that writes to a hold queue. Spring's names have no group, so they can clash.
+func (rt *runtime) claimHoldQueues(s kafkatopology.Spec, diags *diag.Diagnostics) {
+	holdQueues, _ := s.Holds()
+	for _, q := range holdQueues {
+		isSameGroup := rt.Claims.Add("writer "+q.Group+" of "+q.Topic, tfutil.Uses) != 0
+		if rt.Claims.Add("writer of "+q.Topic, tfutil.Uses) != 0 && !isSameGroup && !rt.Applying.Load() {
 			diags.AddWarning(fmt.Sprintf("Messages of topic %q may be delivered twice", q.Topic), "Two groups handle "+
 				`each other's retries in this hold queue. Give one of them the strategy "in_place", or the convention "redeliver".`)
 		}
 	}
 }
 
-// claimOwn refuses the second resource that has a Kafka topic which one of them creates.
-func (rt *runtime) claimOwn(topic string, claim tfutil.Claim, diags *diag.Diagnostics) {
-	before := rt.Claims.Add("owner of "+strings.ReplaceAll(topic, ".", "_"), claim)
-	if before != 0 && (before|claim)&tfutil.Creates != 0 {
+// claimOwnership records that the resource owns a Kafka topic. It adds an error if another resource owns it too, and
+// either resource creates it.
+func (rt *runtime) claimOwnership(topic string, claim tfutil.Claim, diags *diag.Diagnostics) {
+	earlierClaims := rt.Claims.Add("owner of "+strings.ReplaceAll(topic, ".", "_"), claim)
+	if earlierClaims != 0 && (earlierClaims|claim)&tfutil.Creates != 0 {
 		diags.AddError(fmt.Sprintf("Two resources have topic %q", topic), "Each Kafka topic belongs to one resource, also "+
 			`while it is retired, and Kafka treats "." and "_" in names as equal. Rename one of them. For another reader `+
 			"of a topic, set existing = true and a consumer_group. "+tfutil.ShiftAdvice)
@@ -188,7 +194,8 @@ func (rt *runtime) claimOwn(topic string, claim tfutil.Claim, diags *diag.Diagno
 	rt.ClaimShift(topic, claim, diags)
 }
 
-// Write implements [lifecycle.Driver]. The state records an update whose new Kafka topics were written.
+// Write implements [lifecycle.Driver]. It returns true once the new Kafka topics are written, so that the state is
+// saved even after an error.
 func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags *diag.Diagnostics) (bool, error) {
 	c := rt.changeOf(ctx, e)
 	report, err := rt.recheck(ctx, client, c, diags)
@@ -199,30 +206,31 @@ func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags 
 	if !written || e.Destroys {
 		return false, err
 	}
-	if e.Plan.shared().setRetired(nil); err != nil || !c.Deletes() { // the next refresh finds out which were deleted
+	e.Plan.shared().setRetired(nil)
+	if err != nil || !c.Deletes() { // the next refresh drops the topics that were deleted
 		e.Plan.shared().setRetired(c.Left())
 	}
-	c.noteFormerGroups(ctx, diags)
-	diags.Append(e.Private.SetKey(ctx, assumedKey, nil)...)
+	c.saveFormerGroups(ctx, diags)
+	diags.Append(e.Private.SetKey(ctx, groupAssumedKey, nil)...)
 	return true, err
 }
 
-// recheck repeats the plan's checks until they pass. Literal names give Terraform no order, so another resource may
-// still write a Kafka topic that this one needs.
+// recheck repeats the plan's checks until they pass or time out. A literal name creates no dependency in Terraform, so
+// another resource may still be writing a Kafka topic that this resource needs.
 func (rt *runtime) recheck(
 	ctx context.Context, client *kgo.Client, c change, diags *diag.Diagnostics,
 ) (kafkaadmin.Report, error) {
 	for deadline := time.Now().Add(tfutil.RouteWait); ; {
-		var found diag.Diagnostics
-		report, err := rt.check(ctx, client, c, &found, &found)
-		if err != nil || !found.HasError() || time.Now().After(deadline) || sleep.For(ctx, 200*time.Millisecond) != nil {
-			diags.Append(found.Errors()...) // the plan has shown the warnings
+		var objections diag.Diagnostics
+		report, err := rt.check(ctx, client, c, &objections, &objections)
+		if err != nil || !objections.HasError() || time.Now().After(deadline) || sleep.For(ctx, 200*time.Millisecond) != nil {
+			diags.Append(objections.Errors()...) // the plan has shown the warnings
 			return report, err
 		}
 	}
 }
 
-func (c change) noteFormerGroups(ctx context.Context, diags *diag.Diagnostics) {
+func (c change) saveFormerGroups(ctx context.Context, diags *diag.Diagnostics) {
 	groups := c.FormerGroups
 	for _, s := range c.From.Sources {
 		if !slices.ContainsFunc(c.To.Sources, func(next kafkaadmin.Source) bool { return next.Group == s.Group }) {
@@ -230,7 +238,7 @@ func (c change) noteFormerGroups(ctx context.Context, diags *diag.Diagnostics) {
 		}
 	}
 	if len(groups) > 0 && !c.FailureQueue {
-		text, _ := json.Marshal(slices.Compact(slices.Sorted(slices.Values(groups)))) // texts always encode
+		text, _ := json.Marshal(slices.Compact(slices.Sorted(slices.Values(groups)))) // strings always encode
 		diags.Append(c.edit.Private.SetKey(ctx, formerGroupsKey, text)...)
 	}
 }

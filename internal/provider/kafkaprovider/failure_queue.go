@@ -15,10 +15,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// failureKind is the dead-letter queue or the parked queue, which differ only in their role.
+// failureKind returns the resource type of a dead-letter or parked queue. The two differ only in their role.
 func failureKind(role topology.Role, name string) kind {
 	example := kafkatopology.Identity{Names: topology.Names{Topic: "orders"}}.FailureTopic(role)
-	own := map[string]schema.Attribute{
+	attributes := map[string]schema.Attribute{
 		"topic": schema.StringAttribute{
 			Required: true, MarkdownDescription: "The topic's name. The default `name` depends on it.",
 		},
@@ -31,15 +31,16 @@ func failureKind(role topology.Role, name string) kind {
 			"`extra_configs`, which both delete unread records. The topic needs this setting too."),
 	}
 	return kind{
-		Identified: identified(name, "name", tfutil.IdentityPart{
+		Identified: resourceIdentity(name, "name", tfutil.IdentityPart{
 			Name: "topic", Description: "The topic's name, if the queue's name does not imply it.",
 		}),
 		Noun: role.Text(), Role: role, NewModel: func() model { return &failureModel{} },
 		Description: fmt.Sprintf("Manages a topic's %s on Apache Kafka: a Kafka topic that is never compacted. "+
 			"The topic's consumers copy the messages that %s to it.", role.Text(), lifecycle.FailureContents(role)),
 		Attributes: func(ctx context.Context) map[string]schema.Attribute {
-			return withShared(ctx, "Defaults to `1`, or to the work topic's default under `shove` and `spring`.",
-				"How long Kafka keeps a record, read or not. A duration needs `allow_message_loss`. Defaults to `forever`.", own)
+			return withSharedAttributes(ctx, "Defaults to `1`, or to the work topic's default under `shove` and `spring`.",
+				"How long Kafka keeps a record, read or not. A duration needs `allow_message_loss`. Defaults to `forever`.",
+				attributes)
 		},
 	}
 }
@@ -51,12 +52,13 @@ type failureModel struct {
 	AllowMessageLoss types.Bool   `tfsdk:"allow_message_loss"`
 }
 
-func (m *failureModel) resolve(context.Context) {
+func (m *failureModel) applyDefaults(context.Context) {
 	m.AllowMessageLoss = orFalse(m.AllowMessageLoss)
 	if !m.Name.IsNull() {
 		return
 	}
-	if m.Name = types.StringUnknown(); m.namesKnown(m.Topic) {
+	m.Name = types.StringUnknown()
+	if m.namesKnown(m.Topic) {
 		m.Name = types.StringValue(m.identity(m.Topic).FailureTopic(m.Role))
 	}
 }
@@ -68,15 +70,15 @@ func (m *failureModel) spec(ctx context.Context, diags *diag.Diagnostics) kafkat
 	}
 }
 
-func (m *failureModel) wanted(ctx context.Context, diags *diag.Diagnostics) wanted {
+func (m *failureModel) desiredState(ctx context.Context, diags *diag.Diagnostics) desiredState {
 	q := m.spec(ctx, diags).Queue()
-	return wanted{known: m.queuesKnown(m.Name), reader: m.identity(m.Topic), Queues: kafkaadmin.Queues{
+	return desiredState{isKnown: m.queuesKnown(m.Name), parentTopic: m.identity(m.Topic), Queues: kafkaadmin.Queues{
 		Topics: []topology.KafkaQueue{q}, Sources: []kafkaadmin.Source{{Topic: q.Topic, Group: q.Group}},
-		SizedBy: m.sizedBy(m.Topic),
+		SizedBy: m.sizeReferenceTopic(m.Topic),
 	}}
 }
 
-func (m *failureModel) complete(ctx context.Context, diags *diag.Diagnostics) {
-	m.ID = m.importID(m.Name, map[string]string{"topic": unless(m.impliedTopic(), m.Topic.ValueString())})
+func (m *failureModel) validateAndSetOutputs(ctx context.Context, diags *diag.Diagnostics) {
+	m.ID = m.importID(m.Name, map[string]string{"topic": omitIfImplied(m.impliedTopic(), m.Topic.ValueString())})
 	tfutil.AddError(diags, "Invalid "+m.Role.Text(), m.spec(ctx, diags).Validate())
 }

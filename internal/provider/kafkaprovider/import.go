@@ -20,11 +20,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// identified is a type of resource whose id is one name with parameters.
-func identified(name, segment string, own ...tfutil.IdentityPart) lifecycle.Identified {
+// resourceIdentity returns the type name, identity and id parser of a resource whose import id is one name with
+// parameters.
+func resourceIdentity(name, segment string, extraParams ...tfutil.IdentityPart) lifecycle.Identified {
 	parts := append([]tfutil.IdentityPart{
 		tfutil.InTopic[0], {Name: "consumer_group", Description: "The resource's consumer_group, if it has one."},
-	}, own...)
+	}, extraParams...)
 	var params []string
 	for _, p := range parts {
 		params = append(params, p.Name)
@@ -49,14 +50,14 @@ func identified(name, segment string, own ...tfutil.IdentityPart) lifecycle.Iden
 	}
 }
 
-// importID writes an id with the parameters that are not empty.
+// importID formats an import id with the parameters that are not empty.
 func (m *queueModel) importID(name types.String, params map[string]string) types.String {
 	maps.Copy(params, tfutil.NamesParams(m.Convention, m.ConsumerGroup))
 	return types.StringValue(tfutil.ImportID{Segments: []string{name.ValueString()}, Params: params}.String())
 }
 
-// unless is "" if the value is the implied one.
-func unless(implied, value string) string {
+// omitIfImplied returns value, or "" if it equals implied, so that the import id leaves it out.
+func omitIfImplied(implied, value string) string {
 	if value == implied {
 		return ""
 	}
@@ -69,8 +70,9 @@ func (*runtime) Import(ctx context.Context, client *kgo.Client, id tfutil.Import
 	if err := state.importFrom(ctx, client, id); err != nil {
 		return err
 	}
-	state.resolve(ctx)
-	state.complete(ctx, &diag.Diagnostics{}) // the plan validates the configuration, which may correct what was imported
+	state.applyDefaults(ctx)
+	// The plan validates the configuration, which may correct the import.
+	state.validateAndSetOutputs(ctx, &diag.Diagnostics{})
 	return nil
 }
 
@@ -82,18 +84,19 @@ func readTopic(ctx context.Context, client *kgo.Client, name string) (kafkatopol
 	return live[name], err
 }
 
-// importOptions sets the options in which a Kafka topic differs from the default one. delay is that of a hold queue.
-// Other configs stay unmanaged, so that no apply removes them.
+// importOptions sets the options in which a Kafka topic differs from defaults. delay is a hold queue's delay, or else
+// 0. Other configs stay unmanaged, so that no apply removes them.
 func (m *queueModel) importOptions(defaults topology.KafkaQueue, t kafkatopology.Topic, delay time.Duration) {
 	for _, d := range kafkatopology.Diff(defaults, t) {
 		switch d.Key {
 		case kafkatopology.KeyPartitions:
 			m.Partitions = types.Int64Value(int64(t.Partitions))
 		case kafkatopology.MaxMessageBytes:
-			// A queue for copies whose limit is the work topic's default only gains the space for headers.
-			headers := kafkatopology.Limit(d.Want) - kafkatopology.DefaultMaxMessageBytes
-			if limit := kafkatopology.Limit(d.Live); headers == 0 || limit > kafkatopology.Limit(d.Want) {
-				m.MaxMessageBytes = types.Int64Value(limit - headers)
+			// Hold, dead-letter and parked queues default to the work topic's limit plus space for headers. A lower
+			// live limit on such a queue is not imported, so the next apply raises it.
+			headerBytes := kafkatopology.Limit(d.Want) - kafkatopology.DefaultMaxMessageBytes
+			if limit := kafkatopology.Limit(d.Live); headerBytes == 0 || limit > kafkatopology.Limit(d.Want) {
+				m.MaxMessageBytes = types.Int64Value(limit - headerBytes)
 			}
 		case kafkatopology.RetentionMs:
 			if retention := kafkatopology.RetentionOf(t.Configs); retention == 0 {
@@ -108,7 +111,7 @@ func (m *queueModel) importOptions(defaults topology.KafkaQueue, t kafkatopology
 // impliedTopic is the topic that the queue is named after; "" if there is none.
 func (m *failureModel) impliedTopic() string {
 	suffix := strings.TrimPrefix(m.identity(types.StringValue("t")).FailureTopic(m.Role), "t")
-	if topic, conventional := strings.CutSuffix(m.Name.ValueString(), suffix); conventional {
+	if topic, hasSuffix := strings.CutSuffix(m.Name.ValueString(), suffix); hasSuffix {
 		return topic
 	}
 	return ""
@@ -151,8 +154,8 @@ func (m *ladderModel) importFrom(ctx context.Context, client *kgo.Client, id tfu
 	return nil
 }
 
-// importedDelay stands in for the delays of a topic without hold queues. The cluster does not know the retry policy.
-const importedDelay = 30 * time.Second
+// placeholderDelay stands in for the delays of a topic without hold queues. The cluster does not know the retry policy.
+const placeholderDelay = 30 * time.Second
 
 func (m *topicModel) importFrom(ctx context.Context, client *kgo.Client, id tfutil.ImportID) error {
 	m.Name, m.GroupID = types.StringValue(id.Segments[0]), tfutil.OptionalText(id.Params["group_id"])
@@ -172,17 +175,18 @@ func (m *topicModel) importFrom(ctx context.Context, client *kgo.Client, id tfut
 	default:
 		m.importOptions(kafkatopology.Spec{Identity: ladder.Identity}.Queue(), t, 0)
 	}
-	failures := func(role topology.Role) types.String {
+	failureTopic := func(role topology.Role) types.String {
 		return tfutil.OptionalText(live[ladder.FailureTopic(role)].Name)
 	}
-	m.DeadLetterQueue, m.ParkedQueue = failures(topology.RoleDeadLetter), failures(topology.RoleParked)
+	m.DeadLetterQueue, m.ParkedQueue = failureTopic(topology.RoleDeadLetter), failureTopic(topology.RoleParked)
 	m.AllowMessageLoss = types.BoolValue(false) // Terraform generates configuration from this state
-	if has := live[ladder.ReplayTopic()].Name != ""; has != (m.spec(ctx, &diag.Diagnostics{}).ReplayQueue() != nil) {
-		m.ReplayTopic = types.BoolValue(has)
+	hasReplayTopic := live[ladder.ReplayTopic()].Name != ""
+	if hasReplayTopic != (m.spec(ctx, &diag.Diagnostics{}).ReplayQueue() != nil) {
+		m.ReplayTopic = types.BoolValue(hasReplayTopic)
 	}
-	delays, strategy := []time.Duration{importedDelay}, types.StringNull()
+	delays, strategy := []time.Duration{placeholderDelay}, types.StringNull()
 	if len(ladder.Delays) > 0 {
-		m.HoldQueues, delays, strategy = holdQueues(ladder), nil, types.StringValue(string(topology.Republish))
+		m.HoldQueues, delays, strategy = holdQueuesValue(ladder), nil, types.StringValue(string(topology.Republish))
 	}
 	retry := maps.Clone(tfutil.RetryValue(types.Int64Null(), delays).Attributes())
 	retry["strategy"] = strategy

@@ -18,7 +18,7 @@ import (
 )
 
 func ladderKind() kind {
-	own := map[string]schema.Attribute{
+	attributes := map[string]schema.Attribute{
 		"topic": schema.StringAttribute{
 			Required: true, MarkdownDescription: "The topic's name. The hold queues' names depend on it.",
 		},
@@ -37,14 +37,14 @@ func ladderKind() kind {
 		},
 	}
 	return kind{
-		Identified: identified("hold_ladder", "topic"), Noun: "hold ladder", Role: topology.RoleHold,
+		Identified: resourceIdentity("hold_ladder", "topic"), Noun: "hold ladder", Role: topology.RoleHold,
 		NewModel: func() model { return &ladderModel{} },
 		Description: "Manages a topic's hold queues on Apache Kafka: one Kafka topic for each delay. Under the strategy " +
 			"`republish`, consumers copy a failed record there and read it when it is due.",
 		Attributes: func(ctx context.Context) map[string]schema.Attribute {
-			return withShared(ctx, fmt.Sprintf("Defaults to `%d`.", kafkatopology.DefaultPartitions),
+			return withSharedAttributes(ctx, fmt.Sprintf("Defaults to `%d`.", kafkatopology.DefaultPartitions),
 				"How long Kafka keeps a record after its delay, read or not, or `forever`. Defaults to `"+
-					topology.FormatDuration(kafkatopology.DefaultRetention)+"`.", own)
+					topology.FormatDuration(kafkatopology.DefaultRetention)+"`.", attributes)
 		},
 	}
 }
@@ -58,8 +58,8 @@ type ladderModel struct {
 
 var holdType = types.ObjectType{AttrTypes: map[string]attr.Type{"delay": types.StringType, "name": types.StringType}}
 
-// holdQueues is a ladder's attribute queues, and a topic's hold_queues.
-func holdQueues(l kafkatopology.Ladder) types.List {
+// holdQueuesValue returns the value of a ladder's queues attribute, which is also a topic's hold_queues.
+func holdQueuesValue(l kafkatopology.Ladder) types.List {
 	var elements []attr.Value
 	for tier, q := range l.Queues() {
 		elements = append(elements, types.ObjectValueMust(holdType.AttrTypes, map[string]attr.Value{
@@ -69,9 +69,10 @@ func holdQueues(l kafkatopology.Ladder) types.List {
 	return types.ListValueMust(holdType, elements)
 }
 
-func (m *ladderModel) resolve(ctx context.Context) {
-	if m.Queues = types.ListUnknown(holdType); m.namesKnown(m.Topic, m.Delays) {
-		m.Queues = holdQueues(m.spec(ctx, &diag.Diagnostics{}))
+func (m *ladderModel) applyDefaults(ctx context.Context) {
+	m.Queues = types.ListUnknown(holdType)
+	if m.namesKnown(m.Topic, m.Delays) {
+		m.Queues = holdQueuesValue(m.spec(ctx, &diag.Diagnostics{}))
 	}
 }
 
@@ -81,16 +82,17 @@ func (m *ladderModel) spec(ctx context.Context, diags *diag.Diagnostics) kafkato
 	return kafkatopology.Ladder{Identity: m.identity(m.Topic), TopicOptions: m.options(ctx, diags), Delays: delays}
 }
 
-func (m *ladderModel) wanted(ctx context.Context, diags *diag.Diagnostics) wanted {
-	w := wanted{known: m.queuesKnown(m.Topic, m.Delays)}
-	w.Topics, w.SizedBy = m.spec(ctx, diags).Queues(), m.sizedBy(m.Topic)
-	for _, q := range w.Topics {
-		w.Sources = append(w.Sources, kafkaadmin.Source{Topic: q.Topic}) // only the topic knows its group
+func (m *ladderModel) desiredState(ctx context.Context, diags *diag.Diagnostics) desiredState {
+	desired := desiredState{isKnown: m.queuesKnown(m.Topic, m.Delays)}
+	desired.Topics, desired.SizedBy = m.spec(ctx, diags).Queues(), m.sizeReferenceTopic(m.Topic)
+	for _, q := range desired.Topics {
+		// Only the topic resource knows the group.
+		desired.Sources = append(desired.Sources, kafkaadmin.Source{Topic: q.Topic})
 	}
-	return w
+	return desired
 }
 
-func (m *ladderModel) complete(ctx context.Context, diags *diag.Diagnostics) {
+func (m *ladderModel) validateAndSetOutputs(ctx context.Context, diags *diag.Diagnostics) {
 	m.ID = m.importID(m.Topic, map[string]string{})
 	tfutil.AddError(diags, "Invalid hold ladder", m.spec(ctx, diags).Validate())
 }

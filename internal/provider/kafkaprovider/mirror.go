@@ -18,14 +18,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// mirror is the attribute topic_settings: the settings that an apply can repair, by Kafka topic and key.
-type mirror map[string]map[string]string
+// topicSettings is the attribute topic_settings: the settings that an apply can repair, by Kafka topic and key.
+type topicSettings map[string]map[string]string
 
 var settingsType = types.MapType{ElemType: types.StringType}
 
-func wantedMirror(w wanted) mirror {
-	m := mirror{}
-	for _, q := range w.Topics {
+func desiredSettings(desired desiredState) topicSettings {
+	m := topicSettings{}
+	for _, q := range desired.Topics {
 		if !q.Existing {
 			m[q.Topic] = maps.Clone(q.Configs)
 			m[q.Topic][kafkatopology.KeyPartitions] = fmt.Sprint(q.Partitions)
@@ -34,39 +34,40 @@ func wantedMirror(w wanted) mirror {
 	return m
 }
 
-// repairable reports whether an apply can remove a difference. It cannot move replicas or remove partitions.
-func repairable(d topology.Difference) bool {
+// isRepairable reports whether an apply can remove a difference. It cannot move replicas or remove partitions.
+func isRepairable(d topology.Difference) bool {
 	return d.Key != kafkatopology.KeyReplicationFactor &&
 		(d.Key != kafkatopology.KeyPartitions || kafkatopology.Limit(d.Live) < kafkatopology.Limit(d.Want))
 }
 
-// Refresh mirrors the cluster. A resource whose Kafka topic is gone stays in the state, so that the plan explains it.
+// Refresh copies the cluster's settings into the state. A resource whose Kafka topic is gone stays in the state, so
+// that the plan can explain the loss.
 func (rt *runtime) Refresh(
 	ctx context.Context, client *kgo.Client, state model, private tfutil.PrivateState, diags *diag.Diagnostics,
 ) error {
 	if tfutil.WasImported(ctx, private) {
-		diags.Append(private.SetKey(ctx, assumedKey, []byte("true"))...)
+		diags.Append(private.SetKey(ctx, groupAssumedKey, []byte("true"))...)
 		diags.Append(private.SetKey(ctx, keepsPartitionsKey, []byte("true"))...)
 	}
-	m, w := state.shared(), state.wanted(ctx, &diag.Diagnostics{})
+	m, desired := state.shared(), state.desiredState(ctx, &diag.Diagnostics{})
 	retired := tfutil.StringsOf(ctx, m.Retired)
-	live, err := readSettings(ctx, client, append(w.Owned(), retired...)...)
+	live, err := readSettings(ctx, client, append(desired.Owned(), retired...)...)
 	if err != nil {
 		return err
 	}
-	if w.spec != nil {
-		rt.See(readKey(w.spec.Topic))
+	if desired.spec != nil {
+		rt.See(readerKey(desired.spec.Topic))
 	}
-	settings := wantedMirror(w)
-	for _, q := range w.Topics {
+	settings := desiredSettings(desired)
+	for _, q := range desired.Topics {
 		t, found := live[q.Topic]
 		if !found || q.Existing {
 			delete(settings, q.Topic)
 			continue
 		}
 		rt.See(q.Topic)
-		for _, d := range kafkatopology.Diff(w.Fitted(q, t), t) {
-			if repairable(d) {
+		for _, d := range kafkatopology.Diff(desired.Fitted(q, t), t) {
+			if isRepairable(d) {
 				settings[q.Topic][d.Key] = d.Live
 			}
 		}
@@ -76,7 +77,7 @@ func (rt *runtime) Refresh(
 	return nil
 }
 
-// readSettings reads Kafka topics whose configs the user must be allowed to read.
+// readSettings reads Kafka topics. It fails if the user may not read a topic's configs.
 func readSettings(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Topic, error) {
 	if len(names) == 0 {
 		return map[string]kafkatopology.Topic{}, nil
@@ -90,7 +91,7 @@ func readSettings(ctx context.Context, client *kgo.Client, names ...string) (map
 	return live, err
 }
 
-func (m mirror) value() types.Map {
+func (m topicSettings) value() types.Map {
 	elements := map[string]attr.Value{}
 	for topic, settings := range m {
 		elements[topic] = tfutil.StringMap(settings)
@@ -98,10 +99,11 @@ func (m mirror) value() types.Map {
 	return types.MapValueMust(settingsType, elements)
 }
 
-// warnOfDrift gives the consequence of each setting that changed on the cluster and not in the configuration.
+// warnOfDrift explains the effect of each setting that changed on the cluster and not in the configuration.
 func warnOfDrift(ctx context.Context, state, plan model, diags *diag.Diagnostics) {
 	var ignored diag.Diagnostics
-	applied, planned, live := wantedMirror(state.wanted(ctx, &ignored)), wantedMirror(plan.wanted(ctx, &ignored)), mirror{}
+	applied := desiredSettings(state.desiredState(ctx, &ignored))
+	planned, live := desiredSettings(plan.desiredState(ctx, &ignored)), topicSettings{}
 	state.shared().TopicSettings.ElementsAs(ctx, &live, false)
 	for _, topic := range slices.Sorted(maps.Keys(applied)) {
 		var lines []string

@@ -33,26 +33,27 @@ type (
 type model interface {
 	lifecycle.Modeler
 	shared() *queueModel
-	// resolve sets the defaults of a configuration, and the outputs that need only names. The others become unknown.
-	resolve(context.Context)
-	// wanted computes what the attributes ask for. Unknown attributes count as unset.
-	wanted(context.Context, *diag.Diagnostics) wanted
-	// complete validates attributes that are all known, and sets the id and other outputs.
-	complete(context.Context, *diag.Diagnostics)
+	// applyDefaults sets the defaults of a configuration, and the outputs that depend only on names. Other outputs become
+	// unknown.
+	applyDefaults(context.Context)
+	// desiredState converts the attributes to Kafka topics and groups. Unknown attributes count as unset.
+	desiredState(context.Context, *diag.Diagnostics) desiredState
+	// validateAndSetOutputs validates attributes that are all known, and sets the id and other outputs.
+	validateAndSetOutputs(context.Context, *diag.Diagnostics)
 	// importFrom sets the attributes from an import id and the cluster.
 	importFrom(context.Context, *kgo.Client, tfutil.ImportID) error
 }
 
-// wanted is what a resource asks of the cluster.
-type wanted struct {
+// desiredState has the Kafka topics and consumer groups that a resource's attributes describe.
+type desiredState struct {
 	kafkaadmin.Queues
-	// known says that the queues depend on no unknown attribute.
-	known bool
-	// reader is the topic that a dead-letter or parked queue belongs to.
-	reader kafkatopology.Identity
+	// isKnown is true if the queues depend on no unknown attribute.
+	isKnown bool
+	// parentTopic is the topic that a dead-letter or parked queue belongs to.
+	parentTopic kafkatopology.Identity
 	// spec is set only for a topic.
 	spec *kafkatopology.Spec
-	// startAtEnd is a topic's start_at.
+	// startAtEnd is true if a topic's start_at is "end".
 	startAtEnd bool
 }
 
@@ -72,11 +73,12 @@ type queueModel struct {
 // forever is the retention without a limit.
 const forever = "forever"
 
-// withShared adds the attributes of all resources to those of one. The texts describe its defaults.
-func withShared(
-	ctx context.Context, partitions, retention string, own map[string]schema.Attribute,
+// withSharedAttributes returns resourceAttributes plus the attributes that all resources share. partitionsDoc and
+// retentionDoc document the resource's defaults for those two attributes.
+func withSharedAttributes(
+	ctx context.Context, partitionsDoc, retentionDoc string, resourceAttributes map[string]schema.Attribute,
 ) map[string]schema.Attribute {
-	number := func(limit int64, description string) schema.Attribute {
+	numberAttribute := func(limit int64, description string) schema.Attribute {
 		return schema.Int64Attribute{
 			Optional: true, Validators: []validator.Int64{int64validator.Between(1, limit)}, MarkdownDescription: description,
 		}
@@ -96,13 +98,14 @@ func withShared(
 		},
 		"partitions": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.Between(1, math.MaxInt32)},
-			MarkdownDescription: "The number of partitions, which can only grow. " + partitions +
+			MarkdownDescription: "The number of partitions, which can only grow. " + partitionsDoc +
 				" If it is not set, an imported Kafka topic keeps its number.",
 		},
-		"replication_factor": number(math.MaxInt16, "The number of replicas of a new Kafka topic. To change it later, "+
-			"reassign the partitions first. Defaults to the broker's."),
-		"retention": schema.StringAttribute{Optional: true, MarkdownDescription: retention},
-		"max_message_bytes": number(1<<30, fmt.Sprintf("The largest batch that the work topic accepts; give all "+
+		"replication_factor": numberAttribute(math.MaxInt16,
+			"The number of replicas of a new Kafka topic. To change it later, "+
+				"reassign the partitions first. Defaults to the broker's."),
+		"retention": schema.StringAttribute{Optional: true, MarkdownDescription: retentionDoc},
+		"max_message_bytes": numberAttribute(1<<30, fmt.Sprintf("The largest batch that the work topic accepts; give all "+
 			"resources of a topic the same value. Other Kafka topics accept %d bytes more, for headers. Defaults to `%d`, "+
 			"or for copies to a higher limit of the work topic or the broker.",
 			kafkatopology.HeaderBytes, kafkatopology.DefaultMaxMessageBytes)),
@@ -124,7 +127,7 @@ func withShared(
 		},
 		"acknowledge_warnings": tfutil.WarningsAttribute(warningUnmanaged, warningLossy, warningSizeLimit),
 	})
-	maps.Copy(attributes, own)
+	maps.Copy(attributes, resourceAttributes)
 	return attributes
 }
 
@@ -154,26 +157,28 @@ func retentionOf(attribute string, value types.String, diags *diag.Diagnostics) 
 	return tfutil.DurationOf(path.Root(attribute), value, "Kafka would delete every record", diags)
 }
 
-// sizedBy computes [kafkaadmin.Queues.SizedBy].
-func (m *queueModel) sizedBy(topic types.String) string {
+// sizeReferenceTopic computes [kafkaadmin.Queues.SizedBy]: the work topic from which the default size limit is derived,
+// or "" if max_message_bytes is set.
+func (m *queueModel) sizeReferenceTopic(topic types.String) string {
 	if m.MaxMessageBytes.IsNull() {
 		return topic.ValueString()
 	}
 	return ""
 }
 
-// namesKnown reports whether the shared attributes that shape names are known, and these too.
+// namesKnown reports whether convention, consumer_group and all values in more are known.
 func (m *queueModel) namesKnown(more ...attr.Value) bool {
 	return tfutil.AllKnown(append(more, m.Convention, m.ConsumerGroup))
 }
 
-// queuesKnown is namesKnown with the settings of the Kafka topics.
+// queuesKnown is like namesKnown, but also requires the settings of the Kafka topics to be known.
 func (m *queueModel) queuesKnown(more ...attr.Value) bool {
 	return m.namesKnown(append(more, m.Partitions, m.ReplicationFactor, m.Retention, m.MaxMessageBytes, m.ExtraConfigs)...)
 }
 
 func (m *queueModel) setRetired(names []string) {
-	if m.Retired = types.SetNull(types.StringType); len(names) > 0 {
+	m.Retired = types.SetNull(types.StringType)
+	if len(names) > 0 {
 		m.Retired = tfutil.StringSet(names)
 	}
 }

@@ -19,18 +19,18 @@ import (
 
 // This file checks the Kafka topics that a topic uses and other resources or configurations own.
 
-func (rt *runtime) notePlanned(queues []topology.KafkaQueue) {
+func (rt *runtime) recordPlannedConfigs(queues []topology.KafkaQueue) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	for _, q := range queues {
 		if !q.Existing {
-			rt.planned[q.Topic] = q.Configs
+			rt.configsByTopic[q.Topic] = q.Configs
 		}
 	}
 }
 
-// plannedConfigs returns the configs that the plan gives a Kafka topic; nil if it has no such topic. An apply goes by
-// the cluster for the topics of other resources.
+// plannedConfigs returns the configs that the plan gives a Kafka topic, or nil if the plan has no such topic. During an
+// apply it also returns nil for the topics of other resources, so that the caller uses their live configs.
 func (rt *runtime) plannedConfigs(c change, name string) map[string]string {
 	for _, q := range c.To.Topics {
 		if q.Topic == name && !q.Existing {
@@ -42,11 +42,11 @@ func (rt *runtime) plannedConfigs(c change, name string) map[string]string {
 	}
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	return rt.planned[name]
+	return rt.configsByTopic[name]
 }
 
-// await reports whether a condition comes true while other resources are planned. The plans that an apply repeats leave
-// the decision to the write.
+// await reports whether a condition becomes true while Terraform plans other resources. Terraform plans each resource
+// again during an apply. In that plan await returns true, because the write then checks the condition.
 func (rt *runtime) await(ctx context.Context, c change, condition func() bool) bool {
 	if c.Applying {
 		return condition()
@@ -54,9 +54,9 @@ func (rt *runtime) await(ctx context.Context, c change, condition func() bool) b
 	return rt.Claims.Await(ctx, func() bool { return condition() || rt.Applying.Load() })
 }
 
-// targets lists the Kafka topics that a topic's consumers use besides the work topic.
-func (c change) targets() (names []string) {
-	s := c.wanted.spec
+// dependencies lists the Kafka topics that a topic's consumers use besides the work topic.
+func (c change) dependencies() (names []string) {
+	s := c.desired.spec
 	if s == nil || c.edit.Destroys {
 		return nil
 	}
@@ -66,11 +66,14 @@ func (c change) targets() (names []string) {
 	return slices.DeleteFunc(append(names, s.DeadLetterQueue, s.ParkedQueue), func(name string) bool { return name == "" })
 }
 
-// checkNeeds refuses a topic whose Kafka topics are missing, delete records that it still needs, or are too small.
-func (rt *runtime) checkNeeds(ctx context.Context, client *kgo.Client, c change, diags, found *diag.Diagnostics) error {
-	const onDestroy = "\nIf this blocks a destroy, add -refresh=false."
-	s := *c.wanted.spec
-	live, err := kafkaadmin.ReadSettings(ctx, client, append(c.targets(), s.Topic)...)
+// checkDependencies refuses a topic if a Kafka topic that it uses is missing, deletes records too early, or has too low
+// a size limit.
+func (rt *runtime) checkDependencies(
+	ctx context.Context, client *kgo.Client, c change, diags, objections *diag.Diagnostics,
+) error {
+	const destroyHint = "\nIf this blocks a destroy, add -refresh=false."
+	s := *c.desired.spec
+	live, err := kafkaadmin.ReadSettings(ctx, client, append(c.dependencies(), s.Topic)...)
 	if err != nil {
 		return err
 	}
@@ -89,16 +92,16 @@ func (rt *runtime) checkNeeds(ctx context.Context, client *kgo.Client, c change,
 	checkRetention := func() error { return s.CheckRetention(kafkatopology.RetentionOf(configs(s.Topic))) }
 	if !rt.await(ctx, c, func() bool { return checkRetention() == nil }) {
 		tfutil.AddError(diags, fmt.Sprintf("Topic %q deletes messages before their last retry", s.Topic),
-			checkRetention(), onDestroy)
+			checkRetention(), destroyHint)
 	}
-	for _, name := range c.targets() {
-		flaws := func() []string { return flawsOf(s, name, configs(name), configs(s.Topic)) }
+	for _, name := range c.dependencies() {
+		problems := func() []string { return configProblems(s, name, configs(name), configs(s.Topic)) }
 		if !rt.await(ctx, c, func() bool { return live[name].Name != "" || configs(name) != nil }) {
-			tfutil.AddError(found, fmt.Sprintf("Topic %q does not exist", name),
+			tfutil.AddError(objections, fmt.Sprintf("Topic %q does not exist", name),
 				fmt.Errorf("topic %q uses it for failed messages; %w", s.Topic, lifecycle.ErrNoFailureQueue))
-		} else if !rt.await(ctx, c, func() bool { return len(flaws()) == 0 }) {
+		} else if !rt.await(ctx, c, func() bool { return len(problems()) == 0 }) {
 			diags.AddError(fmt.Sprintf("Topic %q cannot keep the messages of topic %q", name, s.Topic),
-				strings.Join(flaws(), "\n")+onDestroy)
+				strings.Join(problems(), "\n")+destroyHint)
 		} else if len(kafkatopology.Losses(configs(name))) > 0 && !s.Queue().AcceptsSizeLimits {
 			diags.AddWarning(fmt.Sprintf("Topic %q has retention.bytes", name), fmt.Sprintf("redeliver verify reports "+
 				"that as drift. To accept the limit, add %q to acknowledge_warnings.", warningSizeLimit))
@@ -107,9 +110,10 @@ func (rt *runtime) checkNeeds(ctx context.Context, client *kgo.Client, c change,
 	return nil
 }
 
-// flawsOf lists the configs by which a Kafka topic for copies loses or refuses a topic's records.
-func flawsOf(s kafkatopology.Spec, name string, configs, work map[string]string) (lines []string) {
-	if d, small := kafkatopology.TooSmall(configs, work); small {
+// configProblems describes each config that makes a hold, replay, dead-letter or parked queue lose or refuse the
+// records that consumers copy to it.
+func configProblems(s kafkatopology.Spec, name string, configs, workConfigs map[string]string) (lines []string) {
+	if d, isTooSmall := kafkatopology.TooSmall(configs, workConfigs); isTooSmall {
 		lines = append(lines, fmt.Sprintf("It accepts %s bytes and the work topic %s, so a large record would be stuck. "+
 			"Set max_message_bytes = %[2]s on its resource.", d.Live, d.Want))
 	}
@@ -135,13 +139,13 @@ func flawsOf(s kafkatopology.Spec, name string, configs, work map[string]string)
 	return lines
 }
 
-// warnOfUser warns of a dead-letter or parked queue that is destroyed while its topic is outside this state.
-func (rt *runtime) warnOfUser(ctx context.Context, client *kgo.Client, c change, diags *diag.Diagnostics) {
-	topic := c.wanted.reader.Topic
+// warnIfStillUsed warns if a dead-letter or parked queue is destroyed while its topic is outside this state.
+func (rt *runtime) warnIfStillUsed(ctx context.Context, client *kgo.Client, c change, diags *diag.Diagnostics) {
+	topic := c.desired.parentTopic.Topic
 	if live, _ := kafkaadmin.ReadSettings(ctx, client, topic); len(live) > 0 { // a user who may not read it gets no warning
-		rt.WarnOfUser(ctx, c.name(), topic, readKey(topic), diags)
+		rt.WarnOfUser(ctx, c.name(), topic, readerKey(topic), diags)
 	}
 }
 
-// readKey notes across the run that a resource of the state reads a Kafka topic.
-func readKey(topic string) string { return "reader of " + topic }
+// readerKey is the key under which the run records that a resource of the state reads a Kafka topic.
+func readerKey(topic string) string { return "reader of " + topic }

@@ -49,33 +49,35 @@ func configSchema() schema.Attribute {
 	}
 }
 
-// runtime is the driver, and what the Kafka resources of one run share.
+// runtime implements [lifecycle.Driver], and holds the state that the Kafka resources of one run share.
 type runtime struct {
 	*lifecycle.Run
 	settings kafkaadmin.Settings
 
-	dialing sync.Mutex
-	client  *kgo.Client
+	dialMu sync.Mutex
+	client *kgo.Client
 
 	mu sync.Mutex
-	// planned has the configs of the Kafka topics that this run plans, by name.
-	planned map[string]map[string]string
+	// configsByTopic has the configs of the Kafka topics that this run plans, by name.
+	configsByTopic map[string]map[string]string
 }
 
 func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
-	words := lifecycle.Words{Broker: "Kafka", Store: "topic", Uses: "dead_letter_queue or parked_queue, or in hold_queues"}
+	wording := lifecycle.Words{
+		Broker: "Kafka", Store: "topic", Uses: "dead_letter_queue or parked_queue, or in hold_queues",
+	}
 	rt := &runtime{
-		Run:      lifecycle.NewRun(words, object, setup),
-		settings: kafkaadmin.Settings{Given: lifecycle.Given(object), Getenv: setup.Getenv},
-		planned:  map[string]map[string]string{},
+		Run:            lifecycle.NewRun(wording, object, setup),
+		settings:       kafkaadmin.Settings{Given: lifecycle.Given(object), Getenv: setup.Getenv},
+		configsByTopic: map[string]map[string]string{},
 	}
 	return lifecycle.Runtime[model, *kgo.Client]{Run: rt.Run, Driver: rt}, nil
 }
 
 // Connect returns the run's client. The first resource that needs the cluster connects.
 func (rt *runtime) Connect(ctx context.Context) (*kgo.Client, error) {
-	rt.dialing.Lock()
-	defer rt.dialing.Unlock()
+	rt.dialMu.Lock()
+	defer rt.dialMu.Unlock()
 	if rt.client != nil {
 		return rt.client, nil
 	}

@@ -27,7 +27,7 @@ import (
 
 func topicKind() kind {
 	return kind{
-		Identified: identified("topic", "name",
+		Identified: resourceIdentity("topic", "name",
 			tfutil.IdentityPart{Name: "group_id", Description: "The consumer group's id, if it is not the convention's."},
 			tfutil.IdentityPart{Name: "existing", Description: "true if the Kafka topic is managed elsewhere."}),
 		Noun: "topic", Role: topology.RoleWork, Attributes: topicAttributes, NewModel: func() model { return &topicModel{} },
@@ -66,7 +66,7 @@ func retryAttribute() schema.SingleNestedAttribute {
 }
 
 func topicAttributes(ctx context.Context) map[string]schema.Attribute {
-	own := map[string]schema.Attribute{
+	ownAttributes := map[string]schema.Attribute{
 		"name": schema.StringAttribute{
 			Required: true,
 			MarkdownDescription: "The Kafka topic's name. Changing it creates a Kafka topic and retires the old one, which " +
@@ -124,32 +124,34 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 	attributes["allow_message_loss"] = lossAttribute("Allows a topic without a dead-letter queue, which discards " +
 		"rejected and exhausted messages. Also allows `retention.bytes`, and a dead-letter queue, parked queue or " +
 		"replay topic whose retention has a limit.")
-	maps.Copy(attributes, own)
-	return withShared(ctx, fmt.Sprintf("Defaults to `%d`, or `8` under `shove`.", kafkatopology.DefaultPartitions),
+	maps.Copy(attributes, ownAttributes)
+	return withSharedAttributes(ctx,
+		fmt.Sprintf("Defaults to `%d`, or `8` under `shove`.", kafkatopology.DefaultPartitions),
 		"How long Kafka keeps a record, read or not, or `forever`. Defaults to `"+
 			topology.FormatDuration(kafkatopology.DefaultRetention)+"`.", attributes)
 }
 
-func (m *topicModel) resolve(context.Context) {
+func (m *topicModel) applyDefaults(context.Context) {
 	m.ResolvePolicy()
 	if !m.GroupID.IsNull() {
 		return
 	}
-	if m.GroupID = types.StringUnknown(); m.namesKnown(m.Name) {
+	m.GroupID = types.StringUnknown()
+	if m.namesKnown(m.Name) {
 		m.GroupID = types.StringValue(m.identity(m.Name).Group())
 	}
 }
 
-// holds returns the names and delays of hold_queues.
-func (m *topicModel) holds(diags *diag.Diagnostics) (names []string, delays []time.Duration) {
+// parseHoldQueues returns the names and delays of hold_queues.
+func (m *topicModel) parseHoldQueues(diags *diag.Diagnostics) (names []string, delays []time.Duration) {
 	if !tfutil.FullyKnown(m.HoldQueues) {
 		return nil, nil
 	}
 	for i, element := range m.HoldQueues.Elements() {
 		fields := element.(types.Object).Attributes()
-		at := path.Root("hold_queues").AtListIndex(i).AtName("delay")
+		delayPath := path.Root("hold_queues").AtListIndex(i).AtName("delay")
 		names = append(names, fields["name"].(types.String).ValueString())
-		delays = append(delays, tfutil.DurationOf(at, fields["delay"].(types.String), "", diags))
+		delays = append(delays, tfutil.DurationOf(delayPath, fields["delay"].(types.String), "", diags))
 	}
 	return names, delays
 }
@@ -168,7 +170,7 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) kafkatop
 	if tfutil.FullyKnown(m.ReplayConfigs) {
 		s.ReplayConfigs = tfutil.MapOf(ctx, m.ReplayConfigs)
 	}
-	_, s.Ladder = m.holds(diags)
+	_, s.Ladder = m.parseHoldQueues(diags)
 	if !tfutil.FullyKnown(m.Retry) {
 		return s
 	}
@@ -188,29 +190,29 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) kafkatop
 	return s
 }
 
-func (m *topicModel) wanted(ctx context.Context, diags *diag.Diagnostics) wanted {
+func (m *topicModel) desiredState(ctx context.Context, diags *diag.Diagnostics) desiredState {
 	s := m.spec(ctx, diags)
-	w := wanted{spec: &s, startAtEnd: m.StartAt.ValueString() == startAtEnd, known: m.queuesKnown(
+	w := desiredState{spec: &s, startAtEnd: m.StartAt.ValueString() == startAtEnd, isKnown: m.queuesKnown(
 		m.Name, m.Existing, m.GroupID, m.ReplayTopic, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry,
 		m.ReplayRetention, m.ReplayConfigs)}
-	w.SizedBy = m.sizedBy(m.Name)
+	w.SizedBy = m.sizeReferenceTopic(m.Name)
 	work := s.Queue()
 	w.Topics, w.Sources = []topology.KafkaQueue{work}, []kafkaadmin.Source{{Topic: work.Topic, Group: work.Group, Fed: true}}
 	if q := s.ReplayQueue(); q != nil {
 		w.Topics, w.Sources = append(w.Topics, *q), append(w.Sources, kafkaadmin.Source{Topic: q.Topic, Group: q.Group})
 	}
-	written, drained := s.Holds()
-	for i, q := range slices.Concat(written, drained) {
-		w.Sources = append(w.Sources, kafkaadmin.Source{Topic: q.Topic, Group: q.Group, Fed: i < len(written)})
+	activeHolds, readOnlyHolds := s.Holds()
+	for i, q := range slices.Concat(activeHolds, readOnlyHolds) {
+		w.Sources = append(w.Sources, kafkaadmin.Source{Topic: q.Topic, Group: q.Group, Fed: i < len(activeHolds)})
 	}
 	return w
 }
 
-func (m *topicModel) complete(ctx context.Context, diags *diag.Diagnostics) {
+func (m *topicModel) validateAndSetOutputs(ctx context.Context, diags *diag.Diagnostics) {
 	s := m.spec(ctx, diags)
 	m.ID = m.importID(m.Name, map[string]string{
-		"group_id": unless(m.identity(m.Name).Group(), s.GroupID),
-		"existing": unless("false", strconv.FormatBool(s.Existing)),
+		"group_id": omitIfImplied(m.identity(m.Name).Group(), s.GroupID),
+		"existing": omitIfImplied("false", strconv.FormatBool(s.Existing)),
 	})
 	m.SetOutputs(kafkatopology.Broker, func() (topology.Manifest, error) {
 		if s.Retry.Strategy == topology.Republish && len(s.Ladder) == 0 {
@@ -224,7 +226,7 @@ func (m *topicModel) complete(ctx context.Context, diags *diag.Diagnostics) {
 
 // checkHoldNames refuses the ladder of another topic or group.
 func (m *topicModel) checkHoldNames(s kafkatopology.Spec) error {
-	names, _ := m.holds(&diag.Diagnostics{})
+	names, _ := m.parseHoldQueues(&diag.Diagnostics{})
 	for tier, q := range (kafkatopology.Ladder{Identity: s.Identity, Delays: s.Ladder}).Queues() {
 		if q.Topic != names[tier] {
 			return fmt.Errorf("hold_queues has %q, and this topic calls that tier %q: give the ladder the topic's name, "+
