@@ -21,33 +21,34 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// change is what a plan or an apply does to one resource. To is nil in a destroy, and while the queue is not known.
+// change describes the create, update or destroy of one resource. To is nil in a destroy, and while the queue is not
+// known.
 type change struct {
 	natsadmin.Change
 	lifecycle.Identified
-	wanted wanted
+	desired desiredState
 	// model is the plan, or the state in a destroy.
 	model *queueModel
-	// planned is set unless the resource is destroyed, unchanged if the plan is empty, and applying if the change is
-	// about to be written.
-	planned, unchanged, applying bool
+	// hasPlan is false if the resource is destroyed. isUnchanged is true if the plan is empty, and isApplying if the
+	// change is about to be written.
+	hasPlan, isUnchanged, isApplying bool
 }
 
 func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	c := change{
-		Identified: e.Identified, wanted: e.Plan.wanted(ctx, &diag.Diagnostics{}), model: e.Plan.shared(),
-		planned: !e.Destroys, unchanged: e.Unchanged, applying: e.Applying,
+		Identified: e.Identified, desired: e.Plan.desiredState(ctx, &diag.Diagnostics{}), model: e.Plan.shared(),
+		hasPlan: !e.Destroys, isUnchanged: e.Unchanged, isApplying: e.Applying,
 	}
 	c.AcceptLoss = e.AcceptLoss
 	if e.Destroys {
-		c.wanted = wanted{topic: c.wanted.topic}
-	} else if c.wanted.known {
-		c.To = new(c.wanted.JetStreamQueue)
+		c.desired = desiredState{topic: c.desired.topic}
+	} else if c.desired.isKnown {
+		c.To = new(c.desired.JetStreamQueue)
 	}
 	if e.Exists {
-		c.From = e.State.shared().stored(ctx)
-		life := e.State.wanted(ctx, &diag.Diagnostics{}).retry.LongestLife(0, 0)
-		c.FormerWait = time.Duration(min(life, math.MaxInt64/2))
+		c.From = e.State.shared().refreshedQueue(ctx)
+		longestLife := e.State.desiredState(ctx, &diag.Diagnostics{}).retry.LongestLife(0, 0)
+		c.FormerWait = time.Duration(min(longestLife, math.MaxInt64/2))
 	} else if !e.Applying {
 		c.From = lifecycle.Replaced(ctx, rt.Run, e.Private, c.To, ownedKey)
 		c.Replace = c.From != nil
@@ -55,27 +56,27 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	return c
 }
 
-func (c change) deletes() bool { return c.Replace || !c.planned }
+func (c change) deletesQueue() bool { return c.Replace || !c.hasPlan }
 
 // stream is the stream that the change affects first.
 func (c change) stream() string {
 	if c.From != nil {
 		return c.From.Stream
 	}
-	return c.wanted.Stream
+	return c.desired.Stream
 }
 
-// check reports what the server has against a change. Plan and apply both call it.
+// check compares a change with the server and adds the problems to diags. Plan and apply both call it.
 func (rt *runtime) check(ctx context.Context, conn *natsapi.Conn, c change, diags *diag.Diagnostics) error {
-	if c.To == nil && !c.deletes() {
+	if c.To == nil && !c.deletesQueue() {
 		return nil
 	}
-	if !c.unchanged {
-		report, err := rt.report(ctx, conn, c)
+	if !c.isUnchanged {
+		report, err := rt.checkChange(ctx, conn, c)
 		if err != nil {
 			return err
 		}
-		rt.explain(c, report, diags)
+		rt.addReportDiagnostics(c, report, diags)
 	}
 	if c.To == nil {
 		return nil
@@ -83,15 +84,15 @@ func (rt *runtime) check(ctx context.Context, conn *natsapi.Conn, c change, diag
 	return rt.audit(ctx, conn, c, diags)
 }
 
-// settleWait is how long an update waits for consumers to finish the messages that it would put at risk. The plan saw
+// drainTimeout is how long an update waits for consumers to finish the messages that it would put at risk. The plan saw
 // none, but messages keep arriving.
-const settleWait = 10 * time.Second
+const drainTimeout = 10 * time.Second
 
-func (rt *runtime) report(ctx context.Context, conn *natsapi.Conn, c change) (natsadmin.Report, error) {
-	if !c.applying {
+func (rt *runtime) checkChange(ctx context.Context, conn *natsapi.Conn, c change) (natsadmin.Report, error) {
+	if !c.isApplying {
 		return natsadmin.Check(ctx, conn, c.Change, &rt.budget)
 	}
-	for deadline := time.Now().Add(settleWait); ; {
+	for deadline := time.Now().Add(drainTimeout); ; {
 		report, err := natsadmin.Check(ctx, conn, c.Change, &natsadmin.Budget{})
 		if err != nil || len(report.Losses) == 0 || c.AcceptLoss || c.To == nil || time.Now().After(deadline) ||
 			sleep.For(ctx, 50*time.Millisecond) != nil {
@@ -100,11 +101,11 @@ func (rt *runtime) report(ctx context.Context, conn *natsapi.Conn, c change) (na
 	}
 }
 
-func (rt *runtime) explain(c change, report natsadmin.Report, diags *diag.Diagnostics) {
+func (rt *runtime) addReportDiagnostics(c change, report natsadmin.Report, diags *diag.Diagnostics) {
 	if report.Taken != "" {
 		c.model.RefuseTaken(c.TypeName, report.Taken, tfutil.ExistsCause, cmp.Or(c.model.ID.ValueString(), c.To.Stream), diags)
 	}
-	if report.NoStream && c.From == nil && !c.applying {
+	if report.NoStream && c.From == nil && !c.isApplying {
 		rt.WarnOfAwaited(c.To.Stream, diags)
 	} else if report.NoStream {
 		lifecycle.RefuseNoStream(c.To.Stream, diags)
@@ -118,16 +119,16 @@ func (rt *runtime) explain(c change, report natsadmin.Report, diags *diag.Diagno
 		diags.AddWarning(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), strings.Join(report.Notes, "\n"))
 	}
 	lifecycle.WarnOfUse(c.stream(), report.Use, diags)
-	rt.ReportLosses(c.stream(), report.Losses, c.AcceptLoss, c.planned, diags)
+	rt.ReportLosses(c.stream(), report.Losses, c.AcceptLoss, c.hasPlan, diags)
 }
 
-// audit reports the settings by which the queue loses messages.
+// audit reports settings that can make the queue lose messages.
 func (rt *runtime) audit(ctx context.Context, conn *natsapi.Conn, c change, diags *diag.Diagnostics) error {
 	settings, consumer := c.To.StreamSettings, maps.Clone(c.To.ConsumerSettings)
 	if c.To.Existing {
 		stream, err := conn.Stream(ctx, c.To.Stream)
 		if natsapi.IsMissing(err) {
-			return nil // the refresh or the report has said so
+			return nil // the refresh or the report has reported the missing stream
 		} else if err != nil {
 			return err
 		}
@@ -135,26 +136,27 @@ func (rt *runtime) audit(ctx context.Context, conn *natsapi.Conn, c change, diag
 		if limit := stream.Config.ConsumerLimits().Number(natstopology.InactiveTimeout); limit > 0 {
 			consumer[natstopology.InactiveTimeout] = topology.FormatDuration(time.Duration(limit))
 		}
-		if err := natstopology.CheckMaxAge(c.wanted.topic, natstopology.DurationOf(settings, natstopology.MaxAge), c.wanted.retry); err != nil {
+		maxAge := natstopology.DurationOf(settings, natstopology.MaxAge)
+		if err := natstopology.CheckMaxAge(c.desired.topic, maxAge, c.desired.retry); err != nil {
 			diags.AddError(fmt.Sprintf("Stream %q deletes messages before their last retry", c.To.Stream), tfutil.Sentence(err))
 		}
 	}
 	findings := append(natstopology.AuditStream(c.To.Stream, settings, 1),
 		natstopology.AuditConsumer(c.To.Stream, c.To.Consumer, consumer)...)
-	for _, name := range c.wanted.failureQueues {
+	for _, name := range c.desired.failureQueues {
 		if natstopology.LimitOf(settings, natstopology.Replicas) > 1 {
 			findings = append(findings,
 				natstopology.AuditReplicas(c.To.Stream, settings, name, rt.settingsOf(ctx, conn, name))...)
 		}
 	}
-	if c.unchanged && !c.To.Existing { // the plan that set max_age has warned of it
+	if c.isUnchanged && !c.To.Existing { // the plan that set max_age has warned of it
 		findings = slices.DeleteFunc(findings, func(f topology.Finding) bool { return f.Rule == natstopology.RuleMaxAge })
 	}
 	c.model.WarnOfFindings(ctx, findings, diags)
 	return nil
 }
 
-// checkFailureQueue refuses a dead-letter or parked queue that would not store what consumers publish to its name.
+// checkFailureQueue refuses a dead-letter or parked queue that is not a stream with its own name as a subject.
 func checkFailureQueue(ctx context.Context, conn *natsapi.Conn, topic, name string) error {
 	stream, err := conn.Stream(ctx, name)
 	if natsapi.IsMissing(err) || err == nil && !natstopology.OverlapsAny(natstopology.ListOf(stream.Settings(), natstopology.Subjects), name) {
@@ -163,7 +165,7 @@ func checkFailureQueue(ctx context.Context, conn *natsapi.Conn, topic, name stri
 	return err
 }
 
-// ownedKey identifies what a resource owns: its stream, or only its consumer.
+// ownedKey identifies the object that a resource owns: its stream, or only its consumer.
 func ownedKey(q topology.JetStreamQueue) string {
 	if q.Existing {
 		return q.Stream + "/" + q.Consumer

@@ -13,11 +13,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Claim implements [lifecycle.Driver].
+// Claim implements [lifecycle.Driver]. It records the streams and consumers that the edit owns, deletes or uses, and
+// reports conflicts with the other resources of the plan.
 func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	c := rt.changeOf(ctx, e)
 	if c.From != nil && !c.From.Existing &&
-		(!c.planned || !c.model.Stream.IsUnknown() && c.wanted.Stream != c.From.Stream) {
+		(!c.hasPlan || !c.model.Stream.IsUnknown() && c.desired.Stream != c.From.Stream) {
 		rt.ClaimDelete(c.From.Stream, diags)
 	}
 	if e.Destroys {
@@ -25,7 +26,7 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	} else if c.From != nil && c.To != nil && ownedKey(*c.From) != ownedKey(*c.To) {
 		rt.ClaimShift(ownedKey(*c.From), tfutil.Leaves, diags)
 	}
-	rt.ClaimUse(c.wanted.failureQueues, diags)
+	rt.ClaimUse(c.desired.failureQueues, diags)
 	if c.To == nil {
 		return
 	}
@@ -35,14 +36,15 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	}
 }
 
+// claimSubjects records a stream's planned settings, and refuses subjects that overlap with another planned stream.
 func (rt *runtime) claimSubjects(c change, diags *diag.Diagnostics) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	rt.planned[c.To.Stream] = c.To.StreamSettings
-	if c.unchanged {
-		return // the other resource finds this stream on the server
+	rt.plannedSettings[c.To.Stream] = c.To.StreamSettings
+	if c.isUnchanged {
+		return // a resource with overlapping subjects finds this stream on the server
 	}
-	for stream, settings := range rt.planned {
+	for stream, settings := range rt.plannedSettings {
 		if stream != c.To.Stream &&
 			natstopology.Intersect(natstopology.ListOf(settings, natstopology.Subjects), c.To.Subjects) {
 			diags.AddError(fmt.Sprintf("Stream %q cannot be changed as planned", c.To.Stream),
@@ -51,10 +53,10 @@ func (rt *runtime) claimSubjects(c change, diags *diag.Diagnostics) {
 	}
 }
 
-// settingsOf returns a stream's settings as the plan has them, or else the server; nil if neither has the stream.
+// settingsOf returns a stream's planned settings, or else its live settings, or nil if it has neither.
 func (rt *runtime) settingsOf(ctx context.Context, conn *natsapi.Conn, name string) topology.JetStreamSettings {
 	rt.mu.Lock()
-	settings := rt.planned[name]
+	settings := rt.plannedSettings[name]
 	rt.mu.Unlock()
 	if settings != nil {
 		return settings
@@ -65,28 +67,30 @@ func (rt *runtime) settingsOf(ctx context.Context, conn *natsapi.Conn, name stri
 	return nil
 }
 
-// checkFailureQueues reports a topic whose dead-letter or parked queue is missing, and such a queue that is renamed, or
-// destroyed while its topic lives outside this state.
+// checkFailureQueues reports a topic whose dead-letter or parked queue is missing. It also warns if such a queue is
+// renamed, or is destroyed while its topic is managed outside this Terraform state.
 func (rt *runtime) checkFailureQueues(ctx context.Context, conn *natsapi.Conn, c change, diags *diag.Diagnostics) {
-	valid := slices.DeleteFunc(slices.Clone(c.wanted.failureQueues), func(name string) bool { return natstopology.ValidateName("stream", name) != nil })
-	var missing diag.Diagnostics
-	rt.WarnOfMissing(ctx, valid, func(name string) error {
-		return checkFailureQueue(ctx, conn, c.wanted.topic, name)
-	}, &missing)
-	for _, d := range missing {
-		if !c.unchanged && !rt.Applying.Load() { // an apply that repeats the plan waits for the queue instead
+	validNames := slices.DeleteFunc(slices.Clone(c.desired.failureQueues), func(name string) bool {
+		return natstopology.ValidateName("stream", name) != nil
+	})
+	var missingQueues diag.Diagnostics
+	rt.WarnOfMissing(ctx, validNames, func(name string) error {
+		return checkFailureQueue(ctx, conn, c.desired.topic, name)
+	}, &missingQueues)
+	for _, d := range missingQueues {
+		if !c.isUnchanged && !rt.Applying.Load() { // during an apply, Write waits for the queue instead
 			d = diag.NewErrorDiagnostic(d.Summary(), d.Detail())
 		}
 		diags.Append(d)
 	}
-	topic := c.wanted.topic
+	topic := c.desired.topic
 	if c.model.Role != topology.RoleWork && c.From != nil && c.To != nil && c.From.Stream != c.To.Stream {
 		diags.AddWarning(fmt.Sprintf("Stream %q may still be in use", c.From.Stream),
 			fmt.Sprintf("Until a topic and its consumers name "+
 				"stream %q, its failed messages stay in the topic and are redelivered. "+
 				"Also change the topics of other configurations.", c.To.Stream))
 	}
-	if c.planned || c.model.Role == topology.RoleWork || natstopology.ValidateName("topic", topic) != nil {
+	if c.hasPlan || c.model.Role == topology.RoleWork || natstopology.ValidateName("topic", topic) != nil {
 		return
 	}
 	if _, err := conn.Stream(ctx, topic); err == nil {

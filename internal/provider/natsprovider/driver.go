@@ -20,8 +20,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// ownerOf returns the random text by which a resource recognises the objects that it created, and sets one if needed.
-func ownerOf(ctx context.Context, private tfutil.PrivateState) (owner string) {
+// ownerToken returns the random token by which a resource recognises the streams and consumers that it created. It
+// generates and saves a token if the private state has none.
+func ownerToken(ctx context.Context, private tfutil.PrivateState) (owner string) {
 	const key = "owner"
 	if text, _ := private.GetKey(ctx, key); json.Unmarshal(text, &owner) != nil {
 		owner = rand.Text()
@@ -30,12 +31,13 @@ func ownerOf(ctx context.Context, private tfutil.PrivateState) (owner string) {
 	return owner
 }
 
-// Refresh mirrors the server's settings. A resource that lost its consumer stays, with no consumer settings.
+// Refresh copies the server's settings into the state. A resource whose consumer was deleted stays in the state, with
+// no consumer settings.
 func (rt *runtime) Refresh(
 	ctx context.Context, conn *natsapi.Conn, state model, private tfutil.PrivateState, diags *diag.Diagnostics,
 ) (err error) {
-	owner := ownerOf(ctx, private)
-	m, q := state.shared(), state.wanted(ctx, &diag.Diagnostics{})
+	owner := ownerToken(ctx, private)
+	m, q := state.shared(), state.desiredState(ctx, &diag.Diagnostics{})
 	var stream natsapi.Stream
 	if q.Existing {
 		stream, err = conn.Stream(ctx, q.Stream)
@@ -44,7 +46,8 @@ func (rt *runtime) Refresh(
 	}
 	switch {
 	case natsapi.IsMissing(err) && q.Existing:
-		// Without the resource, the plan would refuse to create it, and a destroy starts with such a plan.
+		// Keep the resource in the state. Otherwise the plan would try to create it and fail on the missing stream.
+		// That would also block a destroy, which starts with such a plan.
 		diags.AddWarning(fmt.Sprintf("Stream %q does not exist", q.Stream),
 			fmt.Sprintf("Topic %q receives no messages. "+
 				"Create the stream and apply again, or remove the topic.", q.topic))
@@ -66,32 +69,32 @@ func (rt *runtime) Refresh(
 		return err
 	}
 	m.ConsumerSettings = tfutil.StringMap(settings)
-	rt.See(ownedKey(*m.stored(ctx)))
+	rt.See(ownedKey(*m.refreshedQueue(ctx)))
 	return nil
 }
 
-// Write implements [lifecycle.Driver]. The state records a partial create.
+// Write implements [lifecycle.Driver]. It returns true after a partial create, so that the state is saved.
 func (rt *runtime) Write(ctx context.Context, conn *natsapi.Conn, e edit, diags *diag.Diagnostics) (bool, error) {
 	c := rt.changeOf(ctx, e)
 	if !e.Destroys {
-		if owner := ownerOf(ctx, e.Private); e.Exists {
+		if owner := ownerToken(ctx, e.Private); e.Exists {
 			c.Owner = owner
 		}
 	}
-	err := lifecycle.AwaitFailureQueues(ctx, c.wanted.failureQueues, func(name string) error {
-		return checkFailureQueue(ctx, conn, c.wanted.topic, name)
+	err := lifecycle.AwaitFailureQueues(ctx, c.desired.failureQueues, func(name string) error {
+		return checkFailureQueue(ctx, conn, c.desired.topic, name)
 	})
 	if err != nil {
 		return false, err
 	}
 	defer rt.Locks.Lock(c.stream())()
-	var found diag.Diagnostics
-	err = rt.check(ctx, conn, c, &found)
-	diags.Append(found.Errors()...) // the plan has shown the warnings
+	var objections diag.Diagnostics
+	err = rt.check(ctx, conn, c, &objections)
+	diags.Append(objections.Errors()...) // the plan has shown the warnings
 	if err != nil || diags.HasError() {
 		return false, err
 	}
-	result, err := rt.write(ctx, conn, c.Change)
+	result, err := rt.writeWithReconnect(ctx, conn, c.Change)
 	if len(result.Warnings) > 0 && err == nil {
 		diags.AddWarning(fmt.Sprintf("Queue %q has lower settings than the defaults", c.model.Name.ValueString()),
 			strings.Join(result.Warnings, "\n"))
@@ -102,15 +105,18 @@ func (rt *runtime) Write(ctx context.Context, conn *natsapi.Conn, e edit, diags 
 // reconnectWait is how long a write tries to replace a lost connection.
 const reconnectWait = 15 * time.Second
 
-// write repeats a write whose connection was lost, because it may have left a stream closed or without its consumer.
-func (rt *runtime) write(ctx context.Context, conn *natsapi.Conn, c natsadmin.Change) (natsadmin.Result, error) {
+// writeWithReconnect applies a change, and repeats it if the connection is lost. An interrupted write may have left a
+// stream closed to publishers, or without its consumer.
+func (rt *runtime) writeWithReconnect(
+	ctx context.Context, conn *natsapi.Conn, c natsadmin.Change,
+) (natsadmin.Result, error) {
 	result, err := natsadmin.Write(ctx, conn, c)
 	for deadline := time.Now().Add(reconnectWait); err != nil && !conn.IsConnected() && time.Now().Before(deadline); {
 		if sleep.For(ctx, 250*time.Millisecond) != nil {
 			break
 		}
-		if next, failed := rt.Connect(ctx); failed == nil {
-			conn = next
+		if newConn, dialErr := rt.Connect(ctx); dialErr == nil {
+			conn = newConn
 			result, err = natsadmin.Write(ctx, conn, c)
 		}
 	}

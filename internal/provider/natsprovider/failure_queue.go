@@ -14,15 +14,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// failureKind is the dead-letter queue or the parked queue, which differ only in their role.
+// failureKind returns the resource type of a dead-letter or parked queue. The two differ only in their role.
 func failureKind(role topology.Role, name string) kind {
 	return kind{
-		Identified: identified(name, role, failureIdentity), Noun: role.Text(), Role: role,
+		Identified: resourceIdentity(name, role, failureIdentity), Noun: role.Text(), Role: role,
 		NewModel: func() model { return &failureModel{} },
 		Description: fmt.Sprintf("Manages a topic's %s on NATS JetStream: a work-queue stream with a durable consumer. "+
 			"The topic's consumers publish the messages that %s to it.", role.Text(), lifecycle.FailureContents(role)),
 		Attributes: func(ctx context.Context) map[string]schema.Attribute {
-			return withShared(ctx, map[string]schema.Attribute{
+			return withSharedAttributes(ctx, map[string]schema.Attribute{
 				"topic": schema.StringAttribute{
 					Required:            true,
 					MarkdownDescription: "The topic's name. Changing it renames the stream, unless `name` is set.",
@@ -51,23 +51,24 @@ func defaultName(role topology.Role, topic string) string {
 
 func (*failureModel) manifest() types.String { return types.StringNull() }
 
-func (m *failureModel) resolve() {
+func (m *failureModel) applyDefaults() {
 	if m.Name.IsNull() {
-		m.Name = derived(m.Topic, func(topic string) string { return defaultName(m.Role, topic) })
+		m.Name = deriveName(m.Topic, func(topic string) string { return defaultName(m.Role, topic) })
 	}
-	m.Stream, m.Consumer = m.Name, derived(m.Name, natstopology.ConsumerName)
+	m.Stream, m.Consumer = m.Name, deriveName(m.Name, natstopology.ConsumerName)
 }
 
 func (m *failureModel) spec(diags *diag.Diagnostics) natstopology.FailureQueue {
 	return natstopology.FailureQueue{Names: m.Names(m.Topic), StreamOptions: m.options(diags), Role: m.Role, Name: m.Name.ValueString()}
 }
 
-func (m *failureModel) wanted(_ context.Context, diags *diag.Diagnostics) wanted {
-	return wanted{JetStreamQueue: m.spec(diags).Queue(), known: m.queueKnown(), topic: m.Topic.ValueString()}
+func (m *failureModel) desiredState(_ context.Context, diags *diag.Diagnostics) desiredState {
+	return desiredState{JetStreamQueue: m.spec(diags).Queue(), isKnown: m.queueKnown(), topic: m.Topic.ValueString()}
 }
 
-func (m *failureModel) complete(_ context.Context, known bool, diags *diag.Diagnostics) {
-	if m.ID = types.StringUnknown(); known {
+func (m *failureModel) validateAndSetOutputs(_ context.Context, known bool, diags *diag.Diagnostics) {
+	m.ID = types.StringUnknown()
+	if known {
 		m.ID = m.id()
 		tfutil.AddError(diags, "Invalid "+m.Role.Text(), m.spec(diags).Validate())
 	}

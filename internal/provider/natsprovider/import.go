@@ -32,14 +32,14 @@ var (
 	failureIdentity = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{streamPart}, Params: identityParts}
 )
 
-func identified(name string, role topology.Role, identity tfutil.IdentityForm) lifecycle.Identified {
+func resourceIdentity(name string, role topology.Role, identity tfutil.IdentityForm) lifecycle.Identified {
 	return lifecycle.Identified{
 		TypeName: tfutil.TypeName + "_nats_" + name, Identity: identity,
 		ParseID: func(text string) (tfutil.ImportID, error) { return parseID(role, text) },
 	}
 }
 
-// parseID reads STREAM/CONSUMER or TOPIC for a topic, and STREAM for the others.
+// parseID reads STREAM/CONSUMER or TOPIC for a topic, and STREAM for a dead-letter or parked queue.
 func parseID(role topology.Role, text string) (tfutil.ImportID, error) {
 	form, params := "STREAM", []string{"convention", "topic"}
 	if role == topology.RoleWork {
@@ -74,15 +74,16 @@ func (*runtime) Import(ctx context.Context, conn *natsapi.Conn, id tfutil.Import
 		return err
 	}
 	state.shared().domain = types.StringValue(conn.Domain)
-	state.resolve()
-	state.complete(ctx, true, &diag.Diagnostics{}) // the plan validates the configuration, which may correct what was imported
+	state.applyDefaults()
+	// The plan validates the configuration, which may correct the import.
+	state.validateAndSetOutputs(ctx, true, &diag.Diagnostics{})
 	return nil
 }
 
-// importID writes an id. It names the topic unless the other names imply it.
-func (m *queueModel) importID(topic types.String, implied bool, segments ...string) types.String {
+// importID formats an import id. The id names the topic unless the other names imply it.
+func (m *queueModel) importID(topic types.String, isImplied bool, segments ...string) types.String {
 	params := tfutil.NamesParams(m.Convention, types.StringNull())
-	if !implied {
+	if !isImplied {
 		params["topic"] = topic.ValueString()
 	}
 	return types.StringValue(tfutil.ImportID{Segments: segments, Params: params}.String())
@@ -99,8 +100,8 @@ func (m *failureModel) id() types.String {
 }
 
 func (m *failureModel) importFrom(_ context.Context, _ *natsapi.Conn, id tfutil.ImportID, stream natsapi.Stream) error {
-	topic, conventional := strings.CutSuffix(id.Segments[0], defaultName(m.Role, ""))
-	if !conventional {
+	topic, hasSuffix := strings.CutSuffix(id.Segments[0], defaultName(m.Role, ""))
+	if !hasSuffix {
 		topic = ""
 	}
 	m.Name, m.Topic = types.StringValue(id.Segments[0]), tfutil.OptionalText(cmp.Or(id.Params["topic"], topic))
@@ -116,15 +117,16 @@ func (m *topicModel) importFrom(ctx context.Context, conn *natsapi.Conn, id tfut
 		return fmt.Errorf("%w; name a durable consumer with the id STREAM/CONSUMER", err)
 	}
 	consumer := live.Own(source)
-	workQueue := stream[natstopology.Retention] == natstopology.RetentionWorkQueue && consumer[natstopology.FilterSubjects] == ""
-	topic, conventional := strings.CutSuffix(consumerName, natstopology.ConsumerName(""))
-	if !conventional && workQueue {
+	isWorkQueue := stream[natstopology.Retention] == natstopology.RetentionWorkQueue &&
+		consumer[natstopology.FilterSubjects] == ""
+	topic, hasSuffix := strings.CutSuffix(consumerName, natstopology.ConsumerName(""))
+	if !hasSuffix && isWorkQueue {
 		topic = streamName
 	}
 	topic = cmp.Or(id.Params["topic"], topic)
 	m.Name, m.Consumer = types.StringValue(topic), types.StringValue(consumerName)
 	subjects := natstopology.ListOf(consumer, natstopology.FilterSubjects)
-	if workQueue && topic == streamName && id.Params["existing"] != "true" {
+	if isWorkQueue && topic == streamName && id.Params["existing"] != "true" {
 		m.importOptions(stream)
 		if stream[natstopology.Subjects] != topic {
 			subjects = natstopology.ListOf(stream, natstopology.Subjects)

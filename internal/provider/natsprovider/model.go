@@ -29,22 +29,23 @@ type (
 type model interface {
 	lifecycle.Modeler
 	shared() *queueModel
-	// resolve sets the stream, the consumer and the defaults of a configuration.
-	resolve()
-	// wanted computes what the attributes ask for. Unknown attributes count as unset.
-	wanted(context.Context, *diag.Diagnostics) wanted
-	// complete validates the attributes and sets the id and other outputs. These stay unknown unless known is set.
-	complete(ctx context.Context, known bool, diags *diag.Diagnostics)
+	// applyDefaults sets the stream, the consumer and the defaults of a configuration.
+	applyDefaults()
+	// desiredState converts the attributes to a stream and a consumer. Unknown attributes count as unset.
+	desiredState(context.Context, *diag.Diagnostics) desiredState
+	// validateAndSetOutputs validates the attributes and sets the id and other outputs. These stay unknown unless known
+	// is set.
+	validateAndSetOutputs(ctx context.Context, known bool, diags *diag.Diagnostics)
 	// importFrom sets the attributes from an import id, the stream that it names, and the server.
 	importFrom(ctx context.Context, conn *natsapi.Conn, id tfutil.ImportID, stream natsapi.Stream) error
 	manifest() types.String
 }
 
-// wanted is what a resource asks of the server.
-type wanted struct {
+// desiredState is the stream and consumer that a resource's attributes describe.
+type desiredState struct {
 	topology.JetStreamQueue
-	// known: the queue depends on no unknown attribute.
-	known bool
+	// isKnown is true if the queue depends on no unknown attribute.
+	isKnown bool
 	// topic is the topic that the queue belongs to. Only a topic has failureQueues and retry.
 	topic         string
 	failureQueues []string
@@ -65,13 +66,15 @@ type queueModel struct {
 	StreamSettings   types.Map    `tfsdk:"stream_settings"`
 	ConsumerSettings types.Map    `tfsdk:"consumer_settings"`
 
-	// domain is the provider's. It is set only in a plan and an import, which compute the manifest.
+	// domain is the provider's JetStream domain. It is set only in a plan and an import, which compute the manifest.
 	domain types.String
 }
 
-// withShared adds the attributes of all three resources to those of one.
-func withShared(ctx context.Context, own map[string]schema.Attribute) map[string]schema.Attribute {
-	limit := func(description string) schema.Attribute {
+// withSharedAttributes returns resourceAttributes plus the attributes that all three resources share.
+func withSharedAttributes(
+	ctx context.Context, resourceAttributes map[string]schema.Attribute,
+) map[string]schema.Attribute {
+	limitAttribute := func(description string) schema.Attribute {
 		return schema.Int64Attribute{
 			Optional: true, Validators: []validator.Int64{int64validator.AtLeast(1)}, MarkdownDescription: description + " Defaults to no limit.",
 		}
@@ -90,9 +93,9 @@ func withShared(ctx context.Context, own map[string]schema.Attribute) map[string
 			Optional: true, Validators: tfutil.DurationText(),
 			MarkdownDescription: "The age at which the server deletes a message, even if it is unread or waits for a retry. Defaults to no limit.",
 		},
-		"max_messages":     limit("The number of messages at which the stream refuses new ones."),
-		"max_bytes":        limit("The size in bytes at which the stream refuses new messages."),
-		"max_message_size": limit("The largest message that the stream accepts, in bytes and with its headers."),
+		"max_messages":     limitAttribute("The number of messages at which the stream refuses new ones."),
+		"max_bytes":        limitAttribute("The size in bytes at which the stream refuses new messages."),
+		"max_message_size": limitAttribute("The largest message that the stream accepts, in bytes and with its headers."),
 		"duplicate_window": schema.StringAttribute{
 			Optional: true, Validators: tfutil.DurationText(),
 			MarkdownDescription: fmt.Sprintf("How long the server drops a message whose id it has already stored. "+
@@ -117,37 +120,37 @@ func withShared(ctx context.Context, own map[string]schema.Attribute) map[string
 		},
 	}
 	maps.Copy(attributes, lifecycle.Attributes(ctx, natstopology.Conventions()))
-	maps.Copy(attributes, own)
+	maps.Copy(attributes, resourceAttributes)
 	return attributes
 }
 
 func (m *queueModel) shared() *queueModel { return m }
 
 func (m *queueModel) options(diags *diag.Diagnostics) natstopology.StreamOptions {
-	const noZero = "NATS reads that as unset"
+	const whyNotZero = "NATS reads that as unset"
 	return natstopology.StreamOptions{
 		Replicas: int(m.Replicas.ValueInt64()), Storage: m.Storage.ValueString(),
 		MaxMessages: m.MaxMessages.ValueInt64(), MaxBytes: m.MaxBytes.ValueInt64(), MaxMessageSize: m.MaxMessageSize.ValueInt64(),
-		MaxAge:          tfutil.DurationOf(path.Root("max_age"), m.MaxAge, noZero, diags),
-		DuplicateWindow: tfutil.DurationOf(path.Root("duplicate_window"), m.DuplicateWindow, noZero, diags),
+		MaxAge:          tfutil.DurationOf(path.Root("max_age"), m.MaxAge, whyNotZero, diags),
+		DuplicateWindow: tfutil.DurationOf(path.Root("duplicate_window"), m.DuplicateWindow, whyNotZero, diags),
 	}
 }
 
-// queueKnown reports whether the shared attributes that shape the queue are known, and these too.
+// queueKnown reports whether the shared attributes that define the queue, and all values in more, are known.
 func (m *queueModel) queueKnown(more ...attr.Value) bool {
 	return tfutil.AllKnown(append(more, m.Stream, m.Consumer, m.Replicas, m.Storage, m.MaxAge, m.MaxMessages, m.MaxBytes, m.MaxMessageSize, m.DuplicateWindow))
 }
 
-// stored is the queue as the last refresh found it.
-func (m *queueModel) stored(ctx context.Context) *topology.JetStreamQueue {
+// refreshedQueue is the queue as the last refresh found it.
+func (m *queueModel) refreshedQueue(ctx context.Context) *topology.JetStreamQueue {
 	return &topology.JetStreamQueue{
 		Stream: m.Stream.ValueString(), Consumer: m.Consumer.ValueString(), Existing: m.StreamSettings.IsNull(),
 		StreamSettings: tfutil.MapOf(ctx, m.StreamSettings), ConsumerSettings: tfutil.MapOf(ctx, m.ConsumerSettings),
 	}
 }
 
-// derived is a name that is computed from another one, which may be unknown.
-func derived(from types.String, derive func(string) string) types.String {
+// deriveName returns derive(from), or an unknown value if from is unknown.
+func deriveName(from types.String, derive func(string) string) types.String {
 	if from.IsUnknown() {
 		return from
 	}

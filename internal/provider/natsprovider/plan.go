@@ -22,8 +22,8 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	c, diags := rt.changeOf(ctx, u.Edit), &resp.Diagnostics
 	prior := topology.JetStreamQueue{Stream: c.From.Stream, Consumer: c.From.Consumer, Existing: c.From.Existing}
 	lifecycle.NotePrior(ctx, u.Private, prior, diags)
-	resp.RequiresReplace = c.forcesReplacement()
-	c.explainDrift(u.State.wanted(ctx, &diag.Diagnostics{}), diags)
+	resp.RequiresReplace = c.replacementPaths()
+	c.explainDrift(u.State.desiredState(ctx, &diag.Diagnostics{}), diags)
 	tfutil.WarnOfRedeploy(ctx, u.Private, natstopology.Broker, u.State.manifest(), u.Plan.manifest(), diags)
 	switch obstacle := c.Obstacle(); {
 	case len(resp.RequiresReplace) > 0:
@@ -40,15 +40,15 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	if m.Role != topology.RoleWork {
 		noun = m.Role.Text()
 	}
-	m.domain = rt.domainOr(e.State.manifest())
-	e.Plan.resolve()
+	m.domain = rt.jetStreamDomain(e.State.manifest())
+	e.Plan.applyDefaults()
 	known = known && !m.Convention.IsUnknown() && (!m.domain.IsUnknown() || m.Role != topology.RoleWork)
-	e.Plan.complete(ctx, known, diags)
-	w := e.Plan.wanted(ctx, diags)
+	e.Plan.validateAndSetOutputs(ctx, known, diags)
+	w := e.Plan.desiredState(ctx, diags)
 	m.StreamSettings, m.ConsumerSettings = types.MapUnknown(types.StringType), types.MapUnknown(types.StringType)
-	if w.known {
+	if w.isKnown {
 		m.StreamSettings, m.ConsumerSettings = tfutil.StringMap(w.StreamSettings), tfutil.StringMap(w.ConsumerSettings)
-		if !diags.HasError() { // complete validates nothing while any attribute is unknown
+		if !diags.HasError() { // validateAndSetOutputs checks nothing while any attribute is unknown
 			tfutil.AddError(diags, "Invalid "+noun,
 				cmp.Or(natstopology.ValidateName("stream", w.Stream), natstopology.ValidateName("consumer", w.Consumer)))
 		}
@@ -58,22 +58,22 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	}
 }
 
-// forcesReplacement lists the attributes that no update can change, if delete_non_empty allows a replacement. Otherwise
+// replacementPaths lists the attributes that no update can change, if delete_non_empty allows a replacement. Otherwise
 // the check refuses the update. An unknown value may turn out to be such a change.
-func (c change) forcesReplacement() (paths path.Paths) {
+func (c change) replacementPaths() (paths path.Paths) {
 	switch {
 	case !c.AcceptLoss || c.To != nil && c.Obstacle() == "":
 		return nil
 	case !c.model.Stream.Equal(types.StringValue(c.From.Stream)):
 		return path.Paths{path.Root("stream")}
-	case c.wanted.Existing:
+	case c.desired.Existing:
 		return nil
 	case c.From.Existing: // the check refuses to take over the stream
 		return nil
 	case c.model.Storage.IsUnknown():
 		return path.Paths{path.Root("storage")}
 	}
-	for _, d := range natstopology.Stream.Diff(c.wanted.StreamSettings, c.From.StreamSettings) {
+	for _, d := range natstopology.Stream.Diff(c.desired.StreamSettings, c.From.StreamSettings) {
 		if natstopology.Stream.Fixed(d.Key) {
 			paths = append(paths, path.Root("stream_settings").AtMapKey(d.Key))
 		}
@@ -81,34 +81,35 @@ func (c change) forcesReplacement() (paths path.Paths) {
 	return paths
 }
 
-// explainDrift gives the consequence of each setting that changed on the server and not in the configuration.
-func (c change) explainDrift(applied wanted, diags *diag.Diagnostics) {
+// explainDrift warns of the effect of each setting that changed on the server and not in the configuration.
+func (c change) explainDrift(lastApplied desiredState, diags *diag.Diagnostics) {
 	if c.To == nil || c.To.Stream != c.From.Stream {
 		return
 	}
 	var lines []string
-	explain := func(what string, object natstopology.Object, was, want, live topology.JetStreamSettings) {
+	explain := func(noun string, object natstopology.Object, old, want, live topology.JetStreamSettings) {
 		for _, d := range object.Diff(want, live) {
-			if was[d.Key] == want[d.Key] {
-				lines = append(lines, "  "+what+" "+d.String())
+			if old[d.Key] == want[d.Key] {
+				lines = append(lines, "  "+noun+" "+d.String())
 			}
 		}
 	}
 	if !c.To.Existing && !c.From.Existing {
-		explain("stream", natstopology.Stream, applied.StreamSettings, c.To.StreamSettings, c.From.StreamSettings)
+		explain("stream", natstopology.Stream, lastApplied.StreamSettings, c.To.StreamSettings, c.From.StreamSettings)
 	}
 	if len(c.From.ConsumerSettings) == 0 {
 		lines = append(lines, fmt.Sprintf("  consumer %q is missing: No message is delivered, and retry counts start again.", c.From.Consumer))
 	} else {
-		explain("consumer", natstopology.Consumer, applied.ConsumerSettings, c.To.ConsumerSettings, c.From.ConsumerSettings)
+		explain("consumer", natstopology.Consumer, lastApplied.ConsumerSettings, c.To.ConsumerSettings,
+			c.From.ConsumerSettings)
 	}
 	lifecycle.WarnOfDrift(c.model.Name.ValueString(), lines, diags)
 }
 
 // Check implements [lifecycle.Driver].
-func (rt *runtime) Check(ctx context.Context, conn *natsapi.Conn, e edit, diags, found *diag.Diagnostics) error {
+func (rt *runtime) Check(ctx context.Context, conn *natsapi.Conn, e edit, diags, objections *diag.Diagnostics) error {
 	c := rt.changeOf(ctx, e)
-	if err := rt.check(ctx, conn, c, found); err != nil {
+	if err := rt.check(ctx, conn, c, objections); err != nil {
 		return err
 	}
 	rt.checkFailureQueues(ctx, conn, c, diags)

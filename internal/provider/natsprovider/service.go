@@ -48,36 +48,37 @@ func configSchema() schema.Attribute {
 	}
 }
 
-// runtime is the driver, and what the NATS resources of one run share.
+// runtime implements [lifecycle.Driver], and holds the state that the NATS resources of one run share.
 // The first resource that needs the server connects.
 type runtime struct {
 	*lifecycle.Run
 	settings natsadmin.Settings
-	// domainUnknown says that the JetStream domain depends on a resource that is not applied yet.
-	domainUnknown bool
+	// isDomainUnknown is true if the JetStream domain depends on a resource that is not applied yet.
+	isDomainUnknown bool
 
-	dialing sync.Mutex
-	conn    *natsapi.Conn
+	dialMu sync.Mutex
+	conn   *natsapi.Conn
 
 	mu sync.Mutex
-	// planned has the settings of the streams that this run plans, by name.
-	planned map[string]topology.JetStreamSettings
-	budget  natsadmin.Budget
+	// plannedSettings has the settings of the streams that this run plans, by name.
+	plannedSettings map[string]topology.JetStreamSettings
+	budget          natsadmin.Budget
 }
 
 func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
 	rt := &runtime{
-		Run:           lifecycle.NewRun(lifecycle.StreamWords("NATS"), object, setup),
-		settings:      natsadmin.Settings{Given: lifecycle.Given(object), Getenv: setup.Getenv},
-		domainUnknown: object.IsUnknown() || !object.IsNull() && object.Attributes()["domain"].IsUnknown(),
-		planned:       map[string]topology.JetStreamSettings{},
+		Run:             lifecycle.NewRun(lifecycle.StreamWords("NATS"), object, setup),
+		settings:        natsadmin.Settings{Given: lifecycle.Given(object), Getenv: setup.Getenv},
+		isDomainUnknown: object.IsUnknown() || !object.IsNull() && object.Attributes()["domain"].IsUnknown(),
+		plannedSettings: map[string]topology.JetStreamSettings{},
 	}
 	return lifecycle.Runtime[model, *natsapi.Conn]{Run: rt.Run, Driver: rt}, nil
 }
 
-// domainOr returns the JetStream domain. While that is unknown, it returns the one in the state's manifest, if any.
-func (rt *runtime) domainOr(manifest types.String) types.String {
-	if !rt.domainUnknown {
+// jetStreamDomain returns the JetStream domain. If it is unknown, the result is the domain in the state's manifest, if
+// any.
+func (rt *runtime) jetStreamDomain(manifest types.String) types.String {
+	if !rt.isDomainUnknown {
 		return types.StringValue(rt.settings.Text("domain"))
 	}
 	if m, err := (topology.Brokers{natstopology.Broker}).Decode([]byte(manifest.ValueString())); err == nil {
@@ -88,8 +89,8 @@ func (rt *runtime) domainOr(manifest types.String) types.String {
 
 // Connect returns the run's connection, and dials again if it was lost.
 func (rt *runtime) Connect(ctx context.Context) (*natsapi.Conn, error) {
-	rt.dialing.Lock()
-	defer rt.dialing.Unlock()
+	rt.dialMu.Lock()
+	defer rt.dialMu.Unlock()
 	if rt.conn != nil && rt.conn.IsConnected() {
 		return rt.conn, nil
 	}

@@ -21,7 +21,7 @@ import (
 )
 
 var topicKind = kind{
-	Identified: identified("topic", topology.RoleWork, topicIdentity), Noun: "topic", Role: topology.RoleWork,
+	Identified: resourceIdentity("topic", topology.RoleWork, topicIdentity), Noun: "topic", Role: topology.RoleWork,
 	Attributes: topicAttributes,
 	NewModel:   func() model { return &topicModel{} },
 	Description: "Manages a topic on NATS JetStream: a work-queue stream and its durable pull consumer, " +
@@ -40,10 +40,10 @@ type topicModel struct {
 
 func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 	const (
-		delays      = "Their total, including jitter, must fit into the stream's `max_age`."
-		permissions = "Each is JSON in the form of a user's `permissions` in the server's configuration."
+		delaysDoc      = "Their total, including jitter, must fit into the stream's `max_age`."
+		permissionsDoc = "Each is JSON in the form of a user's `permissions` in the server's configuration."
 	)
-	attributes := lifecycle.TopicAttributes(natstopology.Name, delays, permissions, map[string]schema.Attribute{
+	attributes := lifecycle.TopicAttributes(natstopology.Name, delaysDoc, permissionsDoc, map[string]schema.Attribute{
 		"subjects": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.NoNullValues()},
 			MarkdownDescription: "The subjects that the stream stores, with wildcards if needed; the default is the topic's name. " +
@@ -89,15 +89,15 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 		MarkdownDescription: "The topic's name. Without `existing_stream` it is also the stream's name, " +
 			"and changing it moves the messages to a new stream.",
 	}
-	return withShared(ctx, attributes)
+	return withSharedAttributes(ctx, attributes)
 }
 
 func (m *topicModel) manifest() types.String { return m.Manifest }
 
-func (m *topicModel) resolve() {
+func (m *topicModel) applyDefaults() {
 	m.Resolve(&m.Model)
 	if m.Consumer.IsNull() {
-		m.Consumer = derived(m.Name, natstopology.ConsumerName)
+		m.Consumer = deriveName(m.Name, natstopology.ConsumerName)
 	}
 }
 
@@ -119,17 +119,17 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) natstopo
 	return spec
 }
 
-func (m *topicModel) wanted(ctx context.Context, diags *diag.Diagnostics) wanted {
+func (m *topicModel) desiredState(ctx context.Context, diags *diag.Diagnostics) desiredState {
 	spec := m.spec(ctx, diags)
-	return wanted{
+	return desiredState{
 		JetStreamQueue: spec.Queue(),
-		known:          m.queueKnown(m.Subjects, m.AckWait, m.MaxAckPending, m.DeliverPolicy, m.Extra),
+		isKnown:        m.queueKnown(m.Subjects, m.AckWait, m.MaxAckPending, m.DeliverPolicy, m.Extra),
 		topic:          spec.Topic, retry: spec.Retry.InPlaceManifest(natstopology.MaxDelay),
 		failureQueues: m.FailureQueues(),
 	}
 }
 
-func (m *topicModel) complete(ctx context.Context, known bool, diags *diag.Diagnostics) {
+func (m *topicModel) validateAndSetOutputs(ctx context.Context, known bool, diags *diag.Diagnostics) {
 	if known {
 		m.ID = m.id()
 		m.SetOutputs(natstopology.Broker, m.spec(ctx, diags).Manifest, diags)
