@@ -17,22 +17,24 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// change is what a plan or an apply does to one resource. To is nil in a destroy, and while the queue is not known.
+// change describes the create, update or destroy of one resource. To is nil in a destroy, and while the queue is not
+// known.
 type change struct {
 	redisadmin.Change
 	lifecycle.Identified
-	wanted wanted
+	desired desiredState
 	// model is the plan, or the state in a destroy.
 	model *queueModel
-	// planned is set unless the resource is destroyed.
-	planned bool
-	// retired are the earlier queues that stay after the change, and dropped those that it deletes.
-	retired, dropped []topology.RedisQueue
+	// hasPlan is set unless the resource is destroyed.
+	hasPlan bool
+	// queuesToRetire are the resource's earlier queues that stay on the server after the change. queuesToDelete are the
+	// earlier queues that the change deletes.
+	queuesToRetire, queuesToDelete []topology.RedisQueue
 }
 
 func (rt *runtime) changeOf(ctx context.Context, e edit) change {
-	m, w := e.Plan.shared(), e.Plan.wanted()
-	c := change{Identified: e.Identified, wanted: w, model: m, planned: !e.Destroys, Change: redisadmin.Change{
+	m, w := e.Plan.shared(), e.Plan.desiredState()
+	c := change{Identified: e.Identified, desired: w, model: m, hasPlan: !e.Destroys, Change: redisadmin.Change{
 		Start: w.start, FailureQueue: m.Role != topology.RoleWork, AcceptLoss: e.AcceptLoss, Applying: e.Applying,
 	}}
 	if !m.Stream.IsUnknown() && !m.Group.IsUnknown() {
@@ -40,9 +42,9 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	}
 	switch {
 	case e.Destroys:
-		c.From, c.To, c.wanted.failureQueues, c.dropped = c.To, nil, nil, m.retiredQueues()
+		c.From, c.To, c.desired.failureQueues, c.queuesToDelete = c.To, nil, nil, m.retiredQueues()
 	case e.Exists:
-		c.continueFrom(e.State)
+		c.classifyOldQueues(e.State)
 	case !e.Applying:
 		c.From = lifecycle.Replaced(ctx, rt.Run, e.Private, c.To, ownedKey)
 		c.Replace = c.From != nil
@@ -50,14 +52,14 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	return c
 }
 
-// check reports what the server has against a change. Plan and apply both call it.
+// check compares a change with the server and adds the problems to diags. Plan and apply both call it.
 func (rt *runtime) check(ctx context.Context, conn *redisapi.Conn, c change, diags *diag.Diagnostics) error {
 	for _, step := range c.steps() {
 		if err := rt.checkStep(ctx, conn, step, diags); err != nil {
 			return err
 		}
 	}
-	for _, name := range c.wanted.failureQueues {
+	for _, name := range c.desired.failureQueues {
 		if err := rt.checkFailureQueue(ctx, conn, c, name, diags); err != nil {
 			return err
 		}
@@ -66,19 +68,19 @@ func (rt *runtime) check(ctx context.Context, conn *redisapi.Conn, c change, dia
 }
 
 func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change, diags *diag.Diagnostics) error {
-	if c.To == nil && c.planned && !c.Replace {
+	if c.To == nil && c.hasPlan && !c.Replace {
 		return nil
 	}
 	report, err := redisadmin.Check(ctx, conn, c.Change)
 	if err != nil {
 		return err
 	}
-	stream := c.wanted.Stream
+	stream := c.desired.Stream
 	if c.From != nil {
 		stream = c.From.Stream
 	}
 	if report.Taken != "" {
-		rt.refuseTaken(c, report.Taken, diags)
+		rt.refuseExisting(c, report.Taken, diags)
 	}
 	switch {
 	case !report.NoStream || rt.awaitStream(ctx, c):
@@ -87,16 +89,16 @@ func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change,
 	default:
 		lifecycle.RefuseNoStream(c.To.Stream, diags)
 	}
-	if report.NothingToDelete && !c.planned {
+	if report.NothingToDelete && !c.hasPlan {
 		diags.AddWarning(fmt.Sprintf("Stream %q is already gone", stream), fmt.Sprintf("Redis at %s has no such stream, so the destroy only "+
 			"removes the resource from the state. If the stream should exist, check the server and the database in the URL first.", conn.Address))
 	}
-	if others := rt.staying(ctx, c, stream, report.OtherGroups); len(others) > 0 {
+	if otherGroups := rt.remainingGroups(ctx, c, stream, report.OtherGroups); len(otherGroups) > 0 {
 		report.Conflicts = append(report.Conflicts, fmt.Sprintf("Stream %q has other groups, which would be deleted with it: %s. "+
-			"Delete them first, or keep the stream with a removed block.", stream, topology.QuotedList(others)))
+			"Delete them first, or keep the stream with a removed block.", stream, topology.QuotedList(otherGroups)))
 	}
 	if conn.Cluster && c.To != nil {
-		if err := redistopology.CheckSlots(c.To.Stream, c.wanted.failureQueues...); err != nil {
+		if err := redistopology.CheckSlots(c.To.Stream, c.desired.failureQueues...); err != nil {
 			report.Conflicts = append(report.Conflicts, tfutil.Sentence(err))
 		}
 	}
@@ -112,12 +114,13 @@ func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change,
 		diags.AddWarning(fmt.Sprintf("Messages of stream %q may be delivered twice", stream), report.Repeats)
 	}
 	lifecycle.WarnOfUse(stream, report.Use, diags)
-	rt.ReportLosses(stream, report.Losses, c.AcceptLoss, c.planned, diags)
+	rt.ReportLosses(stream, report.Losses, c.AcceptLoss, c.hasPlan, diags)
 	return nil
 }
 
-// refuseTaken offers an id that imports the resource as it is configured, even if the stream has no group yet.
-func (rt *runtime) refuseTaken(c change, object string, diags *diag.Diagnostics) {
+// refuseExisting adds the error for a stream or group that already exists. The error suggests an id that imports the
+// resource as it is configured, even if the stream has no group yet.
+func (rt *runtime) refuseExisting(c change, object string, diags *diag.Diagnostics) {
 	id, err := c.ParseID(c.model.ID.ValueString())
 	if err != nil {
 		id = tfutil.ImportID{Segments: []string{c.To.Stream}, Params: map[string]string{}}
@@ -130,37 +133,38 @@ func (rt *runtime) refuseTaken(c change, object string, diags *diag.Diagnostics)
 	c.model.RefuseTaken(c.TypeName, object, cause, id.String(), diags)
 }
 
-// elsewhere reports whether another resource of the plan has a claim on an object. An apply goes by the server alone,
-// and the plans that it repeats leave the decision to it.
-func (rt *runtime) elsewhere(ctx context.Context, c change, key string, what tfutil.Claim) bool {
-	return !c.Applying && rt.Claims.Await(ctx, func() bool { return rt.Applying.Load() || rt.Claims.Has(key, what) })
+// isPlannedElsewhere reports whether another resource of the plan has recorded one of the actions in claim for an
+// object. It is false during a write, which relies on the server alone. It is true when Terraform plans again during an
+// apply, so that the write decides.
+func (rt *runtime) isPlannedElsewhere(ctx context.Context, c change, key string, claim tfutil.Claim) bool {
+	return !c.Applying && rt.Claims.Await(ctx, func() bool { return rt.Applying.Load() || rt.Claims.Has(key, claim) })
 }
 
 // awaitStream reports whether another resource of the same plan creates or repairs the existing stream.
 func (rt *runtime) awaitStream(ctx context.Context, c change) bool {
 	ownedBefore := c.From != nil && !c.From.Existing && c.From.Stream == c.To.Stream
-	return !ownedBefore && rt.elsewhere(ctx, c, c.To.Stream, tfutil.Creates|tfutil.Keeps)
+	return !ownedBefore && rt.isPlannedElsewhere(ctx, c, c.To.Stream, tfutil.Creates|tfutil.Keeps)
 }
 
-// staying lists the groups that the same plan does not destroy.
-func (rt *runtime) staying(ctx context.Context, c change, stream string, groups []string) []string {
+// remainingGroups lists the groups that the same plan does not destroy.
+func (rt *runtime) remainingGroups(ctx context.Context, c change, stream string, groups []string) []string {
 	return slices.DeleteFunc(groups, func(group string) bool {
-		return rt.elsewhere(ctx, c, groupKey(stream, group), tfutil.Destroys)
+		return rt.isPlannedElsewhere(ctx, c, groupKey(stream, group), tfutil.Destroys)
 	})
 }
 
-// checkFailureQueue refuses a dead-letter or parked queue that is no stream, unless the plan creates it.
+// checkFailureQueue refuses a dead-letter or parked queue that is not a stream, unless the plan creates it.
 func (rt *runtime) checkFailureQueue(
 	ctx context.Context, conn *redisapi.Conn, c change, name string, diags *diag.Diagnostics,
 ) error {
 	key, err := conn.Inspect(ctx, name)
 	if err != nil || key.Type == redisapi.TypeStream ||
-		key.Type == redisapi.TypeNone && rt.elsewhere(ctx, c, name, tfutil.Creates|tfutil.Keeps) {
+		key.Type == redisapi.TypeNone && rt.isPlannedElsewhere(ctx, c, name, tfutil.Creates|tfutil.Keeps) {
 		return err
 	}
 	tfutil.AddError(diags, fmt.Sprintf("Stream %q does not exist", name), fmt.Errorf(
 		"topic %q sends failed messages to %q, but no stream has that key; %w",
-		c.wanted.topic.Topic, name, lifecycle.ErrNoFailureQueue))
+		c.desired.topic.Topic, name, lifecycle.ErrNoFailureQueue))
 	return nil
 }
 
@@ -185,7 +189,7 @@ func (c change) audit(ctx context.Context, conn *redisapi.Conn, diags *diag.Diag
 			})
 		}
 	}
-	if !c.FailureQueue && c.wanted.topic.Convention == topology.Shove {
+	if !c.FailureQueue && c.desired.topic.Convention == topology.Shove {
 		findings = append(findings, topology.Finding{
 			Rule: ruleSharedGroup,
 			Fix: "Stop all shove consumers of the group before you start redeliver's. Check that shove's sorted sets " +

@@ -14,15 +14,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// failureKind is the dead-letter queue or the parked queue, which differ only in their role.
+// failureKind returns the resource type of a dead-letter or parked queue. The two differ only in their role.
 func failureKind(role topology.Role, name string) kind {
 	return kind{
-		Identified: identified(name, failureParams), Noun: role.Text(), Role: role,
+		Identified: resourceIdentity(name, failureParams), Noun: role.Text(), Role: role,
 		NewModel: func() model { return &failureModel{} },
 		Description: fmt.Sprintf("Manages a topic's %s on Redis Streams: a stream with a consumer group. "+
 			"The topic's consumers add the messages that %s to it.", role.Text(), lifecycle.FailureContents(role)),
 		Attributes: func(ctx context.Context) map[string]schema.Attribute {
-			return withShared(ctx, map[string]schema.Attribute{
+			return withSharedAttributes(ctx, map[string]schema.Attribute{
 				"topic": schema.StringAttribute{
 					Required: true, MarkdownDescription: "The topic's name. The default `name` depends on it.",
 				},
@@ -53,7 +53,7 @@ func (m *failureModel) identity() redistopology.Identity {
 	return redistopology.Identity{Names: m.Names(m.Topic), ExistingStream: m.ExistingStream.ValueString()}
 }
 
-func (m *failureModel) resolve(*queueModel) {
+func (m *failureModel) applyDefaults(*queueModel) {
 	switch {
 	case !m.Name.IsNull():
 	case m.Topic.IsUnknown() || m.ExistingStream.IsUnknown() || m.Convention.IsUnknown():
@@ -64,11 +64,11 @@ func (m *failureModel) resolve(*queueModel) {
 	m.ID, m.Stream, m.Group = types.StringUnknown(), m.Name, types.StringValue(redistopology.FailureGroup)
 }
 
-func (m *failureModel) wanted() wanted {
-	return wanted{RedisQueue: m.queue(false), topic: m.identity()}
+func (m *failureModel) desiredState() desiredState {
+	return desiredState{RedisQueue: m.queue(false), topic: m.identity()}
 }
 
-func (m *failureModel) complete(_ context.Context, diags *diag.Diagnostics) {
+func (m *failureModel) validateAndSetOutputs(_ context.Context, diags *diag.Diagnostics) {
 	m.ID = m.id()
 	tfutil.AddError(diags, "Invalid "+m.Role.Text(), redistopology.FailureQueue{Identity: m.identity(), Role: m.Role, Name: m.Name.ValueString()}.Validate())
 }

@@ -35,8 +35,9 @@ var (
 	}
 )
 
-// identified is a type of resource whose id is a key with these parameters.
-func identified(name string, params []tfutil.IdentityPart) lifecycle.Identified {
+// resourceIdentity returns the type name, identity and id parser of a resource whose import id is a key with these
+// parameters.
+func resourceIdentity(name string, params []tfutil.IdentityPart) lifecycle.Identified {
 	var names []string
 	for _, p := range params {
 		names = append(names, p.Name)
@@ -70,19 +71,20 @@ func (*runtime) Import(ctx context.Context, conn *redisapi.Conn, id tfutil.Impor
 	if err := state.importFrom(ctx, conn, id, key); err != nil {
 		return err
 	}
-	state.resolve(&queueModel{})
-	state.complete(ctx, &diag.Diagnostics{}) // the plan validates the configuration, which may correct what was imported
+	state.applyDefaults(&queueModel{})
+	// The plan validates the configuration, which may correct the import.
+	state.validateAndSetOutputs(ctx, &diag.Diagnostics{})
 	return nil
 }
 
-// importID writes an id with the convention and the parameters that are not empty.
+// importID formats an import id with the convention and the parameters that are not empty.
 func (m *queueModel) importID(params map[string]string) types.String {
-	params["convention"] = unless(string(topology.Redeliver), m.Convention.ValueString())
+	params["convention"] = omitIfImplied(string(topology.Redeliver), m.Convention.ValueString())
 	return types.StringValue(tfutil.ImportID{Segments: []string{m.Stream.ValueString()}, Params: params}.String())
 }
 
-// unless is "" if the value is the implied one.
-func unless(implied, value string) string {
+// omitIfImplied returns value, or "" if it equals implied, so that the import id leaves it out.
+func omitIfImplied(implied, value string) string {
 	if value == implied {
 		return ""
 	}
@@ -90,14 +92,17 @@ func unless(implied, value string) string {
 }
 
 func (m *topicModel) id() types.String {
-	w := m.wanted()
+	w := m.desiredState()
+	impliesExisting := m.impliesExisting(w.Stream, omitIfImplied(w.topic.DefaultGroup(), w.Group))
 	return m.importID(map[string]string{
-		"topic": unless(w.Stream, w.topic.Topic), "group": unless(w.topic.DefaultGroup(), w.Group), "body_field": m.BodyField.ValueString(),
-		"existing": unless(strconv.FormatBool(m.impliesExisting(w.Stream, unless(w.topic.DefaultGroup(), w.Group))), strconv.FormatBool(w.Existing)),
+		"topic": omitIfImplied(w.Stream, w.topic.Topic), "group": omitIfImplied(w.topic.DefaultGroup(), w.Group),
+		"body_field": m.BodyField.ValueString(),
+		"existing":   omitIfImplied(strconv.FormatBool(impliesExisting), strconv.FormatBool(w.Existing)),
 	})
 }
 
-// impliesExisting reports whether an id without the parameter existing names another owner's stream. group may be "".
+// impliesExisting returns the default of the import id's "existing" parameter: true if the key or the group suggests
+// that the stream is managed elsewhere. group may be "".
 func (m *topicModel) impliesExisting(key, group string) bool {
 	return key != m.Name.ValueString() || group != "" && group != redistopology.Identity{Names: m.Names(m.Name)}.DefaultGroup()
 }
@@ -129,18 +134,20 @@ func (m *topicModel) importFrom(ctx context.Context, conn *redisapi.Conn, id tfu
 // impliedTopic is the topic that the queue's key is named after; "" if there is none.
 func (m *failureModel) impliedTopic() string {
 	suffix := redistopology.Identity{}.FailureKey(m.Role)
-	topic, conventional := strings.CutSuffix(m.Name.ValueString(), strings.TrimPrefix(suffix, "{}"))
+	topic, hasSuffix := strings.CutSuffix(m.Name.ValueString(), strings.TrimPrefix(suffix, "{}"))
 	if tag := redistopology.HashTag(topic); topic == "{"+tag+"}" {
 		topic = tag
 	}
-	if !conventional {
+	if !hasSuffix {
 		return ""
 	}
 	return topic
 }
 
 func (m *failureModel) id() types.String {
-	return m.importID(map[string]string{"topic": unless(m.impliedTopic(), m.Topic.ValueString()), "existing_stream": m.ExistingStream.ValueString()})
+	return m.importID(map[string]string{
+		"topic": omitIfImplied(m.impliedTopic(), m.Topic.ValueString()), "existing_stream": m.ExistingStream.ValueString(),
+	})
 }
 
 func (m *failureModel) importFrom(_ context.Context, _ *redisapi.Conn, id tfutil.ImportID, key redisapi.Key) error {

@@ -7,48 +7,50 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// mirror is the attribute stream_settings. It leaves out the group's position and the time to live, which always change.
-type mirror map[string]string
+// streamSettings is the attribute stream_settings. It leaves out the group's position and the time to live, which
+// always change.
+type streamSettings map[string]string
 
-// The keys and values of a mirror.
+// The keys and values of streamSettings.
 const (
 	keyType, keyGroup, keyExpiry = "type", "group", "expiry"
 	present, absent              = "present", "absent"
 )
 
-func wantedMirror(q topology.RedisQueue) mirror {
-	m := mirror{keyType: redisapi.TypeStream, keyGroup: present}
+func desiredSettings(q topology.RedisQueue) streamSettings {
+	settings := streamSettings{keyType: redisapi.TypeStream, keyGroup: present}
 	if !q.Existing {
-		m[keyExpiry] = absent
+		settings[keyExpiry] = absent
 	}
-	return m
+	return settings
 }
 
-func liveMirror(q topology.RedisQueue, key redisapi.Key) mirror {
-	m := wantedMirror(q)
-	m[keyType] = key.Type
+func liveSettings(q topology.RedisQueue, key redisapi.Key) streamSettings {
+	settings := desiredSettings(q)
+	settings[keyType] = key.Type
 	if _, found := key.Group(q.Group); !found {
-		m[keyGroup] = absent
+		settings[keyGroup] = absent
 	}
 	if !q.Existing && key.Expiry > 0 {
-		m[keyExpiry] = present
+		settings[keyExpiry] = present
 	}
-	return m
+	return settings
 }
 
-// drift gives the consequence of each difference that an apply repairs. The check refuses the others.
-func (m mirror) drift(q topology.RedisQueue) (lines []string) {
-	if m[keyType] == redisapi.TypeNone && !q.Existing {
+// describeDrift explains the effect of each difference that an apply repairs. [runtime.check] refuses other
+// differences.
+func (settings streamSettings) describeDrift(q topology.RedisQueue) (lines []string) {
+	if settings[keyType] == redisapi.TypeNone && !q.Existing {
 		return []string{fmt.Sprintf("  stream %q is missing: Its messages were deleted, evicted or lost in a restart, "+
 			"or the URL names another server or database.", q.Stream)}
 	}
-	if m[keyType] != redisapi.TypeStream {
+	if settings[keyType] != redisapi.TypeStream {
 		return nil
 	}
-	if m[keyGroup] == absent {
+	if settings[keyGroup] == absent {
 		lines = append(lines, fmt.Sprintf("  group %q is missing: No message is delivered, and retry counts start again.", q.Group))
 	}
-	if m[keyExpiry] == present {
+	if settings[keyExpiry] == present {
 		lines = append(lines, fmt.Sprintf("  stream %q has an expiry: Redis will delete it with all its messages and groups.", q.Stream))
 	}
 	return lines

@@ -24,19 +24,19 @@ type (
 type model interface {
 	lifecycle.Modeler
 	shared() *queueModel
-	// resolve sets the stream, the group and the defaults of a configuration. before is the state, which may be empty.
-	resolve(before *queueModel)
-	// wanted computes what the attributes ask for. Unknown attributes count as unset.
-	wanted() wanted
-	// complete validates attributes that are all known, and sets the id and other outputs.
-	complete(context.Context, *diag.Diagnostics)
+	// applyDefaults sets the stream, the group and the defaults of a configuration. state may be empty.
+	applyDefaults(state *queueModel)
+	// desiredState converts the attributes to a stream and a group. Unknown attributes count as unset.
+	desiredState() desiredState
+	// validateAndSetOutputs validates attributes that are all known, and sets the id and other outputs.
+	validateAndSetOutputs(context.Context, *diag.Diagnostics)
 	// importFrom sets the attributes from an import id, the stream that it names, and the server.
 	importFrom(ctx context.Context, conn *redisapi.Conn, id tfutil.ImportID, stream redisapi.Key) error
 	manifest() types.String
 }
 
-// wanted is what a resource asks of the server.
-type wanted struct {
+// desiredState is the stream and group that a resource's attributes describe.
+type desiredState struct {
 	topology.RedisQueue
 	// topic is the topic that the queue belongs to. Only a topic has failureQueues and start.
 	topic         redistopology.Identity
@@ -52,8 +52,10 @@ type queueModel struct {
 	Retired        types.List   `tfsdk:"retired"`
 }
 
-// withShared adds the attributes of all three resources to those of one.
-func withShared(ctx context.Context, own map[string]schema.Attribute) map[string]schema.Attribute {
+// withSharedAttributes returns resourceAttributes plus the attributes that all three resources share.
+func withSharedAttributes(
+	ctx context.Context, resourceAttributes map[string]schema.Attribute,
+) map[string]schema.Attribute {
 	attributes := lifecycle.Attributes(ctx, redistopology.Conventions())
 	attributes["acknowledge_warnings"] = tfutil.WarningsAttribute(
 		string(redistopology.RuleEviction), string(redistopology.RuleNoPersistence), string(ruleExpiry), string(ruleSharedGroup))
@@ -63,7 +65,7 @@ func withShared(ctx context.Context, own map[string]schema.Attribute) map[string
 			"They mirror the server, so a plan shows drift in each.",
 	}
 	attributes["retired"] = retiredAttribute()
-	maps.Copy(attributes, own)
+	maps.Copy(attributes, resourceAttributes)
 	return attributes
 }
 
@@ -76,7 +78,7 @@ func (m *queueModel) queue(existing bool) topology.RedisQueue {
 // groupKey identifies a group across the run. No name contains a space.
 func groupKey(stream, group string) string { return stream + " " + group }
 
-// ownedKey identifies what a resource owns: its stream, or only its group.
+// ownedKey identifies the object that a resource owns: its stream, or only its group.
 func ownedKey(q topology.RedisQueue) string {
 	if q.Existing {
 		return groupKey(q.Stream, q.Group)

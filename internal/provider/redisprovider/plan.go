@@ -19,35 +19,37 @@ import (
 // PlanUpdate plans every edit as an update: a replacement would delete the old stream before it creates the new one.
 func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], resp *resource.ModifyPlanResponse) {
 	state, plan := u.State, u.Plan
-	diags, before, c := &resp.Diagnostics, state.shared(), rt.changeOf(ctx, u.Edit)
+	diags, oldModel, c := &resp.Diagnostics, state.shared(), rt.changeOf(ctx, u.Edit)
 	c.planRetired()
-	had := state.wanted().RedisQueue
-	lifecycle.NotePrior(ctx, u.Private, had, diags)
-	moves := !c.model.Stream.Equal(before.Stream)
-	if (!moves || c.AcceptLoss) && !tfutil.WasImported(ctx, u.Private) { // a retired stream has advice of its own
+	oldQueue := state.desiredState().RedisQueue
+	lifecycle.NotePrior(ctx, u.Private, oldQueue, diags)
+	changesStream := !c.model.Stream.Equal(oldModel.Stream)
+	if (!changesStream || c.AcceptLoss) && !tfutil.WasImported(ctx, u.Private) { // warnOfRetired covers a rename
 		tfutil.WarnOfRedeploy(ctx, u.Private, redistopology.Broker, state.manifest(), plan.manifest(), diags)
 		warnOfLease(state.manifest(), plan.manifest(), diags)
 	}
-	if !moves && !rt.AsksLive(true) {
+	if !changesStream && !rt.AsksLive(true) {
 		return
 	}
-	var drift, found diag.Diagnostics
-	if !moves {
-		lifecycle.WarnOfDrift(c.model.Name.ValueString(), mirror(tfutil.MapOf(ctx, before.StreamSettings)).drift(had), &drift)
+	var drift, objections diag.Diagnostics
+	if !changesStream {
+		lifecycle.WarnOfDrift(c.model.Name.ValueString(),
+			streamSettings(tfutil.MapOf(ctx, oldModel.StreamSettings)).describeDrift(oldQueue), &drift)
 	}
-	u.Check(&found)
-	if found.HasError() && u.OnlyRepairs(ctx, "stream_settings", before.StreamSettings) {
+	u.Check(&objections)
+	if objections.HasError() && u.OnlyRepairs(ctx, "stream_settings", oldModel.StreamSettings) {
 		// Terraform makes this plan before a destroy too, so drift that an apply cannot repair must not fail it.
-		c.model.StreamSettings = before.StreamSettings
-		for _, d := range found.Errors() {
+		c.model.StreamSettings = oldModel.StreamSettings
+		for _, d := range objections.Errors() {
 			diags.AddWarning(d.Summary(), d.Detail())
 		}
 		return
 	}
-	diags.Append(append(drift, found...)...)
+	diags.Append(append(drift, objections...)...)
 }
 
-// warnOfLease warns of a changed lease, which consumers of earlier releases apply to every consumer's messages.
+// warnOfLease warns if the lease changes, which is the time after which a crashed consumer's messages are claimed.
+// Consumers of earlier releases apply their own lease to every consumer's messages.
 func warnOfLease(state, plan types.String, diags *diag.Diagnostics) {
 	brokers := topology.Brokers{redistopology.Broker}
 	before, beforeErr := brokers.Decode([]byte(state.ValueString()))
@@ -64,37 +66,39 @@ func warnOfLease(state, plan types.String, diags *diag.Diagnostics) {
 // Compute implements [lifecycle.Driver].
 func (*runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.Diagnostics) {
 	m := e.Plan.shared()
-	e.Plan.resolve(e.State.shared())
+	e.Plan.applyDefaults(e.State.shared())
 	if known && !m.Convention.IsUnknown() {
-		e.Plan.complete(ctx, diags)
+		e.Plan.validateAndSetOutputs(ctx, diags)
 	}
 	m.setRetired(nil)
-	if m.StreamSettings = types.MapUnknown(types.StringType); !m.Stream.IsUnknown() {
-		m.StreamSettings = tfutil.StringMap(wantedMirror(e.Plan.wanted().RedisQueue))
+	m.StreamSettings = types.MapUnknown(types.StringType)
+	if !m.Stream.IsUnknown() {
+		m.StreamSettings = tfutil.StringMap(desiredSettings(e.Plan.desiredState().RedisQueue))
 	}
 }
 
 // Check implements [lifecycle.Driver].
-func (rt *runtime) Check(ctx context.Context, conn *redisapi.Conn, e edit, diags, found *diag.Diagnostics) error {
+func (rt *runtime) Check(ctx context.Context, conn *redisapi.Conn, e edit, diags, objections *diag.Diagnostics) error {
 	c := rt.changeOf(ctx, e)
-	err := rt.check(ctx, conn, c, found)
+	err := rt.check(ctx, conn, c, objections)
 	if err == nil && c.To != nil {
 		err = c.audit(ctx, conn, diags)
 	}
 	if err == nil {
 		err = c.warnOfRetired(ctx, conn, diags)
 	}
-	if err == nil && !c.planned && c.FailureQueue {
-		rt.warnOfTopic(ctx, conn, c, diags)
+	if err == nil && !c.hasPlan && c.FailureQueue {
+		rt.warnIfStillUsed(ctx, conn, c, diags)
 	}
 	return err
 }
 
-// Claim implements [lifecycle.Driver].
+// Claim implements [lifecycle.Driver]. It records the streams and groups that the edit owns, deletes or uses, and
+// reports conflicts with the other resources of the plan.
 func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	c := rt.changeOf(ctx, e)
 	for _, c := range c.steps() {
-		if c.Deletes() && (!c.planned || !c.model.Stream.IsUnknown() && c.wanted.Stream != c.From.Stream) {
+		if c.Deletes() && (!c.hasPlan || !c.model.Stream.IsUnknown() && c.desired.Stream != c.From.Stream) {
 			rt.Claims.Add(groupKey(c.From.Stream, c.From.Group), tfutil.Destroys)
 			if !c.From.Existing {
 				rt.ClaimDelete(c.From.Stream, diags)
@@ -108,15 +112,16 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 		rt.ClaimShift(ownedKey(*c.To), tfutil.Creates, diags)
 	}
 	rt.claimRetired(c, diags)
-	rt.ClaimUse(c.wanted.failureQueues, diags)
+	rt.ClaimUse(c.desired.failureQueues, diags)
 	if c.To != nil {
 		rt.ClaimOwn(ownedKey(*c.To), "group", c.From == nil, diags)
 	}
 }
 
-// warnOfTopic warns of a dead-letter or parked queue that is destroyed while its topic's group is outside this state.
-func (rt *runtime) warnOfTopic(ctx context.Context, conn *redisapi.Conn, c change, diags *diag.Diagnostics) {
-	topic := c.wanted.topic
+// warnIfStillUsed warns of a dead-letter or parked queue that is destroyed while its topic's group is outside this
+// state.
+func (rt *runtime) warnIfStillUsed(ctx context.Context, conn *redisapi.Conn, c change, diags *diag.Diagnostics) {
+	topic := c.desired.topic
 	key, _ := conn.Inspect(ctx, topic.Key()) // a user who may not read the topic gets no warning
 	if _, found := key.Group(topic.DefaultGroup()); found {
 		rt.WarnOfUser(ctx, c.From.Stream, topic.Topic, groupKey(key.Name, topic.DefaultGroup()), diags)

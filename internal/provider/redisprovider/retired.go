@@ -17,8 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Clients name a stream in every command, so they use the old one until they are redeployed. A resource that moves to
-// another stream therefore retires its queue instead of deleting it.
+// Clients name a stream in every command, so they use the old stream until they are redeployed. A resource that moves
+// to another stream therefore retires its queue: the queue stays on the server, and is listed in the retired attribute.
 
 var retiredType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"stream": types.StringType, "group": types.StringType, "existing": types.BoolType,
@@ -57,47 +57,49 @@ func (m *queueModel) setRetired(queues []topology.RedisQueue) {
 			"stream": types.StringValue(q.Stream), "group": types.StringValue(q.Group), "existing": types.BoolValue(q.Existing),
 		}))
 	}
-	if m.Retired = types.ListNull(retiredType); len(elements) > 0 {
+	m.Retired = types.ListNull(retiredType)
+	if len(elements) > 0 {
 		m.Retired = types.ListValueMust(retiredType, elements)
 	}
 }
 
 // refreshRetired forgets the retired queues that were deleted.
 func (m *queueModel) refreshRetired(ctx context.Context, conn *redisapi.Conn) error {
-	var left []topology.RedisQueue
+	var remainingQueues []topology.RedisQueue
 	for _, q := range m.retiredQueues() {
 		key, err := conn.Inspect(ctx, q.Stream)
 		if err != nil {
 			return err
 		}
 		if _, found := key.Group(q.Group); found {
-			left = append(left, q)
+			remainingQueues = append(remainingQueues, q)
 		}
 	}
-	m.setRetired(left)
+	m.setRetired(remainingQueues)
 	return nil
 }
 
-// continueFrom continues the queue that the resource has or had on the planned stream, and retires the others.
-func (c *change) continueFrom(state model) {
-	c.Origin = new(state.wanted().RedisQueue)
+// classifyOldQueues sorts the state's current and retired queues. A queue on the planned stream becomes c.From. The
+// other queues are retired, or deleted if delete_non_empty is set.
+func (c *change) classifyOldQueues(state model) {
+	c.Origin = new(state.desiredState().RedisQueue)
 	for _, q := range append(state.shared().retiredQueues(), *c.Origin) {
 		switch {
 		case c.model.Stream.IsUnknown():
-		case q.Stream == c.wanted.Stream:
+		case q.Stream == c.desired.Stream:
 			c.From = &q
 		case c.AcceptLoss:
-			c.dropped = append(c.dropped, q)
+			c.queuesToDelete = append(c.queuesToDelete, q)
 		default:
-			c.retired = append(c.retired, q)
+			c.queuesToRetire = append(c.queuesToRetire, q)
 		}
 	}
 }
 
-// planRetired sets the planned attribute.
+// planRetired sets the retired attribute of the plan.
 func (c change) planRetired() {
-	c.model.setRetired(c.retired)
-	if c.model.Stream.IsUnknown() || c.model.DeleteNonEmpty.IsUnknown() && len(c.retired) > 0 {
+	c.model.setRetired(c.queuesToRetire)
+	if c.model.Stream.IsUnknown() || c.model.DeleteNonEmpty.IsUnknown() && len(c.queuesToRetire) > 0 {
 		c.model.Retired = types.ListUnknown(retiredType)
 	}
 }
@@ -105,7 +107,7 @@ func (c change) planRetired() {
 // steps are the writes of a change in order: the new queue exists before an old one is deleted.
 func (c change) steps() []change {
 	steps := []change{c}
-	for _, q := range c.dropped {
+	for _, q := range c.queuesToDelete {
 		steps = append(steps, change{
 			model:  c.model,
 			Change: redisadmin.Change{From: &q, FailureQueue: c.FailureQueue, AcceptLoss: c.AcceptLoss, Applying: c.Applying},
@@ -116,14 +118,14 @@ func (c change) steps() []change {
 
 // claimRetired refuses a queue that one resource has retired and another one manages: the first could delete it.
 func (rt *runtime) claimRetired(c change, diags *diag.Diagnostics) {
-	claim := func(q topology.RedisQueue, what, conflict tfutil.Claim) {
-		if rt.Claims.Add("retired "+ownedKey(q), what)&conflict != 0 {
-			diags.AddError(fmt.Sprintf("%s is retired by one resource and managed by another", describe(q)),
+	claim := func(q topology.RedisQueue, action, conflict tfutil.Claim) {
+		if rt.Claims.Add("retired "+ownedKey(q), action)&conflict != 0 {
+			diags.AddError(fmt.Sprintf("%s is retired by one resource and managed by another", describeQueue(q)),
 				"Choose another name, or delete the retired queue first. To hand it over with its messages, "+
 					"remove the resource that has retired it from the state, and import both. "+tfutil.ShiftAdvice)
 		}
 	}
-	for _, q := range slices.Concat(c.retired, c.dropped) {
+	for _, q := range slices.Concat(c.queuesToRetire, c.queuesToDelete) {
 		claim(q, tfutil.Leaves, tfutil.Keeps)
 	}
 	if c.To != nil && !c.Replace {
@@ -131,20 +133,20 @@ func (rt *runtime) claimRetired(c change, diags *diag.Diagnostics) {
 	}
 }
 
-func describe(q topology.RedisQueue) string {
+func describeQueue(q topology.RedisQueue) string {
 	if q.Existing {
 		return fmt.Sprintf("Group %q of stream %q", q.Group, q.Stream)
 	}
 	return fmt.Sprintf("Stream %q", q.Stream)
 }
 
-// warnOfRetired says what each retired queue holds, and how to remove it.
+// warnOfRetired warns of each retired queue, with its contents and the steps to remove it.
 func (c change) warnOfRetired(ctx context.Context, conn *redisapi.Conn, diags *diag.Diagnostics) error {
 	steps := "After the apply, redeploy the publishers, let the consumers drain it, and redeploy them."
 	if c.FailureQueue {
 		steps = "After the apply, redeploy the consumers, and replay its messages with the old manifest."
 	}
-	for _, q := range c.retired {
+	for _, q := range c.queuesToRetire {
 		report, err := redisadmin.Check(ctx, conn, redisadmin.Change{From: &q, FailureQueue: c.FailureQueue})
 		if err != nil {
 			return err
@@ -160,10 +162,10 @@ func (c change) warnOfRetired(ctx context.Context, conn *redisapi.Conn, diags *d
 			command = "XGROUP DESTROY " + q.Stream + " " + q.Group
 			lines = append(lines, "The group keeps the stream from being trimmed.")
 		}
-		diags.AddWarning(describe(q)+" is retired", fmt.Sprintf("The resource now has stream %q. Clients with the old "+
+		diags.AddWarning(describeQueue(q)+" is retired", fmt.Sprintf("The resource now has stream %q. Clients with the old "+
 			"manifest still use the old one, and no message moves by itself. %s\n%s "+
 			"Then run %s on the server, or apply once with delete_non_empty = true.",
-			c.wanted.Stream, strings.Join(lines, " "), steps, command))
+			c.desired.Stream, strings.Join(lines, " "), steps, command))
 	}
 	return nil
 }

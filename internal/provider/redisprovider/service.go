@@ -45,14 +45,14 @@ func configSchema() schema.Attribute {
 	}
 }
 
-// runtime is the driver, and what the Redis resources of one run share.
+// runtime implements [lifecycle.Driver], and holds the state that the Redis resources of one run share.
 // The first resource that needs the server connects.
 type runtime struct {
 	*lifecycle.Run
 	settings redisadmin.Settings
 
-	dialing sync.Mutex
-	conn    *redisapi.Conn
+	dialMu sync.Mutex
+	conn   *redisapi.Conn
 }
 
 func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
@@ -68,8 +68,8 @@ var silenceClient = sync.OnceFunc(logging.Disable)
 
 // Connect returns the run's pool of connections.
 func (rt *runtime) Connect(ctx context.Context) (*redisapi.Conn, error) {
-	rt.dialing.Lock()
-	defer rt.dialing.Unlock()
+	rt.dialMu.Lock()
+	defer rt.dialMu.Unlock()
 	if rt.conn != nil {
 		return rt.conn, nil
 	}

@@ -18,7 +18,7 @@ import (
 
 func topicKind() kind {
 	return kind{
-		Identified: identified("topic", topicParams), Noun: "topic", Role: topology.RoleWork,
+		Identified: resourceIdentity("topic", topicParams), Noun: "topic", Role: topology.RoleWork,
 		Attributes: topicAttributes,
 		NewModel:   func() model { return &topicModel{} },
 		Description: "Manages a topic on Redis Streams: a stream and its consumer group, or only a group of an existing stream. " +
@@ -39,8 +39,10 @@ type topicModel struct {
 const startAtFirst, startAtEnd = "first", "end"
 
 func topicAttributes(ctx context.Context) map[string]schema.Attribute {
-	delays := fmt.Sprintf("Each can be at most `%s`, including jitter.", topology.FormatDuration(redistopology.MaxDelay))
-	attributes := lifecycle.TopicAttributes(redistopology.Name, delays, "Each is one line of rules for `ACL SETUSER`.", map[string]schema.Attribute{
+	delaysDoc := fmt.Sprintf("Each can be at most `%s`, including jitter.",
+		topology.FormatDuration(redistopology.MaxDelay))
+	const permissionsDoc = "Each is one line of rules for `ACL SETUSER`."
+	attributes := lifecycle.TopicAttributes(redistopology.Name, delaysDoc, permissionsDoc, map[string]schema.Attribute{
 		"existing_stream": schema.StringAttribute{
 			Optional: true, Validators: lifecycle.NotEmpty(),
 			MarkdownDescription: "The key of a stream that is managed elsewhere. The topic adds its group, and never trims or deletes the stream.",
@@ -75,7 +77,7 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 		MarkdownDescription: "The topic's name. Without `existing_stream` it is also the stream's name, " +
 			"so changing it creates a stream and retires the old one.",
 	}
-	return withShared(ctx, attributes)
+	return withSharedAttributes(ctx, attributes)
 }
 
 func (m *topicModel) manifest() types.String { return m.Manifest }
@@ -84,31 +86,36 @@ func (m *topicModel) identity() redistopology.Identity {
 	return redistopology.Identity{Names: m.Names(m.Name), ExistingStream: m.ExistingStream.ValueString()}
 }
 
-func (m *topicModel) resolve(before *queueModel) {
+func (m *topicModel) applyDefaults(state *queueModel) {
 	m.Resolve(&m.Model)
 	if !m.Group.IsNull() {
 		return
 	}
-	own, existing := redistopology.Identity{Names: m.Names(m.Name)}, redistopology.Identity{Names: m.Names(m.Name), ExistingStream: m.Stream.ValueString()}
-	switch had := before.Group.ValueString(); {
+	ownedIdentity := redistopology.Identity{Names: m.Names(m.Name)}
+	existingIdentity := redistopology.Identity{Names: m.Names(m.Name), ExistingStream: m.Stream.ValueString()}
+	switch oldGroup := state.Group.ValueString(); {
 	case m.Name.IsUnknown() || m.Stream.IsUnknown() || m.Convention.IsUnknown():
 		m.Group = types.StringUnknown()
-	case m.Stream.Equal(m.Name) && m.Stream.Equal(before.Stream) && (had == own.DefaultGroup() || had == existing.DefaultGroup()):
-		m.Group = before.Group // the topic keeps its group when it starts or stops managing the stream
+	case m.Stream.Equal(m.Name) && m.Stream.Equal(state.Stream) &&
+		(oldGroup == ownedIdentity.DefaultGroup() || oldGroup == existingIdentity.DefaultGroup()):
+		m.Group = state.Group // the topic keeps its group when it starts or stops managing the stream
 	default:
 		m.Group = types.StringValue(m.identity().DefaultGroup())
 	}
 }
 
-func (m *topicModel) wanted() wanted {
-	w := wanted{RedisQueue: m.queue(!m.ExistingStream.IsNull()), topic: m.identity(), failureQueues: m.FailureQueues(), start: redisadmin.StartAtFirst}
+func (m *topicModel) desiredState() desiredState {
+	w := desiredState{
+		RedisQueue: m.queue(!m.ExistingStream.IsNull()), topic: m.identity(), failureQueues: m.FailureQueues(),
+		start: redisadmin.StartAtFirst,
+	}
 	if m.StartAt.ValueString() == startAtEnd {
 		w.start = redisadmin.StartAtEnd
 	}
 	return w
 }
 
-func (m *topicModel) complete(ctx context.Context, diags *diag.Diagnostics) {
+func (m *topicModel) validateAndSetOutputs(ctx context.Context, diags *diag.Diagnostics) {
 	m.ID = m.id()
 	m.SetOutputs(redistopology.Broker, redistopology.Spec{
 		Identity: m.identity(), Group: m.Group.ValueString(), BodyField: m.BodyField.ValueString(),
