@@ -24,12 +24,12 @@ const (
 // Waits reports whether consumers fail the message with this id, so that it waits for a retry while they run.
 func Waits(id string) bool { return strings.HasSuffix(id, waitsSuffix) }
 
-// Application is a topic's consumer on the library.
+// Application is a topic's consumer that is built on the redeliver library.
 type Application struct {
-	Address  string
-	Manifest redeliver.Manifest
-	Config   redeliver.Config
-	found    Found
+	Address     string
+	Manifest    redeliver.Manifest
+	Config      redeliver.Config
+	reportFound Found
 }
 
 // Handle works on the message with this id.
@@ -38,26 +38,27 @@ func (a Application) Handle(id string, m *redeliver.Message) redeliver.Outcome {
 		return redeliver.RetryAfter(RetryDelay, errors.New("not yet"))
 	}
 	time.Sleep(HandlerTime)
-	a.found(id, a.Address)
+	a.reportFound(id, a.Address)
 	return redeliver.Ack()
 }
 
 // RunApplications consumes these topics until the context ends. It restarts a consumer that ends, as a supervisor
 // would, and returns an error only for a consumer that never opened.
 func RunApplications(
-	ctx context.Context, d Deployment, addresses []string, found Found, open func(Application) (redeliver.Runner, error),
+	ctx context.Context, d Deployment, addresses []string, reportFound Found,
+	open func(Application) (redeliver.Runner, error),
 ) error {
 	var group sync.WaitGroup
 	errs := make([]error, len(addresses))
 	for i, address := range addresses {
-		a := Application{Address: address, found: found}
+		a := Application{Address: address, reportFound: reportFound}
 		a.Config = redeliver.Config{Workers: 64, Logger: slog.New(slog.DiscardHandler)}
 		a.Manifest, errs[i] = redeliver.ParseManifest([]byte(d.Text(address, "manifest")))
 		group.Go(func() {
-			for first := true; errs[i] == nil && (first || sleep.For(ctx, time.Second) == nil); first = false {
+			for isFirstRun := true; errs[i] == nil && (isFirstRun || sleep.For(ctx, time.Second) == nil); isFirstRun = false {
 				if consumer, err := open(a); err == nil {
-					_ = consumer.Run(ctx) // The ledger shows what a failure did to the messages.
-				} else if first && ctx.Err() == nil {
+					_ = consumer.Run(ctx) // A failure matters only if messages are lost, which the step checks.
+				} else if isFirstRun && ctx.Err() == nil {
 					errs[i] = err
 				}
 			}

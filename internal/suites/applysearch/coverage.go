@@ -14,21 +14,22 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
 )
 
-// checkCoverage compares the driver's generators and exemptions with the provider's schemas.
+// checkCoverage checks that every configurable attribute in the provider's schemas has a generator that edits it, or an
+// exemption. It also fails for a generator or an exemption that has no effect.
 func (d Driver) checkCoverage(t *testing.T) {
 	attributes := d.configurableAttributes(t)
 	d.Exempt = maps.Clone(d.Exempt)
 	d.Exempt["*.paused"] = "it changes only the manifest, and suites/following edits it on every broker"
 	exemptions := slices.Sorted(maps.Keys(d.Exempt))
 	for _, attribute := range attributes {
-		_, generated := d.Generators[attribute]
-		exempt := slices.ContainsFunc(exemptions, func(key string) bool { return covers(key, attribute) })
-		if !generated && !exempt {
+		_, hasGenerator := d.Generators[attribute]
+		isExempt := slices.ContainsFunc(exemptions, func(key string) bool { return exemptionCovers(key, attribute) })
+		if !hasGenerator && !isExempt {
 			t.Errorf("%s is never edited: add a generator, or an exemption with its reason", attribute)
 		}
 	}
 	for _, key := range exemptions {
-		if !slices.ContainsFunc(attributes, func(attribute string) bool { return covers(key, attribute) }) {
+		if !slices.ContainsFunc(attributes, func(attribute string) bool { return exemptionCovers(key, attribute) }) {
 			t.Errorf("the exemption %s matches no configurable attribute", key)
 		}
 		if d.Exempt[key] == "" {
@@ -46,7 +47,7 @@ func (d Driver) checkCoverage(t *testing.T) {
 	}
 }
 
-func covers(exemption, attribute string) bool {
+func exemptionCovers(exemption, attribute string) bool {
 	if path, ok := strings.CutPrefix(exemption, "*"); ok {
 		exemption = TypeOf(attribute) + path
 	}
@@ -73,9 +74,10 @@ func (d Driver) usedGenerators(t *testing.T) map[string]bool {
 	return used
 }
 
+// changesAny reports whether the generator changes any resource of the configuration e.
 func changesAny(g Generator, key string, e Estate, seed int) bool {
-	return example(seed, func(t *rapid.T) bool {
-		return slices.ContainsFunc(targetsOf(key, e), func(at Target) bool { return len(g.changes(t, at)) > 0 })
+	return drawFromSeed(seed, func(t *rapid.T) bool {
+		return slices.ContainsFunc(targetsOf(key, e), func(target Target) bool { return len(g.drawChanges(t, target)) > 0 })
 	})
 }
 

@@ -9,19 +9,20 @@
 //     unchanged, sound configuration plans without a warning.
 //   - A6. Healthy messages wait at most 20 s plus the running handlers, also while others wait for a retry.
 //
-// It runs the real Terraform and a separately built provider on a real broker. It knows no broker, and never ships.
+// It runs the real Terraform and a separately built provider on a real broker. It has no broker-specific code, and is
+// used only by tests.
 //
 // # One step
 //
-// A [Scenario] is an [Estate] and a list of steps. A [Step] starts its [Load], saves a plan of its edit, and applies
-// that plan. If the step interrupts the apply, it then applies the old or the new configuration. Finally it sends one
-// message on every [Route], drains the broker, compares the message ids with its ledger, plans once more, and runs
-// verify. Start reading at step.go.
+// A [Scenario] is an [Estate], which is a Terraform configuration, and a list of steps. A [Step] starts its [Load],
+// saves a plan of its edit, and applies that plan. If the step interrupts the apply, it then applies the old or the new
+// configuration. Finally it sends one message on every [Route], drains the broker, compares the received ids with its
+// ledger of sent messages, plans once more, and runs "redeliver verify". Start reading at step.go.
 //
-// A refused plan must leave the broker unchanged. The step counts it by [Cause], plans with each setting that it names
-// or drains the queues, and applies the result (refusal.go). An edit with other advice, such as an invalid one, is
-// dropped. Under a live load, consumers are busy and have a waiting retry (consumer.go), and the step times their
-// pauses (pause.go).
+// A refused plan must leave the broker unchanged. The step counts the refusal by [Cause], and follows the advice in the
+// error: it plans with each suggested setting or drains the queues, and applies the result (refusal.go). If the error
+// has other advice, as for an invalid value, the edit is dropped. Under a live load, consumers are busy and have a
+// waiting retry (consumer.go), and the step times their pauses (pause.go).
 //
 // # Adding a broker
 //

@@ -8,36 +8,39 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Driver is what the search knows about one kind of broker.
+// Driver adapts the search to one kind of broker.
 type Driver struct {
 	// Name selects the resource types: those that start with "redeliver_NAME_".
 	Name string
 	// Estate draws a valid configuration.
 	Estate func(*rapid.T) Estate
-	// Generators are keyed by "TYPE.PATH", such as "redeliver_nats_topic.retry.max_retries". An edit that is no
-	// attribute of the schema, such as adding a resource beside one of TYPE, has the key "TYPE.+WORD".
+	// Generators are keyed by "TYPE.PATH", such as "redeliver_nats_topic.retry.max_retries". An edit that changes no
+	// attribute of the schema, such as adding a resource next to a resource of TYPE, has the key "TYPE.+WORD".
 	Generators map[string]Generator
 	// Exempt gives the reason why an attribute is never edited. A key is "TYPE.PATH", "*.PATH" or "TYPE", and also
-	// covers what is nested below it.
+	// covers nested attributes.
 	Exempt map[string]string
 	// Cases are reported faults and past counterexamples, by name.
 	Cases map[string]Scenario
-	// Lists are independent resources that "shifts" repeats with count, by address. Their names contain [Item].
+	// Lists are independent resources, by address, that the "shifts" subtest repeats with count. Their names contain
+	// [Item].
 	Lists map[string]Attributes
 	// Open returns an empty broker, or a private part of one, for one scenario. It cleans up when the test ends.
 	Open func(t *testing.T, e Estate) Broker
 	// Loads are the loads to draw from, with equal probability. Defaults to [Empty], [Full] and twice [Live].
 	Loads []Load
-	// MaxProgress is the largest [Interruption.After] to draw. Defaults to 3, which suits a broker that is no
+	// MaxProgress is the largest [Interruption.After] to draw. Defaults to 3, which suits a broker that is not a
 	// [WriteWatcher].
 	MaxProgress int
-	// Excepts, if set, reports whether docs/guarantees.md excepts an edit. Another one is then drawn.
+	// Excepts, if set, reports whether docs/guarantees.md lists an edit as an exception. The search then draws another
+	// edit.
 	Excepts func(old, edited Estate) bool
 	// Irreversible, if set, reports whether the broker cannot undo an edit. An interruption of it is never reverted.
 	Irreversible func(changes []Change) bool
 	// Causes classify refusals. The first match counts.
 	Causes []Cause
-	// Warnings are parts of the warnings that an unchanged plan may give, because some estates deserve them.
+	// Warnings are substrings of the warnings that an unchanged plan may give, because they are correct for some
+	// estates.
 	Warnings []string
 	// DuplicatesAfterKill is how many messages a killed apply may duplicate.
 	DuplicatesAfterKill int
@@ -55,9 +58,9 @@ type Broker interface {
 	// Routes returns the ways in which messages reach a queue. It must not change the broker, because the deployment
 	// may be only planned.
 	Routes(d Deployment) []Route
-	// Consume handles messages until the context ends, and reports each one that it removes from the broker. It takes
-	// [HandlerTime] for each, and lets those that [Waits] selects wait for a retry. It resubscribes if an apply cancels
-	// it. When it returns, Drain can reach every other message.
+	// Consume handles messages until the context ends, and reports each message that it removes from the broker. It
+	// takes [HandlerTime] for each, and fails the messages that [Waits] selects, so that they wait for a retry. It
+	// resubscribes if an apply cancels its subscription. When it returns, Drain can reach every other message.
 	Consume(ctx context.Context, d Deployment, found Found) error
 	// Drain removes and reports all messages that are ready. It returns true if others are still on their way, such as
 	// retries that wait, and is then called again. The first deployment is the current one; the others belong to the
@@ -72,8 +75,8 @@ type Broker interface {
 // WriteWatcher is a [Broker] that sees the provider's requests, usually through a proxy. The search can then
 // interrupt an apply after an exact write, and under [Live] it tries every route after each write.
 type WriteWatcher interface {
-	// WatchWrites is called once. The broker calls written after each write, before the provider gets the response.
-	WatchWrites(written func())
+	// WatchWrites is called once. The broker calls onWrite after each write, before the provider gets the response.
+	WatchWrites(onWrite func())
 }
 
 // RenameWatcher is a [Broker] that sees the end of a rename.
@@ -89,7 +92,7 @@ type Found func(id, place string)
 // ErrUnconfirmed is wrapped by [Route.Send] if the message may or may not arrive, and neither breaks a promise.
 var ErrUnconfirmed = errors.New("the message is unconfirmed")
 
-// Route is one way in which a message reaches exactly one place.
+// Route is one way in which a message reaches exactly one place, which is a destination queue.
 type Route struct {
 	// Name identifies the route. Two configurations have the same route if the names are equal, so the name includes
 	// whatever a sender would have to change, such as the subject.
@@ -97,8 +100,8 @@ type Route struct {
 	// To is the place where the message must be found. Use the address of the resource that owns the queue, which a
 	// rename keeps.
 	To string
-	// Consumer names what a consumer subscribes to, if the route brings it healthy messages without a delay. An edit
-	// that changes the name needs a redeployment, so that consumer may stop.
+	// Consumer names the queue or group that a consumer subscribes to. It is set only if the route delivers without a
+	// delay. An edit that changes this name needs a redeployment, so the consumer is then allowed to stop.
 	Consumer string
 	// Send sends a message with this id, and returns nil once the broker has confirmed that it is stored. Calls never
 	// overlap.

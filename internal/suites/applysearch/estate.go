@@ -17,11 +17,11 @@ import (
 // "lifecycle." goes into the lifecycle block.
 type Attributes map[string]string
 
-// Estate is a Terraform configuration and its surroundings.
+// Estate is a Terraform configuration and the broker setup that it is applied to.
 type Estate struct {
 	// Resources are keyed by address, such as "redeliver_nats_topic.orders".
 	Resources map[string]Attributes `json:"resources"`
-	// Setup has what only the driver understands, such as server limits or another team's objects.
+	// Setup has driver-specific settings, such as server limits or another team's objects.
 	Setup map[string]string `json:"setup,omitempty"`
 }
 

@@ -62,14 +62,15 @@ func (g Generator) If(condition func(Target) bool) Generator {
 	}}
 }
 
-// Pick draws one of the values with equal probability. rapid.SampledFrom prefers the first ones, which a search of a
+// Pick draws one of the values with equal probability. rapid.SampledFrom prefers the first values, which a search of a
 // few hundred edits cannot afford.
-func Pick[T any](t *rapid.T, values ...T) T { return values[below(t, len(values))] }
+func Pick[T any](t *rapid.T, values ...T) T { return values[drawBelow(t, len(values))] }
 
 // Chance is true in this percentage of draws.
-func Chance(t *rapid.T, percent int) bool { return below(t, 100) < percent }
+func Chance(t *rapid.T, percent int) bool { return drawBelow(t, 100) < percent }
 
-func below(t *rapid.T, limit int) int {
+// drawBelow draws a nearly uniform integer in [0, limit). It draws single bits, because rapid prefers small integers.
+func drawBelow(t *rapid.T, limit int) int {
 	n := 0
 	for range bits.Len(uint(limit)) + 6 {
 		n *= 2
@@ -80,15 +81,15 @@ func below(t *rapid.T, limit int) int {
 	return n % limit
 }
 
-// example returns the value that a function draws from a seed.
-func example[T any](seed int, draw func(*rapid.T) T) T {
+// drawFromSeed returns the value that a function draws from a seed.
+func drawFromSeed[T any](seed int, draw func(*rapid.T) T) T {
 	return rapid.Custom(func(t *rapid.T) T {
 		rapid.Bool().Draw(t, "unused") // rapid rejects a function that draws nothing.
 		return draw(t)
 	}).Example(seed)
 }
 
-func (d Driver) drawEstate(seed int) Estate { return example(seed, d.Estate) }
+func (d Driver) drawEstate(seed int) Estate { return drawFromSeed(seed, d.Estate) }
 
 // drawStep draws a step for the estate as it is now, which depends on the earlier steps that were refused or reverted.
 func (d Driver) drawStep(e Estate, seed, index int) Step {
@@ -104,7 +105,7 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 		if Chance(t, 40) {
 			step.Interruption = d.drawInterruption(t, len(e.With(step.Changes...).Resources) > len(e.Resources))
 			if slices.ContainsFunc(step.Changes, func(c Change) bool { return c.Attribute == "vhost" }) {
-				step.Interruption.Signal = Interrupt // another vhost is a create too
+				step.Interruption.Signal = Interrupt // a change of vhost also creates objects
 			}
 			if d.Irreversible != nil && d.Irreversible(step.Changes) {
 				step.Interruption.Revert = false
@@ -124,8 +125,8 @@ func targetsOf(key string, e Estate) (targets []Target) {
 	return targets
 }
 
-// changes draws an edit, without the changes that set what is already there.
-func (g Generator) changes(t *rapid.T, at Target) []Change {
+// drawChanges draws an edit, without the changes that set an attribute to its current value.
+func (g Generator) drawChanges(t *rapid.T, at Target) []Change {
 	return slices.DeleteFunc(g.Draw(t, at), func(c Change) bool {
 		return at.Estate.Resources[c.Address][c.Attribute] == c.Value
 	})
@@ -138,17 +139,17 @@ func (d Driver) drawEdit(t *rapid.T, e Estate) (changes []Change) {
 			targets = append(targets, slices.Repeat([]Target{at}, max(d.Generators[key].Weight, 1))...)
 		}
 	}
-	missing := Pick(t, 1, 1, 2, 2, 3)
-	for try := 0; missing > 0 && try < 200; try++ {
+	editsLeft := Pick(t, 1, 1, 2, 2, 3)
+	for attempt := 0; editsLeft > 0 && attempt < 200; attempt++ {
 		at := Pick(t, targets...)
 		at.Estate = e.With(changes...)
-		same := func(c Change) bool { return c.Address == at.Address && c.Attribute == at.Attribute }
-		if slices.ContainsFunc(changes, same) {
+		isSameAttribute := func(c Change) bool { return c.Address == at.Address && c.Attribute == at.Attribute }
+		if slices.ContainsFunc(changes, isSameAttribute) {
 			continue
 		}
-		if drawn := d.Generators[TypeOf(at.Address)+"."+at.Attribute].changes(t, at); len(drawn) > 0 {
-			changes = append(changes, drawn...)
-			missing--
+		if newChanges := d.Generators[TypeOf(at.Address)+"."+at.Attribute].drawChanges(t, at); len(newChanges) > 0 {
+			changes = append(changes, newChanges...)
+			editsLeft--
 		}
 	}
 	return changes
@@ -159,7 +160,7 @@ func (d Driver) drawInterruption(t *rapid.T, addsResource bool) Interruption {
 	limit := cmp.Or(d.MaxProgress, 3)
 	i := Interruption{
 		Signal: Pick(t, Interrupt, Kill),
-		After:  1 + below(t, max(limit>>below(t, 4), 1)),
+		After:  1 + drawBelow(t, max(limit>>drawBelow(t, 4), 1)),
 		Delay:  Pick(t, 0, 0, 0, 2*time.Millisecond, 10*time.Millisecond, 50*time.Millisecond),
 		Revert: Chance(t, 50),
 	}

@@ -6,45 +6,46 @@ import (
 	"time"
 )
 
-// interrupter signals an apply at the event that its step names. A nil interrupter does nothing.
+// interrupter sends a signal to a running apply after Interruption.After events. An event is a write to the broker, or
+// the start or end of a resource change. A nil interrupter does nothing.
 type interrupter struct {
 	Interruption
 	// countsWrites is true if the broker reports writes, which then replace Terraform's events.
 	countsWrites bool
 
-	mu     sync.Mutex
-	group  int // The process group, or 0 if Terraform does not run.
-	events int
-	sent   bool
+	mu           sync.Mutex
+	processGroup int // 0 if Terraform is not running.
+	eventCount   int
+	signalSent   bool
 }
 
-func (in *interrupter) attach(group int) {
+func (in *interrupter) attach(processGroup int) {
 	if in == nil {
 		return
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.group = group
+	in.processGroup = processGroup
 }
 
-func (in *interrupter) resourceEvent() {
+func (in *interrupter) onResourceEvent() {
 	if in != nil && !in.countsWrites {
-		in.progress()
+		in.countEvent()
 	}
 }
 
-func (in *interrupter) progress() {
+func (in *interrupter) countEvent() {
 	if in == nil {
 		return
 	}
 	in.mu.Lock()
-	in.events++
-	due := in.Signal != "" && in.events == in.After
+	in.eventCount++
+	isDue := in.Signal != "" && in.eventCount == in.After
 	in.mu.Unlock()
 	switch {
-	case due && in.Delay == 0:
+	case isDue && in.Delay == 0:
 		in.signal()
-	case due:
+	case isDue:
 		time.AfterFunc(in.Delay, in.signal)
 	}
 }
@@ -52,18 +53,18 @@ func (in *interrupter) progress() {
 func (in *interrupter) signal() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.group == 0 {
+	if in.processGroup == 0 {
 		return
 	}
 	signal := syscall.SIGINT
 	if in.Signal == Kill {
 		signal = syscall.SIGKILL
 	}
-	in.sent = syscall.Kill(-in.group, signal) == nil
+	in.signalSent = syscall.Kill(-in.processGroup, signal) == nil
 }
 
 func (in *interrupter) wasSent() bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	return in.sent
+	return in.signalSent
 }

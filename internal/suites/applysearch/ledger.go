@@ -22,21 +22,22 @@ const (
 
 const sendTimeout = 20 * time.Second
 
-// entry is the history of one message.
+// entry is the history of one message. foundIn has one place for each time it was received. A place identifies a queue,
+// usually by the address of its resource.
 type entry struct {
-	id     string
-	route  Route
-	phase  phase
-	sent   time.Duration
-	err    error
-	places []string
+	id      string
+	route   Route
+	phase   phase
+	sentAt  time.Duration
+	err     error
+	foundIn []string
 }
 
 // ledger records the messages of one step.
 type ledger struct {
-	prefix  string
-	sending sync.Mutex
-	ticks   atomic.Int64
+	prefix string
+	sendMu sync.Mutex
+	ticks  atomic.Int64
 
 	mu      sync.Mutex
 	phase   phase
@@ -48,19 +49,19 @@ func newLedger(step int) *ledger {
 	return &ledger{prefix: fmt.Sprintf("s%d-", step), phase: beforeApply, byID: map[string]*entry{}}
 }
 
-func (l *ledger) enter(p phase) {
+func (l *ledger) setPhase(p phase) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.phase = p
 }
 
 // send sends one message on each route.
-func (l *ledger) send(ctx context.Context, routes ...Route) { l.sendAs(ctx, "", routes...) }
+func (l *ledger) send(ctx context.Context, routes ...Route) { l.sendWithSuffix(ctx, "", routes...) }
 
-// sendAs is send with a suffix for the ids.
-func (l *ledger) sendAs(ctx context.Context, suffix string, routes ...Route) {
-	l.sending.Lock()
-	defer l.sending.Unlock()
+// sendWithSuffix is send with a suffix for the ids.
+func (l *ledger) sendWithSuffix(ctx context.Context, suffix string, routes ...Route) {
+	l.sendMu.Lock()
+	defer l.sendMu.Unlock()
 	for _, route := range routes {
 		l.mu.Lock()
 		e := &entry{id: fmt.Sprint(l.prefix, len(l.entries), suffix), route: route, phase: l.phase, err: ErrUnconfirmed}
@@ -72,96 +73,98 @@ func (l *ledger) sendAs(ctx context.Context, suffix string, routes ...Route) {
 		cancel()
 
 		l.mu.Lock()
-		e.err, e.sent = err, l.now()
+		e.err, e.sentAt = err, l.now()
 		l.mu.Unlock()
 	}
 }
 
-// found ignores the messages of earlier steps, which were judged there.
-func (l *ledger) found(id, place string) {
+// recordFound records that a message was received. It ignores the messages of earlier steps, which are already checked.
+func (l *ledger) recordFound(id, place string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e := l.byID[id]; e != nil {
-		e.places = append(e.places, place)
+		e.foundIn = append(e.foundIn, place)
 	}
 }
 
-// expectation is what a step promises about its messages.
+// expectation has the facts that decide which losses and duplicates a step allows.
 type expectation struct {
-	// next has the routes of the new configuration, by name.
-	next map[string]Route
-	// changed has the addresses that the step's plans change.
-	changed []string
-	// doubled has the places that may get duplicates, because a plan warned of it.
-	doubled map[string]bool
-	// duplicates is how many other messages may arrive twice.
-	duplicates int
+	// newRoutes has the routes of the new configuration, by name.
+	newRoutes map[string]Route
+	// changedAddresses has the addresses that the step's plans change.
+	changedAddresses []string
+	// duplicatePlaces has the places that may get duplicates, because a plan warned of it.
+	duplicatePlaces map[string]bool
+	// allowedDuplicates is how many other messages may arrive twice.
+	allowedDuplicates int
 }
 
-// excused reports whether the message may be refused or lost.
-func (x expectation) excused(e *entry) bool {
+// isExcused reports whether the message may be refused or lost.
+func (want expectation) isExcused(e *entry) bool {
 	if e.phase == afterApply {
 		return false
 	}
-	_, kept := x.next[e.route.Name]
-	return !kept && e.route.EndsWithConfiguration ||
-		e.phase == duringApply && slices.Contains(x.changed, e.route.ExceptWhileChanging)
+	_, isRouteKept := want.newRoutes[e.route.Name]
+	return !isRouteKept && e.route.EndsWithConfiguration ||
+		e.phase == duringApply && slices.Contains(want.changedAddresses, e.route.ExceptWhileChanging)
 }
 
-// fault returns the promise that the message's history breaks, and how. Duplicates are judged separately.
-func (x expectation) fault(e *entry) (promise, summary string) {
-	next, kept := x.next[e.route.Name]
-	promised := kept || e.phase == afterApply
+// fault returns the promise that the message's history breaks, and how: A2 (routes keep delivering) or A3 (stored
+// messages are kept). Duplicates are checked separately.
+func (want expectation) fault(e *entry) (promise, summary string) {
+	newRoute, isRouteKept := want.newRoutes[e.route.Name]
+	mustDeliver := isRouteKept || e.phase == afterApply
 	switch {
-	case x.excused(e), errors.Is(e.err, ErrUnconfirmed):
-	case e.err != nil && promised:
+	case want.isExcused(e), errors.Is(e.err, ErrUnconfirmed):
+	case e.err != nil && mustDeliver:
 		return "A2", "a route refused messages " + string(e.phase)
 	case e.err != nil:
-	case len(e.places) == 0 && promised && e.phase != beforeApply:
+	case len(e.foundIn) == 0 && mustDeliver && e.phase != beforeApply:
 		return "A2", "a route lost confirmed messages " + string(e.phase)
-	case len(e.places) == 0:
+	case len(e.foundIn) == 0:
 		return "A3", "messages that were stored " + string(e.phase) + " are gone"
-	case promised && !slices.Contains(e.places, e.route.To) && !slices.Contains(e.places, next.To):
+	case mustDeliver && !slices.Contains(e.foundIn, e.route.To) && !slices.Contains(e.foundIn, newRoute.To):
 		return "A2", "messages that were sent " + string(e.phase) + " reached the wrong queue"
 	}
 	return "", ""
 }
 
-// complete reports whether every message that must arrive has arrived.
-func (l *ledger) complete(x expectation) bool {
+// isComplete reports whether every message that must arrive has arrived.
+func (l *ledger) isComplete(want expectation) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !slices.ContainsFunc(l.entries, func(e *entry) bool {
-		return e.err == nil && len(e.places) == 0 && !x.excused(e)
+		return e.err == nil && len(e.foundIn) == 0 && !want.isExcused(e)
 	})
 }
 
-// doubledPlaces returns the places that still get duplicates after the apply. A rename would change a route's name.
-func (l *ledger) doubledPlaces() (places []string) {
+// placesWithDuplicates returns the places that still get duplicates after the apply. It does not return routes, because
+// a later rename would change their names.
+func (l *ledger) placesWithDuplicates() (places []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range l.entries {
-		if e.phase == afterApply && len(e.places) > 1 {
-			places = append(places, e.places...)
+		if e.phase == afterApply && len(e.foundIn) > 1 {
+			places = append(places, e.foundIn...)
 		}
 	}
 	return places
 }
 
-// judge returns one violation for each kind of fault, with the routes that have it.
-func (l *ledger) judge(x expectation) (violations []violation) {
+// findViolations returns one violation for each kind of fault, with the routes that have it.
+func (l *ledger) findViolations(want expectation) (violations []violation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	faults := map[violation][]*entry{}
 	for _, e := range l.entries {
-		if promise, summary := x.fault(e); promise != "" {
+		if promise, summary := want.fault(e); promise != "" {
 			v := violation{promise: promise, summary: summary}
 			faults[v] = append(faults[v], e)
 		}
 		switch {
-		case len(e.places) < 2, x.doubled[e.route.To]:
-		case e.phase != afterApply && x.duplicates > 0:
-			x.duplicates--
+		case len(e.foundIn) < 2, want.duplicatePlaces[e.route.To]:
+		case e.phase != afterApply && want.allowedDuplicates > 0:
+			want.allowedDuplicates--
 		default:
 			v := violation{promise: "A3", summary: "messages that were sent " + string(e.phase) + " arrived twice"}
 			faults[v] = append(faults[v], e)
@@ -176,19 +179,19 @@ func (l *ledger) judge(x expectation) (violations []violation) {
 }
 
 func (l *ledger) describe(entries []*entry) (text string) {
-	byRoute, sent := map[string][]*entry{}, map[string]int{}
+	byRoute, sentCounts := map[string][]*entry{}, map[string]int{}
 	for _, e := range entries {
 		byRoute[e.route.Name] = append(byRoute[e.route.Name], e)
 	}
 	for _, e := range l.entries {
 		if e.phase == entries[0].phase {
-			sent[e.route.Name]++
+			sentCounts[e.route.Name]++
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(byRoute)) {
 		e := byRoute[name][0]
 		text += fmt.Sprintf("%s: %d of %d, such as %s for %s (found in %q, error: %v)\n",
-			name, len(byRoute[name]), sent[name], e.id, e.route.To, e.places, e.err)
+			name, len(byRoute[name]), sentCounts[name], e.id, e.route.To, e.foundIn, e.err)
 	}
 	return text
 }

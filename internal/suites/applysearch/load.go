@@ -20,7 +20,8 @@ const (
 	drainTimeout = 4 * time.Minute
 )
 
-// startLoad sets s.stopLoad. It returns once the consumers of a live load are busy, and each has a waiting retry.
+// startLoad starts the step's traffic and sets s.stopLoad. For [Live], it returns once the consumers are busy and each
+// has a message that waits for a retry.
 func (s *stepRun) startLoad(ctx context.Context, load Load) {
 	if load == Full {
 		for range storedPerRoute {
@@ -31,24 +32,24 @@ func (s *stepRun) startLoad(ctx context.Context, load Load) {
 		s.stopLoad = func() error { return nil }
 		return
 	}
-	seen := map[string]bool{"": true}
+	seenConsumers := map[string]bool{"": true}
 	for _, route := range s.routes {
-		if !seen[route.Consumer] {
-			seen[route.Consumer] = true
-			s.ledger.sendAs(ctx, waitsSuffix, route)
+		if !seenConsumers[route.Consumer] {
+			seenConsumers[route.Consumer] = true
+			s.ledger.sendWithSuffix(ctx, waitsSuffix, route)
 			s.ledger.send(ctx, route)
 		}
 	}
-	running, cancel := context.WithCancel(ctx)
+	loadCtx, cancel := context.WithCancel(ctx)
 	var group sync.WaitGroup
 	var err error
-	group.Go(func() { err = s.broker.Consume(running, s.old, s.ledger.found) })
+	group.Go(func() { err = s.broker.Consume(loadCtx, s.old, s.ledger.recordFound) })
 	group.Go(func() {
 		ticker := time.NewTicker(publishInterval)
 		defer ticker.Stop()
 		for i := 0; ; i++ {
 			select {
-			case <-running.Done():
+			case <-loadCtx.Done():
 				return
 			case <-ticker.C:
 				s.ledger.send(ctx, s.routes[i%len(s.routes)])
@@ -56,9 +57,9 @@ func (s *stepRun) startLoad(ctx context.Context, load Load) {
 			}
 		}
 	})
-	s.live.Store(true)
+	s.hasLiveLoad.Store(true)
 	s.stopLoad = func() error {
-		s.live.Store(false)
+		s.hasLiveLoad.Store(false)
 		cancel()
 		group.Wait()
 		return err
@@ -70,20 +71,20 @@ func (s *stepRun) stopAndDrain(ctx context.Context, deployments ...Deployment) e
 	return errors.Join(s.stopLoad(), s.drain(ctx, func() bool { return true }, deployments...))
 }
 
-// drain empties the queues into the ledger. It ends when no message is on its way, and either the ledger is complete
-// or lossTimeout has passed.
-func (s *stepRun) drain(ctx context.Context, complete func() bool, deployments ...Deployment) error {
+// drain empties the queues and records their messages in the ledger. It ends when no message is on its way, and either
+// isComplete returns true or lossTimeout has passed.
+func (s *stepRun) drain(ctx context.Context, isComplete func() bool, deployments ...Deployment) error {
 	ticker := time.NewTicker(drainInterval)
 	defer ticker.Stop()
 	start := time.Now()
 	for lastPending := start; time.Since(start) < drainTimeout; {
-		pending, err := s.broker.Drain(ctx, deployments, s.ledger.found)
+		pending, err := s.broker.Drain(ctx, deployments, s.ledger.recordFound)
 		switch {
 		case err != nil:
 			return err
 		case pending:
 			lastPending = time.Now()
-		case complete(), time.Since(lastPending) > lossTimeout:
+		case isComplete(), time.Since(lastPending) > lossTimeout:
 			return nil
 		}
 		select {
@@ -92,6 +93,6 @@ func (s *stepRun) drain(ctx context.Context, complete func() bool, deployments .
 		case <-ticker.C:
 		}
 	}
-	s.violate("A2", "messages are still on their way after "+drainTimeout.String(), "")
+	s.addViolation("A2", "messages are still on their way after "+drainTimeout.String(), "")
 	return nil
 }

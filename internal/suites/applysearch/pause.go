@@ -9,32 +9,33 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// The longest pause of a consumer, on the ledger's clock. Fixed seeds and cases share the machine with other tests, so
-// their limit only has to stay well below [RetryDelay].
+// The longest time that a consumer may pause, as measured by [ledger.now]. Runs with fixed seeds and saved cases share
+// the machine with other tests, so their limit is looser: it only has to stay well below [RetryDelay].
 const (
-	exploredPause = 22 * time.Second
-	fixedPause    = time.Minute
+	maxPauseExploring = 22 * time.Second
+	maxPauseFixed     = time.Minute
 )
 
 // now reads a clock that advances with each message of a live load. It slows down with the machine and the broker, and
 // stands still while the search holds back a response to the provider.
 func (l *ledger) now() time.Duration { return time.Duration(l.ticks.Load()) * publishInterval }
 
-// stalled returns a route whose consumer has handled neither a healthy message that was confirmed by this time, nor a
-// later one; "" if there is none. It considers the routes that have the same consumer in next.
-func (l *ledger) stalled(by time.Duration, next []Route) string {
+// stalledRoute returns the name of a route whose consumer has stalled, or "". A consumer has stalled if a message was
+// confirmed by cutoff, and neither it nor a later message has been handled. Messages that wait for a retry do not
+// count. Only routes that keep their consumer in newRoutes are considered.
+func (l *ledger) stalledRoute(cutoff time.Duration, newRoutes []Route) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	waiting := map[string]Route{}
+	waitingRoutes := map[string]Route{}
 	for _, e := range l.entries {
-		if len(e.places) > 0 {
-			delete(waiting, e.route.Name)
-		} else if e.route.Consumer != "" && e.err == nil && e.sent <= by && !Waits(e.id) {
-			waiting[e.route.Name] = e.route
+		if len(e.foundIn) > 0 {
+			delete(waitingRoutes, e.route.Name)
+		} else if e.route.Consumer != "" && e.err == nil && e.sentAt <= cutoff && !Waits(e.id) {
+			waitingRoutes[e.route.Name] = e.route
 		}
 	}
-	for old := range maps.Values(waiting) {
-		if slices.ContainsFunc(next, func(r Route) bool { return r.Name == old.Name && r.Consumer == old.Consumer }) {
+	for old := range maps.Values(waitingRoutes) {
+		if slices.ContainsFunc(newRoutes, func(r Route) bool { return r.Name == old.Name && r.Consumer == old.Consumer }) {
 			return old.Name
 		}
 	}
@@ -43,17 +44,18 @@ func (l *ledger) stalled(by time.Duration, next []Route) string {
 
 // checkPause reports a consumer that has paused for too long. It then ends the load, and with it the waiting retries,
 // so that an apply does not wait for them.
-func (s *stepRun) checkPause(when phase, next []Route) {
-	if route := s.ledger.stalled(s.ledger.now()-s.maxPause, next); route != "" {
-		s.violate("A6", "healthy messages waited over "+s.maxPause.String()+" "+string(when), route)
-		_ = s.stopLoad() // The verdict on the messages checks this error.
+func (s *stepRun) checkPause(when phase, newRoutes []Route) {
+	if route := s.ledger.stalledRoute(s.ledger.now()-s.maxPause, newRoutes); route != "" {
+		s.addViolation("A6", "healthy messages waited over "+s.maxPause.String()+" "+string(when), route)
+		_ = s.stopLoad() // checkMessages checks this error.
 	}
 }
 
 // awaitConsumers waits until the consumers of a live load have caught up.
-func (s *stepRun) awaitConsumers(ctx context.Context, when phase, next []Route) {
-	for now := s.ledger.now(); s.live.Load() && s.ledger.stalled(now, next) != ""; {
-		if s.checkPause(when, next); sleep.For(ctx, publishInterval) != nil {
+func (s *stepRun) awaitConsumers(ctx context.Context, when phase, newRoutes []Route) {
+	for now := s.ledger.now(); s.hasLiveLoad.Load() && s.ledger.stalledRoute(now, newRoutes) != ""; {
+		s.checkPause(when, newRoutes)
+		if sleep.For(ctx, publishInterval) != nil {
 			return
 		}
 	}
@@ -61,18 +63,18 @@ func (s *stepRun) awaitConsumers(ctx context.Context, when phase, next []Route) 
 
 // watchConsumers checks the consumers of a live load until the apply is done.
 func (s *stepRun) watchConsumers(ctx context.Context, done <-chan struct{}) {
-	for next := s.routes; s.live.Load() && !s.killed; {
+	for newRoutes := s.routes; s.hasLiveLoad.Load() && !s.wasKilled; {
 		select {
 		case <-done:
 			return
 		case <-time.After(time.Second):
 		}
-		if s.ledger.stalled(s.ledger.now()-s.maxPause, next) == "" {
+		if s.ledger.stalledRoute(s.ledger.now()-s.maxPause, newRoutes) == "" {
 			continue
 		}
-		if planned, err := s.workspace.planned(ctx, s.edited, editPlan); err == nil {
-			next = s.broker.Routes(planned)
+		if planned, err := s.workspace.readPlan(ctx, s.edited, editPlan); err == nil {
+			newRoutes = s.broker.Routes(planned)
 		}
-		s.checkPause(duringApply, next)
+		s.checkPause(duringApply, newRoutes)
 	}
 }

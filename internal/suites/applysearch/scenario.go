@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Scenario is an estate and the edits that follow its first apply.
+// Scenario is a Terraform configuration and the edits that follow its first apply.
 type Scenario struct {
 	Estate Estate `json:"estate"`
 	Steps  []Step `json:"steps"`
@@ -73,7 +73,8 @@ func (s Step) String() string {
 	return b.String()
 }
 
-// violation is a broken promise, or with the promise "test" a fault of the search itself.
+// violation is a broken promise. promise is an id from the package documentation, such as "A4" (applies converge), or
+// "test" for a fault of the search itself.
 type violation struct {
 	promise string
 	// summary names the kind of fault, without ids or counts, so that equal faults compare as equal.
@@ -83,8 +84,8 @@ type violation struct {
 
 func (v violation) kind() string { return v.promise + ": " + v.summary }
 
-// derails reports whether later steps would start from an unknown state.
-func (v violation) derails() bool {
+// leavesUnknownState reports whether later steps would start from an unknown state.
+func (v violation) leavesUnknownState() bool {
 	return v.promise == "test" || v.promise == "A4" && v.summary != verifyFails
 }
 
@@ -92,8 +93,8 @@ func (v violation) derails() bool {
 type failure struct {
 	scenario   Scenario
 	violations []violation
-	// before is the estate that the last step edited.
-	before Estate
+	// estateBefore is the estate that the last step edited.
+	estateBefore Estate
 	// transcript has the configurations and Terraform's output.
 	transcript string
 }

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// fixedSeeds scenarios of fixedSteps steps run in "make test".
+	// fixedSeeds is the number of scenarios in "make test", and fixedSteps is their length.
 	fixedSeeds, fixedSteps = 2, 4
 	// exploredSteps is the length of a scenario in "make explore".
 	exploredSteps = 10
@@ -84,28 +84,28 @@ func (d Driver) runCases(t *testing.T) {
 // options are the settings of a search. See the package's documentation.
 type options struct {
 	edits, seed, workers int
-	duration, shrink     time.Duration
-	out                  string
+	duration, shrinkTime time.Duration
+	outDir               string
 }
 
-func (o options) exploring() bool { return o.edits > 0 || o.duration > 0 }
+func (o options) isExploring() bool { return o.edits > 0 || o.duration > 0 }
 
 func readOptions(t *testing.T) options {
 	o := options{
-		edits:    variable(t, "EDITS", strconv.Atoi, 0),
-		workers:  variable(t, "WORKERS", strconv.Atoi, 4),
-		duration: variable(t, "TIME", time.ParseDuration, 0),
-		shrink:   variable(t, "SHRINK", time.ParseDuration, 0),
-		out:      os.Getenv("REDELIVER_SEARCH_OUT"),
-		seed:     1,
+		edits:      envSetting(t, "EDITS", strconv.Atoi, 0),
+		workers:    envSetting(t, "WORKERS", strconv.Atoi, 4),
+		duration:   envSetting(t, "TIME", time.ParseDuration, 0),
+		shrinkTime: envSetting(t, "SHRINK", time.ParseDuration, 0),
+		outDir:     os.Getenv("REDELIVER_SEARCH_OUT"),
+		seed:       1,
 	}
-	if o.exploring() {
-		o.seed = variable(t, "SEED", strconv.Atoi, rand.IntN(1_000_000_000))
+	if o.isExploring() {
+		o.seed = envSetting(t, "SEED", strconv.Atoi, rand.IntN(1_000_000_000))
 	}
 	return o
 }
 
-func variable[T any](t *testing.T, name string, parse func(string) (T, error), fallback T) T {
+func envSetting[T any](t *testing.T, name string, parse func(string) (T, error), fallback T) T {
 	text := os.Getenv("REDELIVER_SEARCH_" + name)
 	if text == "" {
 		return fallback
@@ -121,46 +121,46 @@ func variable[T any](t *testing.T, name string, parse func(string) (T, error), f
 func (d Driver) search(t *testing.T, o options) {
 	counts, start := newTally(), time.Now()
 	// The limit on attempts ends a search in which nothing applies.
-	var started, attempts atomic.Int64
-	var broken atomic.Bool
-	enough := func() bool {
-		done := counts.total(tried) >= o.edits || int(attempts.Load()) > 10*o.edits+50
+	var scenarioCount, attempts atomic.Int64
+	var isAborted atomic.Bool
+	reachedLimit := func() bool {
+		done := counts.total(editTried) >= o.edits || int(attempts.Load()) > 10*o.edits+50
 		return o.edits > 0 && done || o.duration > 0 && time.Since(start) > o.duration
 	}
 	steps := fixedSteps
-	if o.exploring() {
+	if o.isExploring() {
 		steps = exploredSteps
 	}
 	var workers sync.WaitGroup
 	for range o.workers {
 		workers.Go(func() {
-			for !enough() && !broken.Load() {
-				n := int(started.Add(1)) - 1
-				if !o.exploring() && n >= fixedSeeds {
+			for !reachedLimit() && !isAborted.Load() {
+				n := int(scenarioCount.Add(1)) - 1
+				if !o.isExploring() && n >= fixedSeeds {
 					return
 				}
-				seed, finished := o.seed+n, false
+				seed, isFinished := o.seed+n, false
 				attempts.Add(1)
 				t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-					scenario := Scenario{Estate: d.drawEstate(seed), MayRefuseEstate: o.exploring()}
-					failures := d.play(t, scenario, counts, func(index int, e Estate) (Step, bool) {
+					scenario := Scenario{Estate: d.drawEstate(seed), MayRefuseEstate: o.isExploring()}
+					failures := d.runScenario(t, scenario, counts, func(index int, e Estate) (Step, bool) {
 						attempts.Add(1)
-						return d.drawStep(e, seed, index), index < steps && !enough()
+						return d.drawStep(e, seed, index), index < steps && !reachedLimit()
 					})
 					for _, f := range failures {
-						d.reportFailure(t, d.shrink(t, f, o.shrink), seed, o, counts)
+						d.reportFailure(t, d.shrink(t, f, o.shrinkTime), seed, o, counts)
 					}
-					finished = true
+					isFinished = true
 				})
-				if !finished {
-					broken.Store(true) // The driver skipped the test, or could not open a broker.
+				if !isFinished {
+					isAborted.Store(true) // The driver skipped the test, or could not open a broker.
 				}
 			}
 		})
 	}
 	workers.Wait()
 	t.Logf("%s, from seed %d, in %s:\n%s", d.Name, o.seed, time.Since(start).Round(time.Second), counts.report())
-	if counts.total(dropped, estateRefused) > 3*counts.total(applied, interrupted, failed)+fixedSteps {
+	if counts.total(editDropped, estateRefused) > 3*counts.total(editApplied, applyInterrupted, applyFailed)+fixedSteps {
 		t.Error("more than three in four plans were refused, so the search shows little")
 	}
 }
@@ -168,11 +168,11 @@ func (d Driver) search(t *testing.T, o options) {
 // reportFailure fails the test, and saves the scenario and its report.
 func (d Driver) reportFailure(t *testing.T, f *failure, seed int, o options, counts *tally) {
 	for _, v := range f.violations {
-		counts.count(violated, v.kind())
+		counts.count(promiseViolated, v.kind())
 	}
 	t.Error(f)
 	var err error
-	dir := o.out
+	dir := o.outDir
 	if dir == "" {
 		dir, err = os.MkdirTemp("", "counterexample-") //nolint:usetesting // The files must outlive the test.
 	} else {

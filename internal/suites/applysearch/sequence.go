@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// sequence is one scenario in progress.
-type sequence struct {
+// scenarioRun is one scenario in progress.
+type scenarioRun struct {
 	t             *testing.T
 	maxPause      time.Duration
 	driver        Driver
@@ -22,10 +22,10 @@ type sequence struct {
 
 	// current is the result of the last successful apply.
 	current Deployment
-	// doubled has the places that get duplicates since a plan warned of it.
-	doubled map[string]bool
-	// warned has the summaries of the warnings that were reported.
-	warned map[string]bool
+	// duplicatePlaces has the queues that may get duplicates, because an earlier plan warned of it.
+	duplicatePlaces map[string]bool
+	// reportedWarnings has the summaries of the warnings that were reported.
+	reportedWarnings map[string]bool
 
 	hookMu    sync.RWMutex
 	writeHook func()
@@ -36,7 +36,7 @@ type nextStep func(index int, e Estate) (Step, bool)
 
 // replay runs a scenario, and returns its failures.
 func (d Driver) replay(t *testing.T, scenario Scenario, counts *tally) []*failure {
-	return d.play(t, scenario, counts, func(index int, _ Estate) (Step, bool) {
+	return d.runScenario(t, scenario, counts, func(index int, _ Estate) (Step, bool) {
 		if index >= len(scenario.Steps) {
 			return Step{}, false
 		}
@@ -44,49 +44,50 @@ func (d Driver) replay(t *testing.T, scenario Scenario, counts *tally) []*failur
 	})
 }
 
-// play applies the scenario's estate and then the steps from next, until one of them derails.
-func (d Driver) play(t *testing.T, scenario Scenario, counts *tally, next nextStep) (failures []*failure) {
+// runScenario applies the scenario's first configuration and then the steps from next. It stops early if a step leaves
+// the broker in an unknown state.
+func (d Driver) runScenario(t *testing.T, scenario Scenario, counts *tally, next nextStep) (failures []*failure) {
 	ctx := t.Context()
-	q := &sequence{driver: d, broker: d.Open(t, scenario.Estate), tally: counts, doubled: map[string]bool{}}
-	q.t, q.warned, q.maxPause = t, map[string]bool{}, fixedPause
-	if readOptions(t).exploring() {
-		q.maxPause = exploredPause
+	run := &scenarioRun{driver: d, broker: d.Open(t, scenario.Estate), tally: counts, duplicatePlaces: map[string]bool{}}
+	run.t, run.reportedWarnings, run.maxPause = t, map[string]bool{}, maxPauseFixed
+	if readOptions(t).isExploring() {
+		run.maxPause = maxPauseExploring
 	}
-	q.workspace = newWorkspace(t, q.broker)
-	if watcher, ok := q.broker.(WriteWatcher); ok {
-		q.watchesWrites = true
-		watcher.WatchWrites(q.written)
+	run.workspace = newWorkspace(t, run.broker)
+	if watcher, ok := run.broker.(WriteWatcher); ok {
+		run.watchesWrites = true
+		watcher.WatchWrites(run.onWrite)
 	}
 	scenario.Steps = nil
-	s := &stepRun{sequence: q, edited: scenario.Estate, ledger: newLedger(0), stopLoad: func() error { return nil }}
+	s := &stepRun{scenarioRun: run, edited: scenario.Estate, ledger: newLedger(0), stopLoad: func() error { return nil }}
 	created, err := s.create(ctx, scenario.MayRefuseEstate)
 	for index := 0; ; index++ {
 		if errors.Is(err, errStateLost) || errors.Is(err, errHalfDeclared) {
-			counts.count(abandoned, err.Error())
+			counts.count(scenarioAbandoned, err.Error())
 		} else if err != nil {
-			s.violate("test", "the search could not continue", err.Error())
+			s.addViolation("test", "the search could not continue", err.Error())
 		}
 		if len(s.violations) > 0 {
 			failures = append(failures, &failure{scenario, s.violations, s.old.Estate, s.transcript(ctx)})
 		}
-		if !created || err != nil || slices.ContainsFunc(s.violations, violation.derails) {
+		if !created || err != nil || slices.ContainsFunc(s.violations, violation.leavesUnknownState) {
 			return failures
 		}
-		step, ok := next(index, q.current.Estate)
+		step, ok := next(index, run.current.Estate)
 		if !ok {
 			return failures
 		}
 		scenario.Steps = append(scenario.Steps, step)
-		q.workspace.transcript.Reset()
-		s = &stepRun{sequence: q, Step: step, old: q.current, ledger: newLedger(index + 1)}
-		s.edited = q.current.With(step.Changes...)
+		run.workspace.transcript.Reset()
+		s = &stepRun{scenarioRun: run, Step: step, old: run.current, ledger: newLedger(index + 1)}
+		s.edited = run.current.With(step.Changes...)
 		err = s.run(ctx)
 	}
 }
 
 // create applies the first configuration, and checks that its routes deliver.
 func (s *stepRun) create(ctx context.Context, mayRefuse bool) (created bool, err error) {
-	if err := s.workspace.configure(s.edited); err != nil {
+	if err := s.workspace.writeConfig(s.edited); err != nil {
 		return false, err
 	}
 	apply, err := s.workspace.run(ctx, nil, "apply", "-auto-approve")
@@ -96,12 +97,12 @@ func (s *stepRun) create(ctx context.Context, mayRefuse bool) (created bool, err
 	case apply.ok:
 		s.plans = append(s.plans, apply)
 		return true, s.checkSuccess(ctx, s.edited, nil)
-	case apply.started:
-		s.violate("A1", "the first apply failed: "+problem.Summary, problem.String())
+	case apply.hasStarted:
+		s.addViolation("A1", "the first apply failed: "+problem.Summary, problem.String())
 	case mayRefuse:
 		s.tally.count(estateRefused, problem.Summary)
 	default:
-		s.violate("test", "the first plan was refused: "+problem.Summary, problem.String())
+		s.addViolation("test", "the first plan was refused: "+problem.Summary, problem.String())
 	}
 	return false, nil
 }
@@ -114,17 +115,17 @@ func (s *stepRun) transcript(ctx context.Context) string {
 	return text + s.workspace.transcript.String()
 }
 
-// setWriteHook waits for the calls of the previous hook to end.
-func (q *sequence) setWriteHook(hook func()) {
-	q.hookMu.Lock()
-	defer q.hookMu.Unlock()
-	q.writeHook = hook
+// setWriteHook sets the function that runs after each write to the broker. It waits for running calls to end.
+func (run *scenarioRun) setWriteHook(hook func()) {
+	run.hookMu.Lock()
+	defer run.hookMu.Unlock()
+	run.writeHook = hook
 }
 
-func (q *sequence) written() {
-	q.hookMu.RLock()
-	defer q.hookMu.RUnlock()
-	if q.writeHook != nil {
-		q.writeHook()
+func (run *scenarioRun) onWrite() {
+	run.hookMu.RLock()
+	defer run.hookMu.RUnlock()
+	if run.writeHook != nil {
+		run.writeHook()
 	}
 }

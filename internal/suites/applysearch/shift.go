@@ -10,27 +10,28 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Item stands for an instance's own name in the quoted texts of [Driver.Lists].
+// Item is the placeholder for an instance's name in the string attributes of [Driver.Lists].
 const Item = "ITEM"
 
-// listed gives each of the driver's lists one instance for each letter, by count or by for_each. Each list has a twin
-// with delete_non_empty, which does not ask for the deletion of a queue that is still configured.
-func (d Driver) listed(letters string, keyed bool) Estate {
+// listEstate returns a configuration that repeats each resource of [Driver.Lists] once per letter, by count or
+// for_each. Each resource also gets a copy with delete_non_empty, because even that setting must not delete a queue
+// that is still configured.
+func (d Driver) listEstate(letters string, useForEach bool) Estate {
 	items := "[" + topology.QuotedList(strings.Split(letters, "")) + "]"
-	repeat, item := Attributes{"count": fmt.Sprint(len(letters))}, items+"[count.index]"
-	if keyed {
-		repeat, item = Attributes{"for_each": "toset(" + items + ")"}, "each.key"
+	metaArguments, item := Attributes{"count": fmt.Sprint(len(letters))}, items+"[count.index]"
+	if useForEach {
+		metaArguments, item = Attributes{"for_each": "toset(" + items + ")"}, "each.key"
 	}
 	e := Estate{Resources: map[string]Attributes{}}
 	for list, attributes := range d.Lists {
-		for address, accepts := range map[string]string{list: "", list + "2": "true"} {
+		for address, deleteNonEmpty := range map[string]string{list: "", list + "2": "true"} {
 			_, label, _ := strings.Cut(address, ".")
-			own := Attributes{"delete_non_empty": accepts}
+			resource := Attributes{"delete_non_empty": deleteNonEmpty}
 			for path, value := range attributes {
-				own[path] = strings.ReplaceAll(value, Item, label+"${"+item+"}")
+				resource[path] = strings.ReplaceAll(value, Item, label+"${"+item+"}")
 			}
-			maps.Copy(own, repeat)
-			e.Resources[address] = own
+			maps.Copy(resource, metaArguments)
+			e.Resources[address] = resource
 		}
 	}
 	return e
@@ -39,13 +40,13 @@ func (d Driver) listed(letters string, keyed bool) Estate {
 // checkShifts edits count lists, so that queues pass from one address to another. Terraform orders none of those
 // changes, so the plan must refuse each list. The queues are empty, because messages would be another reason to refuse.
 func (d Driver) checkShifts(t *testing.T) {
-	broker := d.Open(t, d.listed("abc", false))
+	broker := d.Open(t, d.listEstate("abc", false))
 	if watcher, ok := broker.(WriteWatcher); ok {
 		watcher.WatchWrites(func() {})
 	}
 	w := newWorkspace(t, broker)
 	run := func(e Estate, command string, args ...string) result {
-		if err := w.configure(e); err != nil {
+		if err := w.writeConfig(e); err != nil {
 			t.Fatal(err)
 		}
 		r, err := w.run(t.Context(), nil, command, args...)
@@ -54,10 +55,10 @@ func (d Driver) checkShifts(t *testing.T) {
 		}
 		return r
 	}
-	run(d.listed("abcd", false), "apply", "-auto-approve")
-	run(d.listed("abc", false), "apply", "-auto-approve") // the end of a list shifts nothing
+	run(d.listEstate("abcd", false), "apply", "-auto-approve")
+	run(d.listEstate("abc", false), "apply", "-auto-approve") // removing the last item shifts nothing
 	for _, letters := range []string{"ac", "bc", "zabc", "bac"} {
-		e := d.listed(letters, false)
+		e := d.listEstate(letters, false)
 		plan := run(e, "plan")
 		for _, list := range e.Addresses() {
 			// Terraform gives no address to the error of a destroy.
@@ -72,13 +73,13 @@ func (d Driver) checkShifts(t *testing.T) {
 			}
 		}
 	}
-	advised := d.listed("ac", true)
-	for _, list := range advised.Addresses() {
+	forEachEstate := d.listEstate("ac", true)
+	for _, list := range forEachEstate.Addresses() {
 		w.config += fmt.Sprintf("moved {\nfrom = %s[0]\nto = %[1]s[\"a\"]\n}\n", list)
 		w.config += fmt.Sprintf("moved {\nfrom = %s[2]\nto = %[1]s[\"c\"]\n}\n", list)
 	}
-	run(advised, "apply", "-auto-approve")
-	if plan := run(advised, "plan"); !plan.ok || len(plan.changed) > 0 {
-		t.Errorf("A4: the next plan changes %v: %s", plan.changed, plan.errors)
+	run(forEachEstate, "apply", "-auto-approve")
+	if plan := run(forEachEstate, "plan"); !plan.ok || len(plan.changedAddresses) > 0 {
+		t.Errorf("A4: the next plan changes %v: %s", plan.changedAddresses, plan.errors)
 	}
 }

@@ -9,13 +9,13 @@ import (
 // shrink returns a smaller scenario that has the failure's first kind of violation. It starts no run after the limit.
 func (d Driver) shrink(t *testing.T, f *failure, limit time.Duration) *failure {
 	deadline, kind := time.Now().Add(limit), f.violations[0].kind()
-	for candidates := f.simpler(); len(candidates) > 0 && time.Now().Before(deadline); {
-		var again []*failure
-		t.Run("shrink", func(t *testing.T) { again = d.replay(t, candidates[0], newTally()) })
+	for candidates := f.simplerScenarios(); len(candidates) > 0 && time.Now().Before(deadline); {
+		var failures []*failure
+		t.Run("shrink", func(t *testing.T) { failures = d.replay(t, candidates[0], newTally()) })
 		candidates = candidates[1:]
-		for _, smaller := range again {
+		for _, smaller := range failures {
 			if slices.ContainsFunc(smaller.violations, func(v violation) bool { return v.kind() == kind }) {
-				f, candidates = smaller, smaller.simpler()
+				f, candidates = smaller, smaller.simplerScenarios()
 				break
 			}
 		}
@@ -23,34 +23,34 @@ func (d Driver) shrink(t *testing.T, f *failure, limit time.Duration) *failure {
 	return f
 }
 
-// simpler returns variants of the scenario, the largest reduction first.
-func (f *failure) simpler() (variants []Scenario) {
+// simplerScenarios returns variants of the scenario, the largest reduction first.
+func (f *failure) simplerScenarios() (variants []Scenario) {
 	s := f.scenario
 	if len(s.Steps) == 0 {
 		return nil
 	}
-	earlier, last := s.Steps[:len(s.Steps)-1], s.Steps[len(s.Steps)-1]
-	add := func(e Estate, earlier []Step, last Step) {
-		steps := append(slices.Clone(earlier), last)
+	earlierSteps, lastStep := s.Steps[:len(s.Steps)-1], s.Steps[len(s.Steps)-1]
+	add := func(e Estate, earlierSteps []Step, lastStep Step) {
+		steps := append(slices.Clone(earlierSteps), lastStep)
 		variants = append(variants, Scenario{Estate: e, Steps: steps, MayRefuseEstate: true})
 	}
-	if len(earlier) > 0 {
-		add(f.before, nil, last)
-		add(s.Estate, nil, last)
+	if len(earlierSteps) > 0 {
+		add(f.estateBefore, nil, lastStep)
+		add(s.Estate, nil, lastStep)
 	}
-	for i := 0; len(earlier) > 1 && i < len(earlier); i++ {
-		add(s.Estate, slices.Delete(slices.Clone(earlier), i, i+1), last)
+	for i := 0; len(earlierSteps) > 1 && i < len(earlierSteps); i++ {
+		add(s.Estate, slices.Delete(slices.Clone(earlierSteps), i, i+1), lastStep)
 	}
-	if last.Interruption.Signal != "" {
-		add(s.Estate, earlier, Step{Changes: last.Changes, Load: last.Load})
+	if lastStep.Interruption.Signal != "" {
+		add(s.Estate, earlierSteps, Step{Changes: lastStep.Changes, Load: lastStep.Load})
 	}
-	for i := 0; len(last.Changes) > 1 && i < len(last.Changes); i++ {
-		fewer := last
-		fewer.Changes = slices.Delete(slices.Clone(last.Changes), i, i+1)
-		add(s.Estate, earlier, fewer)
+	for i := 0; len(lastStep.Changes) > 1 && i < len(lastStep.Changes); i++ {
+		smallerStep := lastStep
+		smallerStep.Changes = slices.Delete(slices.Clone(lastStep.Changes), i, i+1)
+		add(s.Estate, earlierSteps, smallerStep)
 	}
-	if last.Load != Empty {
-		add(s.Estate, earlier, Step{Changes: last.Changes, Load: Empty, Interruption: last.Interruption})
+	if lastStep.Load != Empty {
+		add(s.Estate, earlierSteps, Step{Changes: lastStep.Changes, Load: Empty, Interruption: lastStep.Interruption})
 	}
 	return variants
 }

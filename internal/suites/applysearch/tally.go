@@ -9,25 +9,25 @@ import (
 	"sync"
 )
 
-// outcome is what became of an edit, or of a scenario.
+// outcome is a result of an edit or a scenario. Its value is the label in the report.
 type outcome string
 
 const (
-	tried           outcome = "edits"
-	advised         outcome = "pieces of advice followed"
-	dropped         outcome = "refused edits dropped"
-	reverted        outcome = "reverts planned"
-	applied         outcome = "applied"
-	interrupted     outcome = "interrupted"
-	failed          outcome = "failed in the apply"
-	refused         outcome = "refused in the plan"
-	refusedLate     outcome = "refused in the apply, because of traffic that the plan could not see"
-	unchanged       outcome = "planned no change"
-	recoveryRefused outcome = "recoveries refused until the queues were drained"
-	pending         outcome = "old objects kept for their remaining users"
-	estateRefused   outcome = "estates refused"
-	abandoned       outcome = "scenarios abandoned"
-	violated        outcome = "violations"
+	editTried         outcome = "edits"
+	adviceFollowed    outcome = "pieces of advice followed"
+	editDropped       outcome = "refused edits dropped"
+	revertPlanned     outcome = "reverts planned"
+	editApplied       outcome = "applied"
+	applyInterrupted  outcome = "interrupted"
+	applyFailed       outcome = "failed in the apply"
+	planRefused       outcome = "refused in the plan"
+	applyRefused      outcome = "refused in the apply, because of traffic that the plan could not see"
+	planEmpty         outcome = "planned no change"
+	recoveryRefused   outcome = "recoveries refused until the queues were drained"
+	oldObjectKept     outcome = "old objects kept for their remaining users"
+	estateRefused     outcome = "estates refused"
+	scenarioAbandoned outcome = "scenarios abandoned"
+	promiseViolated   outcome = "violations"
 )
 
 // quotedName matches the names in a diagnostic's summary, which would split one reason into many.
@@ -68,23 +68,24 @@ func (t *tally) total(outcomes ...outcome) (n int) {
 	return n
 }
 
-// report must not be called while scenarios run.
+// report formats the counts. It must not be called while scenarios run.
 func (t *tally) report() string {
 	var b strings.Builder
 	for _, o := range []outcome{
-		tried, refused, refusedLate, advised, dropped, applied, interrupted, failed, unchanged, reverted, recoveryRefused,
-		pending, estateRefused, abandoned, violated,
+		editTried, planRefused, applyRefused, adviceFollowed, editDropped, editApplied, applyInterrupted, applyFailed,
+		planEmpty, revertPlanned, recoveryRefused,
+		oldObjectKept, estateRefused, scenarioAbandoned, promiseViolated,
 	} {
-		share := func(n int) string {
-			if o != refused && o != refusedLate {
+		formatCount := func(n int) string {
+			if o != planRefused && o != applyRefused {
 				return fmt.Sprintf("%5d", n)
 			}
-			return fmt.Sprintf("%5d (%.1f%%)", n, 100*float64(n)/float64(max(1, t.total(tried))))
+			return fmt.Sprintf("%5d (%.1f%%)", n, 100*float64(n)/float64(max(1, t.total(editTried))))
 		}
-		fmt.Fprintf(&b, "%s %s\n", share(t.total(o)), o)
+		fmt.Fprintf(&b, "%s %s\n", formatCount(t.total(o)), o)
 		for _, reason := range slices.Sorted(maps.Keys(t.reasons[o])) {
 			if reason != "" {
-				fmt.Fprintf(&b, "      %s %s\n", share(t.reasons[o][reason]), reason)
+				fmt.Fprintf(&b, "      %s %s\n", formatCount(t.reasons[o][reason]), reason)
 			}
 		}
 	}

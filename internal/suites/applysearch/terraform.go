@@ -47,7 +47,7 @@ func newWorkspace(t *testing.T, b Broker) *workspace {
 	}
 }
 
-func (w *workspace) configure(e Estate) error {
+func (w *workspace) writeConfig(e Estate) error {
 	return os.WriteFile(filepath.Join(w.dir, "main.tf"), []byte(w.config+e.HCL()), 0o600)
 }
 
@@ -84,10 +84,10 @@ type event struct {
 type result struct {
 	ok               bool
 	errors, warnings []diagnostic
-	// changed has the addresses of the resources that the plan changes.
-	changed []string
-	// started is true once the apply began to change a resource.
-	started bool
+	// changedAddresses has the addresses of the resources that the plan changes.
+	changedAddresses []string
+	// hasStarted is true once the apply began to change a resource.
+	hasStarted bool
 }
 
 // firstError returns the first error, or a substitute if Terraform failed without one.
@@ -124,7 +124,7 @@ func (w *workspace) run(ctx context.Context, in *interrupter, command string, ar
 		}
 		w.record(&r, e)
 		if e.Type == "apply_start" || e.Type == "apply_complete" {
-			in.resourceEvent()
+			in.onResourceEvent()
 		}
 	}
 	in.attach(0)
@@ -141,9 +141,9 @@ func (w *workspace) record(r *result, e event) {
 	case "version", "refresh_start", "refresh_complete", "outputs":
 		return
 	case "planned_change":
-		r.changed = append(r.changed, e.Change.Resource.Addr)
+		r.changedAddresses = append(r.changedAddresses, e.Change.Resource.Addr)
 	case "apply_start":
-		r.started = true
+		r.hasStarted = true
 	case "diagnostic":
 		switch {
 		case strings.Contains(e.Diagnostic.Summary, "development overrides"):
@@ -160,12 +160,12 @@ func (w *workspace) record(r *result, e event) {
 
 // show returns a saved plan as Terraform prints it for people.
 func (w *workspace) show(ctx context.Context, plan string) string {
-	out, _ := w.terraform(ctx, "show", "-no-color", plan).CombinedOutput() // A failure explains itself.
+	out, _ := w.terraform(ctx, "show", "-no-color", plan).CombinedOutput() // The output includes any error.
 	return string(out)
 }
 
-// deployed reads the state file.
-func (w *workspace) deployed(e Estate) (Deployment, error) {
+// readState reads the state file.
+func (w *workspace) readState(e Estate) (Deployment, error) {
 	text, err := os.ReadFile(filepath.Join(w.dir, "terraform.tfstate"))
 	if err != nil {
 		return Deployment{}, err
@@ -193,13 +193,13 @@ func (w *workspace) deployed(e Estate) (Deployment, error) {
 	return d, nil
 }
 
-// planned reads a saved plan.
-func (w *workspace) planned(ctx context.Context, e Estate, plan string) (Deployment, error) {
+// readPlan reads a saved plan.
+func (w *workspace) readPlan(ctx context.Context, e Estate, plan string) (Deployment, error) {
 	text, err := w.terraform(ctx, "show", "-json", plan).Output()
 	if err != nil {
 		return Deployment{}, fmt.Errorf("showing the plan: %w", err)
 	}
-	var shown struct {
+	var planJSON struct {
 		Planned struct {
 			Root struct {
 				Resources []struct {
@@ -209,11 +209,11 @@ func (w *workspace) planned(ctx context.Context, e Estate, plan string) (Deploym
 			} `json:"root_module"`
 		} `json:"planned_values"`
 	}
-	if err := json.Unmarshal(text, &shown); err != nil {
+	if err := json.Unmarshal(text, &planJSON); err != nil {
 		return Deployment{}, fmt.Errorf("reading the plan: %w", err)
 	}
 	d := Deployment{Estate: e, values: map[string]map[string]json.RawMessage{}}
-	for _, r := range shown.Planned.Root.Resources {
+	for _, r := range planJSON.Planned.Root.Resources {
 		d.values[r.Address] = r.Values
 	}
 	return d, nil
@@ -235,6 +235,6 @@ func (w *workspace) verify(ctx context.Context, d Deployment) (ok bool, output s
 	}
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	out, exit := w.command(ctx, w.commandPath, args...).CombinedOutput()
-	return exit == nil, string(out), nil
+	out, exitErr := w.command(ctx, w.commandPath, args...).CombinedOutput()
+	return exitErr == nil, string(out), nil
 }
