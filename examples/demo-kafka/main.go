@@ -26,7 +26,7 @@ func run(ctx context.Context) error {
 	}
 	defer cluster.Close()
 	fmt.Println("Kafka at", cluster.Address())
-	as := func(user string, m redeliver.Manifest, cfg redeliver.Config, h redeliver.Handler) kafka.Config {
+	configFor := func(user string, m redeliver.Manifest, cfg redeliver.Config, h redeliver.Handler) kafka.Config {
 		return kafka.Config{
 			Brokers: cluster.Addresses(kafkatest.SASL), Manifest: m, Consumer: cfg, Handler: h,
 			SASL: kafka.SASL{Mechanism: "SCRAM-SHA-512", Username: user, Password: kafkatest.Password},
@@ -35,29 +35,29 @@ func run(ctx context.Context) error {
 	return demo.Stream{
 		Example: "quickstart-kafka", Env: demo.Only("REDELIVER_KAFKA_", "BROKERS", cluster.Address()),
 		AddUser: func(ctx context.Context, _, acls string) (string, error) { return addUser(ctx, cluster, acls) },
-		Drift:   func(ctx context.Context) error { return drift(ctx, cluster) },
+		Drift:   func(ctx context.Context) error { return causeDrift(ctx, cluster) },
 		OpenPublisher: func(ctx context.Context, user string, m redeliver.Manifest) (redeliver.Publisher, error) {
-			return kafka.OpenPublisher(ctx, as(user, m, redeliver.Config{}, nil))
+			return kafka.OpenPublisher(ctx, configFor(user, m, redeliver.Config{}, nil))
 		},
 		Open: func(ctx context.Context, user string, m redeliver.Manifest, cfg redeliver.Config, h redeliver.Handler,
 		) (redeliver.Runner, error) {
-			return kafka.Open(ctx, as(user, m, cfg, h))
+			return kafka.Open(ctx, configFor(user, m, cfg, h))
 		},
 		HandleDead: func(ctx context.Context, user string, m redeliver.Manifest, cfg redeliver.Config,
 			h redeliver.DeadHandler,
 		) (redeliver.Runner, error) {
-			return kafka.HandleDead(ctx, as(user, m, cfg, nil), h)
+			return kafka.HandleDead(ctx, configFor(user, m, cfg, nil), h)
 		},
 	}.Run(ctx)
 }
 
 // addUser creates a user with the ACLs of Terraform's output, and returns its name.
 func addUser(ctx context.Context, cluster *kafkatest.Cluster, output string) (string, error) {
-	var computed []kafkatopology.ACL
-	if err := json.Unmarshal([]byte(output), &computed); err != nil {
+	var outputACLs []kafkatopology.ACL
+	if err := json.Unmarshal([]byte(output), &outputACLs); err != nil {
 		return "", fmt.Errorf("reading the ACLs: %w", err)
 	}
-	acls, err := kafkatest.ConvertACLs(computed)
+	acls, err := kafkatest.ConvertACLs(outputACLs)
 	if err != nil {
 		return "", err
 	}
@@ -65,7 +65,7 @@ func addUser(ctx context.Context, cluster *kafkatest.Cluster, output string) (st
 	return user.Username, err
 }
 
-func drift(ctx context.Context, cluster *kafkatest.Cluster) error {
+func causeDrift(ctx context.Context, cluster *kafkatest.Cluster) error {
 	fmt.Println("topic orders-dlq: retention.ms -1 -> 86400000")
 	client, err := cluster.Dial(ctx)
 	if err != nil {
@@ -73,8 +73,8 @@ func drift(ctx context.Context, cluster *kafkatest.Cluster) error {
 	}
 	defer client.Close()
 	change := []kadm.AlterConfig{{Name: kafkatopology.RetentionMs, Value: new("86400000")}}
-	altered, err := kadm.NewClient(client).AlterTopicConfigs(ctx, change, "orders-dlq")
-	for _, topic := range altered {
+	responses, err := kadm.NewClient(client).AlterTopicConfigs(ctx, change, "orders-dlq")
+	for _, topic := range responses {
 		err = errors.Join(err, topic.Err)
 	}
 	return err

@@ -27,7 +27,7 @@ func run(ctx context.Context) error {
 	fmt.Println("JetStream at", server.Address())
 	return demo.Stream{
 		Example: "quickstart-nats", Env: demo.Only("REDELIVER_NATS_", "URL", server.URL()), AddUser: server.SetUser,
-		Drift: func(ctx context.Context) error { return drift(ctx, server.URL()) },
+		Drift: func(ctx context.Context) error { return causeDrift(ctx, server.URL()) },
 		OpenPublisher: func(ctx context.Context, url string, m redeliver.Manifest) (redeliver.Publisher, error) {
 			return nats.OpenPublisher(ctx, nats.Config{URL: url, Manifest: m})
 		},
@@ -40,7 +40,7 @@ func run(ctx context.Context) error {
 	}.Run(ctx)
 }
 
-func drift(ctx context.Context, url string) error {
+func causeDrift(ctx context.Context, url string) error {
 	fmt.Println("consumer orders-consumer: max_deliver -1 -> 2")
 	conn, err := natsapi.Dial(ctx, natsapi.Config{URL: url})
 	if err != nil {

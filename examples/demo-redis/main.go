@@ -24,7 +24,7 @@ func run(ctx context.Context) error {
 	fmt.Println("Redis at", server.Address())
 	return demo.Stream{
 		Example: "quickstart-redis", Env: demo.Only("REDELIVER_REDIS_", "URL", server.URL()), AddUser: server.SetUser,
-		Drift: func(ctx context.Context) error { return drift(ctx, server) },
+		Drift: func(ctx context.Context) error { return causeDrift(ctx, server) },
 		OpenPublisher: func(ctx context.Context, url string, m redeliver.Manifest) (redeliver.Publisher, error) {
 			return redis.OpenPublisher(ctx, redis.Config{URL: url, Manifest: m})
 		},
@@ -37,7 +37,7 @@ func run(ctx context.Context) error {
 	}.Run(ctx)
 }
 
-func drift(ctx context.Context, server *redistest.Server) error {
+func causeDrift(ctx context.Context, server *redistest.Server) error {
 	fmt.Println("EXPIRE {orders}-dlq 86400")
 	client := server.Client()
 	defer client.Close()

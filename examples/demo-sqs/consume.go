@@ -17,17 +17,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
 
-// order is the body of the demo's messages.
+// order is the body of the demo's messages. Wish tells the handler which outcome to return.
 type order struct {
 	Wish string `json:"wish"`
 }
 
-// story is a message of the demo and how it is expected to end.
-type story struct {
-	name, body, ends string
+// sampleMessage is a message of the demo and how it is expected to end.
+type sampleMessage struct {
+	name, body, expectedResult string
 }
 
-var stories = []story{
+var sampleMessages = []sampleMessage{
 	{"ok", `{"wish":"ack"}`, "handled at once"},
 	{"flaky", `{"wish":"fail twice"}`, "fails twice, then succeeds"},
 	{"hopeless", `{"wish":"fail"}`, "always fails: dead-lettered after three retries"},
@@ -55,7 +55,7 @@ func handle(_ context.Context, o order, msg *redeliver.Message) redeliver.Outcom
 	return redeliver.Ack()
 }
 
-// consume sends the stories, consumes until each is settled, and counts the messages in each queue.
+// consume sends the sample messages, consumes until each is settled, and counts the messages in each queue.
 func consume(ctx context.Context, service *sqstest.Service, manifest redeliver.Manifest) error {
 	settings := service.Config()
 	client := awssqs.NewFromConfig(settings)
@@ -64,7 +64,7 @@ func consume(ctx context.Context, service *sqstest.Service, manifest redeliver.M
 		return err
 	}
 	start := time.Now()
-	ended := make(chan struct{}, len(stories))
+	settlements := make(chan struct{}, len(sampleMessages))
 	consumer, err := sqs.Open(ctx, sqs.Config{
 		AWS: &settings, Manifest: manifest, Handler: redeliver.JSON(handle),
 		Consumer: redeliver.Config{
@@ -76,7 +76,7 @@ func consume(ctx context.Context, service *sqstest.Service, manifest redeliver.M
 				demo.Tell(start, names[e.Message.ID], e)
 				switch e.Kind {
 				case redeliver.EventAcked, redeliver.EventDeadLettered:
-					ended <- struct{}{}
+					settlements <- struct{}{}
 				}
 			},
 		},
@@ -84,26 +84,26 @@ func consume(ctx context.Context, service *sqstest.Service, manifest redeliver.M
 	if err != nil {
 		return err
 	}
-	running, stop := context.WithCancel(ctx)
+	runCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	done := make(chan error, 1)
-	go func() { done <- consumer.Run(running) }()
-	for range stories {
-		if err := await(ctx, ended, done); err != nil {
+	go func() { done <- consumer.Run(runCtx) }()
+	for range sampleMessages {
+		if err := awaitSettlement(ctx, settlements, done); err != nil {
 			return err
 		}
 	}
-	// SQS redrives a message on the receive after the last one, so the consumer must keep running.
-	if err := count(ctx, client, manifest, 3); err != nil {
+	// SQS redrives a message only when a receive exceeds maxReceiveCount, so the consumer must keep running.
+	if err := awaitDepths(ctx, client, manifest, 3); err != nil {
 		return err
 	}
 	stop()
 	return <-done
 }
 
-func await(ctx context.Context, ended <-chan struct{}, done <-chan error) error {
+func awaitSettlement(ctx context.Context, settlements <-chan struct{}, done <-chan error) error {
 	select {
-	case <-ended:
+	case <-settlements:
 		return nil
 	case err := <-done:
 		return errors.Join(errors.New("the consumer stopped early"), err, ctx.Err())
@@ -112,11 +112,11 @@ func await(ctx context.Context, ended <-chan struct{}, done <-chan error) error 
 	}
 }
 
-// send sends the stories and returns their names by the ids that SQS gave them.
+// send sends the sample messages and returns their names by the ids that SQS gave them.
 func send(ctx context.Context, client *awssqs.Client, manifest redeliver.Manifest) (map[string]string, error) {
 	names := make(map[string]string)
-	for _, s := range stories {
-		fmt.Printf("send %-11s %-24s %s\n", s.name, s.body, s.ends)
+	for _, s := range sampleMessages {
+		fmt.Printf("send %-11s %-24s %s\n", s.name, s.body, s.expectedResult)
 		out, err := client.SendMessage(ctx, &awssqs.SendMessageInput{
 			QueueUrl: aws.String(manifest.Contract().WorkQueue.URL), MessageBody: aws.String(s.body),
 			MessageAttributes: map[string]types.MessageAttributeValue{"name": {DataType: aws.String("String"), StringValue: aws.String(s.name)}},
@@ -130,8 +130,8 @@ func send(ctx context.Context, client *awssqs.Client, manifest redeliver.Manifes
 	return names, nil
 }
 
-// count waits until each queue has the expected number of messages.
-func count(ctx context.Context, client *awssqs.Client, manifest redeliver.Manifest, dead int) error {
+// awaitDepths waits until each queue has the expected number of messages.
+func awaitDepths(ctx context.Context, client *awssqs.Client, manifest redeliver.Manifest, deadLetters int) error {
 	fmt.Println()
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
@@ -139,7 +139,10 @@ func count(ctx context.Context, client *awssqs.Client, manifest redeliver.Manife
 	for _, want := range []struct {
 		name, url string
 		messages  int
-	}{{contract.WorkQueue.Name, contract.WorkQueue.URL, 0}, {contract.DeadLetter.Name, contract.DeadLetter.URL, dead}} {
+	}{
+		{contract.WorkQueue.Name, contract.WorkQueue.URL, 0},
+		{contract.DeadLetter.Name, contract.DeadLetter.URL, deadLetters},
+	} {
 		for {
 			out, err := client.GetQueueAttributes(ctx, &awssqs.GetQueueAttributesInput{
 				QueueUrl: &want.url, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
@@ -170,12 +173,12 @@ func count(ctx context.Context, client *awssqs.Client, manifest redeliver.Manife
 // handleDead shows the dead letters and deletes them.
 func handleDead(ctx context.Context, service *sqstest.Service, manifest redeliver.Manifest) error {
 	settings := service.Config()
-	seen := make(chan string)
+	lines := make(chan string)
 	consumer, err := sqs.HandleDead(ctx, sqs.Config{AWS: &settings, Manifest: manifest, Consumer: redeliver.Config{
 		Workers: 1, Logger: slog.New(slog.DiscardHandler),
 	}}, func(ctx context.Context, m *redeliver.DeadMessage) error {
 		select {
-		case seen <- fmt.Sprintf("%-11s %-24s from queue %s", m.Headers["name"], m.Body, m.OriginalQueue):
+		case lines <- fmt.Sprintf("%-11s %-24s from queue %s", m.Headers["name"], m.Body, m.OriginalQueue):
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
@@ -184,13 +187,13 @@ func handleDead(ctx context.Context, service *sqstest.Service, manifest redelive
 	if err != nil {
 		return err
 	}
-	running, stop := context.WithCancel(ctx)
+	runCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	done := make(chan error, 1)
-	go func() { done <- consumer.Run(running) }()
+	go func() { done <- consumer.Run(runCtx) }()
 	for range 3 {
 		select {
-		case text := <-seen:
+		case text := <-lines:
 			fmt.Println(text)
 		case err := <-done:
 			return errors.Join(errors.New("the dead-letter consumer stopped early"), err, ctx.Err())

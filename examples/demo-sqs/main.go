@@ -54,7 +54,7 @@ func run(ctx context.Context) (err error) {
 	if err := ws.Show(ctx, "apply", "plan"); err != nil {
 		return err
 	}
-	manifest, policy, err := outputs(ctx, ws)
+	manifest, policy, err := readOutputs(ctx, ws)
 	if err != nil {
 		return err
 	}
@@ -95,8 +95,8 @@ func run(ctx context.Context) (err error) {
 	return nil
 }
 
-// outputs reads what the applied configuration computed for the consumer.
-func outputs(ctx context.Context, ws *demo.Workspace) (manifest redeliver.Manifest, policy string, err error) {
+// readOutputs reads the manifest and the consumer's IAM policy from Terraform's outputs.
+func readOutputs(ctx context.Context, ws *demo.Workspace) (manifest redeliver.Manifest, policy string, err error) {
 	var outputs struct {
 		Manifest struct {
 			Value string `json:"value"`

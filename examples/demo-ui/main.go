@@ -37,31 +37,32 @@ func run(ctx context.Context) (err error) {
 	}
 	defer conn.Close()
 
-	password := filepath.Join(dir, "password")
-	if err := os.WriteFile(password, []byte(broker.Password()), 0o600); err != nil {
+	passwordFile := filepath.Join(dir, "password")
+	if err := os.WriteFile(passwordFile, []byte(broker.Password()), 0o600); err != nil {
 		return err
 	}
-	login := []string{
+	loginArgs := []string{
 		"--management-url", broker.ManagementURL(), "--amqp-url", "amqp://" + broker.Address(),
-		"--username", broker.Username(), "--password-file", password,
+		"--username", broker.Username(), "--password-file", passwordFile,
 	}
-	args := slices.Concat([]string{"ui", "--allow-writes", "--interval", "2s"}, login, os.Args[1:])
-	group, running := errgroup.WithContext(ctx)
-	for _, t := range shop {
+	args := slices.Concat([]string{"ui", "--allow-writes", "--interval", "2s"}, loginArgs, os.Args[1:])
+	group, groupCtx := errgroup.WithContext(ctx)
+	for _, t := range shopTopics {
 		file := filepath.Join(dir, t.name+".json")
 		if err := t.prepare(conn, file); err != nil {
 			return err
 		}
-		up := append([]string{"dev", "up", "--output", "json", file}, login...)
-		if command.Run(ctx, "demo", up, command.Streams{Err: os.Stderr}) == command.ExitFailed {
+		devUpArgs := append([]string{"dev", "up", "--output", "json", file}, loginArgs...)
+		if command.Run(ctx, "demo", devUpArgs, command.Streams{Err: os.Stderr}) == command.ExitFailed {
 			return fmt.Errorf("redeliver dev up failed for topic %q", t.name)
 		}
 		args = append(args, file)
-		group.Go(func() error { return t.publish(running, conn) })
-		group.Go(func() error { return t.consume(running, broker.AMQPURL("/"), file) })
+		group.Go(func() error { return t.publish(groupCtx, conn) })
+		group.Go(func() error { return t.consume(groupCtx, broker.AMQPURL("/"), file) })
 	}
 	group.Go(func() error {
-		if code := command.Run(running, "demo", args, command.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}); code != command.ExitFine {
+		code := command.Run(groupCtx, "demo", args, command.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+		if code != command.ExitFine {
 			return fmt.Errorf("redeliver ui exited with code %d", code)
 		}
 		return nil

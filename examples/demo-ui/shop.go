@@ -19,24 +19,24 @@ import (
 // topic is a topic of the shop, with its traffic.
 type topic struct {
 	name string
-	// every is the pause between messages.
-	every time.Duration
+	// publishInterval is the pause between messages.
+	publishInterval time.Duration
 	// handle is nil if the topic has no consumer.
 	handle func(e event, msg *redeliver.Message) redeliver.Outcome
-	// drifted gives the last hold queue another TTL than its manifest has.
-	drifted bool
+	// hasDrift gives the last hold queue another TTL than its manifest has.
+	hasDrift bool
 }
 
 type event struct {
 	Order int `json:"order"`
 }
 
-var shop = []topic{
-	{name: "orders", every: 100 * time.Millisecond, handle: handleOrder, drifted: true},
-	{name: "invoices", every: time.Second},
-	{name: "payments", every: 200 * time.Millisecond, handle: failOnce},
-	{name: "shipping", every: 500 * time.Millisecond, handle: failOnce},
-	{name: "emails", every: 300 * time.Millisecond, handle: failOnce},
+var shopTopics = []topic{
+	{name: "orders", publishInterval: 100 * time.Millisecond, handle: handleOrder, hasDrift: true},
+	{name: "invoices", publishInterval: time.Second},
+	{name: "payments", publishInterval: 200 * time.Millisecond, handle: failOnce},
+	{name: "shipping", publishInterval: 500 * time.Millisecond, handle: failOnce},
+	{name: "emails", publishInterval: 300 * time.Millisecond, handle: failOnce},
 }
 
 // handleOrder fails in several ways. A replayed order succeeds, as if the cause had been fixed.
@@ -62,7 +62,8 @@ func failOnce(e event, msg *redeliver.Message) redeliver.Outcome {
 	return redeliver.Ack()
 }
 
-// prepare writes the manifest to a file. It declares only a drifted queue, which "redeliver dev up" then keeps.
+// prepare writes the manifest to a file. If hasDrift is set, it also declares the last hold queue with a wrong TTL.
+// "redeliver dev up" later keeps that queue and declares the rest.
 func (t topic) prepare(conn *amqp.Connection, file string) error {
 	m, err := rmqtopology.Spec{
 		Identity:        rmqtopology.Identity{Topic: t.name, VHost: "/"},
@@ -73,7 +74,7 @@ func (t topic) prepare(conn *amqp.Connection, file string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(file, m.Encode(), 0o600); err != nil || !t.drifted {
+	if err := os.WriteFile(file, m.Encode(), 0o600); err != nil || !t.hasDrift {
 		return err
 	}
 	ch, err := conn.Channel()
@@ -93,7 +94,7 @@ func (t topic) publish(ctx context.Context, conn *amqp.Connection) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case now := <-time.After(t.every):
+		case now := <-time.After(t.publishInterval):
 			err = ch.PublishWithContext(ctx, "", t.name, false, false, amqp.Publishing{
 				MessageId: fmt.Sprintf("%s-%d", t.name, order), ContentType: "application/json", Timestamp: now, DeliveryMode: amqp.Persistent,
 				Body: fmt.Appendf(nil, `{"order":%d,"customer":"c-%d","total":%d.90,"currency":"EUR"}`, order, order*31%900, order%180),

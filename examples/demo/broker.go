@@ -21,8 +21,8 @@ import (
 type broker struct {
 	endpoint, username, password string
 	amqp                         *url.URL
-	vhost, version, consumer     string
-	private                      *rmqtest.Broker
+	vhost, version, consumerUser string
+	privateNode                  *rmqtest.Broker
 }
 
 // openBroker takes the configured broker or starts a private one.
@@ -32,27 +32,27 @@ func openBroker(ctx context.Context) (*broker, error) {
 		return nil, err
 	}
 	if b == nil {
-		if b, err = privateBroker(ctx); err != nil {
+		if b, err = startPrivateBroker(ctx); err != nil {
 			return nil, err
 		}
 	}
 	b.vhost = fmt.Sprintf("redeliver-demo-%d", os.Getpid())
-	b.consumer = b.vhost + "-consumer"
+	b.consumerUser = b.vhost + "-consumer"
 	var overview struct {
 		Version string `json:"rabbitmq_version"`
 	}
 	if err := b.request(ctx, http.MethodGet, "overview", nil, &overview); err != nil {
 		err = fmt.Errorf("cannot reach the broker at %s: %w", b.endpoint, err)
-		if b.private != nil {
-			err = errors.Join(err, b.private.Stop())
+		if b.privateNode != nil {
+			err = errors.Join(err, b.privateNode.Stop())
 		}
 		return nil, err
 	}
 	b.version = overview.Version
 	err = b.request(ctx, http.MethodPut, "vhosts/"+b.vhost, map[string]any{}, nil)
 	if err == nil {
-		everything := map[string]string{"configure": ".*", "write": ".*", "read": ".*"}
-		err = b.request(ctx, http.MethodPut, "permissions/"+b.vhost+"/"+url.PathEscape(b.username), everything, nil)
+		fullAccess := map[string]string{"configure": ".*", "write": ".*", "read": ".*"}
+		err = b.request(ctx, http.MethodPut, "permissions/"+b.vhost+"/"+url.PathEscape(b.username), fullAccess, nil)
 	}
 	if err != nil {
 		return nil, errors.Join(err, b.close())
@@ -63,18 +63,19 @@ func openBroker(ctx context.Context) (*broker, error) {
 // configuredBroker reads the variables that "make broker" prints. It returns nil if they are not set, and uses the first
 // of several endpoints.
 func configuredBroker() (*broker, error) {
-	first := func(variable string) string {
+	firstAddress := func(variable string) string {
 		address, _, _ := strings.Cut(os.Getenv(variable), ",")
 		return strings.TrimSuffix(strings.TrimSpace(address), "/")
 	}
 	b := &broker{
-		endpoint: first("REDELIVER_RABBITMQ_ENDPOINTS"),
+		endpoint: firstAddress("REDELIVER_RABBITMQ_ENDPOINTS"),
 		username: os.Getenv("REDELIVER_RABBITMQ_USERNAME"), password: os.Getenv("REDELIVER_RABBITMQ_PASSWORD"),
 	}
 	if b.endpoint == "" {
 		return nil, nil //nolint:nilnil // none is configured, which is no error
 	}
-	address := cmp.Or(os.Getenv("REDELIVER_DEMO_AMQP_URL"), first("REDELIVER_RABBITMQ_AMQP_ENDPOINTS"), os.Getenv("AMQP_URL"))
+	address := cmp.Or(os.Getenv("REDELIVER_DEMO_AMQP_URL"), firstAddress("REDELIVER_RABBITMQ_AMQP_ENDPOINTS"),
+		os.Getenv("AMQP_URL"))
 	if address == "" || b.username == "" {
 		return nil, errors.New("REDELIVER_RABBITMQ_ENDPOINTS is set, so REDELIVER_RABBITMQ_USERNAME, REDELIVER_RABBITMQ_PASSWORD and " +
 			"REDELIVER_RABBITMQ_AMQP_ENDPOINTS (amqp://host:5672) must be set too; unset it to use a private broker")
@@ -88,45 +89,47 @@ func configuredBroker() (*broker, error) {
 	return b, nil
 }
 
-// privateBroker starts one on loopback.
-func privateBroker(ctx context.Context) (*broker, error) {
+// startPrivateBroker starts a RabbitMQ node on loopback.
+func startPrivateBroker(ctx context.Context) (*broker, error) {
 	fmt.Println("starting a private RabbitMQ on loopback ...")
-	private, err := rmqtest.Start(ctx, rmqtest.Options{Install: true, Progress: os.Stdout})
+	privateNode, err := rmqtest.Start(ctx, rmqtest.Options{Install: true, Progress: os.Stdout})
 	if err != nil {
 		return nil, err
 	}
-	address, err := url.Parse(private.AMQPURL("/"))
+	address, err := url.Parse(privateNode.AMQPURL("/"))
 	if err != nil {
-		return nil, errors.Join(err, private.Stop())
+		return nil, errors.Join(err, privateNode.Stop())
 	}
 	return &broker{
-		endpoint: private.ManagementURL(), amqp: address, username: private.Username(), password: private.Password(), private: private,
+		endpoint: privateNode.ManagementURL(), amqp: address, username: privateNode.Username(),
+		password: privateNode.Password(), privateNode: privateNode,
 	}, nil
 }
 
-// close removes what the demo created, even after an interrupt.
+// close stops the private broker, or else deletes the demo's vhost and user. It works even after an interrupt.
 func (b *broker) close() error {
-	if b.private != nil {
-		return b.private.Stop()
+	if b.privateNode != nil {
+		return b.privateNode.Stop()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	return errors.Join(
 		b.request(ctx, http.MethodDelete, "vhosts/"+b.vhost, nil, nil),
-		b.request(ctx, http.MethodDelete, "users/"+b.consumer, nil, nil),
+		b.request(ctx, http.MethodDelete, "users/"+b.consumerUser, nil, nil),
 	)
 }
 
-// consumerURL creates the consumer's user with the permissions that Terraform computed.
-func (b *broker) consumerURL(ctx context.Context, permissions permissions) (string, error) {
+// createConsumerUser creates the consumer's user with the permissions that Terraform computed, and returns its URL.
+func (b *broker) createConsumerUser(ctx context.Context, permissions permissions) (string, error) {
 	password := fmt.Sprintf("%x", time.Now().UnixNano())
-	if err := b.request(ctx, http.MethodPut, "users/"+b.consumer, map[string]any{"password": password, "tags": ""}, nil); err != nil {
+	user := map[string]any{"password": password, "tags": ""}
+	if err := b.request(ctx, http.MethodPut, "users/"+b.consumerUser, user, nil); err != nil {
 		return "", err
 	}
-	if err := b.request(ctx, http.MethodPut, "permissions/"+b.vhost+"/"+b.consumer, permissions, nil); err != nil {
+	if err := b.request(ctx, http.MethodPut, "permissions/"+b.vhost+"/"+b.consumerUser, permissions, nil); err != nil {
 		return "", err
 	}
-	return b.urlOf(url.UserPassword(b.consumer, password)), nil
+	return b.urlOf(url.UserPassword(b.consumerUser, password)), nil
 }
 
 // urlOf is the AMQP URL of the demo's vhost for a user.
@@ -136,31 +139,31 @@ func (b *broker) urlOf(user *url.Userinfo) string {
 	return u.String()
 }
 
-// tamper recreates a hold queue with another TTL, as an operator might in the management UI.
-func (b *broker) tamper(ctx context.Context, vhost, queue string, ttl int) error {
-	at := "queues/" + url.PathEscape(vhost) + "/" + queue
+// recreateWithTTL recreates a hold queue with another TTL, as an operator might in the management UI.
+func (b *broker) recreateWithTTL(ctx context.Context, vhost, queue string, ttl int) error {
+	queuePath := "queues/" + url.PathEscape(vhost) + "/" + queue
 	var live struct {
 		Arguments map[string]any `json:"arguments"`
 	}
-	if err := b.request(ctx, http.MethodGet, at, nil, &live); err != nil {
+	if err := b.request(ctx, http.MethodGet, queuePath, nil, &live); err != nil {
 		return err
 	}
-	before := live.Arguments["x-message-ttl"]
+	oldTTL := live.Arguments["x-message-ttl"]
 	live.Arguments["x-message-ttl"] = ttl
-	fmt.Printf("%s: x-message-ttl %v -> %d\n", queue, before, ttl)
+	fmt.Printf("%s: x-message-ttl %v -> %d\n", queue, oldTTL, ttl)
 	for _, step := range []struct {
 		method, path string
 		body         any
 	}{
-		{http.MethodDelete, at, nil},
-		{http.MethodPut, at, map[string]any{"durable": true, "arguments": live.Arguments}},
+		{http.MethodDelete, queuePath, nil},
+		{http.MethodPut, queuePath, map[string]any{"durable": true, "arguments": live.Arguments}},
 		{http.MethodPost, "bindings/" + url.PathEscape(vhost) + "/e/orders-retry/q/" + queue, map[string]any{"routing_key": queue}},
 	} {
 		if err := b.request(ctx, step.method, step.path, step.body, nil); err != nil {
 			return err
 		}
 	}
-	return b.awaitCounts(ctx, at)
+	return b.awaitCounts(ctx, queuePath)
 }
 
 // awaitCounts waits until the management API reports the message count of a new queue, which takes a few seconds. Until
@@ -183,7 +186,7 @@ func (b *broker) awaitCounts(ctx context.Context, queuePath string) error {
 }
 
 // request sends a request to the management API.
-func (b *broker) request(ctx context.Context, method, path string, body, answer any) error {
+func (b *broker) request(ctx context.Context, method, path string, body, response any) error {
 	var payload io.Reader
 	if body != nil {
 		text, err := json.Marshal(body)
@@ -209,8 +212,8 @@ func (b *broker) request(ctx context.Context, method, path string, body, answer 
 	if resp.StatusCode >= 300 && (method != http.MethodDelete || resp.StatusCode != http.StatusNotFound) {
 		return fmt.Errorf("%s /api/%s: %s: %s", method, path, resp.Status, text)
 	}
-	if answer == nil {
+	if response == nil {
 		return nil
 	}
-	return json.Unmarshal(text, answer)
+	return json.Unmarshal(text, response)
 }

@@ -16,17 +16,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-// order is the body of the demo's messages.
+// order is the body of the demo's messages. Wish tells the handler which outcome to return.
 type order struct {
 	Wish string `json:"wish"`
 }
 
-// story is a message of the demo and how it is expected to end.
-type story struct {
-	id, body, ends string
+// sampleMessage is a message of the demo and how it is expected to end.
+type sampleMessage struct {
+	id, body, expectedResult string
 }
 
-var stories = []story{
+var sampleMessages = []sampleMessage{
 	{"ok", `{"wish":"ack"}`, "is handled at once"},
 	{"flaky", `{"wish":"fail twice"}`, "fails twice, then succeeds"},
 	{"hopeless", `{"wish":"fail"}`, "always fails: dead-lettered after three retries"},
@@ -37,8 +37,8 @@ var stories = []story{
 
 // handler returns the outcome that the order asks for. It counts deferrals, because the broker does not.
 type handler struct {
-	mu       sync.Mutex
-	deferred map[string]int
+	mu             sync.Mutex
+	deferralCounts map[string]int
 }
 
 func (h *handler) handle(_ context.Context, o order, msg *redeliver.Message) redeliver.Outcome {
@@ -52,7 +52,8 @@ func (h *handler) handle(_ context.Context, o order, msg *redeliver.Message) red
 	case "defer twice":
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.deferred[msg.ID]++; h.deferred[msg.ID] <= 2 {
+		h.deferralCounts[msg.ID]++
+		if h.deferralCounts[msg.ID] <= 2 {
 			return redeliver.Defer()
 		}
 	case "reject":
@@ -61,7 +62,7 @@ func (h *handler) handle(_ context.Context, o order, msg *redeliver.Message) red
 	return redeliver.Ack()
 }
 
-// consume publishes the stories, consumes until each is settled, and counts the messages in each queue.
+// consume publishes the sample messages, consumes until each is settled, and counts the messages in each queue.
 func consume(ctx context.Context, b *broker, consumerURL string, manifest redeliver.Manifest) error {
 	conn, err := amqp.DialConfig(b.urlOf(url.UserPassword(b.username, b.password)), amqp.Config{Heartbeat: 10 * time.Second})
 	if err != nil {
@@ -77,8 +78,8 @@ func consume(ctx context.Context, b *broker, consumerURL string, manifest redeli
 	}
 
 	start := time.Now()
-	ended := make(chan struct{}, len(stories))
-	h := &handler{deferred: map[string]int{}}
+	settlements := make(chan struct{}, len(sampleMessages))
+	h := &handler{deferralCounts: map[string]int{}}
 	consumer, err := rabbitmq.Open(ctx, rabbitmq.Config{
 		URL: consumerURL, Manifest: manifest, Handler: redeliver.JSON(h.handle),
 		Consumer: redeliver.Config{
@@ -90,7 +91,7 @@ func consume(ctx context.Context, b *broker, consumerURL string, manifest redeli
 				demo.Tell(start, e.Message.ID, e)
 				switch e.Kind {
 				case redeliver.EventAcked, redeliver.EventDeadLettered, redeliver.EventParked:
-					ended <- struct{}{}
+					settlements <- struct{}{}
 				}
 			},
 		},
@@ -98,13 +99,13 @@ func consume(ctx context.Context, b *broker, consumerURL string, manifest redeli
 	if err != nil {
 		return err
 	}
-	running, stop := context.WithCancel(ctx)
+	runCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	done := make(chan error, 1)
-	go func() { done <- consumer.Run(running) }()
-	for range stories {
+	go func() { done <- consumer.Run(runCtx) }()
+	for range sampleMessages {
 		select {
-		case <-ended:
+		case <-settlements:
 		case err := <-done:
 			return errors.Join(errors.New("the consumer stopped early"), err)
 		case <-time.After(time.Minute):
@@ -115,13 +116,13 @@ func consume(ctx context.Context, b *broker, consumerURL string, manifest redeli
 	if err := <-done; err != nil {
 		return err
 	}
-	if err := count(ctx, ch); err != nil {
+	if err := awaitDepths(ctx, ch); err != nil {
 		return err
 	}
 	return showDead(ctx, b, manifest)
 }
 
-// showDead prints what each dead letter records. A dry run leaves them in their queue.
+// showDead prints the routing key, attempts and reason of each dead letter. A dry run leaves them in their queue.
 func showDead(ctx context.Context, b *broker, manifest redeliver.Manifest) error {
 	fmt.Println()
 	cfg := rabbitmq.Config{
@@ -138,8 +139,8 @@ func publish(ctx context.Context, ch *amqp.Channel) error {
 	if err := ch.Confirm(false); err != nil {
 		return err
 	}
-	for _, s := range stories {
-		fmt.Printf("publish %-11s %-24s %s\n", s.id, s.body, s.ends)
+	for _, s := range sampleMessages {
+		fmt.Printf("publish %-11s %-24s %s\n", s.id, s.body, s.expectedResult)
 		confirmation, err := ch.PublishWithDeferredConfirmWithContext(ctx, "shop.events", "order.placed", true, false, amqp.Publishing{
 			MessageId: s.id, Body: []byte(s.body), ContentType: "application/json", DeliveryMode: amqp.Persistent, Timestamp: time.Now(),
 		})
@@ -154,8 +155,8 @@ func publish(ctx context.Context, ch *amqp.Channel) error {
 	return nil
 }
 
-// count waits until each queue has the expected number of messages: the last ones may still be in flight.
-func count(ctx context.Context, ch *amqp.Channel) error {
+// awaitDepths waits until each queue has the expected number of messages: the last ones may still be in flight.
+func awaitDepths(ctx context.Context, ch *amqp.Channel) error {
 	fmt.Println()
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()

@@ -16,20 +16,21 @@ import (
 
 const newDelays = `["100ms", "1s", "2s"]`
 
-// changeDelays applies other delays while a consumer follows the manifest, and shows a message that gets them.
+// changeDelays applies new retry delays while a consumer polls the manifest for changes. It then publishes a failing
+// message to show the new delays.
 func changeDelays(ctx context.Context, b *broker, ws *demo.Workspace, consumerURL string, m redeliver.Manifest) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
 	defer cancel()
-	var applied atomic.Pointer[redeliver.Manifest] // a service would read a file or a parameter
-	applied.Store(&m)
-	source := func(context.Context) ([]byte, error) { return applied.Load().Bytes(), nil }
-	followed, err := redeliver.FollowManifest(ctx, source, time.Second)
+	var latestManifest atomic.Pointer[redeliver.Manifest] // a service would read a file or a parameter
+	latestManifest.Store(&m)
+	source := func(context.Context) ([]byte, error) { return latestManifest.Load().Bytes(), nil }
+	followedManifest, err := redeliver.FollowManifest(ctx, source, time.Second)
 	if err != nil {
 		return err
 	}
 	start := time.Now()
 	consumer, err := rabbitmq.Open(ctx, rabbitmq.Config{
-		URL: consumerURL, Manifest: followed, Handler: redeliver.JSON(new(handler).handle),
+		URL: consumerURL, Manifest: followedManifest, Handler: redeliver.JSON(new(handler).handle),
 		Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e redeliver.Event) {
 			if e.Message != nil {
 				demo.Tell(start, e.Message.ID, e)
@@ -47,24 +48,24 @@ func changeDelays(ctx context.Context, b *broker, ws *demo.Workspace, consumerUR
 	if err := ws.Run(ctx, "apply", "-input=false", "-auto-approve"); err != nil {
 		return err
 	}
-	next, _, err := outputs(ctx, ws)
+	newManifest, _, err := readOutputs(ctx, ws)
 	if err != nil {
 		return err
 	}
-	applied.Store(&next)
-	if err := await(ctx, func() bool { return consumer.Health().Policy == next.Policy() }); err != nil {
+	latestManifest.Store(&newManifest)
+	if err := await(ctx, func() bool { return consumer.Health().Policy == newManifest.Policy() }); err != nil {
 		return fmt.Errorf("waiting for the new policy: %w", err)
 	}
-	fmt.Printf("the consumer runs policy %s, without a restart\n\n", next.Policy())
-	if err := publishFlaky(ctx, b, next); err != nil {
+	fmt.Printf("the consumer runs policy %s, without a restart\n\n", newManifest.Policy())
+	if err := publishFlaky(ctx, b, newManifest); err != nil {
 		return err
 	}
 	return errors.Join(await(ctx, func() bool { return consumer.Stats().Acked > 0 }), consumer.Close())
 }
 
 func publishFlaky(ctx context.Context, b *broker, m redeliver.Manifest) error {
-	admin := b.urlOf(url.UserPassword(b.username, b.password))
-	publisher, err := rabbitmq.OpenPublisher(ctx, rabbitmq.Config{URL: admin, Manifest: m})
+	adminURL := b.urlOf(url.UserPassword(b.username, b.password))
+	publisher, err := rabbitmq.OpenPublisher(ctx, rabbitmq.Config{URL: adminURL, Manifest: m})
 	if err != nil {
 		return err
 	}
@@ -74,8 +75,8 @@ func publishFlaky(ctx context.Context, b *broker, m redeliver.Manifest) error {
 	})
 }
 
-func await(ctx context.Context, holds func() bool) error {
-	for ctx.Err() == nil && !holds() {
+func await(ctx context.Context, condition func() bool) error {
+	for ctx.Err() == nil && !condition() {
 		time.Sleep(50 * time.Millisecond)
 	}
 	return ctx.Err()

@@ -47,14 +47,14 @@ func run(ctx context.Context) (err error) {
 	if err := ws.Show(ctx, "apply", "plan"); err != nil {
 		return err
 	}
-	manifest, permissions, err := outputs(ctx, ws)
+	manifest, permissions, err := readOutputs(ctx, ws)
 	if err != nil {
 		return err
 	}
 
 	demo.Heading("3. A consumer handles messages with access to one queue and one exchange")
 	fmt.Printf("consumer permissions: configure=%s  write=%s  read=%s\n\n", permissions.Configure, permissions.Write, permissions.Read)
-	url, err := b.consumerURL(ctx, permissions)
+	url, err := b.createConsumerUser(ctx, permissions)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func run(ctx context.Context) (err error) {
 	}
 
 	demo.Heading("6. An operator recreates a hold queue with another x-message-ttl")
-	if err := b.tamper(ctx, manifest.VHost(), "orders-hold-1s", 1500); err != nil {
+	if err := b.recreateWithTTL(ctx, manifest.VHost(), "orders-hold-1s", 1500); err != nil {
 		return err
 	}
 	if err := ws.Show(ctx, "plan"); err != nil {
@@ -89,8 +89,8 @@ type permissions struct {
 	Read      string `json:"read"`
 }
 
-// outputs reads what the applied configuration computed for the consumer.
-func outputs(ctx context.Context, ws *demo.Workspace) (redeliver.Manifest, permissions, error) {
+// readOutputs reads the manifest and the consumer's permissions from Terraform's outputs.
+func readOutputs(ctx context.Context, ws *demo.Workspace) (redeliver.Manifest, permissions, error) {
 	var outputs struct {
 		Manifest struct {
 			Value string `json:"value"`

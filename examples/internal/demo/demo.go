@@ -1,4 +1,4 @@
-// Package demo has what the demos share: a main function that cleans up after
+// Package demo has the demos' shared code: a main function that cleans up after
 // an interrupt, and a Terraform working directory with the provider built from
 // this repository.
 package demo
@@ -18,12 +18,12 @@ import (
 func Main(run func(ctx context.Context) error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx)
-	interrupted := ctx.Err() != nil
+	wasInterrupted := ctx.Err() != nil
 	stop()
 	switch {
 	case err == nil:
 		return
-	case !interrupted:
+	case !wasInterrupted:
 		fmt.Fprintln(os.Stderr, "\ndemo:", err)
 	case errors.As(err, new(cleanupError)):
 		fmt.Fprintln(os.Stderr, "\ndemo: interrupted, and cleanup failed:", err)
@@ -33,17 +33,17 @@ func Main(run func(ctx context.Context) error) {
 	os.Exit(1)
 }
 
-// cleanupError says that something the demonstration made is still there.
+// cleanupError means that the demo could not remove something that it created.
 type cleanupError struct{ error }
 
-// CleanUp adds to err what went wrong while something was removed.
+// CleanUp calls remove and joins its error, if any, to *err.
 func CleanUp(err *error, remove func() error) {
-	if failed := remove(); failed != nil {
-		*err = errors.Join(*err, cleanupError{fmt.Errorf("cleaning up: %w", failed)})
+	if removeErr := remove(); removeErr != nil {
+		*err = errors.Join(*err, cleanupError{fmt.Errorf("cleaning up: %w", removeErr)})
 	}
 }
 
-// Heading begins a part of the demonstration.
+// Heading prints the title of a part of the demonstration.
 func Heading(text string) {
 	fmt.Printf("\n%s\n%s\n", text, strings.Repeat("-", len(text)))
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Tell prints what happened to a message.
+// Tell prints a consumer's event for a message, with the time since start.
 func Tell(start time.Time, name string, e redeliver.Event) {
 	fmt.Printf("%7.3fs  %-11s attempt %d  %s\n", time.Since(start).Seconds(), name, e.Message.Attempt(), describe(e))
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Stream is the demo of a broker whose retries wait in a stream. The functions are those of the broker's package.
+// Stream is the demo for NATS, Redis and Kafka. OpenPublisher, Open and HandleDead wrap the functions of the same names
+// in the broker's package.
 type Stream struct {
 	// Example is the directory below examples/ to apply, and Env tells the provider where the server is.
 	Example string
@@ -29,7 +30,7 @@ type Stream struct {
 }
 
 // orders are the demo's messages. The last three become dead letters.
-var orders = []struct{ id, body, ends string }{
+var orders = []struct{ id, body, expectedResult string }{
 	{"ok", `{"wish":"ack"}`, "is handled at once"},
 	{"flaky", `{"wish":"fail twice"}`, "fails twice, then succeeds"},
 	{"early", `{"wish":"defer once"}`, "is deferred once, which uses no retry"},
@@ -122,7 +123,7 @@ func (s Stream) publish(ctx context.Context, url string, m redeliver.Manifest) e
 	}
 	var messages []redeliver.Outgoing
 	for _, o := range orders {
-		fmt.Printf("publish %-11s %-24s %s\n", o.id, o.body, o.ends)
+		fmt.Printf("publish %-11s %-24s %s\n", o.id, o.body, o.expectedResult)
 		messages = append(messages, redeliver.Outgoing{ID: o.id, Body: []byte(o.body)})
 	}
 	fmt.Println()
@@ -130,12 +131,12 @@ func (s Stream) publish(ctx context.Context, url string, m redeliver.Manifest) e
 }
 
 func (s Stream) consume(ctx context.Context, url string, m redeliver.Manifest) error {
-	var deferred atomic.Bool
+	var wasDeferred atomic.Bool
 	handler := redeliver.JSON(func(_ context.Context, order struct{ Wish string }, msg *redeliver.Message) redeliver.Outcome {
 		switch {
 		case order.Wish == "fail", order.Wish == "fail twice" && msg.RetryCount < 2:
 			return redeliver.Retry(errors.New("the payment service timed out"))
-		case order.Wish == "defer once" && !deferred.Swap(true):
+		case order.Wish == "defer once" && !wasDeferred.Swap(true):
 			return redeliver.Defer()
 		case order.Wish == "reject":
 			return redeliver.Reject(errors.New("the article does not exist"))
@@ -157,29 +158,31 @@ func (s Stream) handleDead(ctx context.Context, url string, m redeliver.Manifest
 }
 
 // runUntil runs a consumer until it has acked or dead-lettered n messages.
-func runUntil(ctx context.Context, n int, tell func(redeliver.Event), open func(redeliver.Config) (redeliver.Runner, error)) error {
+func runUntil(
+	ctx context.Context, n int, onEvent func(redeliver.Event), open func(redeliver.Config) (redeliver.Runner, error),
+) error {
 	ctx, stop := context.WithTimeout(ctx, 2*time.Minute)
 	defer stop()
-	var settled atomic.Int64
+	var settledCount atomic.Int64
 	consumer, err := open(redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e redeliver.Event) {
 		if e.Message == nil {
 			return
 		}
-		tell(e)
-		if (e.Kind == redeliver.EventAcked || e.Kind == redeliver.EventDeadLettered) && settled.Add(1) == int64(n) {
+		onEvent(e)
+		if (e.Kind == redeliver.EventAcked || e.Kind == redeliver.EventDeadLettered) && settledCount.Add(1) == int64(n) {
 			stop()
 		}
 	}})
 	if err == nil {
 		err = consumer.Run(ctx)
 	}
-	if err == nil && settled.Load() < int64(n) {
-		err = fmt.Errorf("only %d of %d messages were settled: %w", settled.Load(), n, ctx.Err())
+	if err == nil && settledCount.Load() < int64(n) {
+		err = fmt.Errorf("only %d of %d messages were settled: %w", settledCount.Load(), n, ctx.Err())
 	}
 	return err
 }
 
-// Only returns the variables that set one setting of a broker, and clear the user's own ones.
+// Only returns environment variables that clear every inherited variable with this prefix, and set one setting.
 func Only(prefix, setting, value string) []string {
 	var env []string
 	for _, variable := range os.Environ() {

@@ -18,10 +18,10 @@ import (
 // CLI is the Terraform or OpenTofu that a demonstration drives.
 type CLI struct{ Name, Path string }
 
-// FindCLI finds it, or builds one, which takes minutes: see scripts/terraform.sh.
+// FindCLI finds Terraform or OpenTofu, or else builds OpenTofu, which takes minutes: see scripts/terraform.sh.
 func FindCLI(ctx context.Context) (CLI, error) {
 	cmd := exec.CommandContext(ctx, "scripts/terraform.sh")
-	// The script's children end with it.
+	// A process group lets Cancel stop the script's children too.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.Stderr = os.Stderr
@@ -60,7 +60,7 @@ func New(ctx context.Context, c CLI, example string, env ...string) (*Workspace,
 	return ws, nil
 }
 
-// Close removes it. What was applied stays.
+// Close removes the workspace's directory. It does not destroy the applied resources.
 func (ws *Workspace) Close() error { return os.RemoveAll(ws.root) }
 
 // SetVariable sets an input variable for all later commands.
@@ -87,11 +87,12 @@ func (ws *Workspace) prepare(ctx context.Context, example string) error {
 		return err
 	}
 	for _, registry := range []string{"registry.terraform.io", "registry.opentofu.org"} {
-		home := filepath.Join(mirror, registry, "redeliver", "redeliver", providerVersion, runtime.GOOS+"_"+runtime.GOARCH)
-		if err := os.MkdirAll(home, 0o700); err != nil {
+		pluginDir := filepath.Join(mirror, registry, "redeliver", "redeliver", providerVersion,
+			runtime.GOOS+"_"+runtime.GOARCH)
+		if err := os.MkdirAll(pluginDir, 0o700); err != nil {
 			return err
 		}
-		if err := os.Link(binary, filepath.Join(home, filepath.Base(binary))); err != nil {
+		if err := os.Link(binary, filepath.Join(pluginDir, filepath.Base(binary))); err != nil {
 			return err
 		}
 	}
@@ -101,10 +102,11 @@ func (ws *Workspace) prepare(ctx context.Context, example string) error {
 	return ws.Run(ctx, "init", "-input=false", "-no-color")
 }
 
-// Show runs a command of the CLI and shows what it prints, up to its outputs: the manifest among them is long.
+// Show runs a command of the CLI and prints its output. It omits the "Outputs:" section, because the manifest is long.
 func (ws *Workspace) Show(ctx context.Context, command string, args ...string) error {
 	args = append([]string{command, "-input=false"}, args...)
-	if terminal, err := os.Stdout.Stat(); err != nil || terminal.Mode()&os.ModeCharDevice == 0 || os.Getenv("NO_COLOR") != "" {
+	stdoutInfo, err := os.Stdout.Stat()
+	if err != nil || stdoutInfo.Mode()&os.ModeCharDevice == 0 || os.Getenv("NO_COLOR") != "" {
 		args = append(args, "-no-color")
 	}
 	fmt.Printf("$ %s %s\n", ws.cli.Name, strings.Join(args, " "))
@@ -117,9 +119,10 @@ func (ws *Workspace) Show(ctx context.Context, command string, args ...string) e
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	shown := true
+	isBeforeOutputs := true
 	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if shown = shown && !strings.HasSuffix(lines.Text(), "Outputs:"); shown {
+		isBeforeOutputs = isBeforeOutputs && !strings.HasSuffix(lines.Text(), "Outputs:")
+		if isBeforeOutputs {
 			fmt.Println(lines.Text())
 		}
 	}
@@ -129,12 +132,12 @@ func (ws *Workspace) Show(ctx context.Context, command string, args ...string) e
 	return nil
 }
 
-// Run runs a command of the CLI, and shows what it printed only if it failed.
+// Run runs a command of the CLI, and includes its output in the error if it fails.
 func (ws *Workspace) Run(ctx context.Context, args ...string) error {
 	return ws.run(ctx, ws.dir(), ws.cli.Path, args...)
 }
 
-// run runs a command and shows what it printed only if it failed.
+// run runs a command and includes its output in the error if it fails.
 func (ws *Workspace) run(ctx context.Context, dir, name string, args ...string) error {
 	if out, err := ws.command(ctx, dir, name, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, out)
@@ -145,18 +148,18 @@ func (ws *Workspace) run(ctx context.Context, dir, name string, args ...string) 
 func (ws *Workspace) command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir, cmd.Env = dir, ws.env
-	// Ctrl-C reaches every process of the terminal's group: the command is told once, by Cancel.
+	// A separate process group keeps the terminal's Ctrl-C from the command, so that only Cancel interrupts it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 20 * time.Second
 	return cmd
 }
 
-// Outputs reads the outputs of what was applied: into is a pointer to a struct with a field for each that is wanted.
-func (ws *Workspace) Outputs(ctx context.Context, into any) error {
+// Outputs decodes Terraform's outputs into target, a pointer to a struct with a field for each wanted output.
+func (ws *Workspace) Outputs(ctx context.Context, target any) error {
 	text, err := ws.command(ctx, ws.dir(), ws.cli.Path, "output", "-json", "-no-color").Output()
 	if err != nil {
 		return fmt.Errorf("%s output: %w", ws.cli.Name, err)
 	}
-	return json.Unmarshal(text, into)
+	return json.Unmarshal(text, target)
 }
