@@ -7,45 +7,44 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// attempts are the spans of messages that will come again, by message id: a
-// message that waits in place comes back as it was published, and where its
-// producer sent no trace context nothing else connects its attempts. They are the
-// latest ones of this process, and no more than attemptsKept of each generation.
-type attempts struct {
-	some       atomic.Bool // there is one, so that most messages need no lock
-	mu         sync.Mutex
-	young, old map[string]trace.SpanContext
+// attemptSpans remembers, by message id, the last span of each message that will be retried. A message that is retried
+// in place keeps its original headers. If the producer sent no trace context, nothing else connects its attempts. Two
+// maps bound the memory: when current has maxSpansPerMap entries, it replaces previous.
+type attemptSpans struct {
+	hasSpans          atomic.Bool // lets take skip the lock while both maps are empty
+	mu                sync.Mutex
+	current, previous map[string]trace.SpanContext
 }
 
-const attemptsKept = 4096
+const maxSpansPerMap = 4096
 
-// keep remembers the span of an attempt that another one follows on.
-func (a *attempts) keep(id string, span trace.SpanContext) {
+// store remembers the span of an attempt that will be followed by another attempt.
+func (a *attemptSpans) store(id string, span trace.SpanContext) {
 	if id == "" || !span.IsValid() {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.young == nil || len(a.young) >= attemptsKept {
-		a.old, a.young = a.young, make(map[string]trace.SpanContext)
+	if a.current == nil || len(a.current) >= maxSpansPerMap {
+		a.previous, a.current = a.current, make(map[string]trace.SpanContext)
 	}
-	a.young[id] = span
-	a.some.Store(true)
+	a.current[id] = span
+	a.hasSpans.Store(true)
 }
 
-// take is the span of the attempt before; it is forgotten.
-func (a *attempts) take(id string) trace.SpanContext {
-	if id == "" || !a.some.Load() {
+// take removes and returns the span of the message's previous attempt. It is invalid if there is none.
+func (a *attemptSpans) take(id string) trace.SpanContext {
+	if id == "" || !a.hasSpans.Load() {
 		return trace.SpanContext{}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	span, ok := a.young[id]
+	span, ok := a.current[id]
 	if !ok {
-		span = a.old[id]
+		span = a.previous[id]
 	}
-	delete(a.young, id)
-	delete(a.old, id)
-	a.some.Store(len(a.young)+len(a.old) > 0)
+	delete(a.current, id)
+	delete(a.previous, id)
+	a.hasSpans.Store(len(a.current)+len(a.previous) > 0)
 	return span
 }

@@ -6,8 +6,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// errorType is the kind of the error that an outcome stands for; empty where it
-// is none.
+// errorType returns the error.type attribute for an outcome, or "" if the outcome is not a failure.
 func errorType(o redeliver.Outcome) string {
 	switch o.Kind() {
 	case redeliver.OutcomeAck, redeliver.OutcomeDefer:

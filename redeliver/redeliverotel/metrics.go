@@ -13,11 +13,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// metrics are the instruments, and the series that are reported with them: one
-// for each queue that was consumed since the process started.
+// metrics holds the instruments, and one series for each queue that was consumed since the process started.
 type metrics struct {
 	duration               metric.Float64Histogram
-	counters               []metric.Int64ObservableCounter // as the table
+	counters               []metric.Int64ObservableCounter // in the order of statmetrics.Counters
 	setAsideFailed         metric.Int64ObservableCounter
 	gauges                 []metric.Int64ObservableUpDownCounter
 	health, policy, paused metric.Int64ObservableGauge
@@ -36,13 +35,14 @@ func newMetrics(meter metric.Meter) (*metrics, error) {
 		metric.WithExplicitBucketBoundaries(statmetrics.DurationBounds[:]...)); err != nil {
 		return nil, err
 	}
-	var observed []metric.Observable
+	var instruments []metric.Observable
 	for _, c := range statmetrics.Counters {
-		made, err := meter.Int64ObservableCounter(c.Name, metric.WithUnit(c.Unit), metric.WithDescription(c.Description))
+		instrument, err := meter.Int64ObservableCounter(c.Name, metric.WithUnit(c.Unit),
+			metric.WithDescription(c.Description))
 		if err != nil {
 			return nil, err
 		}
-		m.counters, observed = append(m.counters, made), append(observed, made)
+		m.counters, instruments = append(m.counters, instrument), append(instruments, instrument)
 	}
 	if m.setAsideFailed, err = meter.Int64ObservableCounter("redeliver.set_aside_failed",
 		metric.WithUnit(statmetrics.Message),
@@ -50,12 +50,12 @@ func newMetrics(meter metric.Meter) (*metrics, error) {
 		return nil, err
 	}
 	for _, g := range statmetrics.Gauges {
-		made, err := meter.Int64ObservableUpDownCounter(g.Name, metric.WithUnit(g.Unit),
+		instrument, err := meter.Int64ObservableUpDownCounter(g.Name, metric.WithUnit(g.Unit),
 			metric.WithDescription(g.Description))
 		if err != nil {
 			return nil, err
 		}
-		m.gauges, observed = append(m.gauges, made), append(observed, made)
+		m.gauges, instruments = append(m.gauges, instrument), append(instruments, instrument)
 	}
 	if m.health, err = meter.Int64ObservableGauge("redeliver.health", metric.WithUnit("1"),
 		metric.WithDescription("Consumer health: 0 ok, 1 degraded, 2 down.")); err != nil {
@@ -69,56 +69,55 @@ func newMetrics(meter metric.Meter) (*metrics, error) {
 		metric.WithDescription(statmetrics.PausedDescription)); err != nil {
 		return nil, err
 	}
-	observed = append(observed, m.setAsideFailed, m.health, m.policy, m.paused)
-	_, err = meter.RegisterCallback(m.observe, observed...)
+	instruments = append(instruments, m.setAsideFailed, m.health, m.policy, m.paused)
+	_, err = meter.RegisterCallback(m.observe, instruments...)
 	return m, err
 }
 
 // watch adds a consumer to the series of its queue.
 func (m *metrics) watch(p *probe) {
-	c := p.watched
+	c := p.consumer
 	key := seriesKey{c.System, c.VHost, c.Topic, c.Queue}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.series[key] == nil {
-		m.series[key] = m.newSeries(append(place(c), system(c), semconv.MessagingDestinationName(c.Queue))...)
+		m.series[key] = m.newSeries(append(topicAttributes(c), systemAttribute(c),
+			semconv.MessagingDestinationName(c.Queue))...)
 	}
 	p.series = m.series[key]
-	p.series.live = append(p.series.live, p)
+	p.series.openProbes = append(p.series.openProbes, p)
 }
 
-// forget takes a consumer that has ended out of its series. What it counted
-// stays: a counter that vanished before its last collection would lose what was
-// counted in between, and one that started again from zero would be a reset.
-func (m *metrics) forget(p *probe) {
-	stats := p.watched.Stats()
+// unwatch removes a closed consumer from its series, but keeps its counts. Otherwise the counts since the last
+// collection would be lost, and the queue's next consumer would look like a counter reset.
+func (m *metrics) unwatch(p *probe) {
+	stats := p.consumer.Stats()
 	stats.Held, stats.Running, stats.InFlight, stats.LastDeliveries = 0, 0, 0, 0
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := p.series
-	s.live = slices.DeleteFunc(s.live, func(other *probe) bool { return other == p })
-	s.ended = s.ended.Add(stats)
+	s.openProbes = slices.DeleteFunc(s.openProbes, func(other *probe) bool { return other == p })
+	s.closedStats = s.closedStats.Add(stats)
 }
 
-// observe reports every series. It is called by each reader of the provider,
-// from goroutines of theirs.
+// observe reports every series. Each reader of the MeterProvider calls it, possibly concurrently.
 func (m *metrics) observe(_ context.Context, o metric.Observer) error {
-	type copied struct {
+	type snapshot struct {
 		*series
-		stats redeliver.Stats
-		live  []*probe
+		stats  redeliver.Stats
+		probes []*probe
 	}
 	m.mu.Lock()
-	all := make([]copied, 0, len(m.series))
+	snapshots := make([]snapshot, 0, len(m.series))
 	for _, s := range m.series {
-		all = append(all, copied{s, s.ended, slices.Clone(s.live)})
+		snapshots = append(snapshots, snapshot{s, s.closedStats, slices.Clone(s.openProbes)})
 	}
-	m.mu.Unlock() // consumers are asked without it: they have locks of their own
-	for _, s := range all {
+	m.mu.Unlock() // Stats and Health take the consumers' own locks, so call them without m.mu
+	for _, s := range snapshots {
 		level, paused := 0, int64(0)
-		for _, p := range s.live {
-			s.stats = s.stats.Add(p.watched.Stats())
-			h := p.watched.Health()
+		for _, p := range s.probes {
+			s.stats = s.stats.Add(p.consumer.Stats())
+			h := p.consumer.Health()
 			level = max(level, h.Status.Level())
 			if h.Paused {
 				paused = 1
@@ -126,16 +125,16 @@ func (m *metrics) observe(_ context.Context, o metric.Observer) error {
 			o.ObserveInt64(m.policy, 1, s.attributes, metric.WithAttributes(attribute.String("redeliver.policy", h.Policy)))
 		}
 		for i, c := range statmetrics.Counters {
-			with := s.attributes
-			if i == 0 {
-				with = s.consumed
+			attrs := s.attributes
+			if i == 0 { // messaging.client.consumed.messages
+				attrs = s.consumedAttrs
 			}
-			o.ObserveInt64(m.counters[i], signed(c.Value(&s.stats)), with)
+			o.ObserveInt64(m.counters[i], clampToInt64(c.Value(&s.stats)), attrs)
 		}
 		for target, n := range s.stats.SetAsideFailures {
-			o.ObserveInt64(m.setAsideFailed, signed(n), s.attributes, metric.WithAttributes(targetKey.String(target)))
+			o.ObserveInt64(m.setAsideFailed, clampToInt64(n), s.attributes, metric.WithAttributes(targetKey.String(target)))
 		}
-		if len(s.live) > 0 {
+		if len(s.probes) > 0 {
 			for i, g := range statmetrics.Gauges {
 				o.ObserveInt64(m.gauges[i], int64(g.Value(&s.stats)), s.attributes)
 			}

@@ -14,23 +14,23 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// probe follows the messages of one consumer.
+// probe records spans and metrics for the messages of one consumer.
 type probe struct {
-	watched redeliver.Watched
-	common  [4]attribute.KeyValue // of all spans
+	consumer    redeliver.Watched
+	commonAttrs [4]attribute.KeyValue // set on every span
 	// routingKey is the attribute for a message's routing key; "" if the broker has none.
 	routingKey attribute.Key
 
-	tracer     trace.Tracer // nil: off
-	propagator propagation.TextMapPropagator
-	newTrace   bool
-	spanName   string
-	start      []trace.SpanStartOption
-	attempts   attempts
+	tracer       trace.Tracer // nil if tracing is off
+	propagator   propagation.TextMapPropagator
+	newTrace     bool
+	spanName     string
+	startOptions []trace.SpanStartOption
+	attempts     attemptSpans
 
-	metrics *metrics // nil: off
-	series  *series
-	closed  sync.Once
+	metrics   *metrics // nil if metrics are off
+	series    *series
+	closeOnce sync.Once
 }
 
 var _ redeliver.Probe = (*probe)(nil)
@@ -40,44 +40,46 @@ func (p *probe) Begin(ctx context.Context, msg *redeliver.Message) context.Conte
 	if p.tracer == nil {
 		return ctx
 	}
-	around := trace.SpanContextFromContext(ctx) // of the context that the consumer runs with
+	outerSpan := trace.SpanContextFromContext(ctx) // from the context that the consumer runs with
 	if len(msg.Headers) > 0 {
 		ctx = p.propagator.Extract(ctx, carrier(msg.Headers))
 	}
-	if trace.SpanContextFromContext(ctx).Equal(around) { // the message carries none
-		if before := p.attempts.take(msg.ID); before.IsValid() {
-			ctx = trace.ContextWithSpanContext(ctx, before)
+	if trace.SpanContextFromContext(ctx).Equal(outerSpan) { // the message carries no trace context
+		if previousSpan := p.attempts.take(msg.ID); previousSpan.IsValid() {
+			ctx = trace.ContextWithSpanContext(ctx, previousSpan)
 		}
 	}
 	if p.newTrace {
-		ctx, _ = p.tracer.Start(ctx, p.spanName, p.start[0], trace.WithNewRoot(), trace.WithLinks(trace.LinkFromContext(ctx)))
+		ctx, _ = p.tracer.Start(ctx, p.spanName, p.startOptions[0], trace.WithNewRoot(),
+			trace.WithLinks(trace.LinkFromContext(ctx)))
 		return ctx
 	}
-	ctx, _ = p.tracer.Start(ctx, p.spanName, p.start...)
+	ctx, _ = p.tracer.Start(ctx, p.spanName, p.startOptions...)
 	return ctx
 }
 
 // End ends the span that Begin started, and records how long the handler took.
-func (p *probe) End(ctx context.Context, msg *redeliver.Message, o redeliver.Outcome, took time.Duration) {
-	failure := errorType(o)
+func (p *probe) End(ctx context.Context, msg *redeliver.Message, o redeliver.Outcome, elapsed time.Duration) {
+	errType := errorType(o)
 	if p.metrics != nil {
-		p.series.record(ctx, took, o.Kind(), failure) // before the span ends, which it may be an exemplar of
+		p.series.record(ctx, elapsed, o.Kind(), errType) // first, because an exemplar may refer to the span
 	}
 	if p.tracer == nil {
 		return
 	}
 	span := trace.SpanFromContext(ctx)
 	if span.IsRecording() {
-		p.describe(span, msg, o, failure)
+		p.setSpanAttributes(span, msg, o, errType)
 	}
 	span.End()
-	if comesAgain(o.Kind()) && !trace.SpanContextFromContext(p.propagator.Extract(context.Background(), carrier(msg.Headers))).IsValid() {
-		p.attempts.keep(msg.ID, span.SpanContext())
+	if requestsRedelivery(o.Kind()) &&
+		!trace.SpanContextFromContext(p.propagator.Extract(context.Background(), carrier(msg.Headers))).IsValid() {
+		p.attempts.store(msg.ID, span.SpanContext())
 	}
 }
 
-// comesAgain says that an outcome asks for another attempt.
-func comesAgain(kind redeliver.OutcomeKind) bool {
+// requestsRedelivery reports whether an outcome asks for another attempt.
+func requestsRedelivery(kind redeliver.OutcomeKind) bool {
 	switch kind {
 	case redeliver.OutcomeRetry, redeliver.OutcomeDefer, redeliver.OutcomeNone:
 		return true
@@ -86,20 +88,19 @@ func comesAgain(kind redeliver.OutcomeKind) bool {
 	}
 }
 
-// attributes are buffers for SetAttributes, which copies what it is given.
-var attributes = sync.Pool{New: func() any { return new([maxAttributes]attribute.KeyValue) }}
+// attributeBuffers pools the arguments of SetAttributes, which copies them.
+var attributeBuffers = sync.Pool{New: func() any { return new([maxAttributes]attribute.KeyValue) }}
 
-// maxAttributes is how many attributes describe sets. A span of the SDK that has
-// at most eight costs three allocations less: the ninth and tenth are for
-// messages that were retried and for those that failed.
+// maxAttributes is the most attributes that setSpanAttributes sets. The SDK needs three allocations fewer for a span
+// with at most eight, so the ninth and tenth are set only for retried and failed messages.
 const maxAttributes = 10
 
-// describe sets everything there is to say about a message, at once: each further
-// time would cost an allocation.
-func (p *probe) describe(span trace.Span, msg *redeliver.Message, o redeliver.Outcome, failure string) {
-	buffer, _ := attributes.Get().(*[maxAttributes]attribute.KeyValue)
-	defer attributes.Put(buffer)
-	list := buffer[:copy(buffer[:], p.common[:])]
+// setSpanAttributes sets the span's status and all its attributes. It calls SetAttributes once, because each further
+// call would cost an allocation.
+func (p *probe) setSpanAttributes(span trace.Span, msg *redeliver.Message, o redeliver.Outcome, errType string) {
+	buffer, _ := attributeBuffers.Get().(*[maxAttributes]attribute.KeyValue)
+	defer attributeBuffers.Put(buffer)
+	list := buffer[:copy(buffer[:], p.commonAttrs[:])]
 	list = append(list, semconv.MessagingMessageBodySize(len(msg.Body)), outcomeKey.String(o.Kind().String()))
 	if msg.ID != "" {
 		list = append(list, semconv.MessagingMessageID(msg.ID))
@@ -110,8 +111,8 @@ func (p *probe) describe(span trace.Span, msg *redeliver.Message, o redeliver.Ou
 	if msg.RetryCount > 0 {
 		list = append(list, retryCountKey.Int(msg.RetryCount))
 	}
-	if failure != "" {
-		list = append(list, semconv.ErrorTypeKey.String(failure))
+	if errType != "" {
+		list = append(list, semconv.ErrorTypeKey.String(errType))
 		description := o.Kind().String()
 		if err := o.Err(); err != nil {
 			description = err.Error()
@@ -128,11 +129,11 @@ func (p *probe) Copy(ctx context.Context, _ string, headers map[string]any) {
 	}
 }
 
-// Close takes the consumer's last counts.
+// Close saves the consumer's final counts in its series.
 func (p *probe) Close() {
-	p.closed.Do(func() {
+	p.closeOnce.Do(func() {
 		if p.metrics != nil {
-			p.metrics.forget(p)
+			p.metrics.unwatch(p)
 		}
 	})
 }

@@ -14,11 +14,13 @@ var _ redeliver.PublishTelemetry = (*Telemetry)(nil)
 
 // BeginPublish implements redeliver.PublishTelemetry. It starts a producer span and writes its context to the headers.
 func (t *Telemetry) BeginPublish(ctx context.Context, broker string, msg *redeliver.Message) (end func(error)) {
-	if t.sends == nil {
+	if t.publishTracer == nil {
 		return func(error) {}
 	}
-	ctx, span := t.sends.Start(ctx, "send "+msg.Topic, trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(
-		system(redeliver.Watched{System: broker}), semconv.MessagingDestinationName(msg.Topic), semconv.MessagingOperationName("send"),
+	spanKind := trace.WithSpanKind(trace.SpanKindProducer)
+	ctx, span := t.publishTracer.Start(ctx, "send "+msg.Topic, spanKind, trace.WithAttributes(
+		systemAttribute(redeliver.Watched{System: broker}), semconv.MessagingDestinationName(msg.Topic),
+		semconv.MessagingOperationName("send"),
 		semconv.MessagingOperationTypeSend, semconv.MessagingMessageID(msg.ID), semconv.MessagingMessageBodySize(len(msg.Body)),
 	))
 	t.cfg.Propagator.Inject(ctx, carrier(msg.Headers))

@@ -12,67 +12,71 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// series is what is reported about one queue, whichever consumers it has and had.
+// series holds the metric state of one queue, across all its current and past consumers.
 type series struct {
-	duration metric.Float64Histogram
-	common   []attribute.KeyValue
-	// attributes and consumed are the attributes of the counters and gauges, and of the one counter that has one more.
-	attributes, consumed metric.MeasurementOption
+	duration    metric.Float64Histogram
+	commonAttrs []attribute.KeyValue
+	// attributes applies to the counters and gauges. consumedAttrs adds the operation name, for the counter
+	// messaging.client.consumed.messages.
+	attributes, consumedAttrs metric.MeasurementOption
 
-	// ended is what the consumers counted that have ended, and live are the others; metrics.mu guards both.
-	ended redeliver.Stats
-	live  []*probe
+	// closedStats sums the counters of closed consumers, and openProbes has the open consumers. metrics.mu guards both.
+	closedStats redeliver.Stats
+	openProbes  []*probe
 
-	// succeeded has the attributes of the outcomes that are no failures, so that they cost nothing per message; failed
-	// collects those of the failures as they occur.
-	succeeded map[redeliver.OutcomeKind][]metric.RecordOption
-	mu        sync.Mutex
-	failed    map[failure][]metric.RecordOption
+	// successOptions has the precomputed histogram attributes for Ack and Defer, so that they cost nothing per message.
+	// failureOptions caches the attributes of each kind of failure at its first use, and mu guards it.
+	successOptions map[redeliver.OutcomeKind][]metric.RecordOption
+	mu             sync.Mutex
+	failureOptions map[failureKey][]metric.RecordOption
 }
 
-// failure is a kind of outcome with the type of its error: few of them exist.
-type failure struct {
+// failureKey is an outcome kind and an error type. There are few combinations, so the cache stays small.
+type failureKey struct {
 	kind      redeliver.OutcomeKind
 	errorType string
 }
 
-func (m *metrics) newSeries(common ...attribute.KeyValue) *series {
+func (m *metrics) newSeries(commonAttrs ...attribute.KeyValue) *series {
 	s := &series{
-		duration: m.duration, common: common,
-		succeeded: make(map[redeliver.OutcomeKind][]metric.RecordOption), failed: make(map[failure][]metric.RecordOption),
+		duration: m.duration, commonAttrs: commonAttrs,
+		successOptions: make(map[redeliver.OutcomeKind][]metric.RecordOption),
+		failureOptions: make(map[failureKey][]metric.RecordOption),
 	}
-	s.attributes = s.with()
-	s.consumed = s.with(semconv.MessagingOperationName("consume"))
+	s.attributes = s.withAttributes()
+	s.consumedAttrs = s.withAttributes(semconv.MessagingOperationName("consume"))
 	for _, kind := range []redeliver.OutcomeKind{redeliver.OutcomeAck, redeliver.OutcomeDefer} {
-		s.succeeded[kind] = s.processed(kind)
+		s.successOptions[kind] = s.histogramOptions(kind)
 	}
 	return s
 }
 
 // record records how long a handler took.
-func (s *series) record(ctx context.Context, took time.Duration, kind redeliver.OutcomeKind, errorType string) {
-	options, ok := s.succeeded[kind]
+func (s *series) record(ctx context.Context, elapsed time.Duration, kind redeliver.OutcomeKind, errorType string) {
+	options, ok := s.successOptions[kind]
 	if !ok {
-		key := failure{kind, errorType}
+		key := failureKey{kind, errorType}
 		s.mu.Lock()
-		if options, ok = s.failed[key]; !ok {
-			options = s.processed(kind, semconv.ErrorTypeKey.String(errorType))
-			s.failed[key] = options
+		if options, ok = s.failureOptions[key]; !ok {
+			options = s.histogramOptions(kind, semconv.ErrorTypeKey.String(errorType))
+			s.failureOptions[key] = options
 		}
 		s.mu.Unlock()
 	}
-	s.duration.Record(ctx, took.Seconds(), options...)
+	s.duration.Record(ctx, elapsed.Seconds(), options...)
 }
 
-// processed are the attributes of the histogram.
-func (s *series) processed(kind redeliver.OutcomeKind, more ...attribute.KeyValue) []metric.RecordOption {
-	return []metric.RecordOption{s.with(append(more, semconv.MessagingOperationName(operation), semconv.MessagingOperationTypeProcess,
+// histogramOptions returns the histogram's attributes for an outcome.
+func (s *series) histogramOptions(kind redeliver.OutcomeKind, more ...attribute.KeyValue) []metric.RecordOption {
+	return []metric.RecordOption{s.withAttributes(append(more, semconv.MessagingOperationName(operation),
+		semconv.MessagingOperationTypeProcess,
 		outcomeKey.String(kind.String()))...)}
 }
 
-func (s *series) with(more ...attribute.KeyValue) metric.MeasurementOption {
-	return metric.WithAttributeSet(attribute.NewSet(append(append([]attribute.KeyValue(nil), s.common...), more...)...))
+func (s *series) withAttributes(more ...attribute.KeyValue) metric.MeasurementOption {
+	return metric.WithAttributeSet(attribute.NewSet(append(append([]attribute.KeyValue(nil), s.commonAttrs...),
+		more...)...))
 }
 
-// signed is a count as OpenTelemetry has it.
-func signed(n uint64) int64 { return int64(min(n, 1<<63-1)) } //nolint:gosec // it fits
+// clampToInt64 converts a count to the int64 that OpenTelemetry uses.
+func clampToInt64(n uint64) int64 { return int64(min(n, 1<<63-1)) } //nolint:gosec // it fits

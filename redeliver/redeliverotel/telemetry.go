@@ -52,9 +52,9 @@ type Config struct {
 
 // Telemetry is a redeliver.Telemetry and a redeliver.PublishTelemetry.
 type Telemetry struct {
-	cfg     Config
-	metrics *metrics     // nil: off
-	sends   trace.Tracer // for publishers; nil: off
+	cfg           Config
+	metrics       *metrics     // nil if metrics are off
+	publishTracer trace.Tracer // nil if tracing is off
 }
 
 var _ redeliver.Telemetry = (*Telemetry)(nil)
@@ -66,7 +66,7 @@ func New(cfg Config) (*Telemetry, error) {
 	}
 	t := &Telemetry{cfg: cfg}
 	if cfg.TracerProvider != nil {
-		t.sends = cfg.TracerProvider.Tracer(ScopeName, trace.WithSchemaURL(semconv.SchemaURL))
+		t.publishTracer = cfg.TracerProvider.Tracer(ScopeName, trace.WithSchemaURL(semconv.SchemaURL))
 	}
 	if cfg.MeterProvider != nil {
 		m, err := newMetrics(cfg.MeterProvider.Meter(ScopeName, metric.WithSchemaURL(semconv.SchemaURL)))
@@ -80,13 +80,19 @@ func New(cfg Config) (*Telemetry, error) {
 
 // Watch implements redeliver.Telemetry.
 func (t *Telemetry) Watch(c redeliver.Watched) redeliver.Probe {
-	p := &probe{propagator: t.cfg.Propagator, newTrace: t.cfg.NewTrace, metrics: t.metrics, watched: c, routingKey: routingKeys[c.System]}
-	p.common = [4]attribute.KeyValue{system(c), semconv.MessagingDestinationName(c.Queue), semconv.MessagingOperationName(operation), semconv.MessagingOperationTypeProcess}
+	p := &probe{
+		propagator: t.cfg.Propagator, newTrace: t.cfg.NewTrace, metrics: t.metrics, consumer: c,
+		routingKey: routingKeyAttributes[c.System],
+	}
+	p.commonAttrs = [4]attribute.KeyValue{
+		systemAttribute(c), semconv.MessagingDestinationName(c.Queue), semconv.MessagingOperationName(operation),
+		semconv.MessagingOperationTypeProcess,
+	}
 	if t.cfg.TracerProvider != nil {
 		p.tracer = t.cfg.TracerProvider.Tracer(ScopeName, trace.WithSchemaURL(semconv.SchemaURL),
-			trace.WithInstrumentationAttributes(place(c)...))
+			trace.WithInstrumentationAttributes(topicAttributes(c)...))
 		p.spanName = operation + " " + c.Queue
-		p.start = []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindConsumer)}
+		p.startOptions = []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindConsumer)}
 	}
 	if t.metrics != nil {
 		t.metrics.watch(p)
@@ -94,22 +100,22 @@ func (t *Telemetry) Watch(c redeliver.Watched) redeliver.Probe {
 	return p
 }
 
-// What the semantic conventions say about brokers, by the names that manifests give those: what they call the broker, if
-// not the same, and the attribute for a message's routing key, if there is one.
+// Both maps are keyed by the broker's name in manifests. systemAttributes has the messaging.system value, if the
+// semantic conventions use another name. routingKeyAttributes has the attribute for a routing key, if they define one.
 var (
-	systems     = map[string]attribute.KeyValue{"sqs": semconv.MessagingSystemAWSSQS}
-	routingKeys = map[string]attribute.Key{"rabbitmq": semconv.MessagingRabbitMQDestinationRoutingKeyKey}
+	systemAttributes     = map[string]attribute.KeyValue{"sqs": semconv.MessagingSystemAWSSQS}
+	routingKeyAttributes = map[string]attribute.Key{"rabbitmq": semconv.MessagingRabbitMQDestinationRoutingKeyKey}
 )
 
-func system(c redeliver.Watched) attribute.KeyValue {
-	if known, ok := systems[c.System]; ok {
-		return known
+func systemAttribute(c redeliver.Watched) attribute.KeyValue {
+	if attr, ok := systemAttributes[c.System]; ok {
+		return attr
 	}
 	return semconv.MessagingSystemKey.String(c.System)
 }
 
-// place is the topic, and the vhost where there are any.
-func place(c redeliver.Watched) []attribute.KeyValue {
+// topicAttributes returns the topic attribute, and the vhost attribute if the broker has vhosts.
+func topicAttributes(c redeliver.Watched) []attribute.KeyValue {
 	list := []attribute.KeyValue{topicKey.String(c.Topic)}
 	if c.VHost != "" {
 		list = append(list, vhostKey.String(c.VHost))
@@ -117,5 +123,5 @@ func place(c redeliver.Watched) []attribute.KeyValue {
 	return list
 }
 
-// operation is what is measured: a handler that processes a message.
+// operation is the messaging.operation.name of a handler call.
 const operation = "process"
