@@ -17,17 +17,17 @@ import (
 // Publish, PublishTo and Now. Methods that read the broker or move its clock first wait until it is idle (see
 // [Broker.Wait]).
 type Broker struct {
-	*shared
+	*sharedState
 	doc topology.Manifest
 }
 
-// shared is what the topics of one broker have in common.
-type shared struct {
+// sharedState is the state that all topics of one broker share.
+type sharedState struct {
 	t      testing.TB
 	memory *memory.Broker
 	logger *slog.Logger
-	// patience is how long, by the machine's clock, handlers may take until a test fails that waits for them.
-	patience time.Duration
+	// idleTimeout is how long, in real time, Wait waits for running handlers before it fails the test.
+	idleTimeout time.Duration
 
 	mu        sync.Mutex
 	topics    []topology.Manifest
@@ -65,17 +65,18 @@ func New(t testing.TB, manifest redeliver.Manifest, opts ...Option) *Broker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return (&shared{t: t, memory: broker, logger: newLogger(t, broker.Now), patience: defaultPatience}).with(manifest)
+	s := &sharedState{t: t, memory: broker, logger: newLogger(t, broker.Now), idleTimeout: defaultIdleTimeout}
+	return s.addTopic(manifest)
 }
 
 // With adds another topic's queues to the broker. The returned Broker shares the queues and the clock, but its Consume,
 // HandleDead, Publish, Dead, Parked and Held apply to the other topic.
 func (b *Broker) With(manifest redeliver.Manifest) *Broker {
 	b.t.Helper()
-	return b.with(manifest)
+	return b.addTopic(manifest)
 }
 
-func (s *shared) with(manifest redeliver.Manifest) *Broker {
+func (s *sharedState) addTopic(manifest redeliver.Manifest) *Broker {
 	s.t.Helper()
 	doc := manifest.Contract()
 	if doc.Topic == "" {
@@ -87,7 +88,7 @@ func (s *shared) with(manifest redeliver.Manifest) *Broker {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.topics = append(s.topics, doc)
-	return &Broker{shared: s, doc: doc}
+	return &Broker{sharedState: s, doc: doc}
 }
 
 // Publish publishes messages to the topic's work queue, or to the shard for their routing key. It uses each message's
@@ -104,19 +105,18 @@ func (b *Broker) Publish(msgs ...redeliver.Message) {
 	}
 }
 
-// shardOf is the shard that messages of a key go to. A broker's hash is another
-// one, and as good.
+// shardOf returns the index of the shard for a key. A real broker uses a different hash.
 func shardOf(key string, shards int) int {
 	sum := fnv.New32a()
 	_, _ = sum.Write([]byte(key))
-	return int(sum.Sum32() % uint32(shards)) //nolint:gosec // few, and at least one
+	return int(sum.Sum32() % uint32(shards)) //nolint:gosec // shards is small and positive
 }
 
 // PublishTo publishes messages to any of the broker's queues.
 func (b *Broker) PublishTo(queue string, msgs ...redeliver.Message) {
 	b.t.Helper()
 	if err := b.memory.Publish(queue, msgs...); err != nil {
-		b.t.Error(err) // handlers publish too, and may not end the test
+		b.t.Error(err) // not Fatal, because handlers call this from other goroutines
 	}
 }
 
@@ -134,7 +134,7 @@ func (b *Broker) Dead() []redeliver.DeadMessage {
 	if b.doc.DeadLetter == nil {
 		b.t.Fatalf("topic %q has no dead-letter queue: permanently failed messages are discarded", b.doc.Topic)
 	}
-	return b.setAside(b.doc.DeadLetter.Name)
+	return b.deadMessages(b.doc.DeadLetter.Name)
 }
 
 // Parked returns the messages in the topic's parked queue, with the failure details from their headers.
@@ -143,10 +143,10 @@ func (b *Broker) Parked() []redeliver.DeadMessage {
 	if b.doc.Parked == nil {
 		b.t.Fatalf("topic %q has no parked queue: unreadable messages are dead-lettered", b.doc.Topic)
 	}
-	return b.setAside(b.doc.Parked.Name)
+	return b.deadMessages(b.doc.Parked.Name)
 }
 
-func (b *Broker) setAside(queue string) []redeliver.DeadMessage {
+func (b *Broker) deadMessages(queue string) []redeliver.DeadMessage {
 	b.t.Helper()
 	var list []redeliver.DeadMessage
 	for _, m := range b.Messages(queue) {
@@ -162,15 +162,15 @@ func (b *Broker) setAside(queue string) []redeliver.DeadMessage {
 func (b *Broker) Held() []redeliver.Message {
 	b.t.Helper()
 	b.Wait()
-	return b.held(b.doc)
+	return b.heldMessages(b.doc)
 }
 
-func (s *shared) held(doc topology.Manifest) []redeliver.Message {
+func (s *sharedState) heldMessages(doc topology.Manifest) []redeliver.Message {
 	s.t.Helper()
 	var list []redeliver.Message
 	for _, q := range doc.WorkQueues() {
-		if away, err := s.memory.Away(q.Name); err == nil { // else it was removed
-			list = append(list, away...)
+		if waitingMessages, err := s.memory.Away(q.Name); err == nil { // an error means that the queue was removed
+			list = append(list, waitingMessages...)
 		}
 	}
 	for _, q := range doc.HoldQueues {
@@ -207,7 +207,7 @@ func (b *Broker) Restore(queue string) {
 	}
 }
 
-func (s *shared) must(list []redeliver.Message, err error) []redeliver.Message {
+func (s *sharedState) must(list []redeliver.Message, err error) []redeliver.Message {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)

@@ -11,14 +11,14 @@ import (
 
 // Consumer is a consumer that runs until the test ends, or until it is closed.
 type Consumer struct {
-	b     *Broker
-	queue string
-	run   *consumer.Shards
+	b      *Broker
+	queue  string
+	shards *consumer.Shards
 
-	ended  chan struct{} // closed when Run has returned, what is result then
-	result error
-	mu     sync.Mutex
-	closed bool // by the test, which knows the result
+	runDone        chan struct{} // closed when Run has returned and runErr is set
+	runErr         error
+	mu             sync.Mutex
+	isClosedByTest bool // the test has called Close, and so has seen runErr
 }
 
 // Consume consumes the topic's work queue, or its shards, until the test ends. It uses the production engine and
@@ -48,17 +48,17 @@ func (b *Broker) consume(o consumer.Options, queues ...topology.ManifestQueue) *
 	}
 	o.Manifest = b.doc
 	client := b.memory.Client()
-	run, err := consumer.Open(b.t.Context(), client.Attach(o), queues...)
+	shards, err := consumer.Open(b.t.Context(), client.Attach(o), queues...)
 	if err != nil {
 		b.t.Fatalf("consuming queue %q: %v", queues[0].Name, err)
 	}
-	c := &Consumer{b: b, queue: queues[0].Name, run: run, ended: make(chan struct{})}
+	c := &Consumer{b: b, queue: queues[0].Name, shards: shards, runDone: make(chan struct{})}
 	go func() {
-		defer close(c.ended)
+		defer close(c.runDone)
 		defer client.Leave()
-		c.result = run.Run(context.Background())
+		c.runErr = shards.Run(context.Background())
 	}()
-	b.t.Cleanup(c.end)
+	b.t.Cleanup(c.closeAtCleanup)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.consumers = append(b.consumers, c)
@@ -69,50 +69,51 @@ func (b *Broker) consume(o consumer.Options, queues ...topology.ManifestQueue) *
 func (c *Consumer) Stats() redeliver.Stats {
 	c.b.t.Helper()
 	c.b.Wait()
-	return c.run.Stats()
+	return c.shards.Stats()
 }
 
 // Health returns the consumer's health.
 func (c *Consumer) Health() redeliver.Health {
 	c.b.t.Helper()
 	c.b.Wait()
-	return c.run.Health()
+	return c.shards.Health()
 }
 
 // Pause stops passing messages to the handler until Resume.
-func (c *Consumer) Pause() { c.run.Pause() }
+func (c *Consumer) Pause() { c.shards.Pause() }
 
 // Resume ends a pause.
-func (c *Consumer) Resume() { c.run.Resume() }
+func (c *Consumer) Resume() { c.shards.Resume() }
 
 // ResetSequence resumes handling a key; see redeliver.FailAll. It returns false if the key has not failed.
 func (c *Consumer) ResetSequence(key string) bool {
 	c.b.t.Helper()
 	c.b.Wait()
-	return c.run.ResetSequence(key)
+	return c.shards.ResetSequence(key)
 }
 
 // Close shuts the consumer down as at program exit, and returns the result of its Run: a *redeliver.DrainError if a
 // handler did not return.
 func (c *Consumer) Close() error {
 	c.mu.Lock()
-	c.closed = true
+	c.isClosedByTest = true
 	c.mu.Unlock()
 	return c.close()
 }
 
 func (c *Consumer) close() error {
-	_ = c.run.Close() // as Run
-	<-c.ended
-	return c.result
+	_ = c.shards.Close() // it returns the same error as Run
+	<-c.runDone
+	return c.runErr
 }
 
-// end closes the consumer with the test, which fails when that is not clean.
-func (c *Consumer) end() {
+// closeAtCleanup closes the consumer when the test ends. It fails the test if Run returned an error that the test has
+// not seen.
+func (c *Consumer) closeAtCleanup() {
 	err := c.close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err != nil && !c.closed {
+	if err != nil && !c.isClosedByTest {
 		c.b.t.Errorf("the consumer of queue %q: %v", c.queue, err)
 	}
 }

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// testLog writes to the test's output while the test runs: a handler that never
-// returns may want to after that.
+// testLog writes to the test's output until the test ends. It then discards writes, because a stuck handler may still
+// log.
 type testLog struct {
 	mu  sync.Mutex
 	out io.Writer
 }
 
-// newLogger is a logger whose times are those of the broker.
+// newLogger returns a logger that takes its timestamps from the broker's clock.
 func newLogger(t testing.TB, now func() time.Time) *slog.Logger {
 	log := &testLog{out: t.Output()}
 	t.Cleanup(log.stop)

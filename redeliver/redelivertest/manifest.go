@@ -86,25 +86,25 @@ func Manifest(t testing.TB, topic Topic) redeliver.Manifest {
 	return m
 }
 
-// manifests make a topic's manifest, by the kind of broker.
-var manifests = map[string]func(Topic) (topology.Manifest, error){
+// manifestBuilders has the function that builds a topic's manifest, by broker name.
+var manifestBuilders = map[string]func(Topic) (topology.Manifest, error){
 	rmqtopology.Name:   func(topic Topic) (topology.Manifest, error) { return topic.spec().Manifest() },
-	sqstopology.Name:   func(topic Topic) (topology.Manifest, error) { return topic.onSQS(topic.spec()).Manifest() },
-	natstopology.Name:  Topic.onNATS,
-	redistopology.Name: Topic.onRedis,
-	kafkatopology.Name: Topic.onKafka,
+	sqstopology.Name:   func(topic Topic) (topology.Manifest, error) { return topic.sqsSpec(topic.spec()).Manifest() },
+	natstopology.Name:  Topic.natsManifest,
+	redistopology.Name: Topic.redisManifest,
+	kafkatopology.Name: Topic.kafkaManifest,
 }
 
 func (topic Topic) manifest() (topology.Manifest, error) {
-	from, ok := manifests[cmp.Or(topic.Broker, rmqtopology.Name)]
+	build, ok := manifestBuilders[cmp.Or(topic.Broker, rmqtopology.Name)]
 	if !ok {
 		return topology.Manifest{}, fmt.Errorf("there is no broker %q: use one of %q", topic.Broker, brokers.All.Names())
 	}
-	return from(topic)
+	return build(topic)
 }
 
-// onSQS is the same topic on Amazon SQS, in an account that is nobody's.
-func (topic Topic) onSQS(spec rmqtopology.Spec) sqstopology.Spec {
+// sqsSpec converts the topic to Amazon SQS, with a placeholder account.
+func (topic Topic) sqsSpec(spec rmqtopology.Spec) sqstopology.Spec {
 	s := sqstopology.Spec{
 		Identity: sqstopology.Identity{
 			Topic: spec.Topic, Convention: spec.Convention, FIFO: topic.Sequenced, Region: "us-east-1", Account: "000000000000",
@@ -113,7 +113,7 @@ func (topic Topic) onSQS(spec rmqtopology.Spec) sqstopology.Spec {
 		DeadLetterVia: sqstopology.DeadLetterVia(topic.DeadLetterVia), AllowMessageLoss: spec.AllowMessageLoss, Park: spec.Park,
 		Retry: spec.Retry,
 	}
-	s.Retry.LastDelayRepeats = false // it does on SQS, without being told
+	s.Retry.LastDelayRepeats = false // the last delay always repeats on SQS
 	if !topic.NoDeadLetterQueue {
 		s.DeadLetterQueue = cmp.Or(s.DeadLetterQueueName(), spec.DeadLetterQueue)
 	}
@@ -123,13 +123,13 @@ func (topic Topic) onSQS(spec rmqtopology.Spec) sqstopology.Spec {
 	return s
 }
 
-// onNATS is the same topic on NATS JetStream.
-func (topic Topic) onNATS() (topology.Manifest, error) {
+// natsManifest builds the topic's manifest for NATS JetStream.
+func (topic Topic) natsManifest() (topology.Manifest, error) {
 	if topic.Sequenced {
 		return topology.Manifest{}, errors.New("a topic on NATS cannot keep order: leave Sequenced unset")
 	}
 	spec := topic.spec()
-	spec.Retry.LastDelayRepeats = false // it always does on NATS
+	spec.Retry.LastDelayRepeats = false // the last delay always repeats on NATS
 	return natstopology.Spec{
 		Names: topology.Names{Topic: spec.Topic, Convention: spec.Convention}, StreamOptions: natstopology.StreamOptions{MaxAge: topic.Retention},
 		AckWait: topic.VisibilityTimeout, DeadLetterQueue: spec.DeadLetterQueue, ParkedQueue: spec.ParkedQueue,
@@ -137,13 +137,13 @@ func (topic Topic) onNATS() (topology.Manifest, error) {
 	}.Manifest()
 }
 
-// onRedis is the same topic on Redis Streams.
-func (topic Topic) onRedis() (topology.Manifest, error) {
+// redisManifest builds the topic's manifest for Redis Streams.
+func (topic Topic) redisManifest() (topology.Manifest, error) {
 	if topic.Sequenced || topic.Retention != 0 {
 		return topology.Manifest{}, errors.New("a topic on Redis keeps no order and has no retention: leave Sequenced and Retention unset")
 	}
 	spec := topic.spec()
-	spec.Retry.LastDelayRepeats = false // it always does on Redis
+	spec.Retry.LastDelayRepeats = false // the last delay always repeats on Redis
 	s := redistopology.Spec{
 		Identity: redistopology.Identity{Names: topology.Names{Topic: spec.Topic, Convention: spec.Convention}},
 		Lease:    topic.VisibilityTimeout, AllowMessageLoss: spec.AllowMessageLoss, Retry: spec.Retry,
@@ -157,12 +157,12 @@ func (topic Topic) onRedis() (topology.Manifest, error) {
 	return s.Manifest()
 }
 
-// onKafka is the same topic on Apache Kafka.
-func (topic Topic) onKafka() (topology.Manifest, error) {
+// kafkaManifest builds the topic's manifest for Apache Kafka.
+func (topic Topic) kafkaManifest() (topology.Manifest, error) {
 	convention := topology.Convention(topic.Convention)
-	topic.Convention = "" // RabbitMQ does not have all of Kafka's
+	topic.Convention = "" // spec is for RabbitMQ, which lacks some of Kafka's conventions
 	spec := topic.spec()
-	spec.Retry.LastDelayRepeats = false // it always does on Kafka
+	spec.Retry.LastDelayRepeats = false // the last delay always repeats on Kafka
 	s := kafkatopology.Spec{
 		Identity:     kafkatopology.Identity{Names: topology.Names{Topic: spec.Topic, Convention: convention}},
 		TopicOptions: kafkatopology.TopicOptions{Retention: topic.Retention},
@@ -177,6 +177,7 @@ func (topic Topic) onKafka() (topology.Manifest, error) {
 	return s.Manifest()
 }
 
+// spec returns the topic's RabbitMQ spec, with the defaults applied. The other brokers' specs are derived from it.
 func (topic Topic) spec() rmqtopology.Spec {
 	s := rmqtopology.Spec{
 		Identity:       rmqtopology.Identity{Topic: topic.Name, Convention: topology.Convention(topic.Convention)},

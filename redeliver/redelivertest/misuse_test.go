@@ -77,7 +77,7 @@ func TestMisuse(t *testing.T) {
 		}, `publishing message "1" to queue "orders": header "n": AMQP cannot carry a struct {}`},
 		"a handler that does not return": {func(t testing.TB) {
 			b := broker(t, Topic{})
-			b.patience = 20 * time.Millisecond
+			b.idleTimeout = 20 * time.Millisecond
 			started, stop := make(chan struct{}, 1), make(chan struct{})
 			t.Cleanup(func() { close(stop) })
 			b.Consume(redeliver.Config{DrainTimeout: time.Millisecond}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {

@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
 
-// onSQS makes a broker that is Amazon SQS. Of a handler nothing changes.
+// sqsSpec makes a broker that is Amazon SQS. Of a handler nothing changes.
 func onSQS(t *testing.T, topic redelivertest.Topic) *redelivertest.Broker {
 	t.Helper()
 	topic.Broker = "sqs"

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	defaultPatience = 10 * time.Second
-	// mostSteps bounds the steps of Finish: messages that come back for ever are a mistake.
-	mostSteps = 10_000
+	defaultIdleTimeout = 10 * time.Second
+	// maxFinishSteps bounds how often Finish moves the clock, so that an endless redelivery fails the test.
+	maxFinishSteps = 10_000
 )
 
 // Now returns the broker's time. Only [Broker.Advance] and [Broker.Finish] move it.
@@ -25,19 +25,19 @@ func (b *Broker) Wait() {
 	b.wait()
 }
 
-func (s *shared) wait() {
+func (s *sharedState) wait() {
 	s.t.Helper()
-	if !s.memory.Wait(s.patience) {
-		s.t.Fatalf("the broker is not idle after %s: a handler may be blocked%s", s.patience, s.running())
+	if !s.memory.Wait(s.idleTimeout) {
+		s.t.Fatalf("the broker is not idle after %s: a handler may be blocked%s", s.idleTimeout, s.describeRunningHandlers())
 	}
 }
 
-func (s *shared) running() string {
+func (s *sharedState) describeRunningHandlers() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var text strings.Builder
 	for _, c := range s.consumers {
-		if n := c.run.Stats().Running; n > 0 {
+		if n := c.shards.Stats().Running; n > 0 {
 			fmt.Fprintf(&text, "\nqueue %q: %d handlers are running", c.queue, n)
 		}
 	}
@@ -63,35 +63,35 @@ func (b *Broker) Advance(d time.Duration) {
 // reached.
 func (b *Broker) Finish() time.Duration {
 	b.t.Helper()
-	begun := b.Now()
-	for range mostSteps {
+	start := b.Now()
+	for range maxFinishSteps {
 		b.Wait()
-		waiting := b.waiting()
-		if waiting == 0 {
-			return b.Now().Sub(begun)
+		waitingCount := b.countWaiting()
+		if waitingCount == 0 {
+			return b.Now().Sub(start)
 		}
-		at, any := b.memory.Next()
-		if !any {
-			b.t.Fatalf("%d messages are waiting, and advancing the clock cannot release them", waiting)
+		nextTimer, hasTimer := b.memory.Next()
+		if !hasTimer {
+			b.t.Fatalf("%d messages are waiting, and advancing the clock cannot release them", waitingCount)
 		}
-		b.memory.Step(at)
+		b.memory.Step(nextTimer)
 	}
-	b.t.Fatalf("messages still wait after %s: one may be deferred forever", b.Now().Sub(begun))
+	b.t.Fatalf("messages still wait after %s: one may be deferred forever", b.Now().Sub(start))
 	return 0
 }
 
-// waiting counts the messages of all topics that wait.
-func (s *shared) waiting() int {
+// countWaiting counts the waiting messages of all topics.
+func (s *sharedState) countWaiting() int {
 	s.t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := 0
 	for _, doc := range s.topics {
-		n += len(s.held(doc))
+		n += len(s.heldMessages(doc))
 		for _, target := range []*topology.ManifestTarget{doc.DeadLetter, doc.Parked} {
 			if target != nil {
-				away, _ := s.memory.Away(target.Name) // none where it was removed
-				n += len(away)
+				messages, _ := s.memory.Away(target.Name) // empty if the queue was removed
+				n += len(messages)
 			}
 		}
 	}
