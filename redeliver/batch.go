@@ -44,26 +44,27 @@ func (c Config) withBatchDefaults() Config {
 	b.Wait, b.Concurrency = cmp.Or(b.Wait, DefaultBatchWait), cmp.Or(b.Concurrency, 1)
 	if c.Workers == 0 {
 		c.Workers = b.Size * b.Concurrency
-		if next := c.Workers + b.Size; !c.NoPrefetch && next <= cmp.Or(c.Prefetch, maxPrefetch-DefaultMaxHeld)-c.MaxHeld {
-			c.Workers = next
+		withNextBatch := c.Workers + b.Size
+		if !c.NoPrefetch && withNextBatch <= cmp.Or(c.Prefetch, maxPrefetch-DefaultMaxHeld)-c.MaxHeld {
+			c.Workers = withNextBatch
 		}
 	}
 	return c
 }
 
-// validateBatch needs the defaults.
+// validateBatch checks c.Batch. The defaults must already be applied.
 func (c Config) validateBatch() error {
 	b := c.Batch
-	const most = maxPrefetch - DefaultMaxHeld
-	switch needs := b.Size * b.Concurrency; {
+	const maxMessages = maxPrefetch - DefaultMaxHeld
+	switch neededMessages := b.Size * b.Concurrency; {
 	case b == BatchConfig{}:
 	case b.Size < 1 || b.Bytes < 0 || b.Wait < 0 || b.Concurrency < 0:
 		return fmt.Errorf("consumer config: Batch is %+v; set Size to 1 or more, and no field below 0", b)
-	case b.Size > most/b.Concurrency:
-		return fmt.Errorf("consumer config: Batch.Size times Batch.Concurrency is above %d; lower one", most)
-	case min(c.Workers, c.Prefetch) < needs:
+	case b.Size > maxMessages/b.Concurrency:
+		return fmt.Errorf("consumer config: Batch.Size times Batch.Concurrency is above %d; lower one", maxMessages)
+	case min(c.Workers, c.Prefetch) < neededMessages:
 		return fmt.Errorf("consumer config: Workers or Prefetch is %d, but full batches need %d messages; "+
-			"leave both unset, and set Batch.Concurrency for concurrent batches", min(c.Workers, c.Prefetch), needs)
+			"leave both unset, and set Batch.Concurrency for concurrent batches", min(c.Workers, c.Prefetch), neededMessages)
 	}
 	return nil
 }
@@ -110,7 +111,7 @@ func TypedBatch[T any](codec Codec[T], handle BatchFunc[T]) Handler {
 			return fmt.Errorf("the batch handler returned %d outcomes for a batch of %d; return one for each item, "+
 				"as redeliver.AckAll does", len(outcomes), len(items))
 		}
-		// The handler may have sorted the items, so their messages say whose outcomes these are.
+		// The handler may have sorted the items, so match each outcome to its entry by the message pointer.
 		for i, m := range members {
 			e := m.Item.(*entry)
 			if items[i].Message != e.item.Message {

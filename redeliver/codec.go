@@ -39,9 +39,9 @@ func (JSONCodec[T]) Decode(msg *Message) (value T, err error) {
 	switch {
 	case msg.Tombstone && len(msg.Body) == 0:
 		err = ErrTombstone
-	case missesEnvelope[T](msg.Body):
+	case needsSNSUnwrap[T](msg.Body):
 		err = ErrSNSEnvelope
-	case missesBridgeEvent[T](msg.Body):
+	case needsEventBridgeUnwrap[T](msg.Body):
 		err = ErrEventBridgeEnvelope
 	default:
 		err = json.Unmarshal(msg.Body, &value)
@@ -62,7 +62,7 @@ func Typed[T any](codec Codec[T], handle func(ctx context.Context, value T, msg 
 	return HandlerFunc(func(ctx context.Context, msg *Message) Outcome {
 		value, err := codec.Decode(msg)
 		if err != nil {
-			return undecoded(typeName[T](), err)
+			return decodeFailureOutcome(typeName[T](), err)
 		}
 		return handle(ctx, value, msg)
 	})
@@ -73,15 +73,15 @@ func JSON[T any](handle func(ctx context.Context, value T, msg *Message) Outcome
 	return Typed(JSONCodec[T]{}, handle)
 }
 
-// undecoded is the outcome of a codec's error: what the error says itself, else
-// Park. An error that is a *DecodeError already says Park.
-func undecoded(into string, err error) Outcome {
-	var own Outcomer
-	if errors.As(err, &own) || errors.Is(err, ErrPermanent) {
+// decodeFailureOutcome returns the outcome for a codec's error: the error's own outcome if it has one, or else Park.
+// The own outcome of a *DecodeError is Park too.
+func decodeFailureOutcome(targetType string, err error) Outcome {
+	var outcomer Outcomer
+	if errors.As(err, &outcomer) || errors.Is(err, ErrPermanent) {
 		return FromError(err)
 	}
-	return Park(&DecodeError{Into: into, Err: err})
+	return Park(&DecodeError{Into: targetType, Err: err})
 }
 
-// typeName is the name of T, also where T is an interface.
+// typeName is the name of T, even if T is an interface.
 func typeName[T any]() string { return strings.TrimPrefix(fmt.Sprintf("%T", (*T)(nil)), "*") }

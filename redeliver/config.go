@@ -53,7 +53,7 @@ const DefaultMaxWaiting = 10_000
 // NoRetries is the [Config].MaxRetries that disables retries.
 const NoRetries = -1
 
-// maxPrefetch is the most that AMQP can say.
+// maxPrefetch is the largest prefetch count that AMQP can encode.
 const maxPrefetch = 65535
 
 // Config configures a consumer. The zero value is valid: [Config.WithDefaults] fills in a default for every field. The
@@ -61,7 +61,7 @@ const maxPrefetch = 65535
 type Config struct {
 	// Workers is how many messages are handled concurrently.
 	//
-	// Defaults to 8, or to what Batch needs.
+	// Defaults to 8, or to the number of messages that Batch needs.
 	Workers int
 
 	// Batch limits the batches of a handler from [TypedBatch] or [JSONBatch]. Set it only for such a handler.
@@ -99,9 +99,9 @@ type Config struct {
 	// consumer requeues that surplus, unless the broker would count it as a retry.
 	Prefetch int
 
-	// NoPrefetch takes a message only for a free worker, so that replicas share slow jobs that follow quick ones. Messages
-	// that wait for a retry do not count, so they block nothing. It has no effect if Prefetch or MaxHeld is set, or on
-	// a sequenced topic of RabbitMQ or Kafka.
+	// NoPrefetch receives a message only when a worker is free. If slow jobs follow quick jobs, they are then spread
+	// over all replicas instead of being prefetched by one. Messages that wait for a retry do not count, so they block
+	// nothing. It has no effect if Prefetch or MaxHeld is set, or on a sequenced topic of RabbitMQ or Kafka.
 	//
 	// Defaults to false.
 	NoPrefetch bool
@@ -251,35 +251,44 @@ func (c Config) Validate() error {
 	if err := c.validateBatch(); err != nil {
 		return err
 	}
-	refuse := func(bad bool, format string, args ...any) error {
-		if bad {
+	errorIf := func(isInvalid bool, format string, args ...any) error {
+		if isInvalid {
 			return fmt.Errorf("consumer config: "+format, args...)
 		}
 		return nil
 	}
 	return errors.Join(
-		refuse(c.Workers < 0 || c.Workers > maxPrefetch, "Workers is %d; use 1 to %d, or 0 for the default of %d", c.Workers, maxPrefetch, DefaultWorkers),
-		refuse(c.MaxHeld < 0 || c.MaxHeld > maxPrefetch, "MaxHeld is %d; use 1 to %d, or 0 for the default", c.MaxHeld, maxPrefetch),
-		refuse((c.Prefetch < 0 || c.Prefetch > maxPrefetch) && c.Workers <= maxPrefetch && c.MaxHeld <= maxPrefetch, "Prefetch is %d; use 1 to %d, or 0 for Workers + MaxHeld", c.Prefetch, maxPrefetch),
-		refuse(c.Prefetch > 0 && c.Prefetch < c.Workers, "Prefetch is %d, below Workers (%d; the default is %d): "+
+		errorIf(c.Workers < 0 || c.Workers > maxPrefetch, "Workers is %d; use 1 to %d, or 0 for the default of %d",
+			c.Workers, maxPrefetch, DefaultWorkers),
+		errorIf(c.MaxHeld < 0 || c.MaxHeld > maxPrefetch, "MaxHeld is %d; use 1 to %d, or 0 for the default", c.MaxHeld,
+			maxPrefetch),
+		errorIf((c.Prefetch < 0 || c.Prefetch > maxPrefetch) && c.Workers <= maxPrefetch && c.MaxHeld <= maxPrefetch,
+			"Prefetch is %d; use 1 to %d, or 0 for Workers + MaxHeld", c.Prefetch, maxPrefetch),
+		errorIf(c.Prefetch > 0 && c.Prefetch < c.Workers, "Prefetch is %d, below Workers (%d; the default is %d): "+
 			"some workers would never get a message; raise it, or lower Workers",
 			c.Prefetch, c.Workers, DefaultWorkers),
-		refuse(c.Workers >= 0 && c.MaxHeld > 0 && c.Prefetch >= c.Workers && c.Prefetch < c.Workers+c.MaxHeld,
+		errorIf(c.Workers >= 0 && c.MaxHeld > 0 && c.Prefetch >= c.Workers && c.Prefetch < c.Workers+c.MaxHeld,
 			"Prefetch is %d, below Workers (%d) + MaxHeld (%d): waiting messages would starve the workers; raise it, or leave it unset",
 			c.Prefetch, c.Workers, c.MaxHeld),
-		refuse(c.MaxRetries < NoRetries, "MaxRetries is %d; use NoRetries (%d) for none, 0 for the manifest's", c.MaxRetries, NoRetries),
-		refuse(c.HandlerTimeout < 0, "HandlerTimeout is %s; use a positive duration, or 0 for none", c.HandlerTimeout),
-		refuse(c.TimeoutOutcome.Kind() == OutcomeAck, "TimeoutOutcome is Ack: a message whose handler timed out would "+
+		errorIf(c.MaxRetries < NoRetries, "MaxRetries is %d; use NoRetries (%d) for none, 0 for the manifest's",
+			c.MaxRetries, NoRetries),
+		errorIf(c.HandlerTimeout < 0, "HandlerTimeout is %s; use a positive duration, or 0 for none", c.HandlerTimeout),
+		errorIf(c.TimeoutOutcome.Kind() == OutcomeAck, "TimeoutOutcome is Ack: a message whose handler timed out would "+
 			"be lost; use Retry, Reject, Defer or Park"),
-		refuse(c.MaxMessageSize < 0, "MaxMessageSize is %d; use a positive number of bytes, or 0 for the default of %d", c.MaxMessageSize, DefaultMaxMessageSize),
-		refuse(c.DrainTimeout < 0, "DrainTimeout is %s; use a positive duration, or 0 for the default of %s", c.DrainTimeout, DefaultDrainTimeout),
-		refuse(!(c.RateLimit >= 0), "RateLimit is %g; use a positive number of calls per second, or 0 for no limit", c.RateLimit),
-		refuse(c.Outage.After < 0, "Outage.After is %d; use a positive number, or set Outage.Disabled", c.Outage.After),
-		refuse(c.Outage.MaxPause < 0, "Outage.MaxPause is %s; use a positive duration, or set Outage.Disabled", c.Outage.MaxPause),
-		refuse(c.Outage.MaxDelay < 0, "Outage.MaxDelay is %s; use a positive duration, or set Outage.Disabled",
+		errorIf(c.MaxMessageSize < 0, "MaxMessageSize is %d; use a positive number of bytes, or 0 for the default of %d",
+			c.MaxMessageSize, DefaultMaxMessageSize),
+		errorIf(c.DrainTimeout < 0, "DrainTimeout is %s; use a positive duration, or 0 for the default of %s",
+			c.DrainTimeout, DefaultDrainTimeout),
+		errorIf(!(c.RateLimit >= 0), "RateLimit is %g; use a positive number of calls per second, or 0 for no limit",
+			c.RateLimit),
+		errorIf(c.Outage.After < 0, "Outage.After is %d; use a positive number, or set Outage.Disabled", c.Outage.After),
+		errorIf(c.Outage.MaxPause < 0, "Outage.MaxPause is %s; use a positive duration, or set Outage.Disabled",
+			c.Outage.MaxPause),
+		errorIf(c.Outage.MaxDelay < 0, "Outage.MaxDelay is %s; use a positive duration, or set Outage.Disabled",
 			c.Outage.MaxDelay),
-		refuse(c.WaitForBroker < 0, "WaitForBroker is %s; use a positive duration, or 0 to try once", c.WaitForBroker),
-		refuse(c.MaxReconnectAttempts < 0, "MaxReconnectAttempts is %d; use a positive number, or 0 to never give up", c.MaxReconnectAttempts),
+		errorIf(c.WaitForBroker < 0, "WaitForBroker is %s; use a positive duration, or 0 to try once", c.WaitForBroker),
+		errorIf(c.MaxReconnectAttempts < 0, "MaxReconnectAttempts is %d; use a positive number, or 0 to never give up",
+			c.MaxReconnectAttempts),
 	)
 }
 

@@ -6,7 +6,8 @@ import (
 )
 
 // DeadMessage is a message from a dead-letter or parked queue, with the known details of its latest failure.
-// The error headers of other frameworks, such as MassTransit, NServiceBus and Spring AMQP, count as a convention's.
+// The details come from the broker and from the headers of the topic's convention, which is its naming scheme. The
+// error headers of other frameworks, such as MassTransit, NServiceBus and Spring AMQP, are read in the same way.
 type DeadMessage struct {
 	Message
 

@@ -170,7 +170,7 @@ type BindError struct {
 	Topic, Queue string
 	// Exchange is the exchange that the error is about, if any.
 	Exchange string
-	// VHost and User are what was asked for.
+	// VHost and User are the virtual host and the user of the connection attempt.
 	VHost, User string
 	// ARN is the queue's ARN on Amazon SQS. Action is the missing IAM action, if any.
 	ARN, Action string
@@ -243,15 +243,15 @@ type Stranded struct {
 	Since time.Time
 }
 
-// strandedListed bounds how many messages the text of a DrainError names.
-const strandedListed = 10
+// maxStrandedListed bounds how many messages the text of a DrainError names.
+const maxStrandedListed = 10
 
 // Error implements error.
 func (e *DrainError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "topic %q: %d message(s) left after the drain timeout of %s, which the broker redelivers: ", e.Topic, len(e.Stranded), e.Timeout)
 	for i, s := range e.Stranded {
-		if i == strandedListed {
+		if i == maxStrandedListed {
 			fmt.Fprintf(&b, ", and %d more", len(e.Stranded)-i)
 			break
 		}

@@ -25,10 +25,10 @@ func ErrorType(err error) string {
 	}
 }
 
-// unwrap is the next error of a chain; of several errors it is the first.
+// unwrap returns the next error in the chain. If err wraps several errors, it returns the first.
 func unwrap(err error) error {
-	if several, ok := err.(interface{ Unwrap() []error }); ok {
-		if list := several.Unwrap(); len(list) > 0 {
+	if multiErr, ok := err.(interface{ Unwrap() []error }); ok {
+		if list := multiErr.Unwrap(); len(list) > 0 {
 			return list[0]
 		}
 		return nil

@@ -19,7 +19,7 @@ var ErrEventBridgeEnvelope = errors.New("it is an Amazon EventBridge event; wrap
 // envelope.
 func UnwrapEventBridge(next Handler) Handler {
 	return HandlerFunc(func(ctx context.Context, msg *Message) Outcome {
-		e, ok := bridgeEventOf(msg.Body)
+		e, ok := parseBridgeEvent(msg.Body)
 		if !ok {
 			return next.Handle(ctx, msg)
 		}
@@ -40,7 +40,7 @@ type bridgeEvent struct {
 	Detail json.RawMessage `json:"detail"`
 }
 
-func bridgeEventOf(body []byte) (*bridgeEvent, bool) {
+func parseBridgeEvent(body []byte) (*bridgeEvent, bool) {
 	if !bytes.Contains(body, []byte(`"detail-type"`)) {
 		return nil, false
 	}
@@ -48,12 +48,12 @@ func bridgeEventOf(body []byte) (*bridgeEvent, bool) {
 	return e, json.Unmarshal(body, e) == nil && e.Type != "" && e.Source != "" && e.Detail != nil
 }
 
-// missesBridgeEvent reports whether the body is an event, and T describes its detail instead of the event.
-func missesBridgeEvent[T any](body []byte) bool {
-	e, ok := bridgeEventOf(body)
+// needsEventBridgeUnwrap reports whether the body is an event, and T describes its detail instead of the event.
+func needsEventBridgeUnwrap[T any](body []byte) bool {
+	e, ok := parseBridgeEvent(body)
 	if !ok {
 		return false
 	}
-	core, err := json.Marshal(bridgeEvent{Type: e.Type, Detail: e.Detail})
-	return err == nil && ignores[T](core) && !ignores[T](e.Detail)
+	envelopeJSON, err := json.Marshal(bridgeEvent{Type: e.Type, Detail: e.Detail})
+	return err == nil && setsNoField[T](envelopeJSON) && !setsNoField[T](e.Detail)
 }

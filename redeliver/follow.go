@@ -64,15 +64,15 @@ func (m Manifest) Latest(ctx context.Context) (Manifest, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
-	var late error
+	var timeoutErr error
 	select {
 	case <-f.poll(ctx):
 	case <-ctx.Done():
-		late = fmt.Errorf("the manifest's source has not answered: %w", ctx.Err())
+		timeoutErr = fmt.Errorf("the manifest's source has not answered: %w", ctx.Err())
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.latest, cmp.Or(late, f.err)
+	return f.latest, cmp.Or(timeoutErr, f.err)
 }
 
 // feed shares the reads of a source between its consumers and publishers.
@@ -83,22 +83,22 @@ type feed struct {
 	mu     sync.Mutex
 	latest Manifest
 	err    error
-	// done is closed at the end of the last read. No other one starts before that, or before due.
-	done    chan struct{}
-	reading bool
-	due     time.Time
+	// readDone is closed when the latest read ends. No other read starts before that, or before nextReadAt.
+	readDone   chan struct{}
+	isReading  bool
+	nextReadAt time.Time
 }
 
-// poll starts a read if one is due. It returns the channel that the end of the newest read closes.
+// poll starts a read if one is due. It returns a channel that is closed when the latest read ends.
 func (f *feed) poll(ctx context.Context) <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if now := time.Now(); !f.reading && !now.Before(f.due) {
+	if now := time.Now(); !f.isReading && !now.Before(f.nextReadAt) {
 		// The margin lets a caller that ticks at the interval read each time.
-		f.reading, f.done, f.due = true, make(chan struct{}), now.Add(f.interval-f.interval/10)
+		f.isReading, f.readDone, f.nextReadAt = true, make(chan struct{}), now.Add(f.interval-f.interval/10)
 		go f.read(context.WithoutCancel(ctx))
 	}
-	return f.done
+	return f.readDone
 }
 
 func (f *feed) read(ctx context.Context) {
@@ -110,11 +110,11 @@ func (f *feed) read(ctx context.Context) {
 	if err == nil {
 		err = f.accept(text)
 	}
-	f.reading, f.err = false, err
-	close(f.done)
+	f.isReading, f.err = false, err
+	close(f.readDone)
 }
 
-// accept makes a valid text the latest version. f.mu is held.
+// accept parses text and, if it is valid, stores it as the latest version. The caller holds f.mu.
 func (f *feed) accept(text []byte) error {
 	isFirst := f.latest.feed == nil
 	if !isFirst && bytes.Equal(text, f.latest.text) {
@@ -124,9 +124,10 @@ func (f *feed) accept(text []byte) error {
 	if err != nil {
 		return err
 	}
-	if now, was := brokers.All.Location(next.doc), brokers.All.Location(f.latest.doc); !isFirst && now != was {
+	newLocation, oldLocation := brokers.All.Location(next.doc), brokers.All.Location(f.latest.doc)
+	if !isFirst && newLocation != oldLocation {
 		return fmt.Errorf("the new manifest has its topic %s, not %s; restore it, or restart the service to move it",
-			now, was)
+			newLocation, oldLocation)
 	}
 	if !isFirst && next.Topic() != f.latest.Topic() { // the handler could ack messages that it does not understand
 		return fmt.Errorf("the new manifest is for topic %q, not %q; restore it, or restart the service after a rename",

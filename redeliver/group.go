@@ -25,7 +25,7 @@ type Group struct {
 
 var _ Runner = (*Group)(nil)
 
-// errEmptyGroup is what a group says that would otherwise run nothing for ever.
+// errEmptyGroup is returned by Run for a group without consumers.
 var errEmptyGroup = errors.New("running a group: it has no consumer; open consumers and pass them to redeliver.NewGroup")
 
 // NewGroup returns a group of consumers that are open and not yet running.
@@ -44,7 +44,7 @@ func (g *Group) Run(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return g.each(func(r Runner) error {
+	return g.forEachParallel(func(r Runner) error {
 		err := r.Run(ctx)
 		if err != nil {
 			cancel()
@@ -56,7 +56,7 @@ func (g *Group) Run(ctx context.Context) error {
 // Close shuts all consumers down concurrently, waits, and returns their errors like Run. It may be called at any time
 // and more than once, including before Run, for example if another consumer could not be opened.
 func (g *Group) Close() error {
-	return g.each(Runner.Close)
+	return g.forEachParallel(Runner.Close)
 }
 
 // Health returns the combined health of all consumers: see [JoinHealth].
@@ -68,20 +68,20 @@ func (g *Group) Health() Health {
 	return JoinHealth("", parts...)
 }
 
-// each calls do for all runners at the same time and joins their errors, in the
+// forEachParallel calls do for all runners at the same time and joins their errors, in the
 // order of the runners.
-func (g *Group) each(do func(Runner) error) error {
+func (g *Group) forEachParallel(do func(Runner) error) error {
 	errs := make([]error, len(g.runners))
 	var wg sync.WaitGroup
 	for i, r := range g.runners {
-		wg.Go(func() { errs[i] = ofTopic(r.Health().Topic, do(r)) })
+		wg.Go(func() { errs[i] = withTopicPrefix(r.Health().Topic, do(r)) })
 	}
 	wg.Wait()
 	return errors.Join(errs...)
 }
 
-// ofTopic adds the topic to an error that does not begin with it, as most do.
-func ofTopic(topic string, err error) error {
+// withTopicPrefix prefixes err with the topic, unless it already begins with the topic, as most errors do.
+func withTopicPrefix(topic string, err error) error {
 	if err == nil || topic == "" || strings.HasPrefix(err.Error(), fmt.Sprintf("topic %q", topic)) {
 		return err
 	}

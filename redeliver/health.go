@@ -77,20 +77,20 @@ func (s HealthStatus) Level() int {
 // JoinHealth combines the health of several parts. The result has their worst status, their reasons prefixed with their
 // topics, and their latest Since. With no parts, the status is ok.
 func JoinHealth(topic string, parts ...Health) Health {
-	whole := Health{Status: HealthOK, Topic: topic, Parts: parts}
+	combined := Health{Status: HealthOK, Topic: topic, Parts: parts}
 	for _, part := range parts {
-		if part.Status.Level() > whole.Status.Level() {
-			whole.Status = part.Status
+		if part.Status.Level() > combined.Status.Level() {
+			combined.Status = part.Status
 		}
 		for _, reason := range part.Reasons {
 			if part.Topic != "" && part.Topic != topic {
 				reason = part.Topic + ": " + reason
 			}
-			whole.Reasons = append(whole.Reasons, reason)
+			combined.Reasons = append(combined.Reasons, reason)
 		}
-		if part.Since.After(whole.Since) {
-			whole.Since = part.Since
+		if part.Since.After(combined.Since) {
+			combined.Since = part.Since
 		}
 	}
-	return whole
+	return combined
 }

@@ -18,7 +18,7 @@ type Manifest struct {
 	text   []byte
 	doc    topology.Manifest
 	digest string
-	// feed is nil unless the manifest is followed.
+	// feed is nil unless the manifest comes from [FollowManifest].
 	feed *feed
 }
 

@@ -15,7 +15,7 @@ type Message struct {
 	// int64, byte, uint16, uint32); tables are map[string]any, arrays []any and timestamps time.Time. A table or array
 	// that RabbitMQ delivers inside 100 others is a []byte, here and in copies of the message. On Amazon SQS they are
 	// the message attributes, each an int64, a float64, a string, bytes or an Attribute. On NATS and Redis each is a
-	// string, or a []any of strings if its name repeats. So it is on Kafka, except that a value that is not UTF-8 is
+	// string, or a []any of strings if its name repeats. Kafka is the same, except that a value that is not UTF-8 is
 	// bytes, and Spring's binary numbers are int64.
 	Headers map[string]any
 

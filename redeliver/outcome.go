@@ -134,11 +134,11 @@ func FromError(err error) Outcome {
 	if err == nil {
 		return Ack()
 	}
-	var own Outcomer
-	if errors.As(err, &own) {
-		o := own.Outcome()
+	var outcomer Outcomer
+	if errors.As(err, &outcomer) {
+		o := outcomer.Outcome()
 		if o.kind != OutcomeAck {
-			o.err = err // the whole chain says more than its inner part
+			o.err = err // keep the context that the outer errors add
 		}
 		return o
 	}

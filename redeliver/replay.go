@@ -122,11 +122,11 @@ type ReplayFailure struct {
 
 // String summarises the report for a log.
 func (r ReplayReport) String() string {
-	done := "replayed"
+	verb := "replayed"
 	if r.DryRun {
-		done = "would be replayed"
+		verb = "would be replayed"
 	}
-	s := fmt.Sprintf("%d found in %q, %d %s", r.Found, r.From, r.Replayed, done)
+	s := fmt.Sprintf("%d found in %q, %d %s", r.Found, r.From, r.Replayed, verb)
 	switch {
 	case r.Exchange != "":
 		s += fmt.Sprintf(" to exchange %q", r.Exchange)
@@ -134,11 +134,11 @@ func (r ReplayReport) String() string {
 		s += fmt.Sprintf(" to queue %q", r.RoutingKey)
 	}
 	for _, part := range []struct {
-		n    int
-		what string
+		n     int
+		label string
 	}{{r.Skipped, "skipped"}, {r.Failed, "failed"}, {r.Doubtful, "unconfirmed (possibly duplicated)"}, {r.Lost, "lost"}} {
 		if part.n > 0 {
-			s += fmt.Sprintf(", %d %s", part.n, part.what)
+			s += fmt.Sprintf(", %d %s", part.n, part.label)
 		}
 	}
 	if r.Left >= 0 {

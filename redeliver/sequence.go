@@ -40,8 +40,7 @@ func KeyFromHeader(name string) func(*Message) string {
 // queue's name as its routing key, so prefer a header if you replay dead letters.
 func KeyFromRoutingKey(m *Message) string { return m.RoutingKey }
 
-// headerText is the text of a header's value, and the same for one number in
-// whatever width a publisher sent it.
+// headerText formats a header's value. A number gives the same text whichever integer width the publisher used.
 func headerText(value any) string {
 	switch v := value.(type) {
 	case string:

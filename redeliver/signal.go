@@ -20,16 +20,16 @@ import (
 // stop ends the context and restores the signals' default behaviour. It may be called more than once.
 func ShutdownSignals(parent context.Context) (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(parent)
-	signals := make(chan os.Signal, 2) // room for both: Notify drops what nobody is ready for
+	signals := make(chan os.Signal, 2) // buffers both signals, because Notify does not block
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	quit, ended := make(chan struct{}), make(chan struct{})
+	quit, done := make(chan struct{}), make(chan struct{})
 	go func() {
-		defer close(ended)
-		for first := true; ; first = false {
+		defer close(done)
+		for isFirst := true; ; isFirst = false {
 			select {
 			case s := <-signals:
-				if !first {
-					os.Exit(killedBy(s))
+				if !isFirst {
+					os.Exit(exitStatusFor(s))
 				}
 				cancel(fmt.Errorf("shutting down: received the signal %q", s))
 			case <-quit:
@@ -40,16 +40,16 @@ func ShutdownSignals(parent context.Context) (ctx context.Context, stop func()) 
 	return ctx, sync.OnceFunc(func() {
 		signal.Stop(signals)
 		close(quit)
-		<-ended
+		<-done
 		cancel(nil)
 	})
 }
 
-// killedBy is the exit status of a process that a signal ended, as a shell has it.
-func killedBy(s os.Signal) int {
-	const status = 128
+// exitStatusFor returns the exit status that a shell reports for a process that the signal has killed.
+func exitStatusFor(s os.Signal) int {
+	const signalBase = 128
 	if number, ok := s.(syscall.Signal); ok {
-		return status + int(number)
+		return signalBase + int(number)
 	}
 	return 1
 }

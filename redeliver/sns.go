@@ -21,7 +21,7 @@ var ErrSNSEnvelope = errors.New("it is an Amazon SNS envelope; wrap the handler 
 // others as text. Other messages pass unchanged. Dead letters keep their envelope. The signature is not checked.
 func UnwrapSNS(next Handler) Handler {
 	return HandlerFunc(func(ctx context.Context, msg *Message) Outcome {
-		e, ok := envelopeOf(msg.Body)
+		e, ok := parseEnvelope(msg.Body)
 		if !ok {
 			return next.Handle(ctx, msg)
 		}
@@ -49,7 +49,7 @@ type envelope struct {
 	MessageAttributes map[string]struct{ Type, Value string }
 }
 
-func envelopeOf(body []byte) (*envelope, bool) {
+func parseEnvelope(body []byte) (*envelope, bool) {
 	if !bytes.Contains(body, []byte(`"TopicArn"`)) {
 		return nil, false
 	}
@@ -57,23 +57,23 @@ func envelopeOf(body []byte) (*envelope, bool) {
 	return e, json.Unmarshal(body, e) == nil && e.Type == "Notification" && e.TopicArn != "" && e.Message != nil
 }
 
-// missesEnvelope reports whether the body is an envelope, and T is not made for one: it reads neither the topic nor the
-// message.
-func missesEnvelope[T any](body []byte) bool {
-	e, ok := envelopeOf(body)
+// needsSNSUnwrap reports whether the body is an SNS envelope that T does not expect: T decodes neither TopicArn nor
+// Message.
+func needsSNSUnwrap[T any](body []byte) bool {
+	e, ok := parseEnvelope(body)
 	if !ok {
 		return false
 	}
-	core, err := json.Marshal(map[string]string{"TopicArn": e.TopicArn, "Message": *e.Message})
-	return err == nil && ignores[T](core)
+	envelopeJSON, err := json.Marshal(map[string]string{"TopicArn": e.TopicArn, "Message": *e.Message})
+	return err == nil && setsNoField[T](envelopeJSON)
 }
 
-// ignores reports whether T has fields, and a JSON object sets none of them.
-func ignores[T any](object []byte) bool {
-	var empty, read T
-	if errors.Join(json.Unmarshal([]byte("{}"), &empty), json.Unmarshal(object, &read)) != nil {
+// setsNoField reports whether T has fields, and a JSON object sets none of them.
+func setsNoField[T any](object []byte) bool {
+	var empty, decoded T
+	if errors.Join(json.Unmarshal([]byte("{}"), &empty), json.Unmarshal(object, &decoded)) != nil {
 		return false
 	}
-	value := fmt.Sprintf("%#v", read)
+	value := fmt.Sprintf("%#v", decoded)
 	return value == fmt.Sprintf("%#v", empty) && !strings.HasSuffix(value, "{}") // a type without fields expects nothing
 }

@@ -9,15 +9,15 @@ import (
 // deletion that no handler has seen.
 var ErrTombstone = errors.New("it is a tombstone; wrap the handler in redeliver.OnTombstone")
 
-// OnTombstone returns a [Middleware] that passes Kafka tombstones to deleted, and all other messages to the next
+// OnTombstone returns a [Middleware] that passes Kafka tombstones to onDelete, and all other messages to the next
 // handler. The message's RoutingKey is the deleted key.
 //
 //	handler := redeliver.OnTombstone(deleteCustomer)(redeliver.JSON(saveCustomer))
-func OnTombstone(deleted HandlerFunc) Middleware {
+func OnTombstone(onDelete HandlerFunc) Middleware {
 	return func(next Handler) Handler {
 		return HandlerFunc(func(ctx context.Context, msg *Message) Outcome {
 			if msg.Tombstone {
-				return deleted(ctx, msg)
+				return onDelete(ctx, msg)
 			}
 			return next.Handle(ctx, msg)
 		})

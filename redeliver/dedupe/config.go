@@ -20,7 +20,7 @@ const (
 
 // Config configures a duplicate guard.
 type Config struct {
-	// Store keeps the claims and the successes.
+	// Store records which messages are being handled (claims) and which have succeeded.
 	//
 	// Required.
 	Store Store

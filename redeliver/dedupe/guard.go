@@ -14,10 +14,11 @@ import (
 var ErrClaimLost = errors.New("the duplicate guard could not renew its claim")
 
 const (
-	// The pause between two requests of a waiting message doubles from firstPause to lastPause.
-	firstPause, lastPause = 5 * time.Millisecond, 500 * time.Millisecond
-	// renewals is how often a claim is renewed within one lease. Each request to the store has that part of the lease.
-	renewals = 4
+	// The pause between two requests of a waiting message doubles from minPause to maxPause.
+	minPause, maxPause = 5 * time.Millisecond, 500 * time.Millisecond
+	// renewalsPerLease is how often a claim is renewed within one lease. Each request to the store times out after Lease /
+	// renewalsPerLease.
+	renewalsPerLease = 4
 )
 
 type guard struct {
@@ -25,14 +26,14 @@ type guard struct {
 	next redeliver.Handler
 }
 
-// call is one delivery's way through the guard.
+// call is the guard's state for one delivery. It claims key in the store, which locks the key for one lease.
 type call struct {
 	*guard
 	key, owner string
 	// pause is the length of the last pause, or 0 if the delivery has not waited.
 	pause time.Duration
-	// warned is true once an error of the store is logged.
-	warned bool
+	// hasWarned is true once an error of the store is logged.
+	hasWarned bool
 }
 
 // Handle implements redeliver.Handler.
@@ -43,7 +44,7 @@ func (g *guard) Handle(ctx context.Context, msg *redeliver.Message) redeliver.Ou
 	}
 	c := &call{guard: g, key: key, owner: rand.Text()}
 	for {
-		state, expires, err := c.claim(ctx)
+		state, expiresAt, err := c.claim(ctx)
 		switch {
 		case err != nil:
 			c.warn(ctx, "the duplicate guard cannot claim a message, so the message waits; check the store", err)
@@ -51,49 +52,51 @@ func (g *guard) Handle(ctx context.Context, msg *redeliver.Message) redeliver.Ou
 			c.cfg.Logger.DebugContext(ctx, "skipped a duplicate", "key", key)
 			return redeliver.Ack()
 		case state == Claimed:
-			if outcome, counts := c.run(ctx, *msg, expires); counts {
+			if outcome, isFinal := c.run(ctx, *msg, expiresAt); isFinal {
 				return outcome
 			}
 		}
 		if !c.wait(ctx) {
-			return interrupted(ctx)
+			return interruptedOutcome(ctx)
 		}
 	}
 }
 
-// run calls the handler under a claim. The handler gets a copy of msg, because it may be called again. counts is false
-// if the guard caused a failure, or could not record a success.
-func (c *call) run(ctx context.Context, msg redeliver.Message, expires time.Time) (_ redeliver.Outcome, counts bool) {
-	claimed, stopRenewing := c.keep(ctx, expires)
-	recorded := false
+// run calls the handler under a claim. The handler gets a copy of msg, because it may be called again. isFinal is false
+// if the outcome must be ignored, because the guard caused the failure or could not record the success.
+func (c *call) run(
+	ctx context.Context, msg redeliver.Message, expiresAt time.Time,
+) (_ redeliver.Outcome, isFinal bool) {
+	claimCtx, stopRenewing := c.keepRenewing(ctx, expiresAt)
+	isRecorded := false
 	defer func() { // also after a panic
 		stopRenewing()
-		if !recorded {
+		if !isRecorded {
 			c.release(ctx)
 		}
 	}()
 	if ctx.Err() != nil { // the store has used up the handler's time
 		return redeliver.Outcome{}, false
 	}
-	outcome := c.next.Handle(claimed, &msg)
+	outcome := c.next.Handle(claimCtx, &msg)
 	if outcome.Kind() == redeliver.OutcomeAck {
-		recorded = c.complete(ctx)
-		return outcome, recorded
+		isRecorded = c.complete(ctx)
+		return outcome, isRecorded
 	}
-	lost := errors.Is(context.Cause(claimed), ErrClaimLost)
-	shortOfTime := c.pause > 0 && ctx.Err() != nil
-	return outcome, !lost && !shortOfTime
+	isClaimLost := errors.Is(context.Cause(claimCtx), ErrClaimLost)
+	endedAfterWaiting := c.pause > 0 && ctx.Err() != nil
+	return outcome, !isClaimLost && !endedAfterWaiting
 }
 
-// keep renews the claim until stop is called, even after ctx has ended. The result is ctx, cancelled if the claim is
-// lost. A timer does that, because a store may hang.
-func (c *call) keep(ctx context.Context, expires time.Time) (_ context.Context, stop func()) {
-	claimed, cancel := context.WithCancelCause(ctx)
-	expiry := time.AfterFunc(time.Until(expires), func() { cancel(ErrClaimLost) })
+// keepRenewing renews the claim until stop is called, even after ctx has ended. It returns a child of ctx that is
+// cancelled if the claim is lost. A timer detects the expiry, because a request to the store may hang.
+func (c *call) keepRenewing(ctx context.Context, expiresAt time.Time) (_ context.Context, stop func()) {
+	claimCtx, cancel := context.WithCancelCause(ctx)
+	expiry := time.AfterFunc(time.Until(expiresAt), func() { cancel(ErrClaimLost) })
 	stopping, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
-		ticker := time.NewTicker(c.cfg.Lease / renewals)
+		ticker := time.NewTicker(c.cfg.Lease / renewalsPerLease)
 		defer ticker.Stop()
 		for {
 			select {
@@ -101,18 +104,18 @@ func (c *call) keep(ctx context.Context, expires time.Time) (_ context.Context, 
 				return
 			case <-ticker.C:
 			}
-			switch state, expires, err := c.claim(context.WithoutCancel(ctx)); {
+			switch state, expiresAt, err := c.claim(context.WithoutCancel(ctx)); {
 			case err != nil:
 				c.cfg.Logger.WarnContext(ctx, "the duplicate guard cannot renew a claim; check the store",
 					"key", c.key, "error", err)
 			case state == Claimed:
-				expiry.Reset(time.Until(expires))
+				expiry.Reset(time.Until(expiresAt))
 			default:
 				cancel(ErrClaimLost)
 			}
 		}
 	}()
-	return claimed, func() {
+	return claimCtx, func() {
 		close(stopping)
 		<-stopped // a renewal after the release would claim the key again
 		expiry.Stop()
@@ -120,20 +123,20 @@ func (c *call) keep(ctx context.Context, expires time.Time) (_ context.Context, 
 	}
 }
 
-// claim takes or renews the claim. It lasts at least until expires.
-func (c *call) claim(ctx context.Context) (_ State, expires time.Time, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.Lease/renewals)
+// claim takes or renews the claim. The claim lasts at least until expiresAt.
+func (c *call) claim(ctx context.Context) (_ State, expiresAt time.Time, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.Lease/renewalsPerLease)
 	defer cancel()
-	expires = time.Now().Add(c.cfg.Lease)
+	expiresAt = time.Now().Add(c.cfg.Lease)
 	state, err := c.cfg.Store.Claim(ctx, c.key, c.owner, c.cfg.Lease)
-	return state, expires, err
+	return state, expiresAt, err
 }
 
 // complete records a success. It tries until ctx ends, and at least once.
 func (c *call) complete(ctx context.Context) bool {
 	for {
-		request, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.cfg.Lease/renewals)
-		err := c.cfg.Store.Complete(request, c.key, c.cfg.Remember)
+		requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.cfg.Lease/renewalsPerLease)
+		err := c.cfg.Store.Complete(requestCtx, c.key, c.cfg.Remember)
 		cancel()
 		if err == nil {
 			return true
@@ -146,7 +149,7 @@ func (c *call) complete(ctx context.Context) bool {
 }
 
 func (c *call) release(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.cfg.Lease/renewals)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.cfg.Lease/renewalsPerLease)
 	defer cancel()
 	if err := c.cfg.Store.Release(ctx, c.key, c.owner); err != nil {
 		c.warn(ctx, "the duplicate guard cannot release a claim, so a retry waits until it expires; check the store", err)
@@ -155,7 +158,7 @@ func (c *call) release(ctx context.Context) {
 
 // wait pauses before the next request. It returns false if ctx has ended.
 func (c *call) wait(ctx context.Context) bool {
-	c.pause = min(max(2*c.pause, firstPause), lastPause)
+	c.pause = min(max(2*c.pause, minPause), maxPause)
 	select {
 	case <-ctx.Done():
 	case <-time.After(c.pause):
@@ -164,14 +167,14 @@ func (c *call) wait(ctx context.Context) bool {
 }
 
 func (c *call) warn(ctx context.Context, text string, err error) {
-	if !c.warned && !errors.Is(err, context.Canceled) {
-		c.warned = true
+	if !c.hasWarned && !errors.Is(err, context.Canceled) {
+		c.hasWarned = true
 		c.cfg.Logger.WarnContext(ctx, text, "key", c.key, "error", err)
 	}
 }
 
-// interrupted is the outcome of a delivery whose context ended while it waited.
-func interrupted(ctx context.Context) redeliver.Outcome {
+// interruptedOutcome is the outcome of a delivery whose context ended while it waited.
+func interruptedOutcome(ctx context.Context) redeliver.Outcome {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return redeliver.Defer()
 	}

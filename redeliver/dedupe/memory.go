@@ -15,24 +15,24 @@ type MemoryStore struct {
 var _ Store = (*MemoryStore)(nil)
 
 type entry struct {
-	owner   string
-	done    bool
-	expires time.Time
+	owner     string
+	isDone    bool
+	expiresAt time.Time
 }
 
 // Claim implements [Store].
 func (s *MemoryStore) Claim(_ context.Context, key, owner string, lease time.Duration) (State, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e := s.entries[key]; time.Now().Before(e.expires) {
-		if e.done {
+	if e := s.entries[key]; time.Now().Before(e.expiresAt) {
+		if e.isDone {
 			return Done, nil
 		}
 		if e.owner != owner {
 			return Busy, nil
 		}
 	}
-	s.put(key, entry{owner: owner, expires: time.Now().Add(lease)})
+	s.put(key, entry{owner: owner, expiresAt: time.Now().Add(lease)})
 	return Claimed, nil
 }
 
@@ -40,7 +40,7 @@ func (s *MemoryStore) Claim(_ context.Context, key, owner string, lease time.Dur
 func (s *MemoryStore) Complete(_ context.Context, key string, remember time.Duration) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.put(key, entry{done: true, expires: time.Now().Add(remember)})
+	s.put(key, entry{isDone: true, expiresAt: time.Now().Add(remember)})
 	return nil
 }
 
@@ -48,7 +48,7 @@ func (s *MemoryStore) Complete(_ context.Context, key string, remember time.Dura
 func (s *MemoryStore) Release(_ context.Context, key, owner string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e := s.entries[key]; !e.done && e.owner == owner {
+	if e := s.entries[key]; !e.isDone && e.owner == owner {
 		delete(s.entries, key)
 	}
 	return nil

@@ -77,20 +77,20 @@ type SASL struct {
 	AWS func(context.Context) (aws.Auth, error)
 }
 
-// connection validates the manifest and the connection settings.
-func (cfg Config) connection() (kafkatransport.Config, error) {
-	to := kafkatransport.Config{Manifest: cfg.Manifest.Contract(), Connection: kafkaapi.Config{
+// transportConfig validates the manifest and the connection settings.
+func (cfg Config) transportConfig() (kafkatransport.Config, error) {
+	transportCfg := kafkatransport.Config{Manifest: cfg.Manifest.Contract(), Connection: kafkaapi.Config{
 		Brokers: cfg.Brokers, TLS: cfg.TLS, Mechanism: cfg.SASL.Mechanism, Username: cfg.SASL.Username,
 		Password: cfg.SASL.Password, Token: cfg.SASL.Token, AWS: cfg.SASL.AWS, Options: cfg.Options,
 	}}
-	if to.Manifest.Topic == "" {
-		return to, redeliver.ErrNoManifest
+	if transportCfg.Manifest.Topic == "" {
+		return transportCfg, redeliver.ErrNoManifest
 	}
-	opts, err := to.Connection.Opts()
-	if invalid := kgo.ValidateOpts(opts...); err == nil && invalid != nil {
-		err = fmt.Errorf("Config.Options are invalid: %w", invalid)
+	opts, err := transportCfg.Connection.Opts()
+	if optionsErr := kgo.ValidateOpts(opts...); err == nil && optionsErr != nil {
+		err = fmt.Errorf("Config.Options are invalid: %w", optionsErr)
 	}
-	return to, cmp.Or(brokers.All.Require(to.Manifest, kafkatopology.Name), err)
+	return transportCfg, cmp.Or(brokers.All.Require(transportCfg.Manifest, kafkatopology.Name), err)
 }
 
 // Consumer consumes one topic as a member of its group. Its methods may be called from several goroutines.
@@ -106,10 +106,10 @@ var _ redeliver.Runner = (*Consumer)(nil)
 // After Open, the group may assign partitions, whose records wait until [Consumer.Run] is called. Call Run or
 // [Consumer.Close] soon. The context applies only to opening.
 func Open(ctx context.Context, cfg Config) (*Consumer, error) {
-	to, err := cfg.connection()
+	transportCfg, err := cfg.transportConfig()
 	var c *Consumer
 	if err == nil {
-		c, err = cfg.open(ctx, to, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer})
+		c, err = cfg.open(ctx, transportCfg, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
@@ -122,17 +122,17 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // backoff from one second to five minutes and no retry limit. Messages of other topics that share the queue stay
 // there: see Config.OtherTopics.
 //
-// The consumer joins the cursor's group. Close it before a replay or a purge, which cannot move the cursor of an active
-// group.
+// The cursor is the committed position of a consumer group on the dead-letter topic, and this consumer joins that
+// group. Close it before a replay or a purge, which cannot move the cursor of an active group.
 //
 // It does not use cfg.Handler, or MaxRetries, MaxMessageSize and Sequence of cfg.Consumer. The user needs the ACLs of
 // the role operator. Run and close the consumer like one from [Open].
 func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
-	to, err := cfg.connection()
-	o, invalid := consumer.DeadOptions(to.Manifest, cfg.Consumer, handler)
+	transportCfg, err := cfg.transportConfig()
+	o, optionsErr := consumer.DeadOptions(transportCfg.Manifest, cfg.Consumer, handler)
 	var c *Consumer
-	if err = cmp.Or(err, invalid); err == nil {
-		c, err = cfg.open(ctx, to, o)
+	if err = cmp.Or(err, optionsErr); err == nil {
+		c, err = cfg.open(ctx, transportCfg, o)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
@@ -140,11 +140,12 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-func (cfg Config) open(ctx context.Context, to kafkatransport.Config, o consumer.Options) (*Consumer, error) {
+func (cfg Config) open(ctx context.Context, transportCfg kafkatransport.Config, o consumer.Options) (*Consumer, error) {
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget,
 	) (consumer.Transport, consumer.Publisher, error) {
-		to.Manifest = m
-		return kafkatransport.NewBroker(to, queue, o.Config), kafkatransport.NewPublisher(to, targets, o.Config), nil
+		transportCfg.Manifest = m
+		return kafkatransport.NewBroker(transportCfg, queue, o.Config),
+			kafkatransport.NewPublisher(transportCfg, targets, o.Config), nil
 	}
 	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {
@@ -181,5 +182,5 @@ func (c *Consumer) Pause() { c.shards.Pause() }
 func (c *Consumer) Resume() { c.shards.Resume() }
 
 // ResetSequence lets the messages of a key be handled again after one of them failed permanently under
-// redeliver.FailAll. It returns false if none had.
+// redeliver.FailAll. It returns false if the key has not failed.
 func (c *Consumer) ResetSequence(key string) bool { return c.shards.ResetSequence(key) }

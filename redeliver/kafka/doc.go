@@ -39,9 +39,9 @@
 // Before it hands over a partition, the consumer waits for its running handlers, for at most Config.DrainTimeout. It
 // then cancels their contexts with redeliver.ErrLeaseLost as the cause, and drops their outcomes.
 //
-// A crash spends no retries, and repeats the work since the last commit. The next owner then commits each handler call
-// before it begins, for the records that may have caused the crash. After ten such calls that never ended, a record is
-// dead-lettered without calling the handler.
+// A crash spends no retries, and repeats the work since the last commit. For the records that may have caused the
+// crash, the partition's next owner records each handler call in a commit before the call begins. After ten such calls
+// that never ended, a record is dead-lettered without calling the handler.
 //
 // # Dead letters
 //

@@ -19,13 +19,13 @@ import (
 //
 // It does not use cfg.Handler or cfg.Consumer. The user needs the ACLs of the role publisher.
 func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
-	to, err := cfg.connection()
+	transportCfg, err := cfg.transportConfig()
 	if err != nil {
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}
 	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
-		to.Manifest = m
-		return kafkatransport.OpenSender(ctx, to)
+		transportCfg.Manifest = m
+		return kafkatransport.OpenSender(ctx, transportCfg)
 	}
 	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

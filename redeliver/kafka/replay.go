@@ -18,8 +18,9 @@ import (
 // Replay copies messages from the topic's dead-letter or parked queue to its replay topic, which only its group reads.
 // Without a replay topic they go to the work topic. Every group then receives them, and the log names the others.
 //
-// Kafka cannot delete single records. The queue's cursor passes a record after all in-sync replicas have its copy, and
-// the record stays until the retention of its Kafka topic ends. Replay refuses to run while [HandleDead] is running.
+// Kafka cannot delete single records, so a cursor (a group's committed position) marks them as replayed. The cursor
+// moves past a record after all in-sync replicas have its copy, and the record stays until the retention of its Kafka
+// topic ends. Replay refuses to run while [HandleDead] is running.
 //
 // Replay is safe to interrupt; run it again to resume. It ignores messages that arrive after it began. A replayed
 // message keeps its ID and key and starts with a count of 0, so KeepCount is an error. Replay returns an error if it
@@ -28,7 +29,7 @@ import (
 // It does not use cfg.Handler or most of cfg.Consumer. The user needs the ACLs of the role operator.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
 	cfg.Manifest, _ = cfg.Manifest.Latest(ctx) // like a consumer, it uses the newest valid version
-	to, err := cfg.connection()
+	transportCfg, err := cfg.transportConfig()
 	if err != nil {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", err)
 	}
@@ -39,13 +40,13 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 		}
 	}()
 	return consumer.Replay[*kgo.Record]{
-		Manifest: to.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
+		Manifest: transportCfg.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
 		Message: func(_ topology.ManifestQueue, r *kgo.Record) redeliver.Message { return kafkatransport.MessageOf(r) },
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*kgo.Record], error) {
-			if client, err = kafkaapi.Dial(ctx, to.Connection); err != nil {
+			if client, err = kafkaapi.Dial(ctx, transportCfg.Connection); err != nil {
 				return nil, err
 			}
-			return kafkatransfer.Open(client, to.Manifest, q), nil
+			return kafkatransfer.Open(client, transportCfg.Manifest, q), nil
 		},
 	}.Run(ctx, o)
 }

@@ -59,8 +59,8 @@ type Config struct {
 	Options []nats.Option
 }
 
-// connection validates the manifest, and says how a role connects to its topic.
-func (cfg Config) connection(role topology.AccessRole) (natstransport.Config, error) {
+// transportConfig validates the manifest, and returns the connection settings for a role.
+func (cfg Config) transportConfig(role topology.AccessRole) (natstransport.Config, error) {
 	doc := cfg.Manifest.Contract()
 	if doc.Topic == "" {
 		return natstransport.Config{}, redeliver.ErrNoManifest
@@ -87,14 +87,15 @@ var _ redeliver.Runner = (*Consumer)(nil)
 // After Open, the server may deliver messages, which wait in this process until [Consumer.Run] is called. Call Run or
 // [Consumer.Close] soon. The context applies only to opening.
 func Open(ctx context.Context, cfg Config) (*Consumer, error) {
-	to, err := cfg.connection(topology.AccessConsumer)
+	transportCfg, err := cfg.transportConfig(topology.AccessConsumer)
 	var c *Consumer
 	switch {
 	case err != nil:
 	case cfg.Consumer.Sequence != nil:
-		err = fmt.Errorf("topic %q: NATS delivers later messages while a retry waits, so it cannot keep order; remove Config.Sequence", to.Manifest.Topic)
+		err = fmt.Errorf("topic %q: NATS delivers later messages while a retry waits, so it cannot keep order; "+
+			"remove Config.Sequence", transportCfg.Manifest.Topic)
 	default:
-		c, err = cfg.open(ctx, to, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer})
+		c, err = cfg.open(ctx, transportCfg, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
@@ -109,11 +110,11 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // It does not use cfg.Handler, or MaxRetries, MaxMessageSize and Sequence of cfg.Consumer. The user needs the permissions
 // of the role operator. Run and close the consumer like one from [Open].
 func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
-	to, err := cfg.connection(topology.AccessOperator)
-	o, invalid := consumer.DeadOptions(to.Manifest, cfg.Consumer, handler)
+	transportCfg, err := cfg.transportConfig(topology.AccessOperator)
+	o, optionsErr := consumer.DeadOptions(transportCfg.Manifest, cfg.Consumer, handler)
 	var c *Consumer
-	if err = cmp.Or(err, invalid); err == nil {
-		c, err = cfg.open(ctx, to, o)
+	if err = cmp.Or(err, optionsErr); err == nil {
+		c, err = cfg.open(ctx, transportCfg, o)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
@@ -121,11 +122,11 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-func (cfg Config) open(ctx context.Context, to natstransport.Config, o consumer.Options) (*Consumer, error) {
+func (cfg Config) open(ctx context.Context, transportCfg natstransport.Config, o consumer.Options) (*Consumer, error) {
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget,
 	) (consumer.Transport, consumer.Publisher, error) {
-		to.Manifest = m
-		broker := natstransport.NewBroker(to, queue, o.Config)
+		transportCfg.Manifest = m
+		broker := natstransport.NewBroker(transportCfg, queue, o.Config)
 		if len(targets) == 0 {
 			return broker, nil, nil
 		}

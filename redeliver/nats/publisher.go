@@ -19,13 +19,13 @@ import (
 //
 // It does not use cfg.Handler or cfg.Consumer. The user needs the permissions of the role publisher.
 func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
-	to, err := cfg.connection(topology.AccessPublisher)
+	transportCfg, err := cfg.transportConfig(topology.AccessPublisher)
 	if err != nil {
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}
 	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
-		to.Manifest = m
-		return natstransport.OpenSender(ctx, to)
+		transportCfg.Manifest = m
+		return natstransport.OpenSender(ctx, transportCfg)
 	}
 	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

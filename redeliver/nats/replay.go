@@ -23,7 +23,7 @@ import (
 // It does not use cfg.Handler or most of cfg.Consumer. The user needs the permissions of the role operator.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
 	cfg.Manifest, _ = cfg.Manifest.Latest(ctx) // like a consumer, it uses the newest valid version
-	to, err := cfg.connection(topology.AccessOperator)
+	transportCfg, err := cfg.transportConfig(topology.AccessOperator)
 	if err != nil {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", err)
 	}
@@ -34,15 +34,15 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 		}
 	}()
 	return consumer.Replay[*natstransfer.Message]{
-		Manifest: to.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
+		Manifest: transportCfg.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
 		Message: func(_ topology.ManifestQueue, m *natstransfer.Message) redeliver.Message {
 			return natstransport.MessageOf(m.Subject, m.Header, m.Data, m.Time)
 		},
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*natstransfer.Message], error) {
-			if conn, err = natsapi.Dial(ctx, to.Connection); err != nil {
-				return nil, to.BindError(q, err)
+			if conn, err = natsapi.Dial(ctx, transportCfg.Connection); err != nil {
+				return nil, transportCfg.BindError(q, err)
 			}
-			return natstransfer.Open(conn, to.Manifest, q), nil
+			return natstransfer.Open(conn, transportCfg.Manifest, q), nil
 		},
 	}.Run(ctx, o)
 }

@@ -149,7 +149,7 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 }
 
 func (cfg Config) connect(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {
-	broker, err := cfg.broker(m, queue)
+	broker, err := cfg.newBroker(m, queue)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -159,7 +159,7 @@ func (cfg Config) connect(m topology.Manifest, queue topology.ManifestQueue, tar
 	return broker, rmqtransport.NewPublisher(broker), nil
 }
 
-func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*rmqtransport.Broker, error) {
+func (cfg Config) newBroker(m topology.Manifest, queue topology.ManifestQueue) (*rmqtransport.Broker, error) {
 	if err := brokers.All.Require(m, rmqtopology.Name); err != nil {
 		return nil, err
 	}
@@ -180,15 +180,15 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*rm
 		loopQueue = rmqtopology.RejectsTo(m)
 	}
 	rejectQueue := ""
-	if to := rmqtopology.RejectTarget(m); to != nil {
-		rejectQueue = to.Name
+	if target := rmqtopology.RejectTarget(m); target != nil {
+		rejectQueue = target.Name
 	}
 	return rmqtransport.NewBroker(rmqtransport.Config{
 		Key: &shared.Key{
 			Settings: append([]string{cfg.URL, m.VHost, cfg.ConnectionName}, cfg.Addresses...),
 			Objects:  []shared.Identity{shared.Pointer(cfg.TLS), shared.Func(cfg.Credentials)},
 		},
-		Check: cfg.checkDead(m, queue), LoopQueue: loopQueue, RejectQueue: rejectQueue, Log: log,
+		Check: cfg.deliveryLimitCheck(m, queue), LoopQueue: loopQueue, RejectQueue: rejectQueue, Log: log,
 		RejectKeepsKey: rmqtopology.RejectsByKey(m) && m.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange] != nil,
 		URL:            cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
 		Topic: m.Topic, VHost: m.VHost, Queue: queue.Name, Headers: m.Headers,
@@ -203,8 +203,9 @@ func (cfg Config) broker(m topology.Manifest, queue topology.ManifestQueue) (*rm
 	})
 }
 
-// checkDead guards a dead-letter queue whose delivery limit may drop what is given back. Other queues need no check.
-func (cfg Config) checkDead(m topology.Manifest, queue topology.ManifestQueue) func(version string) error {
+// deliveryLimitCheck returns a check that refuses a dead-letter queue whose delivery limit may drop requeued messages.
+// It returns nil for other queues, and if AcceptLoss is set.
+func (cfg Config) deliveryLimitCheck(m topology.Manifest, queue topology.ManifestQueue) func(version string) error {
 	if cfg.AcceptLoss || m.DeadLetter == nil || queue.Name != m.DeadLetter.Name {
 		return nil
 	}

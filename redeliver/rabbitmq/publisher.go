@@ -24,7 +24,7 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 		return nil, fmt.Errorf("opening a publisher: %w", redeliver.ErrNoManifest)
 	}
 	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
-		broker, err := cfg.broker(m, m.WorkQueue)
+		broker, err := cfg.newBroker(m, m.WorkQueue)
 		if err != nil {
 			return nil, err
 		}

@@ -47,7 +47,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 			return rmqtransport.MessageOf(d)
 		},
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*amqp091.Delivery], error) {
-			broker, err := cfg.broker(doc, q)
+			broker, err := cfg.newBroker(doc, q)
 			if err != nil {
 				return nil, err
 			}

@@ -81,27 +81,28 @@ type Credentials struct {
 	SentinelUsername, SentinelPassword string
 }
 
-// connection validates the manifest and the connection settings.
-func (cfg Config) connection() (redistransport.Config, error) {
+// transportConfig validates the manifest and the connection settings.
+func (cfg Config) transportConfig() (redistransport.Config, error) {
 	login := cfg.Credentials
-	to := redistransport.Config{Manifest: cfg.Manifest.Contract(), Client: cfg.Client, Connection: redisapi.Config{
+	connection := redisapi.Config{
 		URL: cfg.URL, TLS: cfg.TLS, Username: login.Username, Password: login.Password,
 		SentinelUsername: login.SentinelUsername, SentinelPassword: login.SentinelPassword,
-	}}
-	if to.Manifest.Topic == "" {
-		return to, redeliver.ErrNoManifest
 	}
-	err := brokers.All.Require(to.Manifest, redistopology.Name)
+	transportCfg := redistransport.Config{Manifest: cfg.Manifest.Contract(), Client: cfg.Client, Connection: connection}
+	if transportCfg.Manifest.Topic == "" {
+		return transportCfg, redeliver.ErrNoManifest
+	}
+	err := brokers.All.Require(transportCfg.Manifest, redistopology.Name)
 	switch {
 	case err != nil:
 	case cfg.Client == nil:
-		_, err = to.Connection.Options()
+		_, err = transportCfg.Connection.Options()
 	case login != Credentials{}:
 		err = errors.New("Config.Credentials have no effect on Config.Client: remove one of them")
 	case cfg.URL != "" || cfg.TLS != nil:
 		err = errors.New("URL and TLS have no effect on Config.Client: remove them, or remove Client")
 	}
-	return to, err
+	return transportCfg, err
 }
 
 // Consumer consumes one topic's work queue. Its methods may be called from several goroutines.
@@ -117,14 +118,15 @@ var _ redeliver.Runner = (*Consumer)(nil)
 // After Open, the server may deliver messages, which wait in this process until [Consumer.Run] is called. Call Run or
 // [Consumer.Close] soon. The context applies only to opening.
 func Open(ctx context.Context, cfg Config) (*Consumer, error) {
-	to, err := cfg.connection()
+	transportCfg, err := cfg.transportConfig()
 	var c *Consumer
 	switch {
 	case err != nil:
 	case cfg.Consumer.Sequence != nil:
-		err = fmt.Errorf("topic %q: Redis delivers later messages while a retry waits, so it cannot keep order; remove Config.Sequence", to.Manifest.Topic)
+		err = fmt.Errorf("topic %q: Redis delivers later messages while a retry waits, so it cannot keep order; "+
+			"remove Config.Sequence", transportCfg.Manifest.Topic)
 	default:
-		c, err = cfg.open(ctx, to, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer})
+		c, err = cfg.open(ctx, transportCfg, consumer.Options{Handler: cfg.Handler, Config: cfg.Consumer})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
@@ -139,11 +141,11 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // It does not use cfg.Handler, or MaxRetries, MaxMessageSize and Sequence of cfg.Consumer. The user needs the permissions
 // of the role operator. Run and close the consumer like one from [Open].
 func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
-	to, err := cfg.connection()
-	o, invalid := consumer.DeadOptions(to.Manifest, cfg.Consumer, handler)
+	transportCfg, err := cfg.transportConfig()
+	o, optionsErr := consumer.DeadOptions(transportCfg.Manifest, cfg.Consumer, handler)
 	var c *Consumer
-	if err = cmp.Or(err, invalid); err == nil {
-		c, err = cfg.open(ctx, to, o)
+	if err = cmp.Or(err, optionsErr); err == nil {
+		c, err = cfg.open(ctx, transportCfg, o)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer of dead letters: %w", err)
@@ -151,12 +153,12 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-func (cfg Config) open(ctx context.Context, to redistransport.Config, o consumer.Options) (*Consumer, error) {
+func (cfg Config) open(ctx context.Context, transportCfg redistransport.Config, o consumer.Options) (*Consumer, error) {
 	o.Connect = func(m topology.Manifest, queue topology.ManifestQueue, _ []*topology.ManifestTarget,
 	) (consumer.Transport, consumer.Publisher, error) {
-		to.Manifest = m
-		broker := redistransport.NewBroker(to, queue, o.Config)
-		return broker, broker, nil // the engine closes the connection with its publisher
+		transportCfg.Manifest = m
+		broker := redistransport.NewBroker(transportCfg, queue, o.Config)
+		return broker, broker, nil // broker is also the publisher, whose Close ends the connection
 	}
 	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {

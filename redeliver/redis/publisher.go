@@ -19,7 +19,7 @@ import (
 //
 // It does not use cfg.Handler or cfg.Consumer. The user needs the permissions of the role publisher.
 func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
-	to, err := cfg.connection()
+	transportCfg, err := cfg.transportConfig()
 	if err == nil && cfg.WaitForReplicas < 0 {
 		err = fmt.Errorf("WaitForReplicas is %d; use a positive number, or 0 to wait for none", cfg.WaitForReplicas)
 	}
@@ -27,8 +27,8 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}
 	connect := func(ctx context.Context, m topology.Manifest) (publisher.Transport, error) {
-		to.Manifest = m
-		return redistransport.OpenSender(ctx, to, cfg.WaitForReplicas)
+		transportCfg.Manifest = m
+		return redistransport.OpenSender(ctx, transportCfg, cfg.WaitForReplicas)
 	}
 	return publisher.Open(ctx, cfg.Manifest, cfg.Publisher, connect)
 }

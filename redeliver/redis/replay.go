@@ -23,7 +23,7 @@ import (
 // It does not use cfg.Handler or most of cfg.Consumer. The user needs the permissions of the role operator.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
 	cfg.Manifest, _ = cfg.Manifest.Latest(ctx) // like a consumer, it uses the newest valid version
-	to, err := cfg.connection()
+	transportCfg, err := cfg.transportConfig()
 	if err != nil {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", err)
 	}
@@ -34,15 +34,15 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 		}
 	}()
 	return consumer.Replay[*redistransfer.Entry]{
-		Manifest: to.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
+		Manifest: transportCfg.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
 		Message: func(q topology.ManifestQueue, e *redistransfer.Entry) redeliver.Message {
 			return redistransport.MessageOf(e.ID, q.Redis.BodyField, e.Fields)
 		},
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*redistransfer.Entry], error) {
-			if conn, err = to.Dial(ctx); err != nil {
-				return nil, to.BindError(q, err)
+			if conn, err = transportCfg.Dial(ctx); err != nil {
+				return nil, transportCfg.BindError(q, err)
 			}
-			return redistransfer.Open(conn, to.Manifest, q), nil
+			return redistransfer.Open(conn, transportCfg.Manifest, q), nil
 		},
 	}.Run(ctx, o)
 }

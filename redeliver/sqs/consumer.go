@@ -79,7 +79,7 @@ var _ redeliver.Runner = (*Consumer)(nil)
 //
 // The context applies only to opening.
 func Open(ctx context.Context, cfg Config) (*Consumer, error) {
-	doc, err := cfg.contract()
+	doc, err := cfg.sqsManifest()
 	if err != nil {
 		return nil, fmt.Errorf("opening a consumer: %w", err)
 	}
@@ -102,10 +102,10 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // consumer's permissions on the dead-letter queue (the role operator of build_iam_policy includes them). Run and close
 // the consumer like one from [Open].
 func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
-	doc, err := cfg.contract()
-	o, invalid := consumer.DeadOptions(doc, cfg.Consumer, handler)
+	doc, err := cfg.sqsManifest()
+	o, optionsErr := consumer.DeadOptions(doc, cfg.Consumer, handler)
 	var c *Consumer
-	if err = cmp.Or(err, invalid); err == nil {
+	if err = cmp.Or(err, optionsErr); err == nil {
 		c, err = cfg.open(ctx, o)
 	}
 	if err != nil {
@@ -114,8 +114,8 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 	return c, nil
 }
 
-// contract is the manifest, which has to be one of SQS.
-func (cfg Config) contract() (topology.Manifest, error) {
+// sqsManifest returns the parsed manifest, or an error if it is missing or not for SQS.
+func (cfg Config) sqsManifest() (topology.Manifest, error) {
 	doc := cfg.Manifest.Contract()
 	if doc.Topic == "" {
 		return doc, redeliver.ErrNoManifest
@@ -146,7 +146,7 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 	return &Consumer{shards}, nil
 }
 
-// client is the configured client, or one that is made.
+// client returns the configured client, or else creates a client.
 func (cfg Config) client(ctx context.Context, doc topology.Manifest) (*sqs.Client, error) {
 	return sqstransport.NewClient(ctx, doc, sqstransport.ClientConfig{
 		AWS: cfg.AWS, Client: cfg.Client, Region: cfg.Region, Endpoint: cfg.Endpoint,

@@ -19,7 +19,7 @@ import (
 //
 // It does not use cfg.Handler or cfg.Consumer.
 func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
-	doc, err := cfg.contract()
+	doc, err := cfg.sqsManifest()
 	if err != nil {
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}

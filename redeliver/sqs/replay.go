@@ -34,7 +34,7 @@ import (
 // operator.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
 	cfg.Manifest, _ = cfg.Manifest.Latest(ctx) // like a consumer, it uses the newest valid version
-	doc, err := cfg.contract()
+	doc, err := cfg.sqsManifest()
 	if err != nil {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", err)
 	}

@@ -49,7 +49,7 @@ type Config struct {
 	// Mappings is a Lambda client, such as lambda.NewFromConfig returns. If it is set, unfinished records are listed in a
 	// partial batch response, so that retries do not count as errors of the function. Before each one, the function
 	// checks that every event source mapping of the queue has the response type ReportBatchItemFailures. That needs the
-	// action lambda:ListEventSourceMappings. After a doubt, such as a throttled check, it stops asking for five minutes.
+	// action lambda:ListEventSourceMappings. After a failed or throttled check, it stops checking for five minutes.
 	//
 	// Defaults to none: the invocation fails with [ErrUnfinished].
 	Mappings lambda.ListEventSourceMappingsAPIClient
@@ -76,7 +76,7 @@ var ErrUnfinished = errors.New("records stay in the queue")
 // Function handles the invocations of one topic's event source mapping. It is safe for concurrent use.
 type Function struct {
 	queue    topology.ManifestQueue
-	mappings mappings
+	mappings mappingChecker
 	broker   *sqstransport.Broker
 	batches  *consumer.Batches
 }
@@ -110,7 +110,9 @@ func open(ctx context.Context, cfg Config) (*Function, error) {
 	}
 	f := &Function{queue: doc.WorkQueue}
 	log := cfg.Consumer.WithDefaults().Logger.With("topic", doc.Topic, "queue", f.queue.Name)
-	f.mappings = mappings{declared: cfg.ReportBatchItemFailures, client: cfg.Mappings, queueARN: f.queue.ARN, log: log}
+	f.mappings = mappingChecker{
+		isDeclared: cfg.ReportBatchItemFailures, client: cfg.Mappings, queueARN: f.queue.ARN, log: log,
+	}
 	f.broker = sqstransport.NewBroker(sqstransport.Config{
 		Client: client, Topic: doc.Topic, Queue: f.queue, Headers: doc.Headers, AckEach: cfg.Consumer.AckEach,
 		MaxReceives: sqstopology.MaxReceiveCount(doc), Log: log,
@@ -133,7 +135,7 @@ func open(ctx context.Context, cfg Config) (*Function, error) {
 // checkTimeout keeps Open well within the ten seconds that Lambda allows a function to start.
 const checkTimeout = 3 * time.Second
 
-// checkAccess logs what the infrastructure must still provide.
+// checkAccess logs a missing permission or queue, or an unreachable SQS.
 func (f *Function) checkAccess(ctx context.Context, log *slog.Logger) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -156,18 +158,18 @@ func (f *Function) Handle(ctx context.Context, event events.SQSEvent) (events.SQ
 	if err != nil {
 		return response, err
 	}
-	omit := make(map[string]bool, len(messages))
-	for _, id := range f.batches.Handle(ctx, f.broker.Adopt(messages, f.mappings.declared)) {
-		omit[id] = true
+	skipIDs := make(map[string]bool, len(messages))
+	for _, id := range f.batches.Handle(ctx, f.broker.Adopt(messages, f.mappings.isDeclared)) {
+		skipIDs[id] = true
 	}
 	for _, record := range event.Records {
-		if !omit[record.MessageId] {
-			omit[record.MessageId] = true // a standard queue can deliver a message twice in one batch
+		if !skipIDs[record.MessageId] {
+			skipIDs[record.MessageId] = true // a standard queue can deliver a message twice in one batch
 			failure := events.SQSBatchItemFailure{ItemIdentifier: record.MessageId}
 			response.BatchItemFailures = append(response.BatchItemFailures, failure)
 		}
 	}
-	if n := len(response.BatchItemFailures); n > 0 && !f.mappings.readFailures(ctx) {
+	if n := len(response.BatchItemFailures); n > 0 && !f.mappings.supportsPartialResponse(ctx) {
 		return response, fmt.Errorf("%w: %d of %d from %q; the log has the reasons",
 			ErrUnfinished, n, len(messages), f.queue.Name)
 	}

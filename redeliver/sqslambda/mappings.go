@@ -15,50 +15,51 @@ import (
 )
 
 const (
-	// restAfterDoubt spares Lambda's control plane, which allows an account only a few requests a second.
-	restAfterDoubt = 5 * time.Minute
-	askTimeout     = time.Second
+	// pauseAfterFailedCheck spares Lambda's control plane, which allows an account only a few requests a second.
+	pauseAfterFailedCheck = 5 * time.Minute
+	listTimeout           = time.Second
 )
 
-// mappings knows whether the event source mappings of a queue read a partial batch response.
-type mappings struct {
-	// declared is true if the user says so.
-	declared bool
-	client   lambda.ListEventSourceMappingsAPIClient
-	queueARN string
-	log      *slog.Logger
+// mappingChecker checks whether the event source mappings of a queue read a partial batch response.
+type mappingChecker struct {
+	// isDeclared is true if Config.ReportBatchItemFailures is set, which skips the check.
+	isDeclared bool
+	client     lambda.ListEventSourceMappingsAPIClient
+	queueARN   string
+	log        *slog.Logger
 
-	restUntil atomic.Int64 // Unix time, which also passes while Lambda freezes the process
+	pausedUntil atomic.Int64 // Unix time, which also passes while Lambda freezes the process
 }
 
-// readFailures reports false on any doubt. It never reuses a yes, because a mapping can be edited at any time.
-func (m *mappings) readFailures(ctx context.Context) bool {
-	if m.declared {
+// supportsPartialResponse reports whether every mapping is known to honour a partial batch response. It never caches a
+// true result, because a mapping can be edited at any time.
+func (m *mappingChecker) supportsPartialResponse(ctx context.Context) bool {
+	if m.isDeclared {
 		return true
 	}
-	if m.client == nil || time.Now().Unix() < m.restUntil.Load() {
+	if m.client == nil || time.Now().Unix() < m.pausedUntil.Load() {
 		return false
 	}
-	timeout := askTimeout
+	timeout := listTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/2)
 	}
-	limited, cancel := context.WithTimeout(ctx, timeout)
+	checkCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err := m.check(limited)
-	if hurried := timeout < askTimeout && limited.Err() != nil; err != nil && !hurried {
-		m.restUntil.Store(time.Now().Add(restAfterDoubt).Unix())
+	err := m.check(checkCtx)
+	if wasCutShort := timeout < listTimeout && checkCtx.Err() != nil; err != nil && !wasCutShort {
+		m.pausedUntil.Store(time.Now().Add(pauseAfterFailedCheck).Unix())
 		m.log.WarnContext(ctx, "a partial batch response is not known to be safe, so invocations fail instead",
-			"for", restAfterDoubt, "error", err)
+			"for", pauseAfterFailedCheck, "error", err)
 	}
 	return err == nil
 }
 
 // check covers every mapping of the queue, because an event does not say which one sent it.
-func (m *mappings) check(ctx context.Context) error {
+func (m *mappingChecker) check(ctx context.Context) error {
 	pages := lambda.NewListEventSourceMappingsPaginator(m.client,
 		&lambda.ListEventSourceMappingsInput{EventSourceArn: &m.queueARN})
-	found := 0
+	mappingCount := 0
 	for pages.HasMorePages() {
 		page, err := pages.NextPage(ctx, func(o *lambda.Options) { o.Retryer = aws.NopRetryer{} })
 		if err != nil {
@@ -73,10 +74,10 @@ func (m *mappings) check(ctx context.Context) error {
 			if state != "Enabled" && state != "Disabled" {
 				return fmt.Errorf("mapping %s has the state %q, so its old settings may still apply", id, state)
 			}
-			found++
+			mappingCount++
 		}
 	}
-	if found == 0 {
+	if mappingCount == 0 {
 		return errors.New("the queue has no event source mapping in the client's account and region")
 	}
 	return nil

@@ -19,17 +19,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/dedupe"
 )
 
-// A key's value is done, or claimedBy and the owner.
-const prefix, done, claimedBy = "redeliver:dedupe:", "done", "claimed by "
+// A key's value is doneValue, or ownerPrefix followed by the owner.
+const keyPrefix, doneValue, ownerPrefix = "redeliver:dedupe:", "done", "claimed by "
 
 var (
-	// claim returns the key's value.
-	claim = redis.NewScript(`
+	// claimScript sets the key unless it has another value, and returns the resulting value.
+	claimScript = redis.NewScript(`
 local value = redis.call('GET', KEYS[1])
 if value and value ~= ARGV[1] then return value end
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
 return ARGV[1]`)
-	release = redis.NewScript(`
+	releaseScript = redis.NewScript(`
 if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end
 return 0`)
 )
@@ -54,13 +54,13 @@ func New(client redis.UniversalClient) (*Store, error) {
 
 // Claim implements dedupe.Store.
 func (s *Store) Claim(ctx context.Context, key, owner string, lease time.Duration) (dedupe.State, error) {
-	value, err := claim.Run(ctx, s.client, []string{prefix + key}, claimedBy+owner, lease.Milliseconds()).Text()
+	value, err := claimScript.Run(ctx, s.client, []string{keyPrefix + key}, ownerPrefix+owner, lease.Milliseconds()).Text()
 	switch {
 	case err != nil:
 		return dedupe.Busy, fmt.Errorf("claiming a key in Redis: %w", err)
-	case value == claimedBy+owner:
+	case value == ownerPrefix+owner:
 		return dedupe.Claimed, nil
-	case value == done:
+	case value == doneValue:
 		return dedupe.Done, nil
 	default:
 		return dedupe.Busy, nil
@@ -69,7 +69,7 @@ func (s *Store) Claim(ctx context.Context, key, owner string, lease time.Duratio
 
 // Complete implements dedupe.Store.
 func (s *Store) Complete(ctx context.Context, key string, remember time.Duration) error {
-	if err := s.client.Set(ctx, prefix+key, done, remember).Err(); err != nil {
+	if err := s.client.Set(ctx, keyPrefix+key, doneValue, remember).Err(); err != nil {
 		return fmt.Errorf("completing a key in Redis: %w", err)
 	}
 	return nil
@@ -77,7 +77,7 @@ func (s *Store) Complete(ctx context.Context, key string, remember time.Duration
 
 // Release implements dedupe.Store.
 func (s *Store) Release(ctx context.Context, key, owner string) error {
-	if err := release.Run(ctx, s.client, []string{prefix + key}, claimedBy+owner).Err(); err != nil {
+	if err := releaseScript.Run(ctx, s.client, []string{keyPrefix + key}, ownerPrefix+owner).Err(); err != nil {
 		return fmt.Errorf("releasing a key in Redis: %w", err)
 	}
 	return nil
