@@ -10,7 +10,7 @@ import (
 
 // Claim is a bit set of the actions that resources plan for a broker object, such as a queue. Several resources may
 // have claims on the same object.
-type Claim uint8
+type Claim uint16
 
 // The actions that a resource can claim.
 const (

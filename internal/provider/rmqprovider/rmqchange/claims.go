@@ -25,7 +25,7 @@ const (
 	takesOver = tfutil.Takes   // a rename with adopt_existing
 	ensures   = tfutil.Ensures // a convention's exchange, or an object with adopt_existing
 	// adoptable means that the resource has adopt_existing, and the queue's arguments match the plan.
-	adoptable = tfutil.Ensures << 1
+	adoptable = tfutil.Uses << 1
 	// Recreates means that the queue is recreated with different arguments.
 	Recreates = adoptable << 1
 
