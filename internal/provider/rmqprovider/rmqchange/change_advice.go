@@ -24,9 +24,12 @@ func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.St
 	if err != nil || s.Options.Discard || s.Role == topology.RoleHold {
 		return ""
 	}
-	live, _ := client.Queue(ctx, vhost, s.From) // the checks report errors
 	consumers, err := client.ConsumerCount(ctx, vhost, s.From)
-	if consumers == 0 && (err == nil || len(live.Subscribed) == 0) {
+	if consumers == 0 && err == nil {
+		return ""
+	}
+	live, _ := client.Queue(ctx, vhost, s.From) // the checks report errors
+	if consumers == 0 && len(live.Subscribed) == 0 {
 		return ""
 	}
 	text := "\nConsumers pause for up to 20 seconds, plus the time to finish running handlers and to move a backlog."
