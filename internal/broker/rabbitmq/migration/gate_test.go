@@ -42,6 +42,8 @@ func newGate(t *testing.T, b *rmqtest.Broker, after int, onShut func()) *gate {
 	forward := &httputil.ReverseProxy{
 		Rewrite:  func(r *httputil.ProxyRequest) { r.SetURL(target) },
 		ErrorLog: quiet,
+		// The broker may close an idle connection just as it is reused, and these clients do not retry.
+		Transport: &http.Transport{DisableKeepAlives: true},
 		ModifyResponse: func(*http.Response) error {
 			g.pass()
 			return nil
