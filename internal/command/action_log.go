@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
 )
 
-func addActionLog(cmd *cobra.Command) {
+func addActionLogFlag(cmd *cobra.Command) {
 	cmd.Flags().String("action-log", "", "append who changed which messages to this `FILE`, as JSON Lines")
 }
 
@@ -25,7 +25,8 @@ func openActionLog(cmd *cobra.Command) (log *actionlog.Log, err error) {
 	return log, err
 }
 
-// loggedFlags leaves out the connection's flags and the patch, which can contain secrets.
+// loggedFlags are the flags that the action log records. The list leaves out the connection's flags and the patch,
+// which can contain secrets.
 var loggedFlags = []string{
 	"group", "key", "filter", "reason", "older-than", "newer-than", "where", "search", "correlation-id", "exported",
 	"limit", "rate", "other-topics", "accept-loss", "keep-count", "replay", "from-line",
@@ -43,7 +44,7 @@ func requestOf(cmd *cobra.Command) actionlog.Request {
 	for _, name := range loggedFlags {
 		if f := cmd.Flag(name); f != nil && f.Changed {
 			req.Options[name] = []string{f.Value.String()}
-			if list, repeats := f.Value.(pflag.SliceValue); repeats {
+			if list, isRepeatable := f.Value.(pflag.SliceValue); isRepeatable {
 				req.Options[name] = list.GetSlice()
 			}
 		}

@@ -11,9 +11,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 )
 
-// withCommand ends an [ops.AdviceError] with the command line that follows its advice. That is the user's own line,
-// narrowed to the messages in question.
-func withCommand(err error, cmd *cobra.Command, name string) error {
+// withSuggestedCommand appends a suggested command line to an [ops.AdviceError], and returns other errors unchanged.
+// The suggestion is the user's command line, with a --where that selects only the affected messages.
+func withSuggestedCommand(err error, cmd *cobra.Command, name string) error {
 	var advice *ops.AdviceError
 	if !errors.As(err, &advice) {
 		return err
@@ -21,12 +21,12 @@ func withCommand(err error, cmd *cobra.Command, name string) error {
 	var flags []string
 	where := advice.Where
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		switch list, repeats := f.Value.(pflag.SliceValue); {
+		switch list, isRepeatable := f.Value.(pflag.SliceValue); {
 		case f.Name == "where":
-			if own := f.Value.String(); own != "" {
-				where += " && (" + own + ")"
+			if userWhere := f.Value.String(); userWhere != "" {
+				where += " && (" + userWhere + ")"
 			}
-		case repeats:
+		case isRepeatable:
 			for _, value := range list.GetSlice() {
 				flags = append(flags, "--"+f.Name, ops.ShellQuote(value))
 			}
@@ -36,14 +36,15 @@ func withCommand(err error, cmd *cobra.Command, name string) error {
 			flags = append(flags, "--"+f.Name)
 		}
 	})
-	if flags = append(flags, "--where", ops.ShellQuote(where)); advice.NeedsTarget {
+	flags = append(flags, "--where", ops.ShellQuote(where))
+	if advice.NeedsTarget {
 		flags = append(flags, "--to", "QUEUE")
 	}
 	line := ops.ShellQuote(name) + " " + strings.Join(flags, " ")
 	if strings.HasPrefix(name, "-") {
 		line = strings.Join(flags, " ") + " -- " + ops.ShellQuote(name)
 	}
-	if shown(line) != line { // it cannot be copied from a terminal
+	if sanitize(line) != line { // a line with unprintable characters cannot be copied from a terminal
 		return fmt.Errorf("%w, and add --where %s", err, ops.ShellQuote(advice.Where))
 	}
 	return fmt.Errorf("%w, as in: %s %s", err, cmd.CommandPath(), line)

@@ -21,37 +21,37 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Streams are where a command reads and prints.
+// Streams are a command's standard input, output and error.
 type Streams struct{ In, Out, Err *os.File }
 
-// What commands print.
+// The values of --output.
 const (
 	outputTable = "table"
 	outputJSON  = "json"
 )
 
-var outputs = []string{outputTable, outputJSON}
+var outputFormats = []string{outputTable, outputJSON}
 
 // app is one run of the command.
 type app struct {
 	version string
 	std     Streams
-	// unwritten is standard output, and why something could not be written to it.
-	unwritten noting
-	out, err  io.Writer
-	output    string
-	// logsJSON: every line of standard error must be JSON.
+	// stdout wraps standard output, and records the first write error.
+	stdout   errorTrackingWriter
+	out, err io.Writer
+	output   string
+	// logsJSON says that every line of standard error must be JSON.
 	logsJSON atomic.Bool
-	// understood: the command line says something that can be done.
-	understood bool
-	// read: standard input was read, which is possible once.
-	read bool
+	// isParsed says that cobra has accepted the flags and arguments.
+	isParsed bool
+	// hasReadStdin says that standard input was consumed. It can be read only once.
+	hasReadStdin bool
 	// topic is the value of --topic.
-	topic    string
-	coloured bool
-	conn     connection
-	scope    scope
-	// flag returns the value of a flag. It and the brokers are nil until the command line is understood.
+	topic      string
+	usesColour bool
+	conn       connectionFlags
+	scope      discoveryScope
+	// flag returns the value of a flag. flag, brokers and rabbitMQ are nil until the command line is parsed.
 	flag     func(name string) string
 	brokers  opsbrokers.Brokers
 	rabbitMQ *rmqops.Broker
@@ -60,9 +60,9 @@ type app struct {
 func newApp(version string, std Streams) *app {
 	a := &app{version: version, std: std, out: io.Discard, err: io.Discard}
 	if std.Out != nil {
-		a.out = &a.unwritten
-		a.unwritten.to = std.Out
-		a.coloured = isTerminal(std.Out) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+		a.out = &a.stdout
+		a.stdout.to = std.Out
+		a.usesColour = isTerminal(std.Out) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 	}
 	if std.Err != nil {
 		a.err = std.Err
@@ -70,13 +70,13 @@ func newApp(version string, std Streams) *app {
 	return a
 }
 
-// noting writes, and keeps the first error.
-type noting struct {
+// errorTrackingWriter is a writer that remembers its first error.
+type errorTrackingWriter struct {
 	to  io.Writer
 	err error
 }
 
-func (n *noting) Write(p []byte) (int, error) {
+func (n *errorTrackingWriter) Write(p []byte) (int, error) {
 	written, err := n.to.Write(p)
 	if err != nil && n.err == nil {
 		n.err = err
@@ -88,11 +88,11 @@ func isTerminal(f *os.File) bool { return f != nil && term.IsTerminal(int(f.Fd()
 
 func (a *app) json() bool { return a.output == outputJSON }
 
-// printf prints a result.
+// printf prints a result to standard output.
 func (a *app) printf(format string, args ...any) { fmt.Fprintf(a.out, format, args...) }
 
-// say tells people something that is no result.
-func (a *app) say(format string, args ...any) { fmt.Fprintf(a.err, format+"\n", args...) }
+// logf prints a line for the user, such as a warning, to standard error.
+func (a *app) logf(format string, args ...any) { fmt.Fprintf(a.err, format+"\n", args...) }
 
 func (a *app) printJSON(value any) error {
 	enc := json.NewEncoder(terminalJSON{a.out})
@@ -101,13 +101,14 @@ func (a *app) printJSON(value any) error {
 	return enc.Encode(value)
 }
 
-// controls are DEL, the C1 controls, and the characters that reorder text.
-var controls = regexp.MustCompile(`[\x{7f}-\x{9f}\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
+// controlCharacters matches DEL, the C1 controls, and the characters that reorder text.
+var controlCharacters = regexp.MustCompile(`[\x{7f}-\x{9f}\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
 
-// confirm asks a question on the terminal. Where nobody can answer it is an error that says what to do.
-func (a *app) confirm(ctx context.Context, question, otherwise string) (bool, error) {
+// confirm asks a yes-or-no question. If standard input is not a terminal, it returns an error that ends with
+// nonTerminalAdvice.
+func (a *app) confirm(ctx context.Context, question, nonTerminalAdvice string) (bool, error) {
 	if !isTerminal(a.std.In) {
-		return false, fmt.Errorf("cannot prompt, because stdin is not a terminal: %s", otherwise)
+		return false, fmt.Errorf("cannot prompt, because stdin is not a terminal: %s", nonTerminalAdvice)
 	}
 	fmt.Fprintf(a.err, "%s [y/N] ", question)
 	answer, err := ops.Await(ctx, func() (string, error) { return bufio.NewReader(a.std.In).ReadString('\n') })
@@ -122,28 +123,29 @@ func (a *app) confirm(ctx context.Context, question, otherwise string) (bool, er
 	return false, nil
 }
 
-// style is what text looks like on a terminal.
+// style is the ANSI code of a text colour or weight.
 type style string
 
 const (
 	plain  style = ""
-	bad    style = "31"
-	warned style = "33"
-	good   style = "32"
+	red    style = "31"
+	yellow style = "33"
+	green  style = "32"
 	dim    style = "2"
 	bold   style = "1"
 )
 
-// styled colours text where there are colours.
+// styled applies a style to text, if colours are enabled.
 func (a *app) styled(s style, text string) string {
-	if !a.coloured || s == plain || text == "" {
+	if !a.usesColour || s == plain || text == "" {
 		return text
 	}
 	return "\x1b[" + string(s) + "m" + text + "\x1b[0m"
 }
 
-// about writes a duration for people, as exact as makes sense.
-func about(d time.Duration) string {
+// formatRoughDuration formats a duration for display. It drops the seconds from one hour on, and the minutes from one
+// day on.
+func formatRoughDuration(d time.Duration) string {
 	unit := time.Second
 	switch {
 	case d >= 24*time.Hour:

@@ -75,14 +75,15 @@ The exit code is 0 without findings, 1 with findings, and 2 if a vhost or queue 
 	a.addSelectors(cmd, "audit")
 	flags.StringSliceVar(&f.ignore, "ignore", nil, "ignore findings by `ID` or rule; repeatable")
 	_ = cmd.RegisterFlagCompletionFunc("ignore", cobra.FixedCompletions(rules, cobra.ShellCompDirectiveNoFileComp))
-	a.connects(cmd)
+	a.addConnectionFlags(cmd)
 	return cmd
 }
 
 func (a *app) audit(ctx context.Context, f auditFlags) (ops.Audit, error) {
 	switch onRabbitMQ, kinds := f.vhost != "" || f.allVHosts || f.file != "", a.selectedKinds(); {
 	case onRabbitMQ == (len(kinds) > 0) || len(kinds) > 1 || f.vhost != "" && f.allVHosts:
-		return ops.Audit{}, usagef("choose one source: %s", selectors("--vhost VHOST", "--all-vhosts", "--definitions FILE"))
+		return ops.Audit{}, usagef("choose one source: %s",
+			selectorList("--vhost VHOST", "--all-vhosts", "--definitions FILE"))
 	case !onRabbitMQ:
 		return a.brokers.Audit(ctx, ops.Place{Broker: kinds[0].Name})
 	case a.scope.prefix != "":
@@ -105,29 +106,31 @@ func (a *app) printAudit(result ops.Audit) error {
 	}
 	switch {
 	case len(result.Unchecked) > 0:
-		return fmt.Errorf("the audit is incomplete: %s", shown(result.Unchecked[0]))
+		return fmt.Errorf("the audit is incomplete: %s", sanitize(result.Unchecked[0]))
 	case len(result.Findings) > 0:
 		return errFindings
 	}
 	return nil
 }
 
-var severityStyles = map[topology.Severity]style{topology.SeverityError: bad, topology.SeverityWarning: warned}
+var severityStyles = map[topology.Severity]style{topology.SeverityError: red, topology.SeverityWarning: yellow}
 
 func (a *app) printFindings(result ops.Audit) {
 	counts := map[topology.Severity]int{}
 	for _, f := range result.Findings {
 		counts[f.Severity]++
 		a.printf("%s %s\n         %s\n         Fix: %s\n\n",
-			a.styled(severityStyles[f.Severity], fmt.Sprintf("%-8s", f.Severity)), a.styled(bold, f.ID), shown(f.Consequence), shown(f.Fix))
+			a.styled(severityStyles[f.Severity], fmt.Sprintf("%-8s", f.Severity)), a.styled(bold, f.ID),
+			sanitize(f.Consequence), sanitize(f.Fix))
 	}
 	for _, text := range result.Unchecked {
-		a.printf("%s %s\n", a.styled(warned, "not checked:"), shown(text))
+		a.printf("%s %s\n", a.styled(yellow, "not checked:"), sanitize(text))
 	}
 	for _, text := range result.Notes {
-		a.printf("%s %s\n", a.styled(dim, "note:"), shown(text))
+		a.printf("%s %s\n", a.styled(dim, "note:"), sanitize(text))
 	}
-	a.printf("Checked %s: %s, %s", counted(result.Queues, "queue"), counted(counts[topology.SeverityError], "error"), counted(counts[topology.SeverityWarning], "warning"))
+	a.printf("Checked %s: %s, %s", countNoun(result.Queues, "queue"),
+		countNoun(counts[topology.SeverityError], "error"), countNoun(counts[topology.SeverityWarning], "warning"))
 	if n := len(result.Ignored); n > 0 {
 		a.printf(", %s ignored", ops.Count(n))
 	}

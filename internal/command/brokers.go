@@ -14,15 +14,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// useBrokers prepares the brokers from a command's flags. None reads its settings or connects before it is used.
-func (a *app) useBrokers(cmd *cobra.Command) {
+// initBrokers prepares the brokers from a command's flags. No broker reads its settings or connects before it is used.
+func (a *app) initBrokers(cmd *cobra.Command) {
 	a.flag = func(name string) string {
 		if f := cmd.Flags().Lookup(name); f != nil {
 			return f.Value.String()
 		}
 		return ""
 	}
-	a.defaultSource(cmd)
+	a.applyDefaultVHost(cmd)
 	a.rabbitMQ = rmqops.New(func(ctx context.Context) (rmqops.Access, error) {
 		cfg, amqpURL, err := a.config(ctx)
 		return rmqops.Access{Config: cfg, AMQP: func(vhost string) (*amqp.Broker, error) { return amqpBroker(cfg, amqpURL, vhost) }}, err
@@ -35,24 +35,28 @@ func (a *app) useBrokers(cmd *cobra.Command) {
 	}
 }
 
-// defaultSource sets --vhost from the environment for a command that needs one source, if no flag chooses another.
-func (a *app) defaultSource(cmd *cobra.Command) {
+// applyDefaultVHost sets --vhost from the environment for audit and import-config, unless a flag already selects a
+// vhost, a definitions file or another broker.
+func (a *app) applyDefaultVHost(cmd *cobra.Command) {
 	f, vhost := cmd.Flags(), os.Getenv(envVHost)
-	chosen := slices.ContainsFunc([]string{"vhost", "all-vhosts", "definitions"}, f.Changed) || len(a.selectedKinds()) > 0
-	if f.Lookup("definitions") != nil && vhost != "" && !chosen {
+	hasSource := slices.ContainsFunc([]string{"vhost", "all-vhosts", "definitions"}, f.Changed) ||
+		len(a.selectedKinds()) > 0
+	if f.Lookup("definitions") != nil && vhost != "" && !hasSource {
 		_ = f.Set("vhost", vhost) // a string flag takes any value
 	}
 }
 
-// addSelectors adds the flag that selects each broker, and --name-prefix. verb starts their help.
+// addSelectors adds the selector flags, such as --sqs, which each select a broker, and --name-prefix. verb starts their
+// help.
 func (a *app) addSelectors(cmd *cobra.Command, verb string) {
 	for _, k := range opsbrokers.Kinds {
 		cmd.Flags().Bool(k.Name, false, verb+" the queues of "+k.Place)
 	}
-	cmd.Flags().StringVar(&a.scope.prefix, "name-prefix", "", "with "+selectors()+", "+verb+" only queues with this name prefix, and their DLQs")
+	cmd.Flags().StringVar(&a.scope.prefix, "name-prefix", "",
+		"with "+selectorList()+", "+verb+" only queues with this name prefix, and their DLQs")
 }
 
-// selectedKinds returns the brokers whose selecting flags are set.
+// selectedKinds returns the brokers whose selector flags are set.
 func (a *app) selectedKinds() (kinds []opsbrokers.Kind) {
 	for _, k := range opsbrokers.Kinds {
 		if a.flag(k.Name) == "true" {
@@ -69,10 +73,10 @@ func selectorFlags() (flags []string) {
 	return flags
 }
 
-// selectors lists other flags and the selecting flags as alternatives, such as "--vhost, --sqs or --nats".
-func selectors(others ...string) string {
+// selectorList lists other flags and the selector flags as alternatives, such as "--vhost, --sqs or --nats".
+func selectorList(others ...string) string {
 	flags := slices.Concat(others, selectorFlags())
 	return strings.Join(flags[:len(flags)-1], ", ") + " or " + flags[len(flags)-1]
 }
 
-func errPrefixAlone() error { return usagef("--name-prefix works only with %s", selectors()) }
+func errPrefixAlone() error { return usagef("--name-prefix works only with %s", selectorList()) }

@@ -22,36 +22,37 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
 )
 
-// envAMQPURL names the AMQP URL that applications have, with credentials in it.
+// envAMQPURL is the variable in which applications keep their AMQP URL, including credentials.
 const envAMQPURL = "AMQP_URL"
 
-// envVHost is the default of --vhost. Unlike the flag, it does not say that an argument is a name and not a file.
+// envVHost is the variable with the default of --vhost. Unlike the flag, it does not mark an argument as a queue or
+// topic name rather than a file.
 var envVHost = config.EnvName("vhost")
 
-// connection is what flags say of the broker. What they leave out comes from the environment, by the variables that the
-// provider reads.
-type connection struct {
+// connectionFlags holds the RabbitMQ connection flags. An unset flag falls back to the environment variable that the
+// Terraform provider reads.
+type connectionFlags struct {
 	management, amqp        []string
 	username, passwordFile  string
 	tokenFile               string
 	caCert, clientCert, key string
 	insecure                bool
 
-	typed *string // the password, where it was asked for
+	typedPassword *string // nil until the user has answered the password prompt
 }
 
-// connects adds the flags of a command that talks to a manifest's broker.
-func (a *app) connects(cmd *cobra.Command) *cobra.Command {
+// addConnectionFlags adds the flags of a command that talks to a manifest's broker.
+func (a *app) addConnectionFlags(cmd *cobra.Command) *cobra.Command {
 	for _, k := range opsbrokers.Kinds {
 		for _, f := range k.Flags {
 			cmd.Flags().String(f.Name, "", f.Usage)
 		}
 	}
-	return a.connectsRabbitMQ(cmd)
+	return a.addRabbitMQFlags(cmd)
 }
 
-// connectsRabbitMQ adds those of a command that talks to RabbitMQ.
-func (a *app) connectsRabbitMQ(cmd *cobra.Command) *cobra.Command {
+// addRabbitMQFlags adds the flags of a command that talks to RabbitMQ.
+func (a *app) addRabbitMQFlags(cmd *cobra.Command) *cobra.Command {
 	c, f := &a.conn, cmd.Flags()
 	env := func(text, attribute string) string {
 		return text + " (or " + config.EnvName(attribute) + ")"
@@ -68,12 +69,13 @@ func (a *app) connectsRabbitMQ(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// checkAddresses refuses addresses of a flag that have credentials in them, or another scheme than these.
+// checkAddresses returns a usage error if one of a flag's addresses contains credentials, or has none of the given
+// schemes.
 func checkAddresses(flag string, addresses []string, schemes ...string) error {
 	for _, text := range addresses {
 		u, err := url.Parse(text)
 		switch {
-		case strings.Contains(text, "@"): // which no other part of an address has
+		case strings.Contains(text, "@"): // only credentials put an @ into an address
 			return usagef("--%s contains credentials, which other users can see in the process list and the shell saves in its "+
 				"history. Use --username, and supply the password with %s, --password-file or the prompt", flag, config.EnvName("password"))
 		case err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme):
@@ -83,8 +85,8 @@ func checkAddresses(flag string, addresses []string, schemes ...string) error {
 	return nil
 }
 
-// settings are the flags that are set, over the environment.
-func (c *connection) settings() config.Settings {
+// settings returns the connection settings. A flag that is set overrides the environment.
+func (c *connectionFlags) settings() config.Settings {
 	labels := map[string]string{}
 	s := config.Settings{Given: map[string][]string{}, Label: func(setting string) string { return labels[setting] }, Getenv: os.Getenv}
 	insecure := ""
@@ -112,21 +114,22 @@ func (c *connection) settings() config.Settings {
 	return s
 }
 
-// config is how to reach the broker and as whom. amqpURL is the whole URL of an application, where that says where AMQP is.
+// config returns RabbitMQ's addresses and credentials. amqpURL is the value of AMQP_URL if no other AMQP address is
+// set, and otherwise empty.
 func (a *app) config(ctx context.Context) (cfg rmqadmin.Config, amqpURL string, err error) {
 	c := &a.conn
 	if err := cmp.Or(checkAddresses("management-url", c.management, "http", "https"), checkAddresses("amqp-url", c.amqp, "amqp", "amqps")); err != nil {
 		return cfg, "", err
 	}
 	settings := c.settings()
-	cfg, wrong := settings.Read()
-	if len(wrong) > 0 {
-		return cfg, "", fmt.Errorf("%s: %w", settings.Source(wrong[0].Setting), wrong[0])
+	cfg, settingErrs := settings.Read()
+	if len(settingErrs) > 0 {
+		return cfg, "", fmt.Errorf("%s: %w", settings.Source(settingErrs[0].Setting), settingErrs[0])
 	}
 	cfg.UserAgent = "redeliver/" + a.version
-	application := &url.URL{}
+	appURL := &url.URL{}
 	if text := os.Getenv(envAMQPURL); text != "" {
-		if application, err = url.Parse(text); err != nil {
+		if appURL, err = url.Parse(text); err != nil {
 			return cfg, "", fmt.Errorf("%s is not a valid URL: write amqp://user:password@host:5672, and percent-encode special characters", envAMQPURL)
 		}
 		if len(cfg.AMQPEndpoints) == 0 {
@@ -138,18 +141,18 @@ func (a *app) config(ctx context.Context) (cfg rmqadmin.Config, amqpURL string, 
 	case cfg.Username != "":
 		cfg.Password, err = a.password(ctx, cfg.Username, cfg.External)
 	default:
-		cfg.Username = application.User.Username()
-		cfg.Password, _ = application.User.Password()
+		cfg.Username = appURL.User.Username()
+		cfg.Password, _ = appURL.User.Password()
 	}
 	return cfg, amqpURL, err
 }
 
-// password comes from a file, from the environment or from a prompt, which asks once.
-func (a *app) password(ctx context.Context, user string, external bool) (string, error) {
+// password reads the password from a file, the environment or a prompt. It prompts at most once.
+func (a *app) password(ctx context.Context, user string, usesExternalAuth bool) (string, error) {
 	c := &a.conn
 	switch {
-	case c.typed != nil:
-		return *c.typed, nil
+	case c.typedPassword != nil:
+		return *c.typedPassword, nil
 	case c.passwordFile != "":
 		text, err := config.ReadSecret(c.passwordFile)
 		if err != nil {
@@ -157,66 +160,67 @@ func (a *app) password(ctx context.Context, user string, external bool) (string,
 		}
 		return text, err
 	}
-	if text, set := os.LookupEnv(config.EnvName("password")); set {
+	if text, isSet := os.LookupEnv(config.EnvName("password")); isSet {
 		return text, nil
 	}
-	if external {
+	if usesExternalAuth {
 		return "", nil
 	}
 	if !isTerminal(a.std.In) {
 		return "", fmt.Errorf("no password is set for user %q: set %s or --password-file", user, config.EnvName("password"))
 	}
 	terminal := int(a.std.In.Fd())
-	before, err := term.MakeRaw(terminal) // nothing that is typed is shown from before it is asked for
+	oldState, err := term.MakeRaw(terminal) // turn the echo off before the prompt appears
 	if err != nil {
 		return "", fmt.Errorf("reading the password: %w", err)
 	}
-	typed, err := ops.Await(ctx, func() (string, error) {
+	typedPassword, err := ops.Await(ctx, func() (string, error) {
 		prompt := term.NewTerminal(struct {
 			io.Reader
 			io.Writer
 		}{a.std.In, a.err}, "")
-		return prompt.ReadPassword("Password for user " + shown(user) + ": ")
+		return prompt.ReadPassword("Password for user " + sanitize(user) + ": ")
 	})
-	_ = term.Restore(terminal, before) // a terminal that is gone needs nothing
-	if errors.Is(err, io.EOF) {        // which is what Ctrl-C is while a terminal is asked so
+	_ = term.Restore(terminal, oldState) // a closed terminal needs no restoring
+	if errors.Is(err, io.EOF) {          // ReadPassword reports Ctrl-C as io.EOF
 		err = ErrInterrupted
 	}
 	if err != nil {
 		fmt.Fprintln(a.err)
 		return "", fmt.Errorf("reading the password: %w", err)
 	}
-	c.typed = &typed
-	return typed, nil
+	c.typedPassword = &typedPassword
+	return typedPassword, nil
 }
 
-// amqpBroker is how to reach the broker over AMQP.
+// amqpBroker returns the AMQP dialer for a vhost.
 func amqpBroker(cfg rmqadmin.Config, amqpURL, vhost string) (*amqp.Broker, error) {
-	made := amqp.Config{URL: amqpURL, VHost: vhost, Name: "redeliver command"}
+	amqpCfg := amqp.Config{URL: amqpURL, VHost: vhost, Name: "redeliver command"}
 	if cfg.Username != "" || cfg.Token != nil || cfg.External {
-		made.SASL = cfg.SASL
+		amqpCfg.SASL = cfg.SASL
 	}
 	if amqpURL == "" {
 		if len(cfg.AMQPEndpoints) == 0 {
 			return nil, fmt.Errorf("this command needs AMQP, but no AMQP address is set: set --amqp-url, %s or %s", config.EnvName("amqp_endpoints"), envAMQPURL)
 		}
-		if made.SASL == nil {
+		if amqpCfg.SASL == nil {
 			return nil, fmt.Errorf("no username is set: set --username, %s, a token, or %s with credentials", config.EnvName("username"), envAMQPURL)
 		}
-		made.URL = cfg.AMQPEndpoints[0]
-		for _, other := range cfg.AMQPEndpoints[1:] {
-			u, err := url.Parse(other)
+		amqpCfg.URL = cfg.AMQPEndpoints[0]
+		for _, endpoint := range cfg.AMQPEndpoints[1:] {
+			u, err := url.Parse(endpoint)
 			if err != nil || u.Host == "" {
 				return nil, errors.New("an AMQP address is not a valid URL: write amqp://host:5672")
 			}
-			made.Addresses = append(made.Addresses, u.Host)
+			amqpCfg.Addresses = append(amqpCfg.Addresses, u.Host)
 		}
 	}
-	// What an application's own URL says of certificates (its parameters) is left to it.
-	if uri, err := amqp091.ParseURI(made.URL); err == nil && uri.Scheme == "amqps" && uri.CACertFile == "" && uri.CertFile == "" {
-		made.TLS = cfg.TLS
+	// If the URL's query parameters name certificates, they take precedence over the command's TLS settings.
+	if uri, err := amqp091.ParseURI(amqpCfg.URL); err == nil && uri.Scheme == "amqps" && uri.CACertFile == "" &&
+		uri.CertFile == "" {
+		amqpCfg.TLS = cfg.TLS
 	}
-	broker, err := amqp.NewBroker(made)
+	broker, err := amqp.NewBroker(amqpCfg)
 	if err != nil {
 		return nil, fmt.Errorf("invalid AMQP address: %w", err)
 	}

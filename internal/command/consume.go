@@ -109,12 +109,12 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.Var((*durationFlag)(&c.WaitForBroker), "wait-for-broker", "how long a start waits for an unreachable broker")
 	f.BoolVar(&follow, "follow", false, "read the manifest files every 3 seconds, and apply their changes")
 	f.StringVar(&listen, "listen", "", "`address` that serves /readyz, /livez and /metrics, such as :9090")
-	_ = cmd.MarkFlagRequired("url") // it is defined above
-	return a.connects(cmd)
+	_ = cmd.MarkFlagRequired("url") // the flag is defined above
+	return a.addConnectionFlags(cmd)
 }
 
 func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, listen string, follow bool) error {
-	manifests, err := a.consumedManifests(ctx, files, follow)
+	manifests, err := a.consumerManifests(ctx, files, follow)
 	if err != nil {
 		return err
 	}
@@ -143,14 +143,14 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 		}
 		defer server.Close()
 	}
-	stdlog.SetOutput(io.Discard) // net/http would log stray answers, which can quote a message
+	stdlog.SetOutput(io.Discard) // net/http would log unsolicited responses, which can quote a message
 	return s.Run(ctx, openers...)
 }
 
 // headerFlags are the values of --header, --header-file and --header-env.
 type headerFlags struct{ texts, files, variables []string }
 
-// read quotes no flag's value in its errors, because a user may have put the secret there.
+// read returns the headers. It quotes no flag's value in its errors, because a user may have put the secret there.
 func (f headerFlags) read() (headers []sidecar.Header, _ error) {
 	for _, text := range f.texts {
 		name, value, ok := strings.Cut(text, ":")

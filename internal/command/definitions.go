@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 )
 
-// readDefinitions reads one vhost of a definitions file, or all if vhost is "". A file that names no vhost describes the
-// given one.
+// readDefinitions reads one vhost of a RabbitMQ definitions file, or all vhosts if vhost is "". A file that names no
+// vhost is assumed to describe the requested vhost.
 func (a *app) readDefinitions(ctx context.Context, name, vhost string) ([]definitions.Snapshot, error) {
 	vhosts, err := ops.Await(ctx, func() ([]definitions.Snapshot, error) {
 		if name == "-" {
@@ -26,11 +26,13 @@ func (a *app) readDefinitions(ctx context.Context, name, vhost string) ([]defini
 		return definitions.Read(file)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %s: %w", shown(fileName(name)), err)
+		return nil, fmt.Errorf("cannot read %s: %w", sanitize(fileName(name)), err)
 	}
 	vhosts[0].VHost = cmp.Or(vhosts[0].VHost, vhost)
-	if vhosts = slices.DeleteFunc(vhosts, func(s definitions.Snapshot) bool { return vhost != "" && s.VHost != vhost }); len(vhosts) == 0 {
-		return nil, fmt.Errorf("%s has no vhost %q: check the name, or leave --vhost out to read all vhosts", shown(fileName(name)), vhost)
+	vhosts = slices.DeleteFunc(vhosts, func(s definitions.Snapshot) bool { return vhost != "" && s.VHost != vhost })
+	if len(vhosts) == 0 {
+		return nil, fmt.Errorf("%s has no vhost %q: check the name, or leave --vhost out to read all vhosts",
+			sanitize(fileName(name)), vhost)
 	}
 	return vhosts, nil
 }

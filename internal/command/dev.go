@@ -31,7 +31,7 @@ The broker's address must be localhost or a loopback IP address. Any other host 
 The exit code is 0 if the broker now matches the manifests, and 1 if an existing object differs.`
 
 func (a *app) devCommand() *cobra.Command {
-	remote, wait := false, time.Minute
+	allowRemote, wait := false, time.Minute
 	up := &cobra.Command{
 		Use: "up MANIFEST...", Short: "Create the manifests' missing queues on a local broker",
 		Long: devUpLong, Args: manifestArgs(1, 0),
@@ -42,23 +42,24 @@ func (a *app) devCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := a.checkLocal(cmd.Context(), manifests, remote); err != nil {
+			if err := a.checkLocal(cmd.Context(), manifests, allowRemote); err != nil {
 				return err
 			}
 			return a.devUp(cmd.Context(), manifests, wait)
 		},
 	}
-	up.Flags().BoolVar(&remote, "allow-remote", false, "allow a broker that is not on loopback")
+	up.Flags().BoolVar(&allowRemote, "allow-remote", false, "allow a broker that is not on loopback")
 	up.Flags().Var((*durationFlag)(&wait), "wait-for-broker", "how long to wait for a broker that is still starting")
 	dev := &cobra.Command{
 		Use: "dev", Short: "Develop against a local broker, without Terraform", Example: "  redeliver dev up orders.json",
 		Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	dev.AddCommand(a.connects(up))
+	dev.AddCommand(a.addConnectionFlags(up))
 	return dev
 }
 
-// checkLocal judges the addresses of all brokers by their text, before any broker is contacted.
+// checkLocal refuses a broker address that is not local, unless allowRemote is set. It resolves no name and contacts no
+// broker.
 func (a *app) checkLocal(ctx context.Context, manifests []topology.Manifest, allowRemote bool) error {
 	for _, m := range manifests {
 		addresses, err := a.brokers[m.Broker].Addresses(ctx, m)
@@ -68,14 +69,15 @@ func (a *app) checkLocal(ctx context.Context, manifests []topology.Manifest, all
 		for _, address := range addresses {
 			if !allowRemote && !isLocal(address) {
 				return usagef("the broker of topic %q is at %s, which is not loopback: pass --allow-remote if it is "+
-					"for development, such as a service in Compose or CI", m.Topic, shown(address))
+					"for development, such as a service in Compose or CI", m.Topic, sanitize(address))
 			}
 		}
 	}
 	return nil
 }
 
-// isLocal also accepts 0.0.0.0, which Docker prints for a published port, and which reaches this machine.
+// isLocal reports whether an address is localhost or a loopback address. It also accepts 0.0.0.0, which Docker prints
+// for a published port, and which reaches this machine.
 func isLocal(address string) bool {
 	host := (&url.URL{Host: address}).Hostname()
 	ip := net.ParseIP(host)
@@ -91,8 +93,9 @@ type devUpView struct {
 func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, wait time.Duration) error {
 	view := devUpView{Created: []ops.Created{}}
 	report := func(c ops.Created) {
-		if view.Created = append(view.Created, c); !a.json() {
-			a.printf("created %s %s\n", c.Kind, strings.TrimSpace(shown(c.Name)+"  "+a.styled(dim, shown(c.Note))))
+		view.Created = append(view.Created, c)
+		if !a.json() {
+			a.printf("created %s %s\n", c.Kind, strings.TrimSpace(sanitize(c.Name)+"  "+a.styled(dim, sanitize(c.Note))))
 		}
 	}
 	byBroker := map[string][]topology.Manifest{}
@@ -111,12 +114,13 @@ func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, wait tim
 	}
 	if !a.json() {
 		if err = a.printReports(manifests, reports, false); err != nil {
-			a.say("Existing objects are never changed. Delete those that differ, or start with an empty broker.")
+			a.logf("Existing objects are never changed. Delete those that differ, or start with an empty broker.")
 		}
 		return err
 	}
 	for _, r := range reports {
-		if view.Topics = append(view.Topics, ops.NewVerifyView(r)); !r.InOrder() {
+		view.Topics = append(view.Topics, ops.NewVerifyView(r))
+		if !r.InOrder() {
 			err = errFindings
 		}
 	}
@@ -124,16 +128,16 @@ func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, wait tim
 }
 
 // awaitBroker repeats an operation while its broker may be starting. It does not cut an attempt short.
-func (a *app) awaitBroker(ctx context.Context, wait time.Duration, try func() error) error {
+func (a *app) awaitBroker(ctx context.Context, wait time.Duration, attempt func() error) error {
 	deadline := time.Now().Add(wait)
-	for first := true; ; first = false {
-		switch err := try(); {
+	for isFirst := true; ; isFirst = false {
+		switch err := attempt(); {
 		case !ops.MayBeStarting(err):
 			return err
 		case time.Now().After(deadline):
 			return fmt.Errorf("the broker was not ready within %s (--wait-for-broker): %w", topology.FormatDuration(wait), err)
-		case first:
-			a.say("Waiting up to %s for the broker: %v", topology.FormatDuration(wait), err)
+		case isFirst:
+			a.logf("Waiting up to %s for the broker: %v", topology.FormatDuration(wait), err)
 		}
 		if sleep.For(ctx, 250*time.Millisecond) != nil {
 			return context.Cause(ctx)

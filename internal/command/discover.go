@@ -21,26 +21,28 @@ import (
 )
 
 var namesHelp = `NAME is a queue or a topic, and its topology is discovered from the broker. It is looked up in the
-RabbitMQ vhost that --vhost names, or on the broker that ` + selectors() + ` selects.
+RabbitMQ vhost that --vhost names, or on the broker that ` + selectorList() + ` selects.
 The URL or ARN of an SQS queue needs no flag. If a file of that name exists, it is read as a
 manifest instead.`
 
-// scope says where names are looked up, and holds what was discovered there.
-type scope struct {
+// discoveryScope holds the flags that say where queue and topic names are looked up, and the results of discovery. A
+// place is a vhost, a region, or another broker's equivalent.
+type discoveryScope struct {
 	vhost, prefix string
 
 	// places caches discovery for the names of one command line.
 	places map[ops.Place]ops.Discovered
-	// whole: the command covers a whole place, and found is its latest discovery.
-	whole bool
-	found ops.Discovered
+	// coversAllTopics says that the command has no arguments, and covers every topic of a place. latest is then the
+	// most recent discovery of that place.
+	coversAllTopics bool
+	latest          ops.Discovered
 }
 
-// discovers adds the flags of a command that discovers topics. They include the connection flags.
-func (a *app) discovers(cmd *cobra.Command) *cobra.Command {
+// addDiscoveryFlags adds the flags of a command that discovers topics. They include the connection flags.
+func (a *app) addDiscoveryFlags(cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
 	if f.Lookup("management-url") == nil {
-		a.connects(cmd)
+		a.addConnectionFlags(cmd)
 	}
 	if f.Lookup("vhost") == nil {
 		f.StringVar(&a.scope.vhost, "vhost", "",
@@ -53,13 +55,13 @@ func (a *app) discovers(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// namesPlace reports whether a flag says explicitly where names are looked up.
-func (a *app) namesPlace() bool { return a.scope.vhost != "" || len(a.selectedKinds()) > 0 }
+// hasPlaceFlag reports whether a flag says explicitly where names are looked up.
+func (a *app) hasPlaceFlag() bool { return a.scope.vhost != "" || len(a.selectedKinds()) > 0 }
 
-// place is the vhost, region or account that the flags select.
+// place returns the vhost, region or account that the flags select.
 func (a *app) place() (ops.Place, error) {
 	kinds := a.selectedKinds()
-	if !a.namesPlace() {
+	if !a.hasPlaceFlag() {
 		kinds = slices.DeleteFunc(slices.Clone(opsbrokers.Kinds), func(k opsbrokers.Kind) bool { return a.flag(k.Flags[0].Name) == "" })
 	}
 	switch {
@@ -72,24 +74,26 @@ func (a *app) place() (ops.Place, error) {
 	case a.scope.prefix != "":
 		return ops.Place{}, errPrefixAlone()
 	}
-	application, _ := amqp091.ParseURI(os.Getenv(envAMQPURL)) // connecting reports an invalid URL
-	vhost := cmp.Or(a.scope.vhost, os.Getenv(envVHost), application.Vhost, rmqtopology.DefaultVHost)
+	appURI, _ := amqp091.ParseURI(os.Getenv(envAMQPURL)) // connecting reports an invalid URL
+	vhost := cmp.Or(a.scope.vhost, os.Getenv(envVHost), appURI.Vhost, rmqtopology.DefaultVHost)
 	return ops.Place{Broker: rmqtopology.Name, Scope: vhost}, nil
 }
 
-// isFile reports whether an argument is a manifest file. A missing .json file is one too, unless a flag names a place.
+// isFile reports whether an argument is a manifest file. A missing .json file counts as a file too, unless a flag names
+// a place.
 func (a *app) isFile(arg string) bool {
 	info, err := os.Stat(arg)
 	if err == nil && !info.IsDir() || arg == "-" || errors.Is(err, fs.ErrPermission) {
 		return true
 	}
-	return strings.HasSuffix(arg, ".json") && !a.namesPlace()
+	return strings.HasSuffix(arg, ".json") && !a.hasPlaceFlag()
 }
 
-// confirmName keeps a script whose manifest file is missing from changing the messages of a topic with the file's name.
-// The argument counts as a name only if a flag, its own form or the user says so.
+// confirmName checks that an argument that is not a file is meant as a queue or topic name. Otherwise, a script whose
+// manifest file is missing could change a topic that has the file's name. The argument counts as a name only if a flag
+// selects a place, if it is a URL or ARN, or if the user confirms it.
 func (a *app) confirmName(ctx context.Context, arg string) error {
-	if _, located := opsbrokers.Locate(arg); located || a.namesPlace() || a.isFile(arg) {
+	if _, isAddress := opsbrokers.Locate(arg); isAddress || a.hasPlaceFlag() || a.isFile(arg) {
 		return nil
 	}
 	if isTerminal(a.std.In) {
@@ -97,42 +101,44 @@ func (a *app) confirmName(ctx context.Context, arg string) error {
 		if err != nil {
 			return err
 		}
-		question := fmt.Sprintf("%q is not a file. Use the queue or topic of that name in %s?", arg, shown(a.scope.places[name.Place].Where))
+		question := fmt.Sprintf("%q is not a file. Use the queue or topic of that name in %s?",
+			arg, sanitize(a.scope.places[name.Place].Where))
 		if ok, err := a.confirm(ctx, question, ""); ok || err != nil {
 			return err
 		}
 	}
 	_, err := a.readFile(ctx, arg)
-	return fmt.Errorf("%w; to change the messages of a queue or topic by its name, pass %s", cmp.Or(err, fs.ErrNotExist), selectors("--vhost"))
+	return fmt.Errorf("%w; to change the messages of a queue or topic by its name, pass %s",
+		cmp.Or(err, fs.ErrNotExist), selectorList("--vhost"))
 }
 
-// lookup finds the topics that a name belongs to, and all others of their place.
+// lookup finds the topics that a name belongs to. It caches the discovery of their place.
 func (a *app) lookup(ctx context.Context, arg string) (name ops.Name, topics []topology.Manifest, err error) {
-	name, located := opsbrokers.Locate(arg)
-	if !located || a.scope.vhost != "" {
+	name, isAddress := opsbrokers.Locate(arg)
+	if !isAddress || a.scope.vhost != "" {
 		name = ops.Name{Text: arg}
 		if name.Place, err = a.place(); err != nil {
 			return name, nil, err
 		}
 	}
-	found, cached := a.scope.places[name.Place]
-	if !cached {
-		if found, err = a.brokers.Discover(ctx, name.Place); err != nil {
+	discovery, isCached := a.scope.places[name.Place]
+	if !isCached {
+		if discovery, err = a.brokers.Discover(ctx, name.Place); err != nil {
 			return name, nil, fmt.Errorf("%q is not a file, and the broker cannot be searched for it: %w", arg, err)
 		}
 		if a.scope.places == nil {
 			a.scope.places = map[ops.Place]ops.Discovered{}
 		}
-		a.scope.places[name.Place] = found
+		a.scope.places[name.Place] = discovery
 	}
-	if topics, err = found.Topics(name); err == nil {
-		topics, err = a.selected(topics)
+	if topics, err = discovery.Topics(name); err == nil {
+		topics, err = a.filterByTopic(topics)
 	}
 	return name, topics, err
 }
 
-// selected applies --topic to discovered topics.
-func (a *app) selected(topics []topology.Manifest) ([]topology.Manifest, error) {
+// filterByTopic applies --topic to discovered topics.
+func (a *app) filterByTopic(topics []topology.Manifest) ([]topology.Manifest, error) {
 	if a.topic == "" {
 		return topics, nil
 	}
@@ -163,7 +169,7 @@ func (a *app) topics(ctx context.Context, args []string) (out []topology.Manifes
 			return nil, err
 		}
 		for _, m := range topics {
-			if !slices.ContainsFunc(out, func(have topology.Manifest) bool { return have.Discovery == m.Discovery }) {
+			if !slices.ContainsFunc(out, func(existing topology.Manifest) bool { return existing.Discovery == m.Discovery }) {
 				out = append(out, m)
 			}
 		}
@@ -174,54 +180,55 @@ func (a *app) topics(ctx context.Context, args []string) (out []topology.Manifes
 // checkPlace refuses a manifest that contradicts --vhost or a flag that selects a broker.
 func (a *app) checkPlace(manifests ...topology.Manifest) error {
 	for _, m := range manifests {
-		other := func(k opsbrokers.Kind) bool { return brokers.All.Require(m, k.Name) != nil }
-		if a.scope.vhost != "" && m.VHost != a.scope.vhost || slices.ContainsFunc(a.selectedKinds(), other) {
-			return usagef("the manifest of topic %q is not for the place that %s selects: remove the flag, or pass a name that is not a file", m.Topic, selectors("--vhost"))
+		isOtherBroker := func(k opsbrokers.Kind) bool { return brokers.All.Require(m, k.Name) != nil }
+		if a.scope.vhost != "" && m.VHost != a.scope.vhost || slices.ContainsFunc(a.selectedKinds(), isOtherBroker) {
+			return usagef("the manifest of topic %q is not for the place that %s selects: "+
+				"remove the flag, or pass a name that is not a file", m.Topic, selectorList("--vhost"))
 		}
 	}
 	return nil
 }
 
 // failedQueueOf returns the manifest through which a command operates on a dead-letter or parked queue.
-func (a *app) failedQueueOf(ctx context.Context, s failedQueue, arg string) (topology.Manifest, error) {
+func (a *app) failedQueueOf(ctx context.Context, kind failedQueueKind, arg string) (topology.Manifest, error) {
 	if a.isFile(arg) {
 		m, err := a.manifest(ctx, arg)
 		return m, cmp.Or(err, a.checkPlace(m))
 	}
 	name, topics, err := a.lookup(ctx, arg)
 	if err != nil {
-		return topology.Manifest{}, cmp.Or(a.unlinkedTopic(name), err)
+		return topology.Manifest{}, cmp.Or(a.unlinkedTopicError(name), err)
 	}
-	m, err := a.scope.places[name.Place].FailedQueue(name.Text, topics, s.role)
+	m, err := a.scope.places[name.Place].FailedQueue(name.Text, topics, kind.role)
 	if err != nil || a.topic == "" || !m.Discovery.WholeQueue || len(topics[0].WorkQueues()) == 0 {
 		return m, err
 	}
-	if q, err := ops.FailedQueue(topics[0], s.role); err != nil || q.Name != name.Text {
-		return m, usagef("queue %q is not the %s of topic %q: remove --topic", name.Text, s.noun, a.topic)
+	if q, err := ops.FailedQueue(topics[0], kind.role); err != nil || q.Name != name.Text {
+		return m, usagef("queue %q is not the %s of topic %q: remove --topic", name.Text, kind.noun, a.topic)
 	}
 	return topics[0], nil // only this topic's messages
 }
 
-// unlinkedTopic explains a --topic that exists, but is not known to use the named queue. Otherwise it returns nil.
-func (a *app) unlinkedTopic(name ops.Name) error {
-	found := a.scope.places[name.Place]
-	at := slices.IndexFunc(found.Manifests, func(m topology.Manifest) bool {
+// unlinkedTopicError explains a --topic that exists, but is not known to use the named queue. Otherwise it returns nil.
+func (a *app) unlinkedTopicError(name ops.Name) error {
+	discovery := a.scope.places[name.Place]
+	index := slices.IndexFunc(discovery.Manifests, func(m topology.Manifest) bool {
 		return m.Topic == a.topic && len(m.WorkQueues()) > 0
 	})
-	if named, _ := found.Topics(name); at < 0 || len(named) == 0 {
+	if queueTopics, _ := discovery.Topics(name); index < 0 || len(queueTopics) == 0 {
 		return nil
 	}
 	var queues []string
-	for _, q := range found.Manifests[at].WorkQueues() {
+	for _, q := range discovery.Manifests[index].WorkQueues() {
 		queues = append(queues, q.Name)
 	}
 	return usagef("no route links topic %q to queue %q: replace --topic with --where %s",
 		a.topic, name.Text, ops.ShellQuote(ops.InQueues(queues...)))
 }
 
-// sayUndiscovered names the queues that discovery could not read.
-func (a *app) sayUndiscovered() {
-	for _, note := range a.scope.found.Notes {
-		a.say("not checked: %s", shown(note))
+// logDiscoveryNotes names the queues that discovery could not read.
+func (a *app) logDiscoveryNotes() {
+	for _, note := range a.scope.latest.Notes {
+		a.logf("not checked: %s", sanitize(note))
 	}
 }

@@ -1,20 +1,18 @@
-// Package command is the operator's command, redeliver: what it is told, what it
-// asks the broker, and what it prints.
+// Package command implements the redeliver command line: its flags, prompts and output.
 //
-//	root.go       the command line as a whole, exit codes
-//	app.go        what every command has: streams, colours, the output format
-//	connection.go which broker, as whom: flags, environment, files, a prompt
-//	brokers.go    the brokers that operations reach by that
+//	root.go       the root command and the exit codes
+//	app.go        the state that all commands share: streams, colours, the output format
+//	connection.go RabbitMQ's addresses and credentials, from flags, the environment, files or a prompt
+//	brokers.go    the setup of the brokers, and the flags that select a broker
 //	manifests.go  reading manifests
-//	table.go      tables for people
+//	table.go      text tables
 //
-// and one file for each command. A command reads manifests, has package ops do
-// something with their topics, and prints a table or JSON. It does not ask which
-// broker a topic is on: the result says what differs. Which queue has which name
-// and argument, and the picture, are package topology's.
+// Each subcommand has its own file. A command reads manifests, calls package ops on their topics, and prints a table or
+// JSON. It never checks which broker a topic is on, because the results describe the differences between brokers. Queue
+// names, queue arguments and diagrams come from package topology.
 //
-// It must not know Terraform, and prints no secret: credentials come from the
-// environment, files or a prompt, and a URL with a password in a flag is refused.
+// This package must not depend on Terraform, and prints no secret. Credentials come from the environment, files or a
+// prompt, and a flag whose URL contains a password is refused.
 package command
 
 //go:generate go run ../gen/manual -markdown ../../docs/commands -man ../../docs/man

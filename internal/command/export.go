@@ -30,8 +30,8 @@ type exportView struct {
 	ops.MisfitView
 }
 
-// topicAndFile wants the arguments of export and import.
-func topicAndFile(stream string) cobra.PositionalArgs {
+// topicAndFileArgs validates the arguments of export and import. stream is "input" or "output", for the error text.
+func topicAndFileArgs(stream string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 || len(args) == 2 && args[1] == "" {
 			return usagef("no file was given: pass a file name as the second argument, or - for standard %s", stream)
@@ -40,10 +40,10 @@ func topicAndFile(stream string) cobra.PositionalArgs {
 	}
 }
 
-func (a *app) exportCommand(s failedQueue) *cobra.Command {
+func (a *app) exportCommand(kind failedQueueKind) *cobra.Command {
 	var f scanFlags
 	cmd := &cobra.Command{
-		Use: "export NAME|MANIFEST FILE", Short: "Save the messages in the " + s.noun + " as JSON Lines",
+		Use: "export NAME|MANIFEST FILE", Short: "Save the messages in the " + kind.noun + " as JSON Lines",
 		Long: `Export writes one line of JSON per message, and leaves the messages in the queue. It keeps bodies,
 properties and header types exactly. A text body is a JSON string that you can edit before an
 import.
@@ -56,20 +56,20 @@ matches nothing.
 ` + scanHelp + "\n\n" + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s export orders backup.jsonl\n"+
 			"  redeliver %[1]s purge orders --exported backup.jsonl\n"+
-			"  redeliver %[1]s export orders - --group 3f9a1c07be52 | jq -r .body", s.use),
-		Args: topicAndFile("output"),
+			"  redeliver %[1]s export orders - --group 3f9a1c07be52 | jq -r .body", kind.use),
+		Args: topicAndFileArgs("output"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.o.Limit < 0 {
 				return usagef("--limit %d is negative: use a positive number, or 0 for all messages", f.o.Limit)
 			}
-			m, q, topic, err := a.open(cmd.Context(), s, args[0])
+			m, q, topic, err := a.open(cmd.Context(), kind, args[0])
 			if err != nil {
 				return err
 			}
-			var got ops.Peeked
+			var result ops.Peeked
 			write := func(to io.Writer) error {
 				return a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
-					got, err = ops.Export(ctx, topic, s.role, o, to)
+					result, err = ops.Export(ctx, topic, kind.role, o, to)
 					return err
 				})
 			}
@@ -77,15 +77,16 @@ matches nothing.
 			if file == "-" {
 				err = write(a.takeStdout())
 			} else {
-				file, err = writeNew(file, write)
+				file, err = writeNewFile(file, write)
 			}
-			if err != nil && got.Scanned == 0 && !errors.Is(err, ops.ErrIncomplete) {
+			if err != nil && result.Scanned == 0 && !errors.Is(err, ops.ErrIncomplete) {
 				return err
 			}
 			err = a.printExport(exportView{
-				VHost: m.VHost, Topic: m.Topic, Queue: q.Name, File: file, Complete: err == nil, Found: got.Found, Scanned: got.Scanned,
-				Exported: got.Matched, Missed: got.Missed, Lost: got.Lost,
-				Notes: append([]string{}, got.Notes...), Error: errorText(err), MisfitView: f.filters.Misfits(),
+				VHost: m.VHost, Topic: m.Topic, Queue: q.Name, File: file, Complete: err == nil, Found: result.Found,
+				Scanned:  result.Scanned,
+				Exported: result.Matched, Missed: result.Missed, Lost: result.Lost,
+				Notes: append([]string{}, result.Notes...), Error: errorText(err), MisfitView: f.filters.Misfits(),
 			}, err)
 			if err == nil && f.filters.NamesNothing() { // so that a purge does not follow an empty backup
 				return errFindings
@@ -94,10 +95,10 @@ matches nothing.
 		},
 	}
 	f.add(cmd)
-	return a.connects(cmd)
+	return a.addConnectionFlags(cmd)
 }
 
-func (a *app) printExport(v exportView, failed error) error {
+func (a *app) printExport(v exportView, exportErr error) error {
 	if a.json() {
 		_ = a.printJSON(v) // Run reports a failed write
 	} else {
@@ -106,12 +107,13 @@ func (a *app) printExport(v exportView, failed error) error {
 			file = "standard output"
 		}
 		if !v.Complete {
-			file += "; " + a.styled(bad, "the export is incomplete")
+			file += "; " + a.styled(red, "the export is incomplete")
 		}
-		a.printf("queue %s: %s found, %s scanned, %s exported to %s\n%s", shown(v.Queue), ops.Count(v.Found), ops.Count(v.Scanned), ops.Count(v.Exported), file, a.notes(v.Notes))
+		a.printf("queue %s: %s found, %s scanned, %s exported to %s\n%s", sanitize(v.Queue), ops.Count(v.Found),
+			ops.Count(v.Scanned), ops.Count(v.Exported), file, a.notes(v.Notes))
 	}
-	if errors.Is(failed, ops.ErrIncomplete) || failed == nil && v.Failed+v.Lost > 0 {
+	if errors.Is(exportErr, ops.ErrIncomplete) || exportErr == nil && v.Failed+v.Lost > 0 {
 		return errFindings
 	}
-	return failed
+	return exportErr
 }

@@ -11,15 +11,21 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
-// failedQueue is one of the two queues that messages which failed are in.
-type failedQueue struct {
+// failedQueueKind describes one of the two kinds of queue for failed messages, with the texts of its subcommand. A
+// dead-letter queue holds the messages whose handling failed, and a parked queue holds unreadable messages.
+type failedQueueKind struct {
 	use, noun, short string
 	role             topology.Role
 }
 
 var (
-	deadLetters = failedQueue{"dlq", "dead-letter queue", "Summarize, inspect, replay, export and purge dead-letter queues", topology.RoleDeadLetter}
-	parked      = failedQueue{"parked", "parked queue", "Summarize, inspect, replay, export and purge parked queues", topology.RoleParked}
+	deadLetterKind = failedQueueKind{
+		"dlq", "dead-letter queue", "Summarize, inspect, replay, export and purge dead-letter queues",
+		topology.RoleDeadLetter,
+	}
+	parkedKind = failedQueueKind{
+		"parked", "parked queue", "Summarize, inspect, replay, export and purge parked queues", topology.RoleParked,
+	}
 )
 
 const failedQueueHelp = `The name of a dead-letter or parked queue selects all of its messages, even if topics share it, and
@@ -30,35 +36,40 @@ not by a route, you must name that queue to change it.
 Replay, move, purge and import take a name only with a flag that selects its broker or vhost, as a
 URL or ARN, or after you confirm it on a terminal. Otherwise the argument is a manifest file.`
 
-func (a *app) failedQueueCommand(s failedQueue) *cobra.Command {
+func (a *app) failedQueueCommand(kind failedQueueKind) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: s.use, Short: s.short,
-		Long:    s.short + ".\n\n" + namesHelp + "\n\n" + failedQueueHelp,
-		Example: fmt.Sprintf("  redeliver %[1]s list --vhost shop\n  redeliver %[1]s inspect orders-%[1]s --vhost shop\n  redeliver %[1]s replay orders.json --dry-run", s.use),
-		Args:    noArguments, SuggestionsMinimumDistance: 2,
+		Use: kind.use, Short: kind.short,
+		Long: kind.short + ".\n\n" + namesHelp + "\n\n" + failedQueueHelp,
+		Example: fmt.Sprintf("  redeliver %[1]s list --vhost shop\n  redeliver %[1]s inspect orders-%[1]s --vhost shop\n"+
+			"  redeliver %[1]s replay orders.json --dry-run", kind.use),
+		Args: noArguments, SuggestionsMinimumDistance: 2,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.SetFlagErrorFunc(func(of *cobra.Command, err error) error {
-		if of == cmd && of.Flags().NArg() > 0 { // a mistyped subcommand makes its flags unknown too
-			return noArguments(of, of.Flags().Args())
+	cmd.SetFlagErrorFunc(func(failedCmd *cobra.Command, err error) error {
+		if failedCmd == cmd && failedCmd.Flags().NArg() > 0 { // a mistyped subcommand makes its flags unknown too
+			return noArguments(failedCmd, failedCmd.Flags().Args())
 		}
 		return flagError(err)
 	})
-	cmd.AddCommand(a.listCommand(s), a.inspectCommand(s), a.replayCommand(s), a.moveCommand(s), a.purgeCommand(s))
-	cmd.AddCommand(a.summaryCommand(s), a.exportCommand(s), a.importMessagesCommand(s))
+	cmd.AddCommand(a.listCommand(kind), a.inspectCommand(kind), a.replayCommand(kind), a.moveCommand(kind),
+		a.purgeCommand(kind))
+	cmd.AddCommand(a.summaryCommand(kind), a.exportCommand(kind), a.importMessagesCommand(kind))
 	for _, child := range cmd.Commands() {
-		a.discovers(child)
+		a.addDiscoveryFlags(child)
 	}
 	return cmd
 }
 
-// open is the topic of a manifest or a name, and its queue that a command is about.
-func (a *app) open(ctx context.Context, s failedQueue, name string) (topology.Manifest, topology.ManifestQueue, ops.Topic, error) {
-	m, err := a.failedQueueOf(ctx, s, name)
+// open opens the topic that a manifest file or a name selects. It also returns the manifest, and the dead-letter or
+// parked queue.
+func (a *app) open(
+	ctx context.Context, kind failedQueueKind, name string,
+) (topology.Manifest, topology.ManifestQueue, ops.Topic, error) {
+	m, err := a.failedQueueOf(ctx, kind, name)
 	if err != nil {
 		return m, topology.ManifestQueue{}, nil, err
 	}
-	q, err := ops.FailedQueue(m, s.role)
+	q, err := ops.FailedQueue(m, kind.role)
 	if err != nil {
 		return m, q, nil, err
 	}
@@ -67,22 +78,24 @@ func (a *app) open(ctx context.Context, s failedQueue, name string) (topology.Ma
 }
 
 // openToChange is [app.open] for a command that changes messages, unless dryRun is set.
-func (a *app) openToChange(ctx context.Context, s failedQueue, name string, dryRun bool) (topology.Manifest, topology.ManifestQueue, ops.Topic, error) {
+func (a *app) openToChange(
+	ctx context.Context, kind failedQueueKind, name string, dryRun bool,
+) (topology.Manifest, topology.ManifestQueue, ops.Topic, error) {
 	if !dryRun {
 		if err := a.confirmName(ctx, name); err != nil {
 			return topology.Manifest{}, topology.ManifestQueue{}, nil, err
 		}
 	}
-	return a.open(ctx, s, name)
+	return a.open(ctx, kind, name)
 }
 
-// queueTitle names a queue with its place, and with its topic if it has exactly one.
+// queueTitle names a queue with its location, and with its topic if it belongs to exactly one topic.
 func (a *app) queueTitle(m topology.Manifest, queue string) string {
-	title := "queue " + a.styled(bold, shown(queue))
+	title := "queue " + a.styled(bold, sanitize(queue))
 	if m.Topic != queue {
-		title += " of topic " + shown(m.Topic)
+		title += " of topic " + sanitize(m.Topic)
 	}
-	return title + " " + shown(brokers.All.Location(m))
+	return title + " " + sanitize(brokers.All.Location(m))
 }
 
 // noArguments refuses an unknown subcommand.
@@ -90,8 +103,8 @@ func noArguments(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
-		return usagef("unknown command %q for %s: did you mean %s?", args[0], cmd.Name(), near[0])
+	if suggestions := cmd.SuggestionsFor(args[0]); len(suggestions) > 0 {
+		return usagef("unknown command %q for %s: did you mean %s?", args[0], cmd.Name(), suggestions[0])
 	}
 	return usagef("unknown command %q for %s", args[0], cmd.Name())
 }

@@ -44,7 +44,7 @@ body.amount > 100 fails if the body is text or has no amount. Write this instead
 
     type(body) == "map" && (body.amount ?? 0) > 100`
 
-func addFilters(cmd *cobra.Command, f *ops.Filters) {
+func addFilterFlags(cmd *cobra.Command, f *ops.Filters) {
 	cmd.Flags().StringArrayVar(&f.Groups, "group", nil, "only messages in the group with this id; repeat it for several groups")
 	cmd.Flags().StringArrayVar(&f.Keys, "key", nil, "only messages with this key; repeat it for several messages")
 	cmd.Flags().StringArrayVar(&f.Headers, "filter", nil, "only messages with this header, as NAME=VALUE; repeatable")
@@ -65,16 +65,17 @@ func addFilters(cmd *cobra.Command, f *ops.Filters) {
 	}
 }
 
-// sayUnmatched warns of a --group or --key that selected nothing.
-func (a *app) sayUnmatched(f *ops.Filters) {
+// warnUnmatched warns of a --group or --key that selected nothing.
+func (a *app) warnUnmatched(f *ops.Filters) {
 	if f.NamesNothing() && !a.json() {
-		a.say("no message matches --group or --key: run summary to see the current groups")
+		a.logf("no message matches --group or --key: run summary to see the current groups")
 	}
 }
 
-// sayMisfits says on how many messages the expression could not be evaluated: it may have a mistake in it.
-func (a *app) sayMisfits(v ops.MisfitView) {
+// warnEvalErrors reports on how many messages the --where expression failed, because the expression may have a mistake.
+func (a *app) warnEvalErrors(v ops.MisfitView) {
 	if v.Failed > 0 && !a.json() {
-		a.say("--where could not be evaluated on %s, which %s as not matching; first error: %s", ops.MessageCount(v.Failed), ops.Plural(v.Failed, "counts", "count"), shown(v.Error))
+		a.logf("--where could not be evaluated on %s, which %s as not matching; first error: %s",
+			ops.MessageCount(v.Failed), ops.Plural(v.Failed, "counts", "count"), sanitize(v.Error))
 	}
 }

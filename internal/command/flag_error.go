@@ -8,16 +8,17 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// flagError is the usage error for a flag that cannot be parsed. It replaces strconv's text with the expected format.
+// flagError returns the usage error for a flag that cannot be parsed. It replaces strconv's text with the expected
+// format.
 func flagError(err error) error {
-	invalid, isValue := errors.AsType[*pflag.InvalidValueError](err)
-	number, isNumber := errors.AsType[*strconv.NumError](err)
+	valueErr, isValue := errors.AsType[*pflag.InvalidValueError](err)
+	numberErr, isNumber := errors.AsType[*strconv.NumError](err)
 	if !isValue || !isNumber {
 		return usagef("%w", err)
 	}
-	flag, fix := invalid.GetFlag(), "use a whole number without a unit"
+	flag, fix := valueErr.GetFlag(), "use a whole number without a unit"
 	switch kind := flag.Value.Type(); {
-	case errors.Is(number, strconv.ErrRange):
+	case errors.Is(numberErr, strconv.ErrRange):
 		fix = "use a smaller number"
 	case kind == "bool":
 		fix = "use true or false"
@@ -27,5 +28,5 @@ func flagError(err error) error {
 		fix = "list each number, separated by commas"
 	}
 	_, usage := pflag.UnquoteUsage(flag)
-	return usagef("invalid argument %q for --%s: %s (%s)", invalid.GetValue(), flag.Name, fix, usage)
+	return usagef("invalid argument %q for --%s: %s (%s)", valueErr.GetValue(), flag.Name, fix, usage)
 }

@@ -11,24 +11,25 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// consumedManifests reads manifests for the library. With follow, each one is read again from its place in its file.
-func (a *app) consumedManifests(ctx context.Context, files []string, follow bool) ([]redeliver.Manifest, error) {
+// consumerManifests reads manifests as the consumer library's type. If follow is set, the library polls each manifest's
+// file for changes.
+func (a *app) consumerManifests(ctx context.Context, files []string, follow bool) ([]redeliver.Manifest, error) {
 	for _, name := range files {
 		if info, err := os.Stat(name); follow && (name == "-" || err == nil && !info.Mode().IsRegular()) {
 			return nil, usagef("--follow cannot read %s again: pass a regular file", fileName(name))
 		}
 	}
-	found, err := a.sources(ctx, files...)
+	sources, err := a.sources(ctx, files...)
 	if err != nil {
 		return nil, err
 	}
-	manifests := make([]redeliver.Manifest, len(found))
-	for i, s := range found {
+	manifests := make([]redeliver.Manifest, len(sources))
+	for i, s := range sources {
 		doc, err := s.manifest()
 		switch {
 		case err != nil:
 		case follow:
-			manifests[i], err = redeliver.FollowManifest(ctx, a.reread(s), 0)
+			manifests[i], err = redeliver.FollowManifest(ctx, a.reloader(s), 0)
 		default:
 			manifests[i], err = redeliver.ParseManifest(doc.Encode())
 		}
@@ -39,27 +40,28 @@ func (a *app) consumedManifests(ctx context.Context, files []string, follow bool
 	return manifests, nil
 }
 
-func (a *app) reread(s source) redeliver.ManifestSource {
+func (a *app) reloader(s source) redeliver.ManifestSource {
 	return func(ctx context.Context) ([]byte, error) {
 		raw, err := a.readFile(ctx, s.file)
 		if err != nil {
 			return nil, err
 		}
-		found, err := findManifests(raw)
+		sources, err := findManifests(raw)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", s.file, err)
 		}
-		// An address can have an index, which an edit gives to another topic.
-		i := slices.IndexFunc(found, func(other source) bool {
-			return other.address == s.address && (len(found) == 1 || other.topic() == s.topic())
+		// A Terraform address can contain an index, which may refer to another topic after an edit. So compare the
+		// topic too.
+		i := slices.IndexFunc(sources, func(other source) bool {
+			return other.address == s.address && (len(sources) == 1 || other.topic() == s.topic())
 		})
 		if i < 0 {
 			return nil, fmt.Errorf("%s no longer has the manifest of topic %q: restore it, or restart the command",
 				s.name(), s.topic())
 		}
-		found[i].file = s.file
-		_, err = found[i].manifest()
-		return found[i].text, err
+		sources[i].file = s.file
+		_, err = sources[i].manifest()
+		return sources[i].text, err
 	}
 }
 
@@ -68,15 +70,16 @@ func isRegularFile(name string) bool {
 	return name != "-" && err == nil && info.Mode().IsRegular()
 }
 
-// followedTopics reads the files for each call. If one is unusable, it keeps the last manifests and adds a note.
-func (a *app) followedTopics(files []string, last ops.Discovered) topicSource {
+// reloadingTopics returns a source that reads the files again on each call. If a file is unusable, the source keeps the
+// previous manifests and adds a note.
+func (a *app) reloadingTopics(files []string, lastGood ops.Discovered) topicSource {
 	return func(ctx context.Context) (ops.Discovered, error) {
 		manifests, err := a.manifests(ctx, files)
 		if err = cmp.Or(err, a.checkPlace(manifests...)); err != nil {
-			last.Notes = []string{"the previous manifests stay in use: " + err.Error()}
+			lastGood.Notes = []string{"the previous manifests stay in use: " + err.Error()}
 		} else {
-			last = ops.Discovered{Manifests: manifests}
+			lastGood = ops.Discovered{Manifests: manifests}
 		}
-		return last, nil
+		return lastGood, nil
 	}
 }

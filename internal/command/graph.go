@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
-// The languages that a picture is written in.
+// The output formats of a diagram.
 const (
 	formatMermaid = "mermaid"
 	formatDOT     = "dot"
@@ -42,23 +42,23 @@ Use Mermaid for Markdown pages and DOT for Graphviz. SVG output needs no other p
 			if err != nil {
 				return err
 			}
-			picture, err := Draw(cmd.Context(), brokers.All.Draw(manifests...), format)
+			diagram, err := Draw(cmd.Context(), brokers.All.Draw(manifests...), format)
 			if err != nil {
 				return err
 			}
 			if a.json() {
-				return a.printJSON(map[string]string{"format": format, "graph": picture})
+				return a.printJSON(map[string]string{"format": format, "graph": diagram})
 			}
-			a.printf("%s", picture)
+			a.printf("%s", diagram)
 			return nil
 		},
 	}
 	cmd.Flags().StringVarP(&format, "format", "f", formatMermaid, "diagram format: "+strings.Join(graphFormats, ", "))
 	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(graphFormats, cobra.ShellCompDirectiveNoFileComp))
-	return a.discovers(cmd)
+	return a.addDiscoveryFlags(cmd)
 }
 
-// Draw writes a picture in one of the formats mermaid, dot and svg.
+// Draw renders a diagram in one of the formats mermaid, dot and svg.
 func Draw(ctx context.Context, g *topology.Graph, format string) (string, error) {
 	switch format {
 	case formatDOT:

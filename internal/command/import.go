@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// importFlags say what import-config looks for.
+// importFlags holds the flags of import-config.
 type importFlags struct {
 	importconfig.Options
 	vhost, file string
@@ -21,9 +21,9 @@ type importFlags struct {
 
 func (a *app) importCommand() *cobra.Command {
 	var f importFlags
-	var known []string
+	var conventions []string
 	for _, c := range topology.ConventionsAndCustom() {
-		known = append(known, string(c))
+		conventions = append(conventions, string(c))
 	}
 	cmd := &cobra.Command{
 		Use:   "import-config {--vhost VHOST|--definitions FILE|" + strings.Join(selectorFlags(), "|") + "}",
@@ -61,7 +61,7 @@ The exit code is 1 if no queue can be imported.`,
 			f.Prefix = a.scope.prefix
 			switch onRabbitMQ, kinds := cmd.Flags().Changed("vhost") || f.file != "", a.selectedKinds(); {
 			case onRabbitMQ == (len(kinds) > 0) || len(kinds) > 1:
-				return usagef("choose one source: %s", selectors("--vhost VHOST", "--definitions FILE"))
+				return usagef("choose one source: %s", selectorList("--vhost VHOST", "--definitions FILE"))
 			case !onRabbitMQ:
 				return a.printConfig(kinds[0].ImportConfig(cmd.Context(), a.brokers[kinds[0].Name], f.Options))
 			case f.Prefix != "":
@@ -79,14 +79,16 @@ The exit code is 1 if no queue can be imported.`,
 	cmd.Flags().StringVar(&f.vhost, "vhost", "", "the RabbitMQ vhost (default with --definitions: all)")
 	cmd.Flags().StringVar(&f.file, "definitions", "", "read a RabbitMQ definitions `FILE`; - is stdin")
 	a.addSelectors(cmd, "read")
-	cmd.Flags().StringSliceVar(&f.Conventions, "convention", nil, "only these conventions (default all):\n"+strings.Join(known, ", "))
+	cmd.Flags().StringSliceVar(&f.Conventions, "convention", nil,
+		"only these conventions (default all):\n"+strings.Join(conventions, ", "))
 	cmd.Flags().StringVar(&f.Group, "consumer-group", "", "the consumer group, under a convention that has groups")
-	_ = cmd.RegisterFlagCompletionFunc("convention", cobra.FixedCompletions(known, cobra.ShellCompDirectiveNoFileComp))
-	a.connects(cmd)
+	_ = cmd.RegisterFlagCompletionFunc("convention",
+		cobra.FixedCompletions(conventions, cobra.ShellCompDirectiveNoFileComp))
+	a.addConnectionFlags(cmd)
 	return cmd
 }
 
-// printConfig prints the configuration of topics, unless it could not be written.
+// printConfig prints generated Terraform configuration. If err is set, it only returns err.
 func (a *app) printConfig(f *importconfig.File, err error) error {
 	if err != nil {
 		return err
@@ -101,34 +103,34 @@ func (a *app) printConfig(f *importconfig.File, err error) error {
 		a.printf("%s", f)
 		notes := slices.Clone(f.Notes)
 		for _, s := range f.Skipped {
-			where := ""
+			vhostSuffix := ""
 			if s.VHost != "" {
-				where = fmt.Sprintf(" in vhost %q", s.VHost)
+				vhostSuffix = fmt.Sprintf(" in vhost %q", s.VHost)
 			}
-			notes = append(notes, fmt.Sprintf("queue %q%s is skipped: %s", s.Queue, where, s.Reason))
+			notes = append(notes, fmt.Sprintf("queue %q%s is skipped: %s", s.Queue, vhostSuffix, s.Reason))
 		}
 		for i, note := range notes {
 			if i == 0 {
 				a.printf("\n")
 			}
-			a.printf("# %s\n", shown(note))
+			a.printf("# %s\n", sanitize(note))
 			if !isTerminal(a.std.Out) {
-				a.say("redeliver: %s", shown(note))
+				a.logf("redeliver: %s", sanitize(note))
 			}
 		}
 	}
 	if len(f.Topics) == 0 && len(f.Adopted) == 0 {
-		a.say("redeliver: no topic was recognised in %s", f.Where)
+		a.logf("redeliver: no topic was recognised in %s", f.Where)
 		return errFindings
 	}
-	a.say("%s in %s", counted(len(f.Topics), "topic"), f.Where)
+	a.logf("%s in %s", countNoun(len(f.Topics), "topic"), f.Where)
 	if total := len(f.Adopted) + len(f.Skipped); total > 0 {
-		a.say("The configuration has %s of %s", ops.Count(len(f.Adopted)), counted(total, "queue"))
+		a.logf("The configuration has %s of %s", ops.Count(len(f.Adopted)), countNoun(total, "queue"))
 	}
 	return nil
 }
 
-func counted(n int, noun string) string {
+func countNoun(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 )
 
-// importedView is the result of an import as JSON.
-type importedView struct {
+// importView is the result of an import as JSON.
+type importView struct {
 	VHost  string `json:"vhost"`
 	Topic  string `json:"topic"`
 	Target string `json:"target"`
@@ -21,11 +21,11 @@ type importedView struct {
 	Error string `json:"error,omitempty"`
 }
 
-func (a *app) importMessagesCommand(s failedQueue) *cobra.Command {
+func (a *app) importMessagesCommand(kind failedQueueKind) *cobra.Command {
 	var target ops.ImportTarget
 	var o ops.ImportOptions
 	cmd := &cobra.Command{
-		Use: "import NAME|MANIFEST FILE", Short: "Publish exported messages to the " + s.noun + " or their topic",
+		Use: "import NAME|MANIFEST FILE", Short: "Publish exported messages to the " + kind.noun + " or their topic",
 		Long: fmt.Sprintf(`Import publishes the messages in a file that export wrote. By default, it restores them to the
 %s with their history, so no consumer of the topic receives them. With --replay,
 they go to the work queue and start again, as with replay. Import removes nothing: purge the
@@ -46,10 +46,10 @@ Exit codes:
 
     0  All messages were published.
     1  The target dropped messages (--accept-loss).
-    2  The file is not valid, or the command failed or was interrupted.`, s.noun),
+    2  The file is not valid, or the command failed or was interrupted.`, kind.noun),
 		Example: fmt.Sprintf("  redeliver %[1]s import orders.json backup.jsonl\n"+
-			"  redeliver %[1]s import orders.json backup.jsonl --replay", s.use),
-		Args: topicAndFile("input"),
+			"  redeliver %[1]s import orders.json backup.jsonl --replay", kind.use),
+		Args: topicAndFileArgs("input"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case o.FromLine < 1:
@@ -62,34 +62,38 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			m, q, topic, err := a.openToChange(ctx, s, args[0], o.DryRun)
+			m, q, topic, err := a.openToChange(ctx, kind, args[0], o.DryRun)
 			if err != nil {
 				return err
 			}
-			to, err := topic.Importer(ctx, s.role, target)
+			importer, err := topic.Importer(ctx, kind.role, target)
 			if err != nil {
 				return err
 			}
-			defer to.Close(ctx)
+			defer importer.Close(ctx)
 			req := requestOf(cmd).On(m, q.Name)
 			req.Options["file"] = args[1:]
-			got, err := log.Import(ctx, req, to.Target(), o,
+			result, err := log.Import(ctx, req, importer.Target(), o,
 				func(ctx context.Context, o ops.ImportOptions) (ops.Imported, error) {
-					return a.importFile(ctx, to, args[1], o)
+					return a.importFile(ctx, importer, args[1], o)
 				})
-			if err != nil && got.ResumeLine == 0 && got.Published == 0 {
+			if err != nil && result.ResumeLine == 0 && result.Published == 0 {
 				return fmt.Errorf("%s: %w; nothing was published", fileName(args[1]), err)
 			}
-			a.printImport(importedView{VHost: m.VHost, Topic: m.Topic, Target: to.Target(), DryRun: o.DryRun, Imported: got, Error: errorText(err)})
-			if err == nil && got.Lost > 0 {
+			a.printImport(importView{
+				VHost: m.VHost, Topic: m.Topic, Target: importer.Target(), DryRun: o.DryRun, Imported: result,
+				Error: errorText(err),
+			})
+			if err == nil && result.Lost > 0 {
 				return errFindings
-			} else if got.ResumeLine == 0 {
+			} else if result.ResumeLine == 0 {
 				return err
 			}
-			if got.Duplicates > 0 {
-				return fmt.Errorf("%s: %w; resume with --from-line %d, which may duplicate up to %s", fileName(args[1]), err, got.ResumeLine, ops.MessageCount(got.Duplicates))
+			if result.Duplicates > 0 {
+				return fmt.Errorf("%s: %w; resume with --from-line %d, which may duplicate up to %s",
+					fileName(args[1]), err, result.ResumeLine, ops.MessageCount(result.Duplicates))
 			}
-			return fmt.Errorf("%s: %w; resume with --from-line %d", fileName(args[1]), err, got.ResumeLine)
+			return fmt.Errorf("%s: %w; resume with --from-line %d", fileName(args[1]), err, result.ResumeLine)
 		},
 	}
 	cmd.Flags().BoolVar(&target.Replay, "replay", false, "publish to the work queue, and reset each message's retry count and age")
@@ -97,60 +101,62 @@ Exit codes:
 	cmd.Flags().IntVar(&o.FromLine, "from-line", 1, "first line to publish")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "check the file and the target without publishing")
 	cmd.Flags().BoolVar(&target.AcceptLoss, "accept-loss", false, "continue even if the target may drop messages, or if its length limit cannot be checked")
-	addActionLog(cmd)
-	return a.connects(cmd)
+	addActionLogFlag(cmd)
+	return a.addConnectionFlags(cmd)
 }
 
-func (a *app) printImport(v importedView) {
+func (a *app) printImport(v importView) {
 	if a.json() {
 		_ = a.printJSON(v) // Run reports a failed write
 		return
 	}
-	done := ops.Count(v.Published) + " imported"
+	outcome := ops.Count(v.Published) + " imported"
 	if v.DryRun {
-		done = ops.Count(v.Found) + " would be imported"
+		outcome = ops.Count(v.Found) + " would be imported"
 	}
-	a.printf("queue %s: %s read, %s\n%s", shown(v.Target), ops.MessageCount(v.Found), done, a.notes(v.Notes))
+	a.printf("queue %s: %s read, %s\n%s", sanitize(v.Target), ops.MessageCount(v.Found), outcome, a.notes(v.Notes))
 }
 
 // importFile imports a file, or standard input for -. Input that can be read only once is copied while it is validated.
-func (a *app) importFile(ctx context.Context, to ops.Importer, name string, o ops.ImportOptions) (got ops.Imported, err error) {
+func (a *app) importFile(
+	ctx context.Context, importer ops.Importer, name string, o ops.ImportOptions,
+) (result ops.Imported, err error) {
 	file := a.std.In
 	if name != "-" {
 		if file, err = ops.Await(ctx, func() (*os.File, error) { return os.Open(name) }); err != nil { // a named pipe waits for its writer
-			return got, err
+			return result, err
 		}
 		defer file.Close()
 	}
-	first := io.Reader(file)
+	firstPass := io.Reader(file)
 	if info, err := file.Stat(); name == "-" || err != nil || !info.Mode().IsRegular() {
-		copied, err := os.CreateTemp("", "redeliver-import-")
+		tempCopy, err := os.CreateTemp("", "redeliver-import-")
 		if err != nil {
-			return got, fmt.Errorf("cannot create a temporary copy: %w; set TMPDIR, or pass a file", err)
+			return result, fmt.Errorf("cannot create a temporary copy: %w; set TMPDIR, or pass a file", err)
 		}
-		if os.Remove(copied.Name()) != nil { // Windows keeps an open file
-			defer os.Remove(copied.Name())
+		if os.Remove(tempCopy.Name()) != nil { // Windows cannot remove an open file
+			defer os.Remove(tempCopy.Name())
 		}
-		defer copied.Close()
-		first, file = io.TeeReader(interruptible{ctx, file}, copied), copied
+		defer tempCopy.Close()
+		firstPass, file = io.TeeReader(interruptibleReader{ctx, file}, tempCopy), tempCopy
 	}
-	p := a.newProgress(to.Target(), 0)
+	p := a.newProgress(importer.Target(), 0)
 	defer p.end()
-	o.Progress = p.tell
-	return ops.Import(ctx, to, first, func() (io.Reader, error) {
+	o.Progress = p.update
+	return ops.Import(ctx, importer, firstPass, func() (io.Reader, error) {
 		_, err := file.Seek(0, io.SeekStart)
 		return file, err
 	}, o)
 }
 
-// interruptible stops waiting for input when ctx ends.
-type interruptible struct {
+// interruptibleReader stops waiting for input when ctx ends.
+type interruptibleReader struct {
 	ctx  context.Context //nolint:containedctx // Read has no parameter for it
 	from io.Reader
 }
 
-func (r interruptible) Read(p []byte) (int, error) {
-	own := make([]byte, min(len(p), 64<<10)) // an abandoned read must not write to p
-	n, err := ops.Await(r.ctx, func() (int, error) { return r.from.Read(own) })
-	return copy(p, own[:n]), err
+func (r interruptibleReader) Read(p []byte) (int, error) {
+	buf := make([]byte, min(len(p), 64<<10)) // an abandoned read must not write to p
+	n, err := ops.Await(r.ctx, func() (int, error) { return r.from.Read(buf) })
+	return copy(p, buf[:n]), err
 }

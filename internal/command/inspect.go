@@ -20,14 +20,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// defaultInspected is how many messages are shown.
-const defaultInspected = 10
+// defaultInspectLimit is how many messages inspect shows without --limit.
+const defaultInspectLimit = 10
 
-func (a *app) inspectCommand(s failedQueue) *cobra.Command {
+func (a *app) inspectCommand(kind failedQueueKind) *cobra.Command {
 	var f scanFlags
 	var full bool
 	cmd := &cobra.Command{
-		Use: "inspect NAME|MANIFEST", Short: "Show the messages in the " + s.noun,
+		Use: "inspect NAME|MANIFEST", Short: "Show the messages in the " + kind.noun,
 		Long: `Inspect shows messages and leaves them in the queue. For each message it prints why, when and where
 it failed, the number of attempts, the headers and the body. A gzip body is shown decoded, up to
 1 MiB.
@@ -49,156 +49,158 @@ any loss, and the exit code is 1.
 		Example: fmt.Sprintf("  redeliver %[1]s inspect orders.json\n"+
 			"  redeliver %[1]s inspect orders.json --reason delivery_limit --older-than 1h --full\n"+
 			"  redeliver %[1]s inspect orders.json \\\n"+
-			"    --where 'body.customer == \"c-17\" && attempts > 3' --output json", s.use),
+			"    --where 'body.customer == \"c-17\" && attempts > 3' --output json", kind.use),
 		Args: manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.o.Limit < 0 {
 				return usagef("--limit %d is negative: use a positive number, or 0 for all messages", f.o.Limit)
 			}
-			m, q, topic, err := a.open(cmd.Context(), s, args[0])
+			m, q, topic, err := a.open(cmd.Context(), kind, args[0])
 			if err != nil {
 				return err
 			}
-			var got ops.Peeked
+			var peek ops.Peeked
 			err = a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
-				got, err = topic.Peek(ctx, s.role, o)
+				peek, err = topic.Peek(ctx, kind.role, o)
 				return err
 			})
 			if err != nil {
-				for _, note := range got.Notes {
-					a.say("note: %s", note)
+				for _, note := range peek.Notes {
+					a.logf("note: %s", note)
 				}
 				return err
 			}
-			if err := a.printMessages(m, ops.NewPeekView(m, q.Name, got, f.filters.Misfits(), full), got, full); err != nil {
+			if err := a.printMessages(m, ops.NewPeekView(m, q.Name, peek, f.filters.Misfits(), full), peek, full); err != nil {
 				return err
 			}
-			if f.filters.Misfits().Failed+got.Lost > 0 {
+			if f.filters.Misfits().Failed+peek.Lost > 0 {
 				return errFindings
 			}
 			return nil
 		},
 	}
-	cmd.Flags().IntVar(&f.o.Limit, "limit", defaultInspected, "maximum number of messages to show; 0 shows all")
+	cmd.Flags().IntVar(&f.o.Limit, "limit", defaultInspectLimit, "maximum number of messages to show; 0 shows all")
 	cmd.Flags().BoolVar(&full, "full", false, fmt.Sprintf("show whole bodies instead of the first %d bytes", ops.BodyShown))
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addOtherTopics(cmd, &f.o.OtherTopics)
-	addFilters(cmd, &f.filters)
-	return a.connects(cmd)
+	addFilterFlags(cmd, &f.filters)
+	return a.addConnectionFlags(cmd)
 }
 
 func addAcceptLoss(cmd *cobra.Command, accept *bool) {
 	cmd.Flags().BoolVar(accept, "accept-loss", false, "continue even if the broker may drop messages, or if the delivery limit cannot be checked")
 }
 
-func addOtherTopics(cmd *cobra.Command, others *bool) {
-	cmd.Flags().BoolVar(others, "other-topics", false, "include messages from other topics that share this queue")
+func addOtherTopics(cmd *cobra.Command, otherTopics *bool) {
+	cmd.Flags().BoolVar(otherTopics, "other-topics", false, "include messages from other topics that share this queue")
 }
 
-func (a *app) printMessages(m topology.Manifest, v ops.PeekView, got ops.Peeked, full bool) error {
+func (a *app) printMessages(m topology.Manifest, v ops.PeekView, peek ops.Peeked, full bool) error {
 	if a.json() {
 		return a.printJSON(v)
 	}
 	a.printf("%s: %s, %d scanned, %d shown\n", a.queueTitle(m, v.Queue), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
 	for i := range v.Messages {
-		a.printMessage(i+1, &v.Messages[i], &got.Messages[i], full, opsbrokers.KindOf(m.Broker).RoutesByKey)
+		a.printMessage(i+1, &v.Messages[i], &peek.Messages[i], full, opsbrokers.KindOf(m.Broker).RoutesByKey)
 	}
 	for _, note := range v.Notes {
-		a.printf("\n%s %s\n", a.styled(warned, "note:"), note)
+		a.printf("\n%s %s\n", a.styled(yellow, "note:"), note)
 	}
 	return nil
 }
 
-// ownHeader reports whether a header is the broker's, whose content is shown in other words or is about the look itself.
-func ownHeader(name string) bool {
+// isBookkeepingHeader reports whether inspect omits a header from its list. Such a header holds either failure details,
+// which have their own rows, or a delivery count that the scan itself changes.
+func isBookkeepingHeader(name string) bool {
 	return topology.IsDetail(name) && name != topology.HeaderReplays || name == topology.HeaderFailedIn ||
 		name == consumer.HeaderDeadLetterSource || name == topology.HeaderDeath || name == topology.HeaderMovedDeath || name == topology.HeaderDeliveryCount || name == topology.HeaderAcquiredCount || strings.HasPrefix(name, topology.PrefixFirstDeath) || strings.HasPrefix(name, topology.PrefixLastDeath)
 }
 
-func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, byKey bool) {
+func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, routesByKey bool) {
 	id := v.ID
 	if id == "" {
 		id = "(no id)"
 	}
-	a.printf("\n%s %s\n", a.styled(dim, fmt.Sprintf("#%d", n)), a.styled(bold, shown(id)))
+	a.printf("\n%s %s\n", a.styled(dim, fmt.Sprintf("#%d", n)), a.styled(bold, sanitize(id)))
 	t := table{indent: "   "}
-	line := func(name, text string) {
+	addRow := func(name, text string) {
 		if text != "" {
-			t.add(cell{name, dim}, cell{text: shown(text)})
+			t.add(cell{name, dim}, cell{text: sanitize(text)})
 		}
 	}
-	line("reason", v.Reason)
-	line("error", v.Error)
+	addRow("reason", v.Reason)
+	addRow("error", v.Error)
 	if v.Attempts > 0 {
-		line("attempts", ops.Count(v.Attempts))
+		addRow("attempts", ops.Count(v.Attempts))
 	}
-	line("failed in", v.OriginalQueue)
-	if byKey && v.OriginalExchange == "" {
-		line("published to", v.OriginalRoutingKey)
+	addRow("failed in", v.OriginalQueue)
+	if routesByKey && v.OriginalExchange == "" {
+		addRow("published to", v.OriginalRoutingKey)
 	} else if v.OriginalExchange != "" || v.OriginalRoutingKey != "" {
-		line("published to", fmt.Sprintf("exchange %q, routing key %q", v.OriginalExchange, v.OriginalRoutingKey))
+		addRow("published to", fmt.Sprintf("exchange %q, routing key %q", v.OriginalExchange, v.OriginalRoutingKey))
 	}
-	line("group", v.Group)
-	at := func(name string, t *time.Time) {
+	addRow("group", v.Group)
+	addTimeRow := func(name string, t *time.Time) {
 		if t != nil {
-			line(name, t.Format(time.RFC3339)+" ("+age(*t)+" ago)")
+			addRow(name, t.Format(time.RFC3339)+" ("+ageText(*t)+" ago)")
 		}
 	}
-	at("failed at", v.SetAsideAt)
-	at("first seen", v.FirstSeen)
-	at("timestamp", v.Timestamp)
-	line("type", v.Type)
-	line("correlation", v.CorrelationID)
-	line("app", v.AppID)
+	addTimeRow("failed at", v.SetAsideAt)
+	addTimeRow("first seen", v.FirstSeen)
+	addTimeRow("timestamp", v.Timestamp)
+	addRow("type", v.Type)
+	addRow("correlation", v.CorrelationID)
+	addRow("app", v.AppID)
 	for _, name := range slices.Sorted(maps.Keys(v.Headers)) {
-		if !ownHeader(name) {
-			line("header", name+" = "+ops.HeaderText(v.Headers[name]))
+		if !isBookkeepingHeader(name) {
+			addRow("header", name+" = "+ops.HeaderText(v.Headers[name]))
 		}
 	}
-	what := strings.TrimSpace(v.ContentType + " " + v.ContentEncoding)
-	if what != "" {
-		what += ", "
+	bodyInfo := strings.TrimSpace(v.ContentType + " " + v.ContentEncoding)
+	if bodyInfo != "" {
+		bodyInfo += ", "
 	}
-	what += ops.Count(v.Size) + " bytes"
+	bodyInfo += ops.Count(v.Size) + " bytes"
 	body := msg.Body
 	if d := msg.Decoded(); d != nil {
 		size := ops.Count(len(d.Body)) + " bytes"
 		if d.Cut {
 			size = fmt.Sprintf("cut at %d MiB; export has the whole body", ops.DecodedLimit>>20)
 		}
-		body, what = d.Body, fmt.Sprintf("%s, shown decoded from %s (%s)", what, d.Encoding, size)
+		body, bodyInfo = d.Body, fmt.Sprintf("%s, shown decoded from %s (%s)", bodyInfo, d.Encoding, size)
 	}
 	if v.Tombstone {
-		what = "none: a tombstone, which deletes its key"
+		bodyInfo = "none: a tombstone, which deletes its key"
 	}
-	line("body", what)
+	addRow("body", bodyInfo)
 	a.printf("%s", t.render(a))
 	for text := range strings.Lines(bodyText(body, full)) {
-		a.printf("   %s %s\n", a.styled(dim, "|"), shown(strings.TrimRight(text, "\r\n")))
+		a.printf("   %s %s\n", a.styled(dim, "|"), sanitize(strings.TrimRight(text, "\r\n")))
 	}
 }
 
-// bodyText is a body for people: JSON indented, text as it is, anything else in hexadecimal; the beginning of it unless
-// full.
+// bodyText formats a body for display: JSON is indented, text is unchanged, and anything else becomes a hex dump. It
+// truncates the result unless full is set.
 func bodyText(body []byte, full bool) string {
 	if len(body) == 0 {
 		return ""
 	}
 	var indented bytes.Buffer
 	var text string
-	var cut bool
+	var isTruncated bool
 	switch {
 	case ops.Embeddable(body) && json.Indent(&indented, body, "", "  ") == nil:
-		text, cut = ops.CutText(indented.String(), full)
+		text, isTruncated = ops.CutText(indented.String(), full)
 	case utf8.Valid(body):
-		text, cut = ops.CutText(string(body), full)
+		text, isTruncated = ops.CutText(string(body), full)
 	default:
-		if cut = !full && len(body) > ops.BodyShown/4; cut {
+		isTruncated = !full && len(body) > ops.BodyShown/4
+		if isTruncated {
 			body = body[:ops.BodyShown/4]
 		}
 		text = strings.TrimRight(hex.Dump(body), "\n")
 	}
-	if cut {
+	if isTruncated {
 		text += "\n... (--full shows all)"
 	}
 	return text

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// hintAfter is the time from Ctrl-C to the hint that a second one is quicker.
-const hintAfter = time.Second
+// hintDelay is the time from Ctrl-C to the hint that a second Ctrl-C exits immediately.
+const hintDelay = time.Second
 
 // Main runs the command of this process. The first Ctrl-C stops it gracefully, and the second at once.
 func Main(version string) int {
@@ -26,15 +26,15 @@ func Main(version string) int {
 	go func() {
 		<-signals
 		cancel(ErrInterrupted)
-		hint := time.After(hintAfter)
+		hint := time.After(hintDelay)
 		for {
 			select {
 			case <-hint:
 				if !a.logsJSON.Load() {
 					fmt.Fprintln(os.Stderr, "redeliver: stopping gracefully; press Ctrl-C again to exit immediately")
 				}
-			case again := <-signals:
-				if again != syscall.SIGHUP { // a closing terminal can send it twice
+			case nextSignal := <-signals:
+				if nextSignal != syscall.SIGHUP { // a closing terminal can send it twice
 					os.Exit(ExitFailed)
 				}
 			}

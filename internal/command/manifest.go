@@ -62,51 +62,56 @@ With --output json it prints the manifest itself, or a list if there are several
 }
 
 func (a *app) printManifest(m topology.Manifest) {
-	a.printf("topic %s %s, convention %s: %s\n", a.styled(bold, shown(m.Topic)), shown(brokers.All.Location(m)), m.Convention, ops.PolicyText(m))
-	about := table{indent: "  "}
-	line := func(name, text string) { about.add(cell{name, dim}, cell{text: shown(text)}) }
+	a.printf("topic %s %s, convention %s: %s\n",
+		a.styled(bold, sanitize(m.Topic)), sanitize(brokers.All.Location(m)), m.Convention, ops.PolicyText(m))
+	summary := table{indent: "  "}
+	addRow := func(name, text string) { summary.add(cell{name, dim}, cell{text: sanitize(text)}) }
 	if len(m.Retry.Delays) > 0 {
-		line("delays", topology.JoinDurations(m.Retry.Delays))
+		addRow("delays", topology.JoinDurations(m.Retry.Delays))
 	}
 	if m.Retry.DelayMin > 0 {
-		line("delays", fmt.Sprintf("%s per retry, at most %s", m.Retry.DelayMin, m.Retry.DelayMax))
+		addRow("delays", fmt.Sprintf("%s per retry, at most %s", m.Retry.DelayMin, m.Retry.DelayMax))
 	}
 	if m.Retry.HoldFrom > 0 {
-		line("hold from", m.Retry.HoldFrom.String())
+		addRow("hold from", m.Retry.HoldFrom.String())
 	}
 	if m.Retry.GiveUpAfter > 0 {
-		line("give up after", m.Retry.GiveUpAfter.String())
+		addRow("give up after", m.Retry.GiveUpAfter.String())
 	}
-	line("final failure", map[topology.FinalMode]string{topology.FinalBroker: "rejected", topology.FinalPublish: "published to the dead-letter queue"}[m.Final])
-	line("unreadable", map[topology.ParkMode]string{topology.ParkReject: "rejected", topology.ParkPublish: "published to the parked queue"}[m.Park])
-	line("fingerprint", m.Fingerprint)
-	a.printf("%s\n", about.render(a))
+	addRow("final failure", map[topology.FinalMode]string{
+		topology.FinalBroker: "rejected", topology.FinalPublish: "published to the dead-letter queue",
+	}[m.Final])
+	addRow("unreadable", map[topology.ParkMode]string{
+		topology.ParkReject: "rejected", topology.ParkPublish: "published to the parked queue",
+	}[m.Park])
+	addRow("fingerprint", m.Fingerprint)
+	a.printf("%s\n", summary.render(a))
 	t := table{indent: "  ", head: []string{"KIND", "NAME", "DETAILS"}}
 	objects := rmqtopology.ObjectsOf(m)
-	if len(objects.Queues) == 0 { // they have attributes, and no arguments
+	if len(objects.Queues) == 0 { // not RabbitMQ: the queues have attributes instead of arguments
 		for _, q := range ops.QueuesOf(m) {
-			t.add(cells(ops.RoleName(q.Role), shown(q.Name), shown(attributesText(q.Manifest)))...)
+			t.add(cells(ops.RoleName(q.Role), sanitize(q.Name), sanitize(attributesText(q.Manifest)))...)
 		}
 	}
 	for _, e := range objects.Exchanges {
-		t.add(cells("exchange", shown(e.Name), e.Type)...)
+		t.add(cells("exchange", sanitize(e.Name), e.Type)...)
 	}
 	for _, q := range objects.Queues {
-		what := []string{string(q.Type)}
+		details := []string{string(q.Type)}
 		for _, key := range slices.Sorted(maps.Keys(q.Arguments)) {
 			if key != rmqtopology.ArgQueueType {
-				what = append(what, key+"="+topology.CanonicalJSON(q.Arguments[key]))
+				details = append(details, key+"="+topology.CanonicalJSON(q.Arguments[key]))
 			}
 		}
-		t.add(cells(ops.RoleName(q.Role), shown(q.Name), shown(strings.Join(what, " ")))...)
+		t.add(cells(ops.RoleName(q.Role), sanitize(q.Name), sanitize(strings.Join(details, " ")))...)
 	}
 	for _, b := range objects.Bindings {
-		t.add(cells("binding", shown(b.Source+" -> "+b.Destination), shown(b.RoutingKey))...)
+		t.add(cells("binding", sanitize(b.Source+" -> "+b.Destination), sanitize(b.RoutingKey))...)
 	}
 	a.printf("%s", t.render(a))
 }
 
-// attributesText is a queue that has no arguments, on one line.
+// attributesText describes, on one line, a queue of a broker other than RabbitMQ.
 func attributesText(q topology.ManifestQueue) string {
 	if stream := q.Stream(); stream != nil {
 		return stream.String()
@@ -131,44 +136,44 @@ The exit code is 1 if a manifest is invalid, and 2 if a file cannot be read or i
 		Example: "  redeliver manifest validate manifests/*.json\n  terraform show -json | redeliver manifest validate -",
 		Args:    manifestArgs(1, 0),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			type verdict struct {
+			type result struct {
 				File    string `json:"file"`
 				Address string `json:"address,omitempty"`
 				Topic   string `json:"topic,omitempty"`
 				Valid   bool   `json:"valid"`
 				Error   string `json:"error,omitempty"`
 			}
-			found, err := a.sources(cmd.Context(), args...)
+			sources, err := a.sources(cmd.Context(), args...)
 			if err != nil {
 				return err
 			}
-			verdicts := make([]verdict, len(found))
-			valid := true
-			for i, s := range found {
+			results := make([]result, len(sources))
+			allValid := true
+			for i, s := range sources {
 				m, err := s.decode()
 				if errors.As(err, new(topology.TooLargeError)) {
 					return fmt.Errorf("%s: %w", s.name(), err)
 				}
-				verdicts[i] = verdict{File: s.file, Address: s.address, Topic: m.Topic, Valid: err == nil}
+				results[i] = result{File: s.file, Address: s.address, Topic: m.Topic, Valid: err == nil}
 				if err != nil {
-					verdicts[i].Error = err.Error()
-					valid = false
+					results[i].Error = err.Error()
+					allValid = false
 				}
 			}
 			if a.json() {
-				if err := a.printJSON(verdicts); err != nil {
+				if err := a.printJSON(results); err != nil {
 					return err
 				}
 			} else {
-				for i, v := range verdicts {
+				for i, v := range results {
 					if v.Valid {
-						a.printf("%s: %s, topic %s\n", shown(found[i].name()), a.styled(good, "valid"), shown(v.Topic))
+						a.printf("%s: %s, topic %s\n", sanitize(sources[i].name()), a.styled(green, "valid"), sanitize(v.Topic))
 					} else {
-						a.printf("%s: %s: %s\n", shown(found[i].name()), a.styled(bad, "invalid"), shown(v.Error))
+						a.printf("%s: %s: %s\n", sanitize(sources[i].name()), a.styled(red, "invalid"), sanitize(v.Error))
 					}
 				}
 			}
-			if !valid {
+			if !allValid {
 				return errFindings
 			}
 			return nil
@@ -204,7 +209,7 @@ line also names the topic.`,
 				a.printf("%s\n", digests[0].Policy)
 			default:
 				for _, d := range digests {
-					a.printf("%s  %s\n", d.Policy, shown(d.Topic))
+					a.printf("%s  %s\n", d.Policy, sanitize(d.Topic))
 				}
 			}
 			return nil
@@ -238,9 +243,9 @@ If consumers need the new manifest, diff says when to redeploy them. In JSON thi
 			}
 			changes := changesBetween(before, after)
 			redeploy := brokers.All.Redeploy(before, after)
-			needed := redeploy.Order != topology.RedeployNotNeeded
+			needsRedeploy := redeploy.Order != topology.RedeployNotNeeded
 			if a.json() {
-				if needed {
+				if needsRedeploy {
 					changes = append(changes, change{What: "redeploy", New: string(redeploy.Order), Meaning: redeploy.Advice})
 				}
 				if err := a.printJSON(changes); err != nil {
@@ -248,10 +253,10 @@ If consumers need the new manifest, diff says when to redeploy them. In JSON thi
 				}
 			} else {
 				a.printChanges(changes)
-				if needed {
-					a.printf("\n%s\n", a.styled(warned, "Consumers must be redeployed:"))
+				if needsRedeploy {
+					a.printf("\n%s\n", a.styled(yellow, "Consumers must be redeployed:"))
 					for line := range strings.SplitSeq(redeploy.Advice, "\n") {
-						a.printf("  %s\n", shown(line))
+						a.printf("  %s\n", sanitize(line))
 					}
 				}
 			}
@@ -263,24 +268,25 @@ If consumers need the new manifest, diff says when to redeploy them. In JSON thi
 	}
 }
 
-// change is one thing in which two manifests differ. Old or New is empty where only the other has it.
+// change is one difference between two manifests. Old is empty for an addition, and New is empty for a removal.
 type change struct {
 	What string `json:"what"`
 	Old  string `json:"old"`
 	New  string `json:"new"`
-	// Meaning says what a change of an argument means for messages.
+	// Meaning explains how a changed queue argument affects messages.
 	Meaning string `json:"meaning,omitempty"`
 }
 
 func changesBetween(before, after topology.Manifest) []change {
 	out := []change{}
-	if old, changed := rmqtopology.ObjectsOf(before), rmqtopology.ObjectsOf(after); len(old.Queues) > 0 && len(changed.Queues) > 0 {
-		out = append(out, objectChanges(old, changed)...)
+	oldObjects, newObjects := rmqtopology.ObjectsOf(before), rmqtopology.ObjectsOf(after)
+	if len(oldObjects.Queues) > 0 && len(newObjects.Queues) > 0 {
+		out = append(out, objectChanges(oldObjects, newObjects)...)
 	}
-	old, changed := fields(before), fields(after)
-	for _, key := range slices.Sorted(maps.Keys(union(old, changed))) {
-		if old[key] != changed[key] {
-			out = append(out, change{What: key, Old: old[key], New: changed[key]})
+	previous, current := flatFields(before), flatFields(after)
+	for _, key := range slices.Sorted(maps.Keys(union(previous, current))) {
+		if previous[key] != current[key] {
+			out = append(out, change{What: key, Old: previous[key], New: current[key]})
 		}
 	}
 	return out
@@ -288,50 +294,53 @@ func changesBetween(before, after topology.Manifest) []change {
 
 func objectChanges(before, after rmqtopology.Objects) []change {
 	var out []change
-	compare := func(kind string, old, changed map[string]string) {
-		for _, name := range slices.Sorted(maps.Keys(union(old, changed))) {
-			what := kind + " " + name
-			if _, both := changed[name]; !both {
-				out = append(out, change{What: what, Old: "there"})
-			} else if _, both := old[name]; !both {
-				out = append(out, change{What: what, New: "there"})
-			} else if old[name] != changed[name] {
-				out = append(out, change{What: what, Old: old[name], New: changed[name]})
+	compare := func(kind string, previous, current map[string]string) {
+		for _, name := range slices.Sorted(maps.Keys(union(previous, current))) {
+			label := kind + " " + name
+			if _, exists := current[name]; !exists {
+				out = append(out, change{What: label, Old: "there"})
+			} else if _, exists := previous[name]; !exists {
+				out = append(out, change{What: label, New: "there"})
+			} else if previous[name] != current[name] {
+				out = append(out, change{What: label, Old: previous[name], New: current[name]})
 			}
 		}
 	}
 	exchanges := func(o rmqtopology.Objects) map[string]string {
-		all := map[string]string{}
+		entries := map[string]string{}
 		for _, e := range o.Exchanges {
-			all[e.Name] = e.Type
+			entries[e.Name] = e.Type
 		}
-		return all
+		return entries
 	}
 	bindings := func(o rmqtopology.Objects) map[string]string {
-		all := map[string]string{}
+		entries := map[string]string{}
 		for _, b := range o.Bindings {
-			all[strings.TrimSpace(fmt.Sprintf("%s -> %s (%s) %s", b.Source, b.Destination, b.RoutingKey, argumentsText(b.Arguments)))] = ""
+			label := fmt.Sprintf("%s -> %s (%s) %s", b.Source, b.Destination, b.RoutingKey, argumentsText(b.Arguments))
+			entries[strings.TrimSpace(label)] = ""
 		}
-		return all
+		return entries
 	}
 	queues := func(o rmqtopology.Objects) (map[string]string, map[string]rmqtopology.Queue) {
-		all, byName := map[string]string{}, map[string]rmqtopology.Queue{}
+		entries, byName := map[string]string{}, map[string]rmqtopology.Queue{}
 		for _, q := range o.Queues {
-			all[q.Name], byName[q.Name] = "", q
+			entries[q.Name], byName[q.Name] = "", q
 		}
-		return all, byName
+		return entries, byName
 	}
 	compare("exchange", exchanges(before), exchanges(after))
-	oldNames, old := queues(before)
-	newNames, changed := queues(after)
+	oldNames, previous := queues(before)
+	newNames, current := queues(after)
 	compare("queue", oldNames, newNames)
-	for _, name := range slices.Sorted(maps.Keys(old)) {
-		q, both := changed[name]
-		if !both {
+	for _, name := range slices.Sorted(maps.Keys(previous)) {
+		q, exists := current[name]
+		if !exists {
 			continue
 		}
-		was := old[name]
-		for _, d := range rmqtopology.DiffQueue(was, rmqtopology.LiveQueue{Name: name, Type: q.Type, Durable: true, Arguments: q.Arguments}) {
+		oldQueue := previous[name]
+		for _, d := range rmqtopology.DiffQueue(oldQueue, rmqtopology.LiveQueue{
+			Name: name, Type: q.Type, Durable: true, Arguments: q.Arguments,
+		}) {
 			out = append(out, change{What: "queue " + name + ": " + d.Key, Old: d.Want, New: d.Live, Meaning: d.Explanation})
 		}
 	}
@@ -346,20 +355,21 @@ func argumentsText(args topology.Arguments) string {
 	return topology.CanonicalJSON(args)
 }
 
-// fields are the values of a manifest by their paths, but for what objects say.
-func fields(m topology.Manifest) map[string]string {
+// flatFields returns the values of a manifest by their dotted JSON paths. It omits the fingerprint, and the parts that
+// [objectChanges] compares.
+func flatFields(m topology.Manifest) map[string]string {
 	m.HoldQueues, m.Bindings, m.WorkQueue.Arguments = nil, nil, nil
 	for _, target := range []**topology.ManifestTarget{&m.DeadLetter, &m.Parked} {
 		if *target != nil {
-			made := **target
-			made.Arguments = nil
-			*target = &made
+			clone := **target
+			clone.Arguments = nil
+			*target = &clone
 		}
 	}
 	if m.Sequence != nil {
-		made := *m.Sequence
-		made.Shards = nil
-		m.Sequence = &made
+		clone := *m.Sequence
+		clone.Shards = nil
+		m.Sequence = &clone
 	}
 	m.Fingerprint = ""
 	var tree map[string]any
@@ -378,12 +388,12 @@ func flatten(path string, value any, out map[string]string) {
 		out[path] = string(text)
 		return
 	}
-	for key, inner := range tree {
-		at := key
+	for key, child := range tree {
+		childPath := key
 		if path != "" {
-			at = path + "." + key
+			childPath = path + "." + key
 		}
-		flatten(at, inner, out)
+		flatten(childPath, child, out)
 	}
 }
 
@@ -405,18 +415,18 @@ func (a *app) printChanges(changes []change) {
 			if c.New != "there" {
 				text += " = " + c.New
 			}
-			a.printf("%s\n", a.styled(good, "+ "+shown(text)))
+			a.printf("%s\n", a.styled(green, "+ "+sanitize(text)))
 		case c.New == "":
 			text := c.What
 			if c.Old != "there" {
 				text += " = " + c.Old
 			}
-			a.printf("%s\n", a.styled(bad, "- "+shown(text)))
+			a.printf("%s\n", a.styled(red, "- "+sanitize(text)))
 		default:
-			a.printf("%s\n", a.styled(warned, "~ "+shown(c.What+": "+c.Old+" -> "+c.New)))
+			a.printf("%s\n", a.styled(yellow, "~ "+sanitize(c.What+": "+c.Old+" -> "+c.New)))
 		}
 		if c.Meaning != "" {
-			a.printf("    %s\n", shown(c.Meaning))
+			a.printf("    %s\n", sanitize(c.Meaning))
 		}
 	}
 }

@@ -13,12 +13,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// A state contains secrets. Only manifests and the addresses of resources and outputs leave this file, errors included.
+// A Terraform state contains secrets. The results and errors of this file's functions therefore contain only manifests,
+// and the addresses of resources and outputs.
 
 // source is one manifest in a file, not yet decoded.
 type source struct {
 	file string
-	// address is that of the Terraform resource or output, if there is one.
+	// address is the address of the Terraform resource or output that holds the manifest, if any.
 	address string
 	text    []byte
 	// err says why there is no text.
@@ -30,8 +31,8 @@ type terraformJSON struct {
 	Version       int             `json:"version"`
 	Resources     []stateResource `json:"resources"`
 	Outputs       outputValues    `json:"outputs"`
-	Values        shownValues     `json:"values"`
-	PlannedValues shownValues     `json:"planned_values"`
+	Values        showValues      `json:"values"`
+	PlannedValues showValues      `json:"planned_values"`
 }
 
 type outputValues map[string]struct {
@@ -49,19 +50,20 @@ type stateResource struct {
 	} `json:"instances"`
 }
 
-type shownValues struct {
+// showValues is the "values" or "planned_values" object of "terraform show -json".
+type showValues struct {
 	Outputs    outputValues `json:"outputs"`
-	RootModule shownModule  `json:"root_module"`
+	RootModule showModule   `json:"root_module"`
 }
 
-type shownModule struct {
+type showModule struct {
 	Resources []struct {
 		resourceKind
 		Address    string             `json:"address"`
 		DeposedKey string             `json:"deposed_key"`
 		Values     resourceAttributes `json:"values"`
 	} `json:"resources"`
-	ChildModules []shownModule `json:"child_modules"`
+	ChildModules []showModule `json:"child_modules"`
 }
 
 type resourceKind struct {
@@ -102,29 +104,30 @@ func findManifests(raw []byte) ([]source, error) {
 	if err := topology.CheckSyntax(text); err != nil {
 		return nil, fmt.Errorf("%w; %s", err, topology.HowToSaveManifest)
 	}
-	var top map[string]jsonKind
-	_ = json.Unmarshal(text, &top) // a list has no keys
-	var found []source
+	var topLevel map[string]jsonKind
+	_ = json.Unmarshal(text, &topLevel) // a list has no keys
+	var sources []source
 	switch {
-	case top["encrypted_data"] == '"':
+	case topLevel["encrypted_data"] == '"':
 		return nil, errors.New(`the state is encrypted: pass the output of "tofu show -json" instead`)
-	case top["terraform_version"] == '"' || top["format_version"] == '"':
+	case topLevel["terraform_version"] == '"' || topLevel["format_version"] == '"':
 		return manifestsInState(text)
-	case top["fingerprint"] == '"':
+	case topLevel["fingerprint"] == '"':
 		// The file is one manifest.
 	case areOutputs(text):
 		var outputs outputValues
 		_ = json.Unmarshal(text, &outputs) // areOutputs checked the shape
-		if found = outputs.sources(); len(found) == 0 {
+		sources = outputs.sources()
+		if len(sources) == 0 {
 			return nil, errors.New(`no output contains a manifest: add one for the topic's manifest attribute, or pass the output of "terraform show -json"`)
 		}
 	default:
-		found = manifestsInValue("", text)
+		sources = manifestsInValue("", text)
 	}
-	if len(found) == 0 {
+	if len(sources) == 0 {
 		return []source{{text: raw}}, nil
 	}
-	return found, nil
+	return sources, nil
 }
 
 // startsAsJSON reports whether UTF-8 or UTF-16 text starts as a JSON object or array.
@@ -162,20 +165,21 @@ func manifestsInState(text []byte) ([]source, error) {
 	if json.Unmarshal(text, &doc) != nil || doc.Version != 0 && doc.Version != 4 {
 		return nil, errors.New(`the state has an unknown format: pass the output of "terraform show -json" instead`)
 	}
-	var found []source
+	var sources []source
 	for _, r := range doc.Resources {
-		found = append(found, r.sources()...)
+		sources = append(sources, r.sources()...)
 	}
-	found = slices.Concat(found, doc.Values.RootModule.sources(), doc.PlannedValues.RootModule.sources())
-	slices.SortStableFunc(found, func(a, b source) int { return strings.Compare(a.address, b.address) })
-	found = slices.Concat(found, doc.Outputs.sources(), doc.Values.Outputs.sources(), doc.PlannedValues.Outputs.sources())
-	if len(found) == 0 {
+	sources = slices.Concat(sources, doc.Values.RootModule.sources(), doc.PlannedValues.RootModule.sources())
+	slices.SortStableFunc(sources, func(a, b source) int { return strings.Compare(a.address, b.address) })
+	sources = slices.Concat(sources, doc.Outputs.sources(), doc.Values.Outputs.sources(),
+		doc.PlannedValues.Outputs.sources())
+	if len(sources) == 0 {
 		return nil, errors.New(`the state has no topic and no output with a manifest: check the directory and workspace, or run "terraform apply" first`)
 	}
-	return found, nil
+	return sources, nil
 }
 
-func (r stateResource) sources() (found []source) {
+func (r stateResource) sources() (sources []source) {
 	for _, instance := range r.Instances {
 		if !r.isTopic() || instance.Deposed != "" {
 			continue
@@ -188,45 +192,46 @@ func (r stateResource) sources() (found []source) {
 			}
 			address += "[" + key + "]"
 		}
-		found = append(found, instance.Attributes.source(address))
+		sources = append(sources, instance.Attributes.source(address))
 	}
-	return found
+	return sources
 }
 
-func (m shownModule) sources() (found []source) {
+func (m showModule) sources() (sources []source) {
 	for _, r := range m.Resources {
 		if r.isTopic() && r.DeposedKey == "" {
-			found = append(found, r.Values.source(r.Address))
+			sources = append(sources, r.Values.source(r.Address))
 		}
 	}
 	for _, child := range m.ChildModules {
-		found = append(found, child.sources()...)
+		sources = append(sources, child.sources()...)
 	}
-	return found
+	return sources
 }
 
-func (o outputValues) sources() (found []source) {
+func (o outputValues) sources() (sources []source) {
 	for _, name := range slices.Sorted(maps.Keys(o)) {
-		found = append(found, manifestsInValue("output."+name, o[name].Value)...)
+		sources = append(sources, manifestsInValue("output."+name, o[name].Value)...)
 	}
-	return found
+	return sources
 }
 
 // manifestsInValue finds the manifests at any depth of an output's value. It numbers them if there are several,
 // because the keys of a sensitive map are sensitive too.
-func manifestsInValue(address string, text []byte) (found []source) {
+func manifestsInValue(address string, text []byte) (sources []source) {
 	texts := manifestTexts(text)
 	for i, text := range texts {
 		s := source{address: address, text: text}
 		if len(texts) > 1 {
 			s.address = fmt.Sprintf("%s#%d", cmp.Or(address, "output"), i+1)
 		}
-		found = append(found, s)
+		sources = append(sources, s)
 	}
-	return found
+	return sources
 }
 
-// manifestTexts reads a value token by token, because a decoded one can take twenty times the memory of its text.
+// manifestTexts returns the manifests inside a JSON value. It reads token by token, because a decoded value can take
+// twenty times the memory of its text.
 func manifestTexts(text []byte) (texts [][]byte) {
 	if !bytes.Contains(text, []byte("work_queue")) || !bytes.Contains(text, []byte("fingerprint")) || !json.Valid(text) {
 		return nil
@@ -235,18 +240,18 @@ func manifestTexts(text []byte) (texts [][]byte) {
 	dec.UseNumber()
 	var walk func() json.Token // reads one value and returns its first token
 	walk = func() json.Token {
-		first, _ := dec.Token()
-		if value, ok := first.(string); ok && looksLikeManifest(value) {
+		firstToken, _ := dec.Token()
+		if value, ok := firstToken.(string); ok && looksLikeManifest(value) {
 			texts = append(texts, []byte(value))
 		}
-		if _, nested := first.(json.Delim); !nested {
-			return first
+		if _, isContainer := firstToken.(json.Delim); !isContainer {
+			return firstToken
 		}
-		start, before := dec.InputOffset()-1, len(texts)
+		start, countBefore := dec.InputOffset()-1, len(texts)
 		var hasFingerprint, hasQueue bool
 		for dec.More() {
 			var key json.Token
-			if first == json.Delim('{') {
+			if firstToken == json.Delim('{') {
 				key, _ = dec.Token()
 			}
 			value := walk()
@@ -255,10 +260,10 @@ func manifestTexts(text []byte) (texts [][]byte) {
 			hasQueue = hasQueue || key == "work_queue" && value == json.Delim('{')
 		}
 		_, _ = dec.Token()
-		if hasFingerprint && hasQueue { // the result of jsondecode
-			texts = append(texts[:before], text[start:dec.InputOffset()])
+		if hasFingerprint && hasQueue { // a manifest as an object, from Terraform's jsondecode
+			texts = append(texts[:countBefore], text[start:dec.InputOffset()])
 		}
-		return first
+		return firstToken
 	}
 	walk()
 	return texts

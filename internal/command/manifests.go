@@ -21,8 +21,8 @@ import (
 // maxStateSize is the size limit of Terraform's JSON in bytes.
 const maxStateSize = 128 << 20
 
-// maxListed is the number of manifests that an error lists.
-const maxListed = 20
+// maxListedManifests is the number of manifests that an error lists.
+const maxListedManifests = 20
 
 // addTopicFlag adds --topic to every command that takes manifests as arguments.
 func (a *app) addTopicFlag(cmd *cobra.Command) {
@@ -36,25 +36,25 @@ func (a *app) addTopicFlag(cmd *cobra.Command) {
 
 // manifest reads the one manifest that a file has, or that --topic selects in it.
 func (a *app) manifest(ctx context.Context, name string) (topology.Manifest, error) {
-	found, err := a.sources(ctx, name)
+	sources, err := a.sources(ctx, name)
 	if err != nil {
 		return topology.Manifest{}, err
 	}
-	if len(found) > 1 {
+	if len(sources) > 1 {
 		return topology.Manifest{}, usagef("%s has %d manifests, but this command needs one: pass one of these names or addresses to --topic:%s",
-			fileName(name), len(found), listSources(found))
+			fileName(name), len(sources), listSources(sources))
 	}
-	return found[0].manifest()
+	return sources[0].manifest()
 }
 
-// manifests reads all manifests in the files, or those that --topic selects.
+// manifests reads all manifests in the files, or only the manifests that --topic selects.
 func (a *app) manifests(ctx context.Context, names []string) ([]topology.Manifest, error) {
-	found, err := a.sources(ctx, names...)
+	sources, err := a.sources(ctx, names...)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]topology.Manifest, len(found))
-	for i, s := range found {
+	out := make([]topology.Manifest, len(sources))
+	for i, s := range sources {
 		if out[i], err = s.manifest(); err != nil {
 			return nil, err
 		}
@@ -65,35 +65,35 @@ func (a *app) manifests(ctx context.Context, names []string) ([]topology.Manifes
 // sources reads the files and applies --topic. The result is never empty. A manifest that a file has twice, as a
 // resource and as an output for example, is returned once.
 func (a *app) sources(ctx context.Context, names ...string) ([]source, error) {
-	var all, selected []source
+	var all, matches []source
 	for _, name := range names {
 		raw, err := a.readFile(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		found, err := findManifests(raw)
+		sources, err := findManifests(raw)
 		if err != nil {
-			found = []source{{err: err}}
+			sources = []source{{err: err}}
 		}
-		for i := range found {
-			found[i].file = fileName(name)
+		for i := range sources {
+			sources[i].file = fileName(name)
 		}
-		all = append(all, distinct(found)...)
-		selected = append(selected, distinct(slices.DeleteFunc(found, func(s source) bool { return !s.matches(a.topic) }))...)
+		all = append(all, distinct(sources)...)
+		matches = append(matches, distinct(slices.DeleteFunc(sources, func(s source) bool { return !s.matches(a.topic) }))...)
 	}
-	if len(selected) == 0 {
+	if len(matches) == 0 {
 		return nil, usagef("--topic %q matches no manifest: use one of these names or addresses:%s", a.topic, listSources(all))
 	}
-	return selected, nil
+	return matches, nil
 }
 
 // readFile reads the file that an argument names; - is standard input.
 func (a *app) readFile(ctx context.Context, name string) ([]byte, error) {
 	if name == "-" {
-		if a.read {
+		if a.hasReadStdin {
 			return nil, usagef("standard input (-) is given twice, but can be read only once: use files for the other manifests")
 		}
-		a.read = true
+		a.hasReadStdin = true
 	}
 	raw, err := ops.Await(ctx, func() ([]byte, error) {
 		if name == "-" {
@@ -115,7 +115,8 @@ func (a *app) readFile(ctx context.Context, name string) ([]byte, error) {
 	return raw, nil
 }
 
-// readLimited allows the size of a state only if the input starts like a long JSON document.
+// readLimited reads input up to the size limit of a manifest. The larger limit of a Terraform state applies only if the
+// input starts like a long JSON document.
 func readLimited(r io.Reader) ([]byte, error) {
 	const headSize = 4096
 	head, err := io.ReadAll(io.LimitReader(r, headSize))
@@ -123,8 +124,8 @@ func readLimited(r io.Reader) ([]byte, error) {
 		return head, err
 	}
 	err = json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(head, []byte("\ufeff")))).Decode(new(jsonKind))
-	limit, utf16 := topology.MaxManifestSize, slices.Contains(head, 0)
-	if startsAsJSON(head) && (utf16 || errors.Is(err, io.ErrUnexpectedEOF)) {
+	limit, isUTF16 := topology.MaxManifestSize, slices.Contains(head, 0)
+	if startsAsJSON(head) && (isUTF16 || errors.Is(err, io.ErrUnexpectedEOF)) {
 		limit = maxStateSize
 	}
 	return topology.ReadAtMost(io.MultiReader(bytes.NewReader(head), r), limit)
@@ -141,7 +142,7 @@ func (s source) decode() (topology.Manifest, error) {
 func (s source) manifest() (topology.Manifest, error) {
 	m, err := s.decode()
 	if err != nil {
-		return m, fmt.Errorf("%s: %w", shown(s.name()), err)
+		return m, fmt.Errorf("%s: %w", sanitize(s.name()), err)
 	}
 	return m, nil
 }
@@ -172,7 +173,7 @@ func (s source) matches(selector string) bool {
 	return topic == selector || topic == "" && s.address == ""
 }
 
-// distinct drops every valid manifest that equals an earlier one.
+// distinct drops every valid manifest that equals an earlier manifest.
 func distinct(sources []source) []source {
 	if len(sources) < 2 {
 		return sources
@@ -184,9 +185,9 @@ func distinct(sources []source) []source {
 			return false
 		}
 		key := string(m.Encode())
-		duplicate := seen[key]
+		isDuplicate := seen[key]
 		seen[key] = true
-		return duplicate
+		return isDuplicate
 	})
 }
 
@@ -194,20 +195,20 @@ func distinct(sources []source) []source {
 func listSources(sources []source) string {
 	var list strings.Builder
 	for i, s := range sources {
-		if i == maxListed {
+		if i == maxListedManifests {
 			fmt.Fprintf(&list, "\n  and %d more; \"redeliver manifest validate\" lists them all", len(sources)-i)
 			break
 		}
-		about := s.topic()
+		label := s.topic()
 		if m, err := s.decode(); err == nil {
-			about += " (" + brokers.All.Location(m) + ")"
+			label += " (" + brokers.All.Location(m) + ")"
 		}
-		list.WriteString("\n  " + shown(strings.TrimSpace(about+"  "+s.address)))
+		list.WriteString("\n  " + sanitize(strings.TrimSpace(label+"  "+s.address)))
 	}
 	return list.String()
 }
 
-// fileName is an argument's name in messages.
+// fileName returns the name of a file argument for use in output and errors.
 func fileName(name string) string {
 	if name == "-" {
 		return "standard input"

@@ -18,20 +18,20 @@ func (a *app) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(a.err, nil))
 }
 
-// serveMonitor serves a service's probes and metrics in the background, and logs a text with the address.
+// serveMonitor serves a service's probes and metrics in the background, and logs logMessage with the address.
 func serveMonitor(
-	ctx context.Context, address string, handler http.Handler, log *slog.Logger, text string,
+	ctx context.Context, address string, handler http.Handler, log *slog.Logger, logMessage string,
 ) (*http.Server, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("%w: pass a free HOST:PORT or :PORT to --listen", err)
 	}
-	const patience = 10 * time.Second
+	const timeout = 10 * time.Second
 	server := &http.Server{
-		Handler: handler, ReadTimeout: patience, WriteTimeout: patience,
+		Handler: handler, ReadTimeout: timeout, WriteTimeout: timeout,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	go func() { _ = server.Serve(listener) }() // if it ends early, the liveness probe fails
-	log.Info(text, "address", listener.Addr().String())
+	log.Info(logMessage, "address", listener.Addr().String())
 	return server, nil
 }

@@ -18,7 +18,7 @@ is an object with the new values, and null removes a field. Other values keep th
 copy gets the header ` + topology.HeaderEdited + `. A message whose body is not a JSON object stays.
 --dry-run shows the changes of the first 10 messages.`
 
-// readPatch returns nil without a patch.
+// readPatch parses --patch or --patch-file. It returns nil if neither flag is set.
 func readPatch(cmd *cobra.Command) (p *mergepatch.Patch, err error) {
 	var text []byte
 	var source string
@@ -60,20 +60,20 @@ func readSmallText(ctx context.Context, path string) ([]byte, error) {
 }
 
 func (a *app) printPatch(v *ops.PatchView) {
-	value := func(sign string, path []string, text string) {
-		text, cut := ops.CutText(text, false)
-		if cut {
+	printValue := func(sign string, path []string, text string) {
+		text, isTruncated := ops.CutText(text, false)
+		if isTruncated {
 			text += "..."
 		}
 		if text != "" {
-			a.printf("  %s %s: %s\n", sign, shown(strings.Join(path, ".")), shown(text))
+			a.printf("  %s %s: %s\n", sign, sanitize(strings.Join(path, ".")), sanitize(text))
 		}
 	}
 	for _, example := range v.Examples {
 		a.printf("message %q\n", example.ID)
 		for _, c := range example.Changes {
-			value("-", c.Path, c.Old)
-			value("+", c.Path, c.New)
+			printValue("-", c.Path, c.Old)
+			printValue("+", c.Path, c.New)
 		}
 	}
 	a.printf("the patch changes %s (%d shown), and leaves %s unchanged\n",

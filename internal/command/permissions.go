@@ -99,18 +99,18 @@ func (a *app) printPermissions(v permissionView, user string) {
 	}
 	if text != "" {
 		a.printf("%s\n", text)
-		for _, note := range v.Notes { // what is printed has no place for them
-			a.say("note: %s", note)
+		for _, note := range v.Notes { // notes go to stderr, so that stdout stays a valid policy or command
+			a.logf("note: %s", note)
 		}
 		return
 	}
-	a.printf("%s of topic %s %s\n", v.Role, a.styled(bold, shown(v.Topic)), shown(v.location))
+	a.printf("%s of topic %s %s\n", v.Role, a.styled(bold, sanitize(v.Topic)), sanitize(v.location))
 	t := table{indent: "  "}
-	for _, may := range [][2]string{{"configure", v.Configure}, {"write", v.Write}, {"read", v.Read}} {
-		t.add(cell{may[0], dim}, cell{text: may[1]})
+	for _, permission := range [][2]string{{"configure", v.Configure}, {"write", v.Write}, {"read", v.Read}} {
+		t.add(cell{permission[0], dim}, cell{text: permission[1]})
 	}
 	a.printf("%s\n  rabbitmqctl set_permissions -p %s %s %s %s %s\n", t.render(a), ops.ShellQuote(v.VHost), ops.ShellQuote(user), ops.ShellQuote(v.Configure), ops.ShellQuote(v.Write), ops.ShellQuote(v.Read))
 	for _, note := range v.Notes {
-		a.printf("  %s %s\n", a.styled(warned, "note:"), shown(note))
+		a.printf("  %s %s\n", a.styled(yellow, "note:"), sanitize(note))
 	}
 }

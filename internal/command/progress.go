@@ -10,27 +10,27 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 )
 
-// tellEvery is how often a run says how far it is where there is no terminal to draw a bar on.
-const tellEvery = 10 * time.Second
+// progressLogInterval is the time between progress lines if standard error is not a terminal.
+const progressLogInterval = 10 * time.Second
 
-// progress shows how far a run is: on a terminal as a bar, elsewhere as a line now and then. It writes to standard error.
+// progress shows an operation's progress on standard error: as a bar on a terminal, and otherwise as periodic lines.
 type progress struct {
-	a     *app
-	queue string
-	limit int
-	begun time.Time
-	told  time.Time
-	bar   *progressbar.ProgressBar // nil until it is drawn
+	a            *app
+	queue        string
+	limit        int
+	startedAt    time.Time
+	lastLoggedAt time.Time
+	bar          *progressbar.ProgressBar // nil until it is drawn
 }
 
 func (a *app) newProgress(queue string, limit int) *progress {
 	now := time.Now()
-	return &progress{a: a, queue: queue, limit: limit, begun: now, told: now}
+	return &progress{a: a, queue: queue, limit: limit, startedAt: now, lastLoggedAt: now}
 }
 
-// tell is told how far the run is.
-func (p *progress) tell(r transfer.Report) {
-	total, seen := r.Found, r.Moved+r.Skipped+r.Failed+r.Doubtful
+// update shows the counts of the latest report.
+func (p *progress) update(r transfer.Report) {
+	total, processed := r.Found, r.Moved+r.Skipped+r.Failed+r.Doubtful
 	if p.limit > 0 && r.Skipped == 0 {
 		total = min(total, p.limit)
 	}
@@ -38,19 +38,20 @@ func (p *progress) tell(r transfer.Report) {
 		return
 	}
 	if isTerminal(p.a.std.Err) {
-		p.draw(total, seen, r)
+		p.draw(total, processed, r)
 		return
 	}
-	if time.Since(p.told) < tellEvery || seen == 0 {
+	if time.Since(p.lastLoggedAt) < progressLogInterval || processed == 0 {
 		return
 	}
-	p.told = time.Now()
-	spent := time.Since(p.begun)
-	left := time.Duration(float64(spent) / float64(seen) * float64(total-seen))
-	p.a.say("queue %s: %s of %s, %.0f/s, %s left%s", shown(p.queue), ops.Count(seen), ops.Count(total), float64(seen)/spent.Seconds(), about(left), failures(r))
+	p.lastLoggedAt = time.Now()
+	elapsed := time.Since(p.startedAt)
+	remaining := time.Duration(float64(elapsed) / float64(processed) * float64(total-processed))
+	p.a.logf("queue %s: %s of %s, %.0f/s, %s left%s", sanitize(p.queue), ops.Count(processed), ops.Count(total),
+		float64(processed)/elapsed.Seconds(), formatRoughDuration(remaining), failureSuffix(r))
 }
 
-func (p *progress) draw(total, seen int, r transfer.Report) {
+func (p *progress) draw(total, processed int, r transfer.Report) {
 	if p.bar == nil {
 		p.bar = progressbar.NewOptions(total,
 			progressbar.OptionSetWriter(p.a.std.Err), progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString("msg"),
@@ -58,21 +59,21 @@ func (p *progress) draw(total, seen int, r transfer.Report) {
 			progressbar.OptionClearOnFinish(), progressbar.OptionThrottle(0))
 	}
 	p.bar.ChangeMax(total)
-	p.bar.Describe(shown(p.queue) + failures(r))
-	_ = p.bar.Set(min(seen, total)) // a bar that cannot be drawn stops nothing
+	p.bar.Describe(sanitize(p.queue) + failureSuffix(r))
+	_ = p.bar.Set(min(processed, total)) // a drawing error must not stop the operation
 }
 
-// failures says how many messages stay, or may be there twice, where any do.
-func failures(r transfer.Report) string {
+// failureSuffix formats the counts of failed and unconfirmed messages, or returns "" if both are 0.
+func failureSuffix(r transfer.Report) string {
 	if r.Failed+r.Doubtful == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" (%s failed, %s unconfirmed)", ops.Count(r.Failed), ops.Count(r.Doubtful))
 }
 
-// end takes the bar away.
+// end erases the bar.
 func (p *progress) end() {
 	if p.bar != nil {
-		_ = p.bar.Clear() // as above
+		_ = p.bar.Clear() // a drawing error must not stop the operation
 	}
 }

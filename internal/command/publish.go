@@ -41,12 +41,12 @@ func (a *app) publishCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			given, err := headers.read()
+			parsedHeaders, err := headers.read()
 			if err != nil {
 				return err
 			}
 			template.Headers = map[string]any{}
-			for _, h := range given {
+			for _, h := range parsedHeaders {
 				template.Headers[strings.TrimSpace(h.Name)] = strings.TrimSpace(h.Value)
 			}
 			bodies, err := a.bodies(cmd)
@@ -72,7 +72,7 @@ func (a *app) publishCommand() *cobra.Command {
 	f.StringVar(&template.ContentType, "content-type", "", "media `type` on RabbitMQ (default: JSON is recognized)")
 	f.StringVar(&template.Type, "type", "", "message type on RabbitMQ")
 	f.Var((*durationFlag)(&template.Delay), "delay", "shortest time before a handler gets the message")
-	return a.connects(cmd)
+	return a.addConnectionFlags(cmd)
 }
 
 // publishView is the result of "publish" as JSON.
@@ -105,7 +105,8 @@ func (a *app) publish(ctx context.Context, m topology.Manifest, template redeliv
 	messages, items := slices.Repeat([]redeliver.Outgoing{template}, len(bodies)), make([]publishItem, len(bodies))
 	for i, body := range bodies {
 		items[i] = publishItem{ID: cmp.Or(template.ID, rand.Text()), Line: body.line}
-		if messages[i].ID, messages[i].Body = items[i].ID, body.data; json.Valid(body.data) {
+		messages[i].ID, messages[i].Body = items[i].ID, body.data
+		if json.Valid(body.data) {
 			messages[i].ContentType = cmp.Or(template.ContentType, "application/json")
 		}
 	}
@@ -113,7 +114,7 @@ func (a *app) publish(ctx context.Context, m topology.Manifest, template redeliv
 	err = publisher.Publish(ctx, messages...)
 	if failures, ok := errors.AsType[*redeliver.PublishError](err); ok {
 		for _, f := range failures.Failed {
-			items[f.Index].Error = publishFlags.Replace(f.Err.Error())
+			items[f.Index].Error = fieldsToFlags.Replace(f.Err.Error())
 			view.Failed = append(view.Failed, items[f.Index])
 		}
 	} else if err != nil {
@@ -123,8 +124,8 @@ func (a *app) publish(ctx context.Context, m topology.Manifest, template redeliv
 	return a.printPublished(view)
 }
 
-// publishFlags replaces field names in the library's errors with flag names.
-var publishFlags = strings.NewReplacer(" OrderingKey", " --ordering-key", " RoutingKey", " --routing-key",
+// fieldsToFlags replaces field names in the library's errors with flag names.
+var fieldsToFlags = strings.NewReplacer(" OrderingKey", " --ordering-key", " RoutingKey", " --routing-key",
 	" Exchange ", " --exchange ", "use a key that", "use a --routing-key that")
 
 func (a *app) printPublished(v publishView) (err error) {
@@ -132,7 +133,7 @@ func (a *app) printPublished(v publishView) (err error) {
 		err = a.printJSON(v)
 	} else {
 		for _, item := range v.Published {
-			a.printf("published %s\n", shown(item.ID))
+			a.printf("published %s\n", sanitize(item.ID))
 		}
 	}
 	switch {
@@ -142,7 +143,7 @@ func (a *app) printPublished(v publishView) (err error) {
 		return fmt.Errorf("publishing to topic %q: %s", v.Topic, v.Failed[0].Error)
 	case len(v.Published) > 0 && !a.json():
 		for _, item := range v.Failed[1:] {
-			a.say("line %d failed: %s", item.Line, item.Error)
+			a.logf("line %d failed: %s", item.Line, item.Error)
 		}
 	}
 	return fmt.Errorf("publishing to topic %q: %d of %d lines failed; the first is line %d: %s",

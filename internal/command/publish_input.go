@@ -14,7 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The limits of the input of "publish", which checks all of it before it sends any.
+// These limits bound the input of "publish", which validates the whole input before it sends a message.
 const (
 	maxPublishSize  = 128 << 20
 	maxPublishLines = 100_000
@@ -28,17 +28,17 @@ type inputBody struct {
 
 // bodies reads --body, --body-file or --jsonl.
 func (a *app) bodies(cmd *cobra.Command) ([]inputBody, error) {
-	given := slices.DeleteFunc([]string{"body", "body-file", "jsonl"}, func(f string) bool {
+	setFlags := slices.DeleteFunc([]string{"body", "body-file", "jsonl"}, func(f string) bool {
 		return !cmd.Flags().Changed(f)
 	})
-	if len(given) != 1 {
+	if len(setFlags) != 1 {
 		return nil, usagef("pass exactly one of --body TEXT, --body-file FILE and --jsonl FILE; - is standard input")
 	}
-	flag, value := given[0], a.flag(given[0])
+	flag, value := setFlags[0], a.flag(setFlags[0])
 	switch {
 	case flag == "body":
 		return []inputBody{{data: []byte(value)}}, nil
-	case value == "-" && a.read:
+	case value == "-" && a.hasReadStdin:
 		return nil, usagef("standard input (-) has the manifest, and can be read only once: pass a file to --%s", flag)
 	}
 	raw, err := ops.Await(cmd.Context(), func() (_ []byte, err error) {
@@ -67,20 +67,22 @@ func jsonLines(raw []byte) (bodies []inputBody, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	end, number := "\n", 0
-	if !bytes.Contains(text, []byte(end)) {
-		end = "\r"
+	lineEnding, lineNumber := "\n", 0
+	if !bytes.Contains(text, []byte(lineEnding)) {
+		lineEnding = "\r"
 	}
-	for line := range bytes.SplitSeq(text, []byte(end)) {
-		number++
-		if line = bytes.Trim(line, " \t\r\ufeff"); len(line) == 0 { // joined files have several byte order marks
+	for line := range bytes.SplitSeq(text, []byte(lineEnding)) {
+		lineNumber++
+		line = bytes.Trim(line, " \t\r\ufeff")
+		if len(line) == 0 { // joined files have several byte order marks
 			continue
 		}
 		if err := json.Unmarshal(line, new(json.RawMessage)); err != nil {
 			return nil, fmt.Errorf("line %d is not JSON (%w): put each body on one line, as `jq -c '.[]'` does "+
-				"for an array, or send the file as one message with --body-file", number, err)
+				"for an array, or send the file as one message with --body-file", lineNumber, err)
 		}
-		if bodies = append(bodies, inputBody{line, number}); len(bodies) > maxPublishLines {
+		bodies = append(bodies, inputBody{line, lineNumber})
+		if len(bodies) > maxPublishLines {
 			return nil, fmt.Errorf("it has more than %d messages: split it", maxPublishLines)
 		}
 	}

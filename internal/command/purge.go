@@ -13,38 +13,39 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
-// held is how many messages a queue has that is to be purged, as exactly as its broker says.
-func held(p ops.Purged) string {
+// purgeCountText formats the message count of a purge, with "about" if the broker's count is approximate.
+func purgeCountText(p ops.Purged) string {
 	if p.Approximate {
 		return "about " + ops.MessageCount(p.Messages)
 	}
 	return ops.MessageCount(p.Messages)
 }
 
-// unackedStay is a clause about the messages that a purge cannot reach, or "".
-func unackedStay(p ops.Purged) string {
+// unackedClause returns a clause about the unacked messages that a purge cannot reach, or "".
+func unackedClause(p ops.Purged) string {
 	if p.Kept == 0 {
 		return ""
 	}
 	return fmt.Sprintf("; %s that another client has not acked %s", ops.MessageCount(p.Kept), ops.Plural(p.Kept, "stays", "stay"))
 }
 
-// purgeWords say what a purge does to messages.
-type purgeWords struct{ question, action, done string }
+// purgeWording holds the phrases for a purge's prompt and result. They vary because Kafka cannot delete single records,
+// so a purge there marks them as done.
+type purgeWording struct{ question, action, done string }
 
 var (
-	deletes   = purgeWords{"Permanently delete %s from queue %q (%s)%s?", "delete %s", "deleted"}
-	marksDone = purgeWords{"Mark %s in queue %q (%s) as done%s?", "mark %s as done", "marked as done"}
+	deleteWording   = purgeWording{"Permanently delete %s from queue %q (%s)%s?", "delete %s", "deleted"}
+	markDoneWording = purgeWording{"Mark %s in queue %q (%s) as done%s?", "mark %s as done", "marked as done"}
 )
 
-func (a *app) purgeCommand(s failedQueue) *cobra.Command {
-	var yes bool
-	var exported string
+func (a *app) purgeCommand(kind failedQueueKind) *cobra.Command {
+	var skipsPrompt bool
+	var exportPath string
 	var filters ops.Filters
 	var o ops.PurgeOptions
 	cmd := &cobra.Command{
-		Use: "purge NAME|MANIFEST", Short: "Delete messages in the " + s.noun,
-		Long: "Purge permanently deletes the topic's ready messages from the " + s.noun + `.
+		Use: "purge NAME|MANIFEST", Short: "Delete messages in the " + kind.noun,
+		Long: "Purge permanently deletes the topic's ready messages from the " + kind.noun + `.
 It scans the queue, shows the count and asks for confirmation, unless you pass --yes. It then
 deletes only the messages that it counted: later arrivals stay. So do unacked messages, and messages
 from other topics that share the queue.
@@ -71,16 +72,17 @@ command finds them again. Other clients can read them until the Kafka topic's re
 them. Purge refuses to run while HandleDead is running, and has the limit on gaps that replay has.
 
 ` + filterHelp,
-		Example: fmt.Sprintf("  redeliver %[1]s purge orders.json\n  redeliver %[1]s purge orders --vhost shop --group 3f9a1c07be52", s.use),
-		Args:    manifestArgs(1, 1),
+		Example: fmt.Sprintf("  redeliver %[1]s purge orders.json\n"+
+			"  redeliver %[1]s purge orders --vhost shop --group 3f9a1c07be52", kind.use),
+		Args: manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if empty := emptyFilters(cmd); len(empty) > 0 {
 				return usagef("--%s is empty, so every message would be deleted: give it a value, or remove it", empty[0])
 			}
-			var inFile ops.Exported
+			var exportedMessages ops.Exported
 			if cmd.Flags().Changed("exported") {
 				var err error
-				if inFile, err = readExported(cmd.Context(), exported); err != nil {
+				if exportedMessages, err = readExported(cmd.Context(), exportPath); err != nil {
 					return err
 				}
 			}
@@ -88,79 +90,81 @@ them. Purge refuses to run while HandleDead is running, and has the limit on gap
 			if err != nil {
 				return err
 			}
-			m, q, topic, err := a.openToChange(cmd.Context(), s, args[0], false)
+			m, q, topic, err := a.openToChange(cmd.Context(), kind, args[0], false)
 			if err != nil {
 				return err
 			}
-			words := deletes
+			words := deleteWording
 			if broker, err := brokers.All.Find(m.Broker); err == nil && broker.MarksDone {
-				words = marksDone
+				words = markDoneWording
 			}
-			ctx, end := context.WithCancelCause(cmd.Context())
-			defer end(nil)
-			if o.Filter, err = filters.Filter(ctx, end); err != nil {
+			ctx, abort := context.WithCancelCause(cmd.Context())
+			defer abort(nil)
+			if o.Filter, err = filters.Filter(ctx, abort); err != nil {
 				return err
 			}
-			if matches := o.Filter; inFile != nil {
-				o.Filter = func(msg *ops.Message) bool { return (matches == nil || matches(msg)) && inFile.Take(msg) }
+			if matches := o.Filter; exportedMessages != nil {
+				o.Filter = func(msg *ops.Message) bool { return (matches == nil || matches(msg)) && exportedMessages.Take(msg) }
 				o.Counted = true
 			}
 			bar := a.newProgress(q.Name, 0)
-			o.Progress = func(r transfer.Report) { bar.tell(r) }
-			var counted ops.MisfitView // by the scan before the prompt
-			if !yes {
+			o.Progress = func(r transfer.Report) { bar.update(r) }
+			var evalErrors ops.MisfitView // from the scan before the prompt
+			if !skipsPrompt {
 				o.Confirm = func(p ops.Purged) error {
 					bar.end()
 					defer func() { bar = a.newProgress(q.Name, 0) }()
-					counted = filters.Misfits()
-					a.sayMisfits(counted)
+					evalErrors = filters.Misfits()
+					a.warnEvalErrors(evalErrors)
 					if p.Missed+p.Lost > 0 {
 						fmt.Fprint(a.err, a.notes(p.Notes))
 					}
-					owner := fmt.Sprintf("%s of topic %q", s.noun, m.Topic)
+					owner := fmt.Sprintf("%s of topic %q", kind.noun, m.Topic)
 					if m.Discovery != nil && m.Discovery.WholeQueue {
 						owner = "the messages of every topic that uses it,"
 					}
-					where := owner + " " + shown(brokers.All.Location(m))
-					return a.confirmPurge(ctx, words, p, o.Filter != nil, q.Name, where)
+					location := owner + " " + sanitize(brokers.All.Location(m))
+					return a.confirmPurge(ctx, words, p, o.Filter != nil, q.Name, location)
 				}
 			}
-			purged, err := log.Topic(topic, requestOf(cmd).On(m, q.Name)).Purge(ctx, s.role, o)
+			result, err := log.Topic(topic, requestOf(cmd).On(m, q.Name)).Purge(ctx, kind.role, o)
 			bar.end()
 			if err != nil {
-				a.sayLoss(purged.Lost)
-				if purged.Messages > 0 {
-					return fmt.Errorf("%w; %s %s; run the command again to resume", err, held(purged), words.done)
+				a.warnLoss(result.Lost)
+				if result.Messages > 0 {
+					return fmt.Errorf("%w; %s %s; run the command again to resume", err, purgeCountText(result), words.done)
 				}
 				return err
 			}
-			if counted.Failed == 0 {
-				counted = filters.Misfits()
-				a.sayMisfits(counted)
+			if evalErrors.Failed == 0 {
+				evalErrors = filters.Misfits()
+				a.warnEvalErrors(evalErrors)
 			}
-			a.sayUnmatched(&filters)
-			notes := slices.Concat(ops.OthersNote(purged.Others), purged.Notes, inFile.Note())
+			a.warnUnmatched(&filters)
+			notes := slices.Concat(ops.OthersNote(result.Others), result.Notes, exportedMessages.Note())
 			if a.json() {
 				err = a.printJSON(ops.PurgeView{
-					VHost: m.VHost, Topic: m.Topic, Queue: q.Name, Purged: purged.Messages, Unacked: purged.Unacked, Missed: purged.Missed,
-					Lost: purged.Lost, Notes: notes, MisfitView: counted,
+					VHost: m.VHost, Topic: m.Topic, Queue: q.Name, Purged: result.Messages, Unacked: result.Unacked,
+					Missed: result.Missed,
+					Lost:   result.Lost, Notes: notes, MisfitView: evalErrors,
 				})
 			} else {
-				a.printf("queue %s: %s %s%s\n%s", shown(q.Name), held(purged), words.done, unackedStay(purged), a.notes(notes))
+				a.printf("queue %s: %s %s%s\n%s",
+					sanitize(q.Name), purgeCountText(result), words.done, unackedClause(result), a.notes(notes))
 			}
-			if err == nil && purged.Missed+purged.Lost+counted.Failed > 0 {
+			if err == nil && result.Missed+result.Lost+evalErrors.Failed > 0 {
 				return errFindings
 			}
 			return err
 		},
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "skip the confirmation prompt")
-	cmd.Flags().StringVar(&exported, "exported", "", "delete only the messages in the export `FILE`")
+	cmd.Flags().BoolVarP(&skipsPrompt, "yes", "y", false, "skip the confirmation prompt")
+	cmd.Flags().StringVar(&exportPath, "exported", "", "delete only the messages in the export `FILE`")
 	addAcceptLoss(cmd, &o.AcceptLoss)
 	addOtherTopics(cmd, &o.OtherTopics)
-	addActionLog(cmd)
-	addFilters(cmd, &filters)
-	return a.connects(cmd)
+	addActionLogFlag(cmd)
+	addFilterFlags(cmd, &filters)
+	return a.addConnectionFlags(cmd)
 }
 
 func readExported(ctx context.Context, name string) (ops.Exported, error) {
@@ -169,11 +173,11 @@ func readExported(ctx context.Context, name string) (ops.Exported, error) {
 		return nil, fmt.Errorf("--exported: %w; pass a file that export wrote", err)
 	}
 	defer file.Close()
-	inFile, err := ops.ReadExported(interruptible{ctx, file})
+	exportedMessages, err := ops.ReadExported(interruptibleReader{ctx, file})
 	if err != nil {
 		return nil, fmt.Errorf("--exported %q: %w; nothing was deleted", name, err)
 	}
-	return inFile, nil
+	return exportedMessages, nil
 }
 
 // emptyFilters lists the filters that were passed without a value, as by an unset variable in --reason "$REASON".
@@ -186,25 +190,25 @@ func emptyFilters(cmd *cobra.Command) (names []string) {
 	return names
 }
 
-// sayLoss reports the messages that were lost by a command that prints no result.
-func (a *app) sayLoss(lost int) {
+// warnLoss reports the messages that were lost by a command that prints no result.
+func (a *app) warnLoss(lost int) {
 	if lost > 0 {
-		a.say("%s %s lost.", ops.MessageCount(lost), ops.Plural(lost, "was", "were"))
+		a.logf("%s %s lost.", ops.MessageCount(lost), ops.Plural(lost, "was", "were"))
 	}
 }
 
 func (a *app) confirmPurge(
-	ctx context.Context, words purgeWords, p ops.Purged, filtered bool, queue, where string,
+	ctx context.Context, words purgeWording, p ops.Purged, isFiltered bool, queue, location string,
 ) error {
-	what := held(p)
-	if filtered {
-		what = ops.Count(p.Messages) + " matching " + ops.Plural(p.Messages, "message", "messages")
+	amount := purgeCountText(p)
+	if isFiltered {
+		amount = ops.Count(p.Messages) + " matching " + ops.Plural(p.Messages, "message", "messages")
 	}
 	action := fmt.Sprintf(words.action, ops.Plural(p.Messages, "it", "them"))
-	ok, err := a.confirm(ctx, fmt.Sprintf(words.question, what, queue, where, unackedStay(p)),
-		fmt.Sprintf("queue %q has %s; pass --yes to %s%s", queue, what, action, unackedStay(p)))
+	ok, err := a.confirm(ctx, fmt.Sprintf(words.question, amount, queue, location, unackedClause(p)),
+		fmt.Sprintf("queue %q has %s; pass --yes to %s%s", queue, amount, action, unackedClause(p)))
 	if err == nil && !ok {
-		a.say("Nothing was %s.", words.done)
+		a.logf("Nothing was %s.", words.done)
 		return errFindings
 	}
 	return err

@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// moveFlags are those that replay and move have.
+// moveFlags holds the flags that replay and move share.
 type moveFlags struct {
 	filters ops.Filters
 	o       ops.MoveOptions
@@ -27,8 +27,8 @@ func (f *moveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.o.RoutingKey, "routing-key", "", "routing key for --to-exchange; on NATS, the subject to publish to")
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addOtherTopics(cmd, &f.o.OtherTopics)
-	addActionLog(cmd)
-	addFilters(cmd, &f.filters)
+	addActionLogFlag(cmd)
+	addFilterFlags(cmd, &f.filters)
 }
 
 const moveHelp = `A message is removed only after the broker has routed and confirmed its copy. The command is safe to
@@ -87,10 +87,10 @@ Exit codes:
     1  Some were not moved, are unconfirmed or were lost, or --where failed on some.
     2  The command stopped before it had scanned all messages.`
 
-func (a *app) replayCommand(s failedQueue) *cobra.Command {
+func (a *app) replayCommand(kind failedQueueKind) *cobra.Command {
 	f := moveFlags{o: ops.MoveOptions{Replay: true}}
 	cmd := &cobra.Command{
-		Use: "replay NAME|MANIFEST", Short: "Move messages from the " + s.noun + " back to their topic",
+		Use: "replay NAME|MANIFEST", Short: "Move messages from the " + kind.noun + " back to their topic",
 		Long: `Replay moves messages back to the topic's work queue. For a sequenced topic, it publishes them to
 the exchange that routes to the shards. It resets each message's retry count and age, unless you
 pass --keep-count. The retry counters of MassTransit, NServiceBus and Celery are not reset.
@@ -98,13 +98,14 @@ pass --keep-count. The retry counters of MassTransit, NServiceBus and Celery are
 ` + patchHelp + "\n\n" + moveHelp + "\n\n" + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s replay orders.json --dry-run\n  redeliver %[1]s replay orders.json --limit 10\n"+
 			"  redeliver %[1]s replay orders.json --patch '{\"currency\":\"EUR\"}' --dry-run\n"+
-			"  redeliver %[1]s replay orders.json --reason delivery_limit --rate 50\n  redeliver %[1]s replay orders.json --where 'body.region == \"eu\"' --to orders-canary", s.use),
+			"  redeliver %[1]s replay orders.json --reason delivery_limit --rate 50\n"+
+			"  redeliver %[1]s replay orders.json --where 'body.region == \"eu\"' --to orders-canary", kind.use),
 		Args: manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if f.o.Patch, err = readPatch(cmd); err != nil {
 				return err
 			}
-			return a.move(cmd, s, &f, args[0], "replayed")
+			return a.move(cmd, kind, &f, args[0], "replayed")
 		},
 	}
 	cmd.Flags().String("patch", "", "edit each body with this `JSON` merge patch")
@@ -112,31 +113,31 @@ pass --keep-count. The retry counters of MassTransit, NServiceBus and Celery are
 	cmd.Flags().BoolVar(&f.o.KeepCount, "keep-count", false, "keep each message's retry count and age")
 	cmd.Flags().StringVar(&f.o.Queue, "to", "", "move messages to this queue instead of the work queue")
 	f.add(cmd)
-	return a.connects(cmd)
+	return a.addConnectionFlags(cmd)
 }
 
-func (a *app) moveCommand(s failedQueue) *cobra.Command {
+func (a *app) moveCommand(kind failedQueueKind) *cobra.Command {
 	var f moveFlags
 	cmd := &cobra.Command{
-		Use: "move NAME|MANIFEST", Short: "Move messages from the " + s.noun + " to another queue or exchange",
+		Use: "move NAME|MANIFEST", Short: "Move messages from the " + kind.noun + " to another queue or exchange",
 		Long: "Move sends messages to another queue (--to) or to an exchange (--to-exchange). It keeps their\n" +
 			"headers, except those that the broker added for the previous delivery. The x-death header is\n" +
 			"renamed to " + topology.HeaderMovedDeath + ", which inspect, filters and replay read.\n\n" + moveHelp + "\n\n" + filterHelp,
-		Example: fmt.Sprintf("  redeliver %[1]s move orders.json --to orders-review --older-than 7d", s.use),
+		Example: fmt.Sprintf("  redeliver %[1]s move orders.json --to orders-review --older-than 7d", kind.use),
 		Args:    manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.o.Queue == "" && f.o.Exchange == "" {
 				return usagef("no target is set: pass --to QUEUE or --to-exchange EXCHANGE")
 			}
-			return a.move(cmd, s, &f, args[0], "moved")
+			return a.move(cmd, kind, &f, args[0], "moved")
 		},
 	}
 	cmd.Flags().StringVar(&f.o.Queue, "to", "", "target queue")
 	f.add(cmd)
-	return a.connects(cmd)
+	return a.addConnectionFlags(cmd)
 }
 
-func (a *app) move(cmd *cobra.Command, s failedQueue, f *moveFlags, manifest, done string) error {
+func (a *app) move(cmd *cobra.Command, kind failedQueueKind, f *moveFlags, manifest, pastVerb string) error {
 	switch o := f.o; {
 	case o.Limit < 0, o.Rate < 0:
 		return usagef("--limit and --rate must not be negative: use 0 for no limit")
@@ -144,60 +145,61 @@ func (a *app) move(cmd *cobra.Command, s failedQueue, f *moveFlags, manifest, do
 		return usagef("--to and --to-exchange cannot be combined: pass only one")
 	}
 	for _, name := range emptyFilters(cmd) {
-		a.say("warning: --%s is empty, so it matches every message", name)
+		a.logf("warning: --%s is empty, so it matches every message", name)
 	}
 	log, err := openActionLog(cmd)
 	if err != nil {
 		return err
 	}
-	m, q, topic, err := a.openToChange(cmd.Context(), s, manifest, f.o.DryRun)
+	m, q, topic, err := a.openToChange(cmd.Context(), kind, manifest, f.o.DryRun)
 	if f.o.RoutingKey != "" && f.o.Exchange == "" && m.Topic != "" && !opsbrokers.KindOf(m.Broker).RoutesByKey {
 		return usagef("--routing-key needs --to-exchange: to move messages to a queue, use --to")
 	}
 	if err != nil {
 		return err
 	}
-	ctx, end := context.WithCancelCause(cmd.Context())
-	defer end(nil)
-	if f.o.Filter, err = f.filters.Filter(ctx, end); err != nil {
+	ctx, abort := context.WithCancelCause(cmd.Context())
+	defer abort(nil)
+	if f.o.Filter, err = f.filters.Filter(ctx, abort); err != nil {
 		return err
 	}
 	if f.o.Queue == q.Name {
 		return usagef("--to %q is the source queue: choose another queue", q.Name)
 	}
 	p := a.newProgress(q.Name, f.o.Limit)
-	f.o.Progress = p.tell
-	var patched *ops.PatchView
+	f.o.Progress = p.update
+	var patchPreview *ops.PatchView
 	if f.o.Patch != nil && f.o.DryRun {
-		patched = &ops.PatchView{}
-		f.o.Patched = patched.Add
+		patchPreview = &ops.PatchView{}
+		f.o.Patched = patchPreview.Add
 	}
-	moved, err := log.Topic(topic, requestOf(cmd).On(m, q.Name)).Move(ctx, s.role, f.o)
+	result, err := log.Topic(topic, requestOf(cmd).On(m, q.Name)).Move(ctx, kind.role, f.o)
 	p.end()
-	err = withCommand(err, cmd, manifest)
-	for i := range moved.Failures {
-		moved.Failures[i].Err = withCommand(moved.Failures[i].Err, cmd, manifest)
+	err = withSuggestedCommand(err, cmd, manifest)
+	for i := range result.Failures {
+		result.Failures[i].Err = withSuggestedCommand(result.Failures[i].Err, cmd, manifest)
 	}
 	if usage := (*ops.InvalidError)(nil); errors.As(err, &usage) {
 		return err
 	}
-	if counted := moved.Found > 0 || moved.Left >= 0; err != nil && !counted { // it was refused before there was anything to report
+	if hasCounts := result.Found > 0 || result.Left >= 0; err != nil && !hasCounts { // refused before it began
 		return fmt.Errorf("queue %q: %w", q.Name, err)
 	}
-	a.sayMisfits(f.filters.Misfits())
+	a.warnEvalErrors(f.filters.Misfits())
 	if err == nil {
-		a.sayUnmatched(&f.filters)
+		a.warnUnmatched(&f.filters)
 	}
 	if f.o.DryRun {
-		done = "would be " + done
+		pastVerb = "would be " + pastVerb
 	}
-	view := ops.NewMoveView(m, q.Name, f.o, moved, f.filters.Misfits(), err)
-	view.Patch = patched
-	return a.printMove(view, moved, done, f.o.AcceptLoss, err)
+	view := ops.NewMoveView(m, q.Name, f.o, result, f.filters.Misfits(), err)
+	view.Patch = patchPreview
+	return a.printMove(view, result, pastVerb, f.o.AcceptLoss, err)
 }
 
-// printMove prints what became of messages that were to be moved; failed is why the run ended early.
-func (a *app) printMove(v ops.MoveView, r ops.Moved, done string, acceptLoss bool, failed error) error {
+// printMove prints the result of a move, and returns the command's error. pastVerb is a word such as "replayed".
+// moveErr is the error that ended the move early, if any.
+func (a *app) printMove(v ops.MoveView, r ops.Moved, pastVerb string, acceptLoss bool, moveErr error) error {
 	if a.json() {
 		if err := a.printJSON(v); err != nil {
 			return err
@@ -206,40 +208,42 @@ func (a *app) printMove(v ops.MoveView, r ops.Moved, done string, acceptLoss boo
 		if v.Patch != nil {
 			a.printPatch(v.Patch)
 		}
-		a.printf("queue %s: %s\n", shown(v.Queue), sumUp(r, done))
+		a.printf("queue %s: %s\n", sanitize(v.Queue), moveSummary(r, pastVerb))
 		for _, f := range r.Failures {
 			kind, stay := "not moved:", ops.Plural(f.Count, "stays", "stay")
 			if f.Unknown {
 				kind, stay = "unconfirmed:", stay+" and may also have been copied"
 			}
-			a.printf("  %s %s %s, the first with id %q: %s\n", a.styled(bad, kind), ops.MessageCount(f.Count), stay, f.MessageID, shown(f.Err.Error()))
+			a.printf("  %s %s %s, the first with id %q: %s\n",
+				a.styled(red, kind), ops.MessageCount(f.Count), stay, f.MessageID, sanitize(f.Err.Error()))
 		}
 		a.printf("%s", a.notes(r.Notes))
 	}
 	if r.Unseen != "" {
-		a.say("queue %s: %s", shown(v.Queue), r.Unseen)
+		a.logf("queue %s: %s", sanitize(v.Queue), r.Unseen)
 	}
 	switch {
-	case errors.Is(failed, ErrInterrupted) && r.Lost > 0:
-		return fmt.Errorf("queue %q: %w; run the command again to resume", v.Queue, failed)
-	case errors.Is(failed, ErrInterrupted) && acceptLoss:
-		return fmt.Errorf("queue %q: %w; requeued messages may have been dropped (--accept-loss); run the command again to resume", v.Queue, failed)
-	case errors.Is(failed, ErrInterrupted):
-		return fmt.Errorf("queue %q: %w; no messages were lost; run the command again to resume", v.Queue, failed)
-	case failed != nil:
-		return fmt.Errorf("queue %q: %w", v.Queue, failed)
+	case errors.Is(moveErr, ErrInterrupted) && r.Lost > 0:
+		return fmt.Errorf("queue %q: %w; run the command again to resume", v.Queue, moveErr)
+	case errors.Is(moveErr, ErrInterrupted) && acceptLoss:
+		return fmt.Errorf("queue %q: %w; requeued messages may have been dropped (--accept-loss); "+
+			"run the command again to resume", v.Queue, moveErr)
+	case errors.Is(moveErr, ErrInterrupted):
+		return fmt.Errorf("queue %q: %w; no messages were lost; run the command again to resume", v.Queue, moveErr)
+	case moveErr != nil:
+		return fmt.Errorf("queue %q: %w", v.Queue, moveErr)
 	case r.Failed > 0, r.Doubtful > 0, r.Lost > 0, r.Unseen != "", v.MisfitView.Failed > 0:
 		return errFindings
 	}
 	return nil
 }
 
-// sumUp says what became of the messages.
-func sumUp(r ops.Moved, done string) string {
-	text := fmt.Sprintf("%s found, %s %s", ops.Count(r.Found), ops.Count(r.Moved), done)
+// moveSummary formats the message counts of a move on one line.
+func moveSummary(r ops.Moved, pastVerb string) string {
+	text := fmt.Sprintf("%s found, %s %s", ops.Count(r.Found), ops.Count(r.Moved), pastVerb)
 	for _, part := range []struct {
-		n    int
-		what string
+		n     int
+		label string
 	}{
 		{r.Skipped - r.Others, "skipped by the filter"},
 		{r.Others, "from other topics"},
@@ -248,7 +252,7 @@ func sumUp(r ops.Moved, done string) string {
 		{r.Lost, "lost"},
 	} {
 		if part.n > 0 {
-			text += fmt.Sprintf(", %s %s", ops.Count(part.n), part.what)
+			text += fmt.Sprintf(", %s %s", ops.Count(part.n), part.label)
 		}
 	}
 	if r.Left >= 0 {

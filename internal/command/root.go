@@ -16,18 +16,19 @@ import (
 
 // The exit codes of every command.
 const (
-	// ExitFine: it was done, and there is nothing to see to.
+	// ExitFine means that the command finished and found no problems.
 	ExitFine = 0
-	// ExitFindings: it was done, and something is not as it should be.
+	// ExitFindings means that the command finished and found problems.
 	ExitFindings = 1
-	// ExitFailed: it could not be done, or not to the end.
+	// ExitFailed means that the command could not run, or did not finish.
 	ExitFailed = 2
 )
 
-// ErrInterrupted is why a command ended that was told to.
+// ErrInterrupted is the error of a command that Ctrl-C or a signal stopped.
 var ErrInterrupted = errors.New("interrupted by Ctrl-C or a signal")
 
-// errFindings ends a command that has printed what is not as it should be.
+// errFindings makes a command exit with [ExitFindings]. It is not printed, because the command has already printed the
+// problems.
 var errFindings = errors.New("findings")
 
 // Run runs the command line and returns the exit code.
@@ -40,8 +41,8 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root := a.root()
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
-	if lost := a.unwritten.err; lost != nil && (err == nil || errors.Is(err, errFindings)) {
-		err = fmt.Errorf("cannot write the result: %w", lost)
+	if writeErr := a.stdout.err; writeErr != nil && (err == nil || errors.Is(err, errFindings)) {
+		err = fmt.Errorf("cannot write the result: %w", writeErr)
 	}
 	switch {
 	case err == nil:
@@ -49,7 +50,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 	case errors.Is(err, errFindings):
 		return ExitFindings
 	}
-	a.sayError(cmd, err, args)
+	a.printError(cmd, err, args)
 	return ExitFailed
 }
 
@@ -57,39 +58,40 @@ func (a *app) run(ctx context.Context, args []string) int {
 type errorView struct {
 	Error    string `json:"error"`
 	ExitCode int    `json:"exit_code"`
-	// Help is the command that says what can be said instead.
+	// Help is the command that prints the usage. It is set only for a usage error.
 	Help string `json:"help,omitempty"`
 }
 
-// sayError says why a command failed, as the last thing that is printed to standard error; one line where it is JSON.
-func (a *app) sayError(cmd *cobra.Command, err error, args []string) {
+// printError prints a command's error as the last output on standard error. With --output json, the error is one line
+// of JSON.
+func (a *app) printError(cmd *cobra.Command, err error, args []string) {
 	v := errorView{Error: err.Error(), ExitCode: ExitFailed}
 	var usage *ops.InvalidError
-	if errors.As(err, &usage) || !a.understood {
+	if errors.As(err, &usage) || !a.isParsed {
 		v.Help = cmd.CommandPath() + " --help"
 	}
-	if !a.understood && !a.json() { // what was read before the mistake does not say everything
-		rest := &cobra.Command{FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}}
-		rest.Flags().StringVarP(&a.output, "output", "o", a.output, "")
-		rest.Flags().BoolP("help", "h", false, "")
-		_ = rest.ParseFlags(args) // the mistake is being told of
+	if !a.isParsed && !a.json() { // parsing may have stopped before it reached --output
+		lenientParser := &cobra.Command{FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}}
+		lenientParser.Flags().StringVarP(&a.output, "output", "o", a.output, "")
+		lenientParser.Flags().BoolP("help", "h", false, "")
+		_ = lenientParser.ParseFlags(args) // err already describes the invalid command line
 	}
 	if a.json() {
 		enc := json.NewEncoder(a.err)
 		enc.SetEscapeHTML(false)
-		_ = enc.Encode(v) // as the lines below
+		_ = enc.Encode(v) // a failed write to stderr cannot be reported
 		return
 	}
-	a.say("redeliver: %s", v.Error)
+	a.logf("redeliver: %s", v.Error)
 	if v.Help != "" {
-		a.say("See: %s", v.Help)
+		a.logf("See: %s", v.Help)
 	}
 }
 
-// usagef is the error of a command line that says nothing that can be done.
+// usagef returns a usage error, which is printed with a pointer to --help.
 func usagef(format string, args ...any) error { return ops.Invalidf(format, args...) }
 
-// Root is the command line, for its documentation.
+// Root returns the root command, for the generator of the manual.
 func Root() *cobra.Command { return newApp("", Streams{}).root() }
 
 // helpWidth is the number of columns that all help fits in.
@@ -133,12 +135,12 @@ func (a *app) root() *cobra.Command {
 		Version: a.version, SilenceErrors: true, SilenceUsage: true, DisableAutoGenTag: true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: false},
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			if !slices.Contains(outputs, a.output) {
-				return usagef("--output %q is not valid: use one of %s", a.output, strings.Join(outputs, ", "))
+			if !slices.Contains(outputFormats, a.output) {
+				return usagef("--output %q is not valid: use one of %s", a.output, strings.Join(outputFormats, ", "))
 			}
 			err := cmd.ValidateRequiredFlags()
-			a.understood = err == nil
-			a.useBrokers(cmd)
+			a.isParsed = err == nil
+			a.initBrokers(cmd)
 			return err
 		},
 	}
@@ -147,10 +149,13 @@ func (a *app) root() *cobra.Command {
 	root.SetOut(a.out)
 	root.SetErr(a.err)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return flagError(err) })
-	root.PersistentFlags().StringVarP(&a.output, "output", "o", outputTable, "output format: "+strings.Join(outputs, " or "))
-	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(outputs, cobra.ShellCompDirectiveNoFileComp))
+	root.PersistentFlags().StringVarP(&a.output, "output", "o", outputTable,
+		"output format: "+strings.Join(outputFormats, " or "))
+	_ = root.RegisterFlagCompletionFunc("output",
+		cobra.FixedCompletions(outputFormats, cobra.ShellCompDirectiveNoFileComp))
 	root.AddCommand(
-		a.auditCommand(), a.verifyCommand(), a.statusCommand(), a.failedQueueCommand(deadLetters), a.failedQueueCommand(parked), a.graphCommand(), a.manifestCommand(),
+		a.auditCommand(), a.verifyCommand(), a.statusCommand(), a.failedQueueCommand(deadLetterKind),
+		a.failedQueueCommand(parkedKind), a.graphCommand(), a.manifestCommand(),
 		a.permissionsCommand(), a.scheduleCommand(), a.importCommand(), a.uiCommand(), a.versionCommand(),
 		a.consumeCommand(), a.devCommand(), a.publishCommand(),
 	)
@@ -158,16 +163,16 @@ func (a *app) root() *cobra.Command {
 	return root
 }
 
-// manifestArgs wants manifests as arguments.
-func manifestArgs(least, most int) cobra.PositionalArgs {
+// manifestArgs validates the number of manifest arguments. A maxArgs of 0 means no limit.
+func manifestArgs(minArgs, maxArgs int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
-		case len(args) < least && cmd.Flags().Lookup("vhost") != nil:
+		case len(args) < minArgs && cmd.Flags().Lookup("vhost") != nil:
 			return usagef("no manifest was given: pass a queue or topic name, a manifest file, or - for standard input")
-		case len(args) < least:
+		case len(args) < minArgs:
 			return usagef("no manifest was given: pass a manifest file, or - for standard input")
-		case most > 0 && len(args) > most:
-			return usagef("too many arguments: got %d, expected at most %d", len(args), most)
+		case maxArgs > 0 && len(args) > maxArgs:
+			return usagef("too many arguments: got %d, expected at most %d", len(args), maxArgs)
 		}
 		return nil
 	}

@@ -19,7 +19,7 @@ Exit codes:
     1  The broker did not deliver some messages or dropped some, or --where failed on some.
     2  The command failed or was interrupted.`
 
-// scanFlags are those that summary and export have.
+// scanFlags holds the flags that inspect, summary and export share.
 type scanFlags struct {
 	filters ops.Filters
 	o       ops.PeekOptions
@@ -29,28 +29,28 @@ func (f *scanFlags) add(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&f.o.Limit, "limit", 0, "maximum number of matching messages; 0 means all")
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addOtherTopics(cmd, &f.o.OtherTopics)
-	addFilters(cmd, &f.filters)
+	addFilterFlags(cmd, &f.filters)
 }
 
 // scan calls run with the options that the flags give, and shows its progress.
 func (a *app) scan(ctx context.Context, queue string, f *scanFlags, run func(context.Context, ops.PeekOptions) error) (err error) {
-	ctx, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	if f.o.Filter, err = f.filters.Filter(ctx, end); err != nil {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	if f.o.Filter, err = f.filters.Filter(ctx, abort); err != nil {
 		return err
 	}
 	p := a.newProgress(queue, f.o.Limit)
-	f.o.Progress = p.tell
+	f.o.Progress = p.update
 	err = run(ctx, f.o)
 	p.end()
-	a.sayMisfits(f.filters.Misfits())
+	a.warnEvalErrors(f.filters.Misfits())
 	if err == nil {
-		a.sayUnmatched(&f.filters)
+		a.warnUnmatched(&f.filters)
 	}
 	return err
 }
 
-// errorText is "" for nil.
+// errorText returns the error's message, or "" for nil.
 func errorText(err error) string {
 	if err == nil {
 		return ""

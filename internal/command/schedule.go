@@ -13,13 +13,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// policyFlags say a retry policy where no manifest does.
+// policyFlags holds the flags that define a retry policy if no manifest is given.
 type policyFlags struct {
-	strategy                                       string
-	maxRetries                                     int
-	delays                                         []string
-	delayMin, delayMax, holdFrom, giveUp, exponent string
-	jitter                                         float64
+	strategy                                               string
+	maxRetries                                             int
+	delays                                                 []string
+	delayMin, delayMax, holdFrom, giveUpAfter, exponential string
+	jitter                                                 float64
 }
 
 func (a *app) scheduleCommand() *cobra.Command {
@@ -62,22 +62,23 @@ hold queues. Use --handler to add the time that the handler takes.`,
 			if err != nil {
 				return err
 			}
-			handling, err := optionalDuration("handler", handler)
+			handlingTime, err := optionalDuration("handler", handler)
 			if err != nil {
 				return err
 			}
-			return a.printSchedule(m, ops.Schedule(m, handling), handling)
+			return a.printSchedule(m, ops.Schedule(m, handlingTime), handlingTime)
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&p.strategy, "strategy", string(topology.InPlace), "retry strategy: "+strings.Join(strategies, ", "))
 	f.IntVar(&p.maxRetries, "max-retries", topology.DefaultMaxRetries, "maximum number of retries")
 	f.StringSliceVar(&p.delays, "delays", nil, "retry delays, shortest first; the last one repeats")
-	f.StringVar(&p.exponent, "exponential", "", "shortest and longest delay of an exponential backoff that doubles, such as 1s,5m; replaces --delays")
+	f.StringVar(&p.exponential, "exponential", "",
+		"shortest and longest delay of an exponential backoff that doubles, such as 1s,5m; replaces --delays")
 	f.StringVar(&p.delayMin, "delay-min", "", "for broker_delayed: the first delay, and the increase for each further retry")
 	f.StringVar(&p.delayMax, "delay-max", "", "for broker_delayed: the longest delay")
 	f.StringVar(&p.holdFrom, "hold-from", "", "for hybrid: the shortest delay that uses a hold queue (default "+topology.FormatDuration(topology.DefaultHoldFrom)+")")
-	f.StringVar(&p.giveUp, "give-up-after", "", "stop retrying a message at this age")
+	f.StringVar(&p.giveUpAfter, "give-up-after", "", "stop retrying a message at this age")
 	f.Float64Var(&p.jitter, "jitter", topology.DefaultJitter, "jitter factor for delays in the consumer")
 	f.StringVar(&handler, "handler", "", "time that the handler takes per attempt")
 	_ = cmd.RegisterFlagCompletionFunc("strategy", cobra.FixedCompletions(strategies, cobra.ShellCompDirectiveNoFileComp))
@@ -95,7 +96,7 @@ func optionalDuration(flag, text string) (time.Duration, error) {
 	return d, nil
 }
 
-// manifest is that of a topic which has the policy.
+// manifest builds the manifest of a placeholder topic that has the flags' retry policy.
 func (p *policyFlags) manifest() (topology.Manifest, error) {
 	id := rmqtopology.Identity{Topic: "topic"}
 	s := rmqtopology.Spec{
@@ -105,7 +106,12 @@ func (p *policyFlags) manifest() (topology.Manifest, error) {
 	for _, d := range []struct {
 		flag, text string
 		to         *time.Duration
-	}{{"delay-min", p.delayMin, &s.Retry.DelayMin}, {"delay-max", p.delayMax, &s.Retry.DelayMax}, {"hold-from", p.holdFrom, &s.Retry.HoldFrom}, {"give-up-after", p.giveUp, &s.Retry.GiveUpAfter}} {
+	}{
+		{"delay-min", p.delayMin, &s.Retry.DelayMin},
+		{"delay-max", p.delayMax, &s.Retry.DelayMax},
+		{"hold-from", p.holdFrom, &s.Retry.HoldFrom},
+		{"give-up-after", p.giveUpAfter, &s.Retry.GiveUpAfter},
+	} {
 		var err error
 		if *d.to, err = optionalDuration(d.flag, d.text); err != nil {
 			return topology.Manifest{}, err
@@ -119,12 +125,12 @@ func (p *policyFlags) manifest() (topology.Manifest, error) {
 		}
 		delays[i] = d
 	}
-	if p.exponent != "" {
+	if p.exponential != "" {
 		if len(delays) > 0 {
 			return topology.Manifest{}, usagef("--exponential and --delays cannot be combined: pass only one")
 		}
 		var err error
-		if delays, err = exponential(p.maxRetries+1, p.exponent); err != nil {
+		if delays, err = exponentialDelays(p.maxRetries+1, p.exponential); err != nil {
 			return topology.Manifest{}, err
 		}
 	}
@@ -144,8 +150,9 @@ func (p *policyFlags) manifest() (topology.Manifest, error) {
 	return m, nil
 }
 
-// exponential are the tiers of delays that double, from "SHORTEST,LONGEST".
-func exponential(attempts int, text string) ([]time.Duration, error) {
+// exponentialDelays parses "SHORTEST,LONGEST", and returns the distinct delays of a backoff that doubles within those
+// bounds.
+func exponentialDelays(attempts int, text string) ([]time.Duration, error) {
 	first, last, ok := strings.Cut(text, ",")
 	if !ok {
 		return nil, usagef("--exponential %q: write SHORTEST,LONGEST, such as 1s,5m", text)
@@ -165,7 +172,7 @@ func exponential(attempts int, text string) ([]time.Duration, error) {
 	return topology.Tiers(schedule), nil
 }
 
-func (a *app) printSchedule(m topology.Manifest, retries []ops.Retry, handling time.Duration) error {
+func (a *app) printSchedule(m topology.Manifest, retries []ops.Retry, handlingTime time.Duration) error {
 	if a.json() {
 		return a.printJSON(map[string]any{"strategy": m.Retry.Strategy, "max_retries": m.Retry.MaxRetries, "jitter": m.Retry.Jitter, "retries": retries})
 	}
@@ -174,32 +181,38 @@ func (a *app) printSchedule(m topology.Manifest, retries []ops.Retry, handling t
 		a.printf("the first failure is final\n")
 		return nil
 	}
-	t := table{head: []string{"RETRY", "WAITS IN", "DELAY", "EARLIEST", "AT", "LATEST", ""}, right: map[int]bool{0: true, 2: true, 3: true, 4: true, 5: true}}
+	t := table{
+		head:       []string{"RETRY", "WAITS IN", "DELAY", "EARLIEST", "AT", "LATEST", ""},
+		alignRight: map[int]bool{0: true, 2: true, 3: true, 4: true, 5: true},
+	}
 	for _, r := range retries {
 		note := cell{}
 		switch {
 		case r.GivenUp:
-			note = cell{"never: too old by then", bad}
+			note = cell{"never: too old by then", red}
 		case r.MayGiveUp:
-			note = cell{"may be too old by then", warned}
+			note = cell{"may be too old by then", yellow}
 		}
-		t.add(cell{text: strconv.Itoa(r.Number)}, cell{text: shown(r.Where)}, cell{text: exact(r.Delay)}, cell{text: exact(r.Earliest)}, cell{text: exact(r.At)}, cell{text: exact(r.Latest)}, note)
+		t.add(cell{text: strconv.Itoa(r.Number)}, cell{text: sanitize(r.Where)}, cell{text: formatDelay(r.Delay)},
+			cell{text: formatDelay(r.Earliest)}, cell{text: formatDelay(r.At)}, cell{text: formatDelay(r.Latest)}, note)
 	}
 	a.printf("%s", t.render(a))
-	happen := retries
+	actualRetries := retries
 	if retries[len(retries)-1].GivenUp {
-		happen = retries[:len(retries)-1]
+		actualRetries = retries[:len(retries)-1]
 	}
 	var last ops.Retry
-	if len(happen) > 0 {
-		last = happen[len(happen)-1]
+	if len(actualRetries) > 0 {
+		last = actualRetries[len(actualRetries)-1]
 	}
-	handled := topology.Duration(handling)
-	a.printf("a message that always fails is handled %d times, and fails permanently after at most %s (%s without jitter)\n", len(happen)+1, exact(last.Latest+handled), exact(last.At+handled))
+	lastAttemptTime := topology.Duration(handlingTime)
+	a.printf("a message that always fails is handled %d times, and fails permanently after at most %s "+
+		"(%s without jitter)\n", len(actualRetries)+1, formatDelay(last.Latest+lastAttemptTime),
+		formatDelay(last.At+lastAttemptTime))
 	return nil
 }
 
-// exact writes a delay to the millisecond.
-func exact(d topology.Duration) string {
+// formatDelay formats a delay, rounded to milliseconds.
+func formatDelay(d topology.Duration) string {
 	return topology.Duration(time.Duration(d).Round(time.Millisecond)).String()
 }

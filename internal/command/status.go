@@ -61,7 +61,7 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 				return usagef("--interval %s is too short: give 100ms or more", interval)
 			}
 			if a.allVHosts() && (len(args) > 0 || cmd.Flags().Changed("vhost") || len(a.selectedKinds()) > 0) {
-				return usagef("--all-vhosts cannot be combined with a name, a manifest, %s", selectors("--vhost"))
+				return usagef("--all-vhosts cannot be combined with a name, a manifest, %s", selectorList("--vhost"))
 			}
 			if cmd.Flags().Changed("listen") {
 				switch {
@@ -81,17 +81,17 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 			if watch {
 				return a.watch(cmd.Context(), read, interval)
 			}
-			views, err := read(cmd.Context())
+			statuses, err := read(cmd.Context())
 			if err != nil {
 				return err
 			}
-			if err := a.printStatuses(views); err != nil {
+			if err := a.printStatuses(statuses); err != nil {
 				return err
 			}
-			if len(a.scope.found.Notes) > 0 {
+			if len(a.scope.latest.Notes) > 0 {
 				return errFindings
 			}
-			for _, v := range views {
+			for _, v := range statuses {
 				if len(v.Needs) > 0 || len(v.Unseen) > 0 {
 					return errFindings
 				}
@@ -103,7 +103,7 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 	cmd.Flags().Bool("all-vhosts", false, "show every RabbitMQ vhost that the user can see")
 	cmd.Flags().Var((*durationFlag)(&interval), "interval", "pause between polls, by default 15s with --listen")
 	cmd.Flags().StringVar(&listen, "listen", "", "`address` that serves /metrics and /backlog/TOPIC, such as :9464")
-	return a.discovers(cmd)
+	return a.addDiscoveryFlags(cmd)
 }
 
 func (a *app) allVHosts() bool { return a.flag("all-vhosts") == "true" }
@@ -114,7 +114,8 @@ type statusSource func(context.Context) ([]ops.Status, error)
 // topicSource lists the topics that a command line asks for.
 type topicSource func(context.Context) (ops.Discovered, error)
 
-// topicsOf lists the topics that the arguments name. Without arguments, each call discovers all topics.
+// topicsOf returns a source of the topics that the arguments name. Without arguments, each call of the source discovers
+// all topics.
 func (a *app) topicsOf(ctx context.Context, args []string) (topicSource, error) {
 	if len(args) > 0 {
 		manifests, err := a.topics(ctx, args)
@@ -125,30 +126,31 @@ func (a *app) topicsOf(ctx context.Context, args []string) (topicSource, error) 
 	if a.allVHosts() {
 		discover = a.rabbitMQ.DiscoverAll
 	}
-	a.scope.whole = true
+	a.scope.coversAllTopics = true
 	return func(ctx context.Context) (ops.Discovered, error) {
-		found, err := discover(ctx)
+		discovery, err := discover(ctx)
 		if err == nil {
-			a.scope.found = found
-			found.Manifests, err = a.selected(found.Manifests)
+			a.scope.latest = discovery
+			discovery.Manifests, err = a.filterByTopic(discovery.Manifests)
 		}
-		return found, err
+		return discovery, err
 	}, err
 }
 
-// statusesOf reads the topics that the arguments name. Without arguments, it sorts all topics worst first.
+// statusesOf returns a source of the statuses of the topics that the arguments name. Without arguments, the source
+// sorts all topics worst first.
 func (a *app) statusesOf(ctx context.Context, args []string) (statusSource, error) {
 	topics, err := a.topicsOf(ctx, args)
 	return func(ctx context.Context) ([]ops.Status, error) {
-		found, err := topics(ctx)
+		discovery, err := topics(ctx)
 		if err != nil {
 			return nil, err
 		}
-		views, err := a.brokers.Statuses(ctx, found.Manifests)
+		statuses, err := a.brokers.Statuses(ctx, discovery.Manifests)
 		if len(args) == 0 {
-			slices.SortStableFunc(views, ops.CompareUrgency)
+			slices.SortStableFunc(statuses, ops.CompareUrgency)
 		}
-		return views, err
+		return statuses, err
 	}, err
 }
 
@@ -159,8 +161,8 @@ func (a *app) serveStatus(ctx context.Context, args []string, address string, in
 		return err
 	}
 	if len(args) > 0 && !slices.ContainsFunc(args, func(arg string) bool { return !isRegularFile(arg) }) {
-		first, _ := topics(ctx) // it returns what topicsOf has read
-		topics = a.followedTopics(args, first)
+		initial, _ := topics(ctx) // cannot fail: topicsOf has already read the files
+		topics = a.reloadingTopics(args, initial)
 	}
 	e := &exporter.Exporter{Topics: topics, Brokers: a.brokers, Interval: interval, Log: a.logger()}
 	server, err := serveMonitor(ctx, address, e.Handler(), e.Log, "serving /metrics, /backlog/TOPIC and /livez")
@@ -171,11 +173,11 @@ func (a *app) serveStatus(ctx context.Context, args []string, address string, in
 	return e.Run(ctx)
 }
 
-func (a *app) printStatuses(views []ops.Status) error {
+func (a *app) printStatuses(statuses []ops.Status) error {
 	if a.json() {
-		a.sayUndiscovered()
-		return a.printJSON(views)
+		a.logDiscoveryNotes()
+		return a.printJSON(statuses)
 	}
-	a.printf("%s", a.drawStatuses(views))
+	a.printf("%s", a.drawStatuses(statuses))
 	return nil
 }

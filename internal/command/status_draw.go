@@ -20,25 +20,25 @@ import (
 // barWidth is how long the bar of the fullest hold queue is.
 const barWidth = 20
 
-func (a *app) drawStatuses(views []ops.Status) string {
-	if a.scope.whole {
-		return a.drawOverview(views) + a.drawNotes(views)
+func (a *app) drawStatuses(statuses []ops.Status) string {
+	if a.scope.coversAllTopics {
+		return a.drawOverview(statuses) + a.drawNotes(statuses)
 	}
 	var b strings.Builder
-	for i, v := range views {
+	for i, v := range statuses {
 		if i > 0 {
 			b.WriteString("\n")
 		}
 		b.WriteString(a.drawStatus(v))
 	}
-	b.WriteString(a.drawNotes(views))
+	b.WriteString(a.drawNotes(statuses))
 	return b.String()
 }
 
 // drawNotes draws the notes of all topics.
-func (a *app) drawNotes(views []ops.Status) string {
+func (a *app) drawNotes(statuses []ops.Status) string {
 	var notes []string
-	for _, v := range views {
+	for _, v := range statuses {
 		notes = append(notes, v.Notes...)
 	}
 	return a.notes(notes)
@@ -49,30 +49,33 @@ func (a *app) notes(texts []string) string {
 	var b strings.Builder
 	for i, text := range texts {
 		if !slices.Contains(texts[:i], text) {
-			fmt.Fprintf(&b, "%s %s\n", a.styled(dim, "note:"), shown(text))
+			fmt.Fprintf(&b, "%s %s\n", a.styled(dim, "note:"), sanitize(text))
 		}
 	}
 	return b.String()
 }
 
-// drawStatus draws a topic: the work queue, under it the ladder, then the dead-letter and the parked queue.
+// drawStatus draws a topic: the work queue, under it the hold queues, then the dead-letter and the parked queue.
 func (a *app) drawStatus(v ops.Status) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "topic %s %s: %s\n", a.styled(bold, shown(v.Topic)), shown(v.Location), v.Policy)
-	t := table{indent: "  ", head: []string{"", "QUEUE", "MESSAGES", "", "UNACKED", "CONSUMERS", "IN/S", "OUT/S", "OLDEST"}, right: map[int]bool{2: true, 4: true, 5: true, 6: true, 7: true}}
+	fmt.Fprintf(&b, "topic %s %s: %s\n", a.styled(bold, sanitize(v.Topic)), sanitize(v.Location), v.Policy)
+	t := table{
+		indent: "  ", head: []string{"", "QUEUE", "MESSAGES", "", "UNACKED", "CONSUMERS", "IN/S", "OUT/S", "OLDEST"},
+		alignRight: map[int]bool{2: true, 4: true, 5: true, 6: true, 7: true},
+	}
 	if v.CountsDelayed {
 		t.head = []string{"", "QUEUE", "MESSAGES", "", "IN FLIGHT", "DELAYED"}
 	}
-	delays := countsRetries(v)
-	if delays {
+	showsDelayed := countsRetries(v)
+	if showsDelayed {
 		t.head = []string{"", "QUEUE", "MESSAGES", "", "UNACKED", "DELAYED", "CONSUMERS", "OLDEST"}
 	}
-	fullest, tiers := int64(0), 0
+	maxHoldDepth, holdQueuesLeft := int64(0), 0
 	for _, q := range v.Queues {
 		if q.Role == topology.RoleHold {
-			tiers++
+			holdQueuesLeft++
 			if q.Messages != nil {
-				fullest = max(fullest, *q.Messages)
+				maxHoldDepth = max(maxHoldDepth, *q.Messages)
 			}
 		}
 	}
@@ -80,49 +83,54 @@ func (a *app) drawStatus(v ops.Status) string {
 		name := ops.RoleName(q.Role)
 		bar := ""
 		if q.Role == topology.RoleHold {
-			tiers--
+			holdQueuesLeft--
 			delay := "?"
 			if *q.Delay > 0 {
 				delay = q.Delay.String()
 			}
-			if name = "├─ " + delay; tiers == 0 {
+			name = "├─ " + delay
+			if holdQueuesLeft == 0 {
 				name = "└─ " + delay
 			}
 			if q.Messages != nil && *q.Messages > 0 {
-				bar = strings.Repeat("▇", max(1, int(*q.Messages*barWidth/fullest)))
+				bar = strings.Repeat("▇", max(1, int(*q.Messages*barWidth/maxHoldDepth)))
 			}
 		}
 		if q.Missing {
-			t.add(cell{text: name}, cell{text: shown(q.Name)}, cell{"missing", bad})
+			t.add(cell{text: name}, cell{text: sanitize(q.Name)}, cell{"missing", red})
 			continue
 		}
-		held := cell{text: number(q.Messages)}
+		messages := cell{text: countText(q.Messages)}
 		if q.Messages != nil && *q.Messages > 0 && (q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked) {
-			held.style = bad
+			messages.style = red
 		}
 		if v.CountsDelayed {
-			t.add(cell{text: name}, cell{text: shown(q.Name)}, held, cell{}, cell{text: number(q.Unacked)}, cell{text: number(q.Delayed)})
+			t.add(cell{text: name}, cell{text: sanitize(q.Name)}, messages, cell{}, cell{text: countText(q.Unacked)},
+				cell{text: countText(q.Delayed)})
 			continue
 		}
-		consumers := cell{text: number(q.Consumers)}
+		consumers := cell{text: countText(q.Consumers)}
 		if q.Consumers != nil && (*q.Consumers > 0) == (q.Role == topology.RoleHold) && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {
-			consumers.style = warned
+			consumers.style = yellow
 		}
-		if delays {
-			t.add(cell{text: name}, cell{text: shown(q.Name)}, held, cell{}, cell{text: number(q.Unacked)}, cell{text: number(q.Delayed)}, consumers, cell{text: age(q.Oldest)})
+		if showsDelayed {
+			t.add(cell{text: name}, cell{text: sanitize(q.Name)}, messages, cell{}, cell{text: countText(q.Unacked)},
+				cell{text: countText(q.Delayed)}, consumers, cell{text: ageText(q.Oldest)})
 			continue
 		}
-		t.add(cell{text: name}, cell{text: shown(q.Name)}, held, cell{bar, warned}, cell{text: number(q.Unacked)}, consumers, cell{text: perSecond(q.In)}, cell{text: perSecond(q.Out)}, cell{text: age(q.Oldest)})
+		t.add(cell{text: name}, cell{text: sanitize(q.Name)}, messages, cell{bar, yellow},
+			cell{text: countText(q.Unacked)}, consumers, cell{text: perSecond(q.In)}, cell{text: perSecond(q.Out)},
+			cell{text: ageText(q.Oldest)})
 	}
 	b.WriteString(t.render(a))
 	for _, text := range v.Needs {
-		fmt.Fprintf(&b, "  %s %s\n", a.styled(bad, "!"), shown(text))
+		fmt.Fprintf(&b, "  %s %s\n", a.styled(red, "!"), sanitize(text))
 	}
 	if len(v.Needs) == 0 && len(v.Unseen) == 0 {
-		fmt.Fprintf(&b, "  %s\n", a.styled(good, "no problems found"))
+		fmt.Fprintf(&b, "  %s\n", a.styled(green, "no problems found"))
 	}
 	for _, text := range v.Unseen {
-		fmt.Fprintf(&b, "  %s %s\n", a.styled(warned, "not checked:"), shown(text))
+		fmt.Fprintf(&b, "  %s %s\n", a.styled(yellow, "not checked:"), sanitize(text))
 	}
 	return b.String()
 }
@@ -141,12 +149,12 @@ func perSecond(rate *float64) string {
 
 // ANSI escape sequences for redrawing in place.
 const (
-	screenHome  = "\x1b[H"
-	screenClear = "\x1b[2J"
-	lineRest    = "\x1b[K"
-	screenRest  = "\x1b[J"
-	cursorHide  = "\x1b[?25l"
-	cursorShow  = "\x1b[?25h"
+	screenHome       = "\x1b[H"
+	screenClear      = "\x1b[2J"
+	eraseToLineEnd   = "\x1b[K"
+	eraseToScreenEnd = "\x1b[J"
+	cursorHide       = "\x1b[?25l"
+	cursorShow       = "\x1b[?25h"
 )
 
 // watch redraws the status until it is interrupted. Only an error in the first read ends it.
@@ -158,62 +166,64 @@ func (a *app) watch(ctx context.Context, read statusSource, interval time.Durati
 	}
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
-	for first := true; ; first = false {
-		views, err := read(ctx)
+	for isFirst := true; ; isFirst = false {
+		statuses, err := read(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return ended(ctx)
-		case err != nil && first:
+			return watchExitError(ctx)
+		case err != nil && isFirst:
 			return err
 		case inPlace && err != nil:
-			a.printf("%s", screenHome+a.styled(bad, "refresh failed: "+shown(err.Error()))+lineRest+"\r\n")
+			a.printf("%s", screenHome+a.styled(red, "refresh failed: "+sanitize(err.Error()))+eraseToLineEnd+"\r\n")
 		case inPlace:
-			drawing := time.Now().Format(time.TimeOnly) + "  Ctrl-C to quit\n\n" + a.drawStatuses(views)
+			drawing := time.Now().Format(time.TimeOnly) + "  Ctrl-C to quit\n\n" + a.drawStatuses(statuses)
 			if width, height, err := term.GetSize(int(a.std.Out.Fd())); err == nil && width > 1 && height > 0 {
-				drawing = fit(drawing, width-1, height) // lineRest would erase the last character of a full line
+				drawing = fitToTerminal(drawing, width-1, height) // eraseToLineEnd would erase the last character of a full line
 			}
-			a.printf("%s", screenHome+strings.ReplaceAll(drawing, "\n", lineRest+"\r\n")+screenRest)
+			a.printf("%s", screenHome+strings.ReplaceAll(drawing, "\n", eraseToLineEnd+"\r\n")+eraseToScreenEnd)
 		case err != nil:
-			a.say("redeliver: %v", err)
+			a.logf("redeliver: %v", err)
 		default:
-			if !first && !a.json() {
+			if !isFirst && !a.json() {
 				a.printf("\n")
 			}
-			if err := a.printStatuses(views); err != nil {
+			if err := a.printStatuses(statuses); err != nil {
 				return err
 			}
 		}
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			return ended(ctx)
+			return watchExitError(ctx)
 		}
 	}
 }
 
-// fit cuts a drawing to the size of a terminal, and says how many lines it hides. The last line is left to the cursor.
-func fit(drawing string, width, height int) string {
+// fitToTerminal cuts a drawing to the size of a terminal, and says how many lines it hides. The last line is left to
+// the cursor.
+func fitToTerminal(drawing string, width, height int) string {
 	lines := strings.Split(strings.TrimSuffix(drawing, "\n"), "\n")
-	if hidden := len(lines) - max(1, height-1); hidden > 0 {
-		hidden++ // the line that says so takes one
-		lines = append(lines[:len(lines)-hidden], fmt.Sprintf("… %d more %s: enlarge the terminal", hidden, ops.Plural(hidden, "line", "lines")))
+	if hiddenLines := len(lines) - max(1, height-1); hiddenLines > 0 {
+		hiddenLines++ // the notice itself replaces another line
+		lines = append(lines[:len(lines)-hiddenLines],
+			fmt.Sprintf("… %d more %s: enlarge the terminal", hiddenLines, ops.Plural(hiddenLines, "line", "lines")))
 	}
 	for i := range lines {
-		lines[i] = cut(lines[i], width)
+		lines[i] = truncateLine(lines[i], width)
 	}
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// cut shortens a line to a width. Escape sequences do not count.
-func cut(line string, width int) string {
-	if utf8.RuneCountInString(styling.ReplaceAllString(line, "")) <= width {
+// truncateLine shortens a line to a width. Escape sequences do not count.
+func truncateLine(line string, width int) string {
+	if utf8.RuneCountInString(styleEscape.ReplaceAllString(line, "")) <= width {
 		return line
 	}
 	var b strings.Builder
 	for column := 0; column < width-1; {
-		if at := styling.FindStringIndex(line); at != nil && at[0] == 0 {
-			b.WriteString(line[:at[1]])
-			line = line[at[1]:]
+		if match := styleEscape.FindStringIndex(line); match != nil && match[0] == 0 {
+			b.WriteString(line[:match[1]])
+			line = line[match[1]:]
 			continue
 		}
 		_, size := utf8.DecodeRuneInString(line)
@@ -228,11 +238,11 @@ func cut(line string, width int) string {
 	return b.String()
 }
 
-// styling matches the escape sequences that styled adds.
-var styling = regexp.MustCompile("\x1b\\[[0-9]*m")
+// styleEscape matches the escape sequences that styled adds.
+var styleEscape = regexp.MustCompile("\x1b\\[[0-9]*m")
 
-// ended returns nil if the user stopped the watch.
-func ended(ctx context.Context) error {
+// watchExitError returns the cause of the context's end, or nil if the user stopped the watch.
+func watchExitError(ctx context.Context) error {
 	if err := context.Cause(ctx); !errors.Is(err, ErrInterrupted) {
 		return err
 	}

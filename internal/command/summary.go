@@ -25,12 +25,12 @@ type summaryView struct {
 	ops.MisfitView
 }
 
-func (a *app) summaryCommand(s failedQueue) *cobra.Command {
+func (a *app) summaryCommand(kind failedQueueKind) *cobra.Command {
 	var f scanFlags
 	var top int
 	var by []string
 	cmd := &cobra.Command{
-		Use: "summary NAME|MANIFEST", Short: "Group the messages in the " + s.noun + " by why they failed",
+		Use: "summary NAME|MANIFEST", Short: "Group the messages in the " + kind.noun + " by why they failed",
 		Long: `Summary groups messages by cause, error, source queue and routing key, largest group first. Names,
 ids and numbers in an error, and ids in a routing key, are replaced by #. Status codes and error
 codes stay. It reads the errors of every convention, MassTransit, NServiceBus, Rebus, Spring AMQP,
@@ -52,19 +52,19 @@ purge. The id includes the choice of --by. With body.FIELD, repeat the schema fl
 ` + scanHelp + "\n\n" + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s summary orders\n"+
 			"  redeliver %[1]s summary orders --by error,header:tenant\n"+
-			"  redeliver %[1]s summary orders --newer-than 1h --output json", s.use),
+			"  redeliver %[1]s summary orders --newer-than 1h --output json", kind.use),
 		Args: manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.o.Limit < 0 || top < 0 {
 				return usagef("--limit and --top must not be negative: use 0 for no limit")
 			}
-			m, q, topic, err := a.open(cmd.Context(), s, args[0])
+			m, q, topic, err := a.open(cmd.Context(), kind, args[0])
 			if err != nil {
 				return err
 			}
 			v := summaryView{VHost: m.VHost, Topic: m.Topic, Queue: q.Name}
 			err = a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
-				v.Summary, err = ops.Summarize(ctx, topic, s.role, o, by...)
+				v.Summary, err = ops.Summarize(ctx, topic, kind.role, o, by...)
 				return err
 			})
 			if err != nil && v.Scanned == 0 {
@@ -87,57 +87,58 @@ purge. The id includes the choice of --by. With body.FIELD, repeat the schema fl
 	cmd.Flags().IntVar(&top, "top", defaultGroups, "number of groups to print; 0 prints all, and JSON always has all")
 	cmd.Flags().StringSliceVar(&by, "by", nil, "group by these `FIELDS` (default cause,error,queue,key)")
 	f.add(cmd)
-	return a.connects(cmd)
+	return a.addConnectionFlags(cmd)
 }
 
-func (a *app) printGroups(s ops.Summary, top int, regrouped, filtered bool) {
-	groups, rest := s.Groups, []ops.Group(nil)
+func (a *app) printGroups(s ops.Summary, top int, hasCustomGrouping, isFiltered bool) {
+	groups, omittedGroups := s.Groups, []ops.Group(nil)
 	if top > 0 && len(groups) > top {
-		groups, rest = groups[:top], groups[top:]
+		groups, omittedGroups = groups[:top], groups[top:]
 	}
 	for _, g := range groups {
 		a.printf("\n%s  %s (%.0f%%)\n", a.styled(bold, g.ID), ops.MessageCount(g.Count), 100*float64(g.Count)/float64(s.Matched))
 		t := table{indent: "   "}
-		line := func(name, text string) {
+		addRow := func(name, text string) {
 			if text != "" {
-				t.add(cell{name, dim}, cell{text: shown(text)})
+				t.add(cell{name, dim}, cell{text: sanitize(text)})
 			}
 		}
-		if !regrouped && g.Cause+g.Error == "" {
+		if !hasCustomGrouping && g.Cause+g.Error == "" {
 			g.Cause = "not recorded"
 		} else if g.Cause+g.Error+g.Source+g.RoutingKey+g.Type == "" && len(g.Headers)+len(g.Body) == 0 {
-			line("value", "not recorded")
+			addRow("value", "not recorded")
 		}
-		line("cause", g.Cause)
-		line("error", g.Error)
+		addRow("cause", g.Cause)
+		addRow("error", g.Error)
 		if g.Example != g.Error {
-			line("example", g.Example)
+			addRow("example", g.Example)
 		}
-		line("failed in", g.Source)
-		line("routing key", g.RoutingKey)
-		line("type", g.Type)
+		addRow("failed in", g.Source)
+		addRow("routing key", g.RoutingKey)
+		addRow("type", g.Type)
 		for _, name := range slices.Sorted(maps.Keys(g.Headers)) {
-			line("header", name+" = "+g.Headers[name])
+			addRow("header", name+" = "+g.Headers[name])
 		}
 		for _, name := range slices.Sorted(maps.Keys(g.Body)) {
-			line("field", name+" = "+g.Body[name])
+			addRow("field", name+" = "+g.Body[name])
 		}
 		if g.First != nil {
-			line("first", g.First.Format(time.RFC3339)+" ("+age(*g.First)+" ago)")
-			line("last", g.Last.Format(time.RFC3339)+" ("+age(*g.Last)+" ago)")
+			addRow("first", g.First.Format(time.RFC3339)+" ("+ageText(*g.First)+" ago)")
+			addRow("last", g.Last.Format(time.RFC3339)+" ("+ageText(*g.Last)+" ago)")
 		}
 		a.printf("%s", t.render(a))
 	}
-	if len(rest) > 0 {
+	if len(omittedGroups) > 0 {
 		n := 0
-		for _, g := range rest {
+		for _, g := range omittedGroups {
 			n += g.Count
 		}
-		a.printf("\n%s more %s with %s; --top 0 prints all.\n", ops.Count(len(rest)), ops.Plural(len(rest), "group", "groups"), ops.MessageCount(n))
+		a.printf("\n%s more %s with %s; --top 0 prints all.\n",
+			ops.Count(len(omittedGroups)), ops.Plural(len(omittedGroups), "group", "groups"), ops.MessageCount(n))
 	}
 	if len(groups) > 0 {
 		a.printf("\nTo inspect, replay, move, export or purge a group, pass its id: --group %s\n", groups[0].ID)
-		if filtered {
+		if isFiltered {
 			a.printf("Repeat your filters and --limit too: the id alone also selects the messages that they left out.\n")
 		}
 	}

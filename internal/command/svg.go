@@ -8,20 +8,20 @@ import (
 	"github.com/goccy/go-graphviz"
 )
 
-// renderSVG lays a picture out and draws it.
+// renderSVG renders a DOT diagram as SVG.
 func renderSVG(ctx context.Context, dot string) (svg string, err error) {
 	g, err := graphviz.New(ctx)
 	if err != nil {
 		return "", fmt.Errorf("starting Graphviz: %w", err)
 	}
 	defer g.Close()
-	picture, err := graphviz.ParseBytes([]byte(dot))
+	diagram, err := graphviz.ParseBytes([]byte(dot))
 	if err != nil {
 		return "", fmt.Errorf("parsing the diagram: %w", err)
 	}
-	defer picture.Close()
+	defer diagram.Close()
 	var out bytes.Buffer
-	if err := g.Render(ctx, picture, graphviz.SVG, &out); err != nil {
+	if err := g.Render(ctx, diagram, graphviz.SVG, &out); err != nil {
 		return "", fmt.Errorf("rendering the diagram: %w", err)
 	}
 	return out.String(), nil

@@ -21,24 +21,26 @@ func cells(texts ...string) []cell {
 	return out
 }
 
-// table is printed with its columns aligned. right are the columns of numbers. A dense one is printed without the columns
-// that no row has anything in.
+// table is printed with its columns aligned. alignRight holds the indexes of the numeric columns. hideEmptyColumns
+// omits the columns that are empty in every row.
 type table struct {
-	indent string
-	head   []string
-	rows   [][]cell
-	right  map[int]bool
-	dense  bool
+	indent           string
+	head             []string
+	rows             [][]cell
+	alignRight       map[int]bool
+	hideEmptyColumns bool
 }
 
 func (t *table) add(row ...cell) { t.rows = append(t.rows, row) }
 
-// render writes the table, each line with its end.
+// render returns the table as text. Every line ends with a newline.
 func (t *table) render(a *app) string {
 	rows := t.rows
-	empty := make([]bool, len(t.head))
-	for i := range empty {
-		empty[i] = t.dense && !slices.ContainsFunc(t.rows, func(row []cell) bool { return i < len(row) && row[i].text != "" })
+	isHidden := make([]bool, len(t.head))
+	for i := range isHidden {
+		isHidden[i] = t.hideEmptyColumns && !slices.ContainsFunc(t.rows, func(row []cell) bool {
+			return i < len(row) && row[i].text != ""
+		})
 	}
 	if len(t.head) > 0 {
 		head := cells(t.head...)
@@ -60,14 +62,14 @@ func (t *table) render(a *app) string {
 	for _, row := range rows {
 		line := t.indent
 		for i, c := range row {
-			if i < len(empty) && empty[i] {
+			if i < len(isHidden) && isHidden[i] {
 				continue
 			}
-			space := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(c.text))
-			if t.right[i] {
-				line += space + a.styled(c.style, c.text)
+			padding := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(c.text))
+			if t.alignRight[i] {
+				line += padding + a.styled(c.style, c.text)
 			} else {
-				line += a.styled(c.style, c.text) + space
+				line += a.styled(c.style, c.text) + padding
 			}
 			line += "  "
 		}
@@ -76,14 +78,15 @@ func (t *table) render(a *app) string {
 	return b.String()
 }
 
-// shown writes a text of somebody else's on one line of a terminal: what is no printable character, which may be a
-// terminal's command, is shown by its picture or number.
-func shown(text string) string {
-	printable := true
+// sanitize makes untrusted text safe to print on one line of a terminal. It replaces each ASCII control character,
+// which could start an escape sequence, with its Unicode control picture, and any other unprintable character with
+// U+FFFD.
+func sanitize(text string) string {
+	isPrintable := true
 	for _, r := range text {
-		printable = printable && unicode.IsPrint(r) && r != utf8.RuneError
+		isPrintable = isPrintable && unicode.IsPrint(r) && r != utf8.RuneError
 	}
-	if printable {
+	if isPrintable {
 		return text
 	}
 	var b strings.Builder

@@ -15,7 +15,9 @@ import (
 )
 
 func (a *app) uiCommand() *cobra.Command {
-	cfg := web.Config{Interval: 5 * time.Second, Log: func(line string) { a.say("%s %s", time.Now().Format(time.TimeOnly), line) }}
+	cfg := web.Config{
+		Interval: 5 * time.Second, Log: func(line string) { a.logf("%s %s", time.Now().Format(time.TimeOnly), line) },
+	}
 	var listen string
 	cmd := &cobra.Command{
 		Use: "ui [NAME | MANIFEST]...", Short: "Show topics and dead letters in a local web page",
@@ -44,7 +46,7 @@ its users need no token. --action-log records their replays and purges, and the 
 			if cfg.Interval < 100*time.Millisecond {
 				return usagef("--interval %s is too short: give 100ms or more", cfg.Interval)
 			}
-			if err := readSharing(cmd, &cfg); err != nil {
+			if err := readSharingFlags(cmd, &cfg); err != nil {
 				return err
 			}
 			listener, address, err := a.listen(listen, &cfg)
@@ -59,12 +61,12 @@ its users need no token. --action-log records their replays and purges, and the 
 			server := web.New(cmd.Context(), cfg)
 			defer server.Close()
 			link := server.URL(address)
-			if public, _, secret := strings.Cut(link, "#"); secret && cfg.Token != "" && !isTerminal(a.std.Out) {
-				link = public // a lasting token must not reach a service's log
-				a.say("Add #token= and the content of --link-token-file to the link.")
+			if baseLink, _, hasToken := strings.Cut(link, "#"); hasToken && cfg.Token != "" && !isTerminal(a.std.Out) {
+				link = baseLink // a token that survives restarts must not reach a service's log
+				a.logf("Add #token= and the content of --link-token-file to the link.")
 			}
 			if !a.json() {
-				a.say("Open this link in a browser. Press Ctrl-C to stop.")
+				a.logf("Open this link in a browser. Press Ctrl-C to stop.")
 				a.printf("%s\n", link)
 			} else if err := a.printJSON(map[string]string{"url": link}); err != nil {
 				return err
@@ -78,29 +80,29 @@ its users need no token. --action-log records their replays and purges, and the 
 	f.BoolVar(&cfg.AllowWrites, "allow-writes", false, "enable replay and purge")
 	f.BoolVar(&cfg.AcceptLoss, "accept-loss", false, "scan and replay even if that may lose messages")
 	f.Var((*durationFlag)(&cfg.Interval), "interval", "pause between polls of the broker")
-	addSharing(cmd)
+	addSharingFlags(cmd)
 	cmd.PreRunE = addSchemaFlags(cmd)
-	return a.discovers(cmd)
+	return a.addDiscoveryFlags(cmd)
 }
 
 // listen opens the port, sets the host name in cfg, and returns the address for the link.
 func (a *app) listen(address string, cfg *web.Config) (net.Listener, string, error) {
-	at, err := net.ResolveTCPAddr("tcp", address)
+	tcpAddr, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
 		return nil, "", usagef("--listen %q is not valid (%w): write HOST:PORT, such as 127.0.0.1:8080", address, err)
 	}
-	if !at.IP.IsLoopback() && !cfg.Remote {
+	if !tcpAddr.IP.IsLoopback() && !cfg.Remote {
 		return nil, "", usagef("--listen %q is not a loopback address, so the token and messages would cross the network "+
 			"unencrypted: use an SSH tunnel to 127.0.0.1, or pass --allow-remote", address)
 	}
-	listener, err := net.ListenTCP("tcp", at)
+	listener, err := net.ListenTCP("tcp", tcpAddr)
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: pass another address to --listen", err)
 	}
 	cfg.Hostname, _, _ = net.SplitHostPort(address) // it was resolved above
-	bound := listener.Addr().(*net.TCPAddr).AddrPort()
-	if bound.Addr().IsUnspecified() {
-		return listener, fmt.Sprintf("127.0.0.1:%d", bound.Port()), nil
+	boundAddr := listener.Addr().(*net.TCPAddr).AddrPort()
+	if boundAddr.Addr().IsUnspecified() {
+		return listener, fmt.Sprintf("127.0.0.1:%d", boundAddr.Port()), nil
 	}
 	return listener, listener.Addr().String(), nil
 }
@@ -109,7 +111,7 @@ func (a *app) listen(address string, cfg *web.Config) (net.Listener, string, err
 // comes before the link.
 func (a *app) uiTopics(ctx context.Context, args []string) (func(context.Context) (web.Topics, error), error) {
 	if len(args) > 0 {
-		manifests, err := a.uiNamed(ctx, args)
+		manifests, err := a.uiTopicsOfArgs(ctx, args)
 		for i := 0; err == nil && i < len(manifests); i++ {
 			_, err = a.brokers.Open(ctx, manifests[i])
 		}
@@ -121,21 +123,24 @@ func (a *app) uiTopics(ctx context.Context, args []string) (func(context.Context
 		return nil, err
 	}
 	discover := func(ctx context.Context) (web.Topics, error) {
-		found, err := a.brokers.Discover(ctx, place)
+		discovery, err := a.brokers.Discover(ctx, place)
 		if err != nil {
 			return web.Topics{}, err
 		}
-		shown, err := a.selected(found.Manifests)
-		return web.Topics{Shown: shown, Notes: found.Notes, Places: map[ops.Place]ops.Discovered{place: found}}, err
+		manifests, err := a.filterByTopic(discovery.Manifests)
+		return web.Topics{
+			Shown: manifests, Notes: discovery.Notes, Places: map[ops.Place]ops.Discovered{place: discovery},
+		}, err
 	}
 	_, err = discover(ctx)
 	return discover, err
 }
 
-// uiNamed is [app.topics], except that the name of a dead-letter or parked queue selects the whole queue, as in dlq.
-func (a *app) uiNamed(ctx context.Context, args []string) ([]topology.Manifest, error) {
+// uiTopicsOfArgs is [app.topics], except that the name of a dead-letter or parked queue selects the whole queue, as in
+// dlq.
+func (a *app) uiTopicsOfArgs(ctx context.Context, args []string) ([]topology.Manifest, error) {
 	var queues []topology.Manifest
-	var others []string
+	var otherArgs []string
 	for _, arg := range args {
 		if !a.isFile(arg) && a.topic == "" {
 			name, topics, err := a.lookup(ctx, arg)
@@ -151,8 +156,8 @@ func (a *app) uiNamed(ctx context.Context, args []string) ([]topology.Manifest, 
 				continue
 			}
 		}
-		others = append(others, arg)
+		otherArgs = append(otherArgs, arg)
 	}
-	topics, err := a.topics(ctx, others)
+	topics, err := a.topics(ctx, otherArgs)
 	return append(topics, queues...), err
 }

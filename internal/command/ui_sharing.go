@@ -9,14 +9,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/web"
 )
 
-// addSharing adds the flags of a page that a team shares.
-func addSharing(cmd *cobra.Command) {
+// addSharingFlags adds the flags for sharing the web page with a team.
+func addSharingFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.String("public-url", "", "the page's `URL` at a reverse proxy, such as https://ops.example.com/redeliver/")
 	f.String("link-token-file", "", "read the link's token from this `FILE`, so that it survives restarts")
 	f.String("user-header", "", "take the user's name from this `HEADER` of the proxy; needs --proxy-secret-file")
 	f.String("proxy-secret-file", "", "read the secret that the proxy sends in "+web.SecretHeader+" from this `FILE`")
-	addActionLog(cmd)
+	addActionLogFlag(cmd)
 }
 
 var (
@@ -26,14 +26,15 @@ var (
 	secretHeader = regexp.MustCompile(`(?i)authorization|cookie|token|secret`)
 )
 
-func readSharing(cmd *cobra.Command, cfg *web.Config) (err error) {
+func readSharingFlags(cmd *cobra.Command, cfg *web.Config) (err error) {
 	if f := cmd.Flag("public-url"); f.Changed {
 		if cfg.PublicURL, err = web.ParsePublicURL(f.Value.String()); err != nil {
 			return usagef("--public-url: %w", err)
 		}
 	}
 	header := cmd.Flag("user-header")
-	switch cfg.UserHeader = header.Value.String(); {
+	cfg.UserHeader = header.Value.String()
+	switch {
 	case header.Changed != cmd.Flag("proxy-secret-file").Changed:
 		return usagef("--user-header and --proxy-secret-file work only together, because any client can send a header: " +
 			"pass both")

@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) verifyCommand() *cobra.Command {
-	var all bool
+	var showAll bool
 	cmd := &cobra.Command{
 		Use: "verify MANIFEST...", Short: "Check the broker for drift from the manifests",
 		Long: `Verify compares the queues, exchanges and bindings in each manifest with the broker. It changes
@@ -56,11 +56,11 @@ deployment.`,
 			if err != nil {
 				return err
 			}
-			return a.printReports(manifests, reports, all)
+			return a.printReports(manifests, reports, showAll)
 		},
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "also list objects that match")
-	return a.connects(cmd)
+	cmd.Flags().BoolVar(&showAll, "all", false, "also list objects that match")
+	return a.addConnectionFlags(cmd)
 }
 
 func (a *app) verify(ctx context.Context, manifests []topology.Manifest) ([]verify.Report, error) {
@@ -71,17 +71,17 @@ func (a *app) verify(ctx context.Context, manifests []topology.Manifest) ([]veri
 			return nil, err
 		}
 		if reports[i], err = topic.Verify(ctx); err != nil {
-			return nil, fmt.Errorf("verifying topic %q %s: %w", m.Topic, shown(brokers.All.Location(m)), err)
+			return nil, fmt.Errorf("verifying topic %q %s: %w", m.Topic, sanitize(brokers.All.Location(m)), err)
 		}
 	}
 	return reports, nil
 }
 
-func (a *app) printReports(manifests []topology.Manifest, reports []verify.Report, all bool) error {
-	inOrder := true
+func (a *app) printReports(manifests []topology.Manifest, reports []verify.Report, showAll bool) error {
+	allMatch := true
 	views := make([]ops.VerifyView, len(reports))
 	for i, r := range reports {
-		inOrder = inOrder && r.InOrder()
+		allMatch = allMatch && r.InOrder()
 		views[i] = ops.NewVerifyView(r)
 	}
 	if a.json() {
@@ -94,53 +94,58 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 			if i > 0 {
 				a.printf("\n")
 			}
-			a.printReport(brokers.All.Location(manifests[i]), r, all)
+			a.printReport(brokers.All.Location(manifests[i]), r, showAll)
 			notes = append(notes, r.Notes...)
 		}
 		a.printf("%s", a.notes(notes))
 	}
-	if !inOrder {
+	if !allMatch {
 		return errFindings
 	}
 	return nil
 }
 
-var statusStyles = map[verify.Status]style{verify.Present: good, verify.Missing: bad, verify.Drifted: bad, verify.Unknown: warned}
+var statusStyles = map[verify.Status]style{
+	verify.Present: green, verify.Missing: red, verify.Drifted: red, verify.Unknown: yellow,
+}
 
-// printReport prints what is not in order, and what it means.
-func (a *app) printReport(location string, r verify.Report, all bool) {
+// printReport prints the objects that do not match the manifest, and the effect of each difference. With showAll, it
+// also lists the matching objects.
+func (a *app) printReport(location string, r verify.Report, showAll bool) {
 	counts := map[verify.Status]int{}
 	t := table{indent: "  "}
-	var lines []string // of each row, what is said below it
+	var rowDetails []string // the text to print below each table row
 	for _, o := range r.Objects {
 		counts[o.Status]++
-		if o.Status == verify.Present && !all {
+		if o.Status == verify.Present && !showAll {
 			continue
 		}
-		t.add(cell{string(o.Status), statusStyles[o.Status]}, cell{text: string(o.Kind)}, cell{text: shown(o.Name)}, cell{ops.RoleName(o.Role), dim})
-		lines = append(lines, details(o))
+		t.add(cell{string(o.Status), statusStyles[o.Status]}, cell{text: string(o.Kind)}, cell{text: sanitize(o.Name)},
+			cell{ops.RoleName(o.Role), dim})
+		rowDetails = append(rowDetails, formatDifferences(o))
 	}
-	verdict := cell{"OK", good}
+	verdict := cell{"OK", green}
 	if !r.InOrder() {
-		verdict = cell{"failed verification", bad}
+		verdict = cell{"failed verification", red}
 	}
-	a.printf("topic %s %s: %s (%s)\n", a.styled(bold, shown(r.Topic)), shown(location), a.styled(verdict.style, verdict.text), tally(counts))
+	a.printf("topic %s %s: %s (%s)\n", a.styled(bold, sanitize(r.Topic)), sanitize(location),
+		a.styled(verdict.style, verdict.text), formatStatusCounts(counts))
 	for i, line := range strings.SplitAfter(t.render(a), "\n") {
 		a.printf("%s", line)
-		if i < len(lines) {
-			a.printf("%s", lines[i])
+		if i < len(rowDetails) {
+			a.printf("%s", rowDetails[i])
 		}
 	}
 	for _, text := range r.Warnings {
-		a.printf("  %s %s\n", a.styled(warned, "warning:"), shown(text))
+		a.printf("  %s %s\n", a.styled(yellow, "warning:"), sanitize(text))
 	}
 	for _, text := range r.Unseen {
-		a.printf("  %s %s\n", a.styled(warned, "not checked:"), shown(text))
+		a.printf("  %s %s\n", a.styled(yellow, "not checked:"), sanitize(text))
 	}
 }
 
-// tally is how many objects are how.
-func tally(counts map[verify.Status]int) string {
+// formatStatusCounts formats the number of objects with each status, such as "3 present, 1 missing".
+func formatStatusCounts(counts map[verify.Status]int) string {
 	var parts []string
 	for _, s := range []verify.Status{verify.Present, verify.Missing, verify.Drifted, verify.Unknown} {
 		if n := counts[s]; n > 0 {
@@ -150,17 +155,18 @@ func tally(counts map[verify.Status]int) string {
 	return strings.Join(parts, ", ")
 }
 
-// details are the lines that say what is wrong with an object.
-func details(o verify.Object) string {
+// formatDifferences returns a line for each difference of an object that changes message handling, and for each policy
+// override.
+func formatDifferences(o verify.Object) string {
 	var b strings.Builder
 	for _, d := range o.Differences {
 		if !topology.Breaking([]topology.Difference{d}) {
 			continue
 		}
-		fmt.Fprintf(&b, "      %s\n", shown(d.String()))
+		fmt.Fprintf(&b, "      %s\n", sanitize(d.String()))
 	}
 	for _, e := range o.OverriddenBy {
-		fmt.Fprintf(&b, "      %s\n", shown(e.String()))
+		fmt.Fprintf(&b, "      %s\n", sanitize(e.String()))
 	}
 	return b.String()
 }
