@@ -24,8 +24,9 @@ type File struct {
 	Content []byte
 }
 
-// Avro reads the schemas that the bodies were written with, also from answers of the Schema Registry. A file may use
-// the types of other files. The first schema that reads a whole body applies, but a schema precedes its parts.
+// Avro parses the writer schemas of the bodies. A file is a schema or a Schema Registry response, and may use the types
+// of other files. A body is decoded with the first schema that consumes all of its bytes. Schemas are tried in the
+// order of the files, except that a schema comes before the schemas that it contains.
 func Avro(files ...File) (ops.Schema, error) {
 	var texts []string
 	for _, file := range files {
@@ -34,26 +35,28 @@ func Avro(files ...File) (ops.Schema, error) {
 			return nil, fmt.Errorf("%q: %w", file.Name, err)
 		}
 		text = stringOrComment.ReplaceAll(text, []byte("$1"))
-		answer := struct{ Schema string }{string(text)}
-		_ = json.Unmarshal(text, &answer) // a plain schema has no such field
-		texts = append(texts, answer.Schema)
+		response := struct{ Schema string }{string(text)}
+		_ = json.Unmarshal(text, &response) // a plain schema has no such field
+		texts = append(texts, response.Schema)
 	}
-	var all []*avro.Schema
+	var schemas []*avro.Schema
 	for i, text := range texts {
 		parsed, err := parseAvro(text, texts)
 		if err != nil {
 			return nil, fmt.Errorf("%q: it is no complete Avro schema (%.200w): pass the .avsc file of the publisher, "+
 				"and repeat the flag for each file that it refers to", files[i].Name, err)
 		}
-		whole := parsed.Canonical()
-		at := slices.IndexFunc(all, func(part *avro.Schema) bool { return bytes.Contains(whole[1:], part.Canonical()) })
-		if at < 0 {
-			at = len(all)
+		canonical := parsed.Canonical()
+		index := slices.IndexFunc(schemas, func(part *avro.Schema) bool {
+			return bytes.Contains(canonical[1:], part.Canonical())
+		})
+		if index < 0 {
+			index = len(schemas)
 		}
-		all = slices.Insert(all, at, parsed)
+		schemas = slices.Insert(schemas, index, parsed)
 	}
-	return schema("avro", func(body []byte, _ bool) []byte {
-		for _, parsed := range all {
+	return newSchema("avro", func(body []byte, _ bool) []byte {
+		for _, parsed := range schemas {
 			var value any
 			if rest, err := parsed.Decode(body, &value); err == nil && len(rest) == 0 {
 				return encode(value)
@@ -63,17 +66,18 @@ func Avro(files ...File) (ops.Schema, error) {
 	}), nil
 }
 
-// parseAvro takes the types that a schema lacks from the others, in any order. It skips other versions of the schema.
+// parseAvro parses a schema, and resolves its undefined types from the other schemas, which may be in any order. It
+// skips other versions of the schema.
 func parseAvro(text string, others []string) (*avro.Schema, error) {
 	var cache avro.SchemaCache
 	parsed, err := cache.Parse(text)
-	own := avroName(text)
-	pending := slices.DeleteFunc(slices.Clone(others), func(other string) bool { return avroName(other) == own })
-	for before := 0; err != nil && before != len(pending); {
-		before = len(pending)
+	ownName := avroName(text)
+	pending := slices.DeleteFunc(slices.Clone(others), func(other string) bool { return avroName(other) == ownName })
+	for previousCount := 0; err != nil && previousCount != len(pending); {
+		previousCount = len(pending)
 		pending = slices.DeleteFunc(pending, func(other string) bool {
-			_, unresolved := cache.Parse(other)
-			return unresolved == nil
+			_, parseErr := cache.Parse(other)
+			return parseErr == nil
 		})
 		parsed, err = cache.Parse(text)
 	}
@@ -93,17 +97,17 @@ func encode(value any) []byte {
 			digits, _ := v.FloatPrec()
 			return json.Number(v.FloatString(digits))
 		case float32:
-			return finite(v)
+			return jsonFloat(v)
 		case float64:
-			return finite(v)
+			return jsonFloat(v)
 		}
 		return scalar
 	}))
 	return text
 }
 
-// finite returns text for the numbers that JSON lacks.
-func finite[F float32 | float64](f F) any {
+// jsonFloat returns NaN and the infinities as strings, because JSON has no such numbers.
+func jsonFloat[F float32 | float64](f F) any {
 	if math.IsNaN(float64(f)) || math.IsInf(float64(f), 0) {
 		return fmt.Sprint(f)
 	}

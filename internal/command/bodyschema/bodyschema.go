@@ -8,12 +8,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 )
 
-// decoder returns the JSON of a body, or nil. framed says that the Schema Registry's header was removed from it.
-type decoder func(body []byte, framed bool) []byte
+// decoder returns the JSON of a body, or nil. isFramed says that the Schema Registry's header was removed from it.
+type decoder func(body []byte, isFramed bool) []byte
 
-// schema tries a decoder on each form that a body may have.
-func schema(encoding string, decode decoder) ops.Schema {
-	try := func(body []byte) []byte {
+// newSchema returns a schema that tries a decoder on each form of a body: base64 or raw, with or without the Schema
+// Registry's header.
+func newSchema(encoding string, decode decoder) ops.Schema {
+	tryDecode := func(body []byte) []byte {
 		if rest, ok := ops.CutRegistryHeader(body); ok {
 			if text := decode(rest, true); text != nil {
 				return text
@@ -25,13 +26,14 @@ func schema(encoding string, decode decoder) ops.Schema {
 		if len(body) == 0 || body[0] == '{' && json.Valid(body) {
 			return nil
 		}
-		// Amazon SQS carries only text. Base64 ignores a line break, with which many Protobuf messages start.
+		// Amazon SQS carries only text, so a body may be base64. Many raw Protobuf messages start with a line break,
+		// which the base64 decoder would skip, so the first byte is checked too.
 		if binary, err := base64.StdEncoding.Strict().AppendDecode(nil, body); err == nil && body[0] > ' ' {
-			if text := try(binary); text != nil {
+			if text := tryDecode(binary); text != nil {
 				return &ops.Decoded{Encoding: encoding + "+base64", Body: text}
 			}
 		}
-		if text := try(body); text != nil {
+		if text := tryDecode(body); text != nil {
 			return &ops.Decoded{Encoding: encoding, Body: text}
 		}
 		return nil

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	wellKnown = "google.protobuf"
-	protocFix = "write it with protoc --include_imports --descriptor_set_out=FILE, or buf build -o FILE"
+	wellKnownPackage = "google.protobuf"
+	protocFix        = "write it with protoc --include_imports --descriptor_set_out=FILE, or buf build -o FILE"
 )
 
 // Protobuf reads a descriptor set. name is the bodies' message type, and may be empty if the set has only one.
@@ -34,15 +34,16 @@ func Protobuf(file []byte, name string) (ops.Schema, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s", err, protocFix)
 	}
-	named, err := find(files, name)
+	defaultType, err := findMessageType(files, name)
 	if err != nil {
 		return nil, err
 	}
-	c := converter{standard: protojson.MarshalOptions{Resolver: dynamicpb.NewTypes(files), UseProtoNames: true}}
-	return schema("protobuf", func(body []byte, framed bool) []byte {
-		descriptor := named
-		if framed {
-			if descriptor, body = cutIndexes(named.ParentFile(), body); descriptor == nil {
+	c := converter{jsonOptions: protojson.MarshalOptions{Resolver: dynamicpb.NewTypes(files), UseProtoNames: true}}
+	return newSchema("protobuf", func(body []byte, isFramed bool) []byte {
+		descriptor := defaultType
+		if isFramed {
+			descriptor, body = cutIndexes(defaultType.ParentFile(), body)
+			if descriptor == nil {
 				return nil
 			}
 		}
@@ -54,16 +55,16 @@ func Protobuf(file []byte, name string) (ops.Schema, error) {
 	}), nil
 }
 
-// find returns the message type with a full name, or the only one with a short name.
-func find(files *protoregistry.Files, name string) (protoreflect.MessageDescriptor, error) {
-	found, _ := files.FindDescriptorByName(protoreflect.FullName(name))
-	if message, ok := found.(protoreflect.MessageDescriptor); ok {
+// findMessageType returns the message type whose full name is name, or else the only type with that short name.
+func findMessageType(files *protoregistry.Files, name string) (protoreflect.MessageDescriptor, error) {
+	descriptor, _ := files.FindDescriptorByName(protoreflect.FullName(name))
+	if message, ok := descriptor.(protoreflect.MessageDescriptor); ok {
 		return message, nil
 	}
 	var names []string
 	var matches []protoreflect.MessageDescriptor
 	for file := range files.RangeFiles {
-		for i := 0; i < file.Messages().Len() && file.Package() != wellKnown; i++ {
+		for i := 0; i < file.Messages().Len() && file.Package() != wellKnownPackage; i++ {
 			message := file.Messages().Get(i)
 			names = append(names, string(message.FullName()))
 			if name == "" || name == string(message.Name()) {
@@ -79,49 +80,50 @@ func find(files *protoregistry.Files, name string) (protoreflect.MessageDescript
 	return matches[0], nil
 }
 
-// cutIndexes reads the path by which the Schema Registry's framing names a type of a file. An empty path is the first
-// type. The type is nil if the path is invalid.
+// cutIndexes removes the message indexes that follow the Schema Registry's header, and returns the type that they
+// select in file. An empty list selects the first type. The type is nil if the indexes are invalid.
 func cutIndexes(file protoreflect.FileDescriptor, body []byte) (message protoreflect.MessageDescriptor, rest []byte) {
 	count, n := binary.Varint(body)
 	if n <= 0 {
 		return nil, nil
 	}
-	rest, within := body[n:], file.Messages()
+	rest, candidates := body[n:], file.Messages()
 	if count == 0 {
-		return within.Get(0), rest
+		return candidates.Get(0), rest
 	}
 	for range count {
 		index, n := binary.Varint(rest)
-		if n <= 0 || index < 0 || index >= int64(within.Len()) {
+		if n <= 0 || index < 0 || index >= int64(candidates.Len()) {
 			return nil, nil
 		}
-		message = within.Get(int(index))
-		rest, within = rest[n:], message.Messages()
+		message = candidates.Get(int(index))
+		rest, candidates = rest[n:], message.Messages()
 	}
 	return message, rest
 }
 
 // converter follows Protobuf's JSON mapping, except that 64-bit integers stay numbers, which filters can compare.
 type converter struct {
-	standard protojson.MarshalOptions
+	jsonOptions protojson.MarshalOptions
 	// depth counts the Any messages around a value.
 	depth int
 }
 
-// unpack returns the fields of the application's message in an Any, or nil.
-func (c converter) unpack(m protoreflect.Message) map[string]any {
+// unpackAny returns the fields of the application's message in an Any, or nil.
+func (c converter) unpackAny(m protoreflect.Message) map[string]any {
 	const maxDepth = 16 // each level copies its content
-	packed := c.object(m)
-	if c.depth++; c.depth > maxDepth {
-		return packed
+	anyFields := c.object(m)
+	c.depth++
+	if c.depth > maxDepth {
+		return anyFields
 	}
-	url, _ := packed["type_url"].(string)
-	content, _ := packed["value"].([]byte)
-	found, err := c.standard.Resolver.FindMessageByURL(url)
-	if err != nil || found.Descriptor().ParentFile().Package() == wellKnown {
+	url, _ := anyFields["type_url"].(string)
+	content, _ := anyFields["value"].([]byte)
+	messageType, err := c.jsonOptions.Resolver.FindMessageByURL(url)
+	if err != nil || messageType.Descriptor().ParentFile().Package() == wellKnownPackage {
 		return nil
 	}
-	inner := found.New()
+	inner := messageType.New()
 	if proto.Unmarshal(content, inner.Interface()) != nil {
 		return nil
 	}
@@ -132,16 +134,16 @@ func (c converter) unpack(m protoreflect.Message) map[string]any {
 
 func (c converter) message(m protoreflect.Message) any {
 	d := m.Descriptor()
-	if d.FullName() == wellKnown+".Any" {
-		if object := c.unpack(m); object != nil {
+	if d.FullName() == wellKnownPackage+".Any" {
+		if object := c.unpackAny(m); object != nil {
 			return object
 		}
 	}
-	if d.ParentFile().Package() == wellKnown {
-		if wrapped := d.Fields().ByName("value"); wrapped != nil && d.Fields().Len() == 1 {
-			return c.field(wrapped, m.Get(wrapped))
+	if d.ParentFile().Package() == wellKnownPackage {
+		if valueField := d.Fields().ByName("value"); valueField != nil && d.Fields().Len() == 1 {
+			return c.field(valueField, m.Get(valueField))
 		}
-		if text, err := c.standard.Marshal(m.Interface()); err == nil {
+		if text, err := c.jsonOptions.Marshal(m.Interface()); err == nil {
 			return json.RawMessage(text)
 		}
 	}
@@ -175,8 +177,8 @@ func (c converter) field(f protoreflect.FieldDescriptor, value protoreflect.Valu
 		}
 		return object
 	case protoreflect.EnumNumber:
-		if known := f.Enum().Values().ByNumber(v); known != nil {
-			return known.Name()
+		if enumValue := f.Enum().Values().ByNumber(v); enumValue != nil {
+			return enumValue.Name()
 		}
 	}
 	return value.Interface()
