@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// AdviceError says why a replay left messages in their queue, and how another replay can take them.
+// AdviceError says why a replay left messages in their queue, and how another replay can move them.
 type AdviceError struct {
 	error
 	// Where is an expression that selects those messages.
@@ -15,10 +15,10 @@ type AdviceError struct {
 	NeedsTarget bool
 }
 
-// noOrigin explains why a message has no topic to return to.
-func noOrigin(msg *Message) *AdviceError {
+// noOriginError explains why a replay found no origin for a message. The origin is the topic in which it failed.
+func noOriginError(msg *Message) *AdviceError {
 	const fix = "choose a target with --to"
-	advice := &AdviceError{Where: `queue == "" && possible_queues == ` + list(msg.PossibleQueues), NeedsTarget: true}
+	advice := &AdviceError{Where: `queue == "" && possible_queues == ` + quotedList(msg.PossibleQueues), NeedsTarget: true}
 	switch {
 	case msg.OriginalQueue != "":
 		advice.Where = InQueues(msg.OriginalQueue)
@@ -26,7 +26,7 @@ func noOrigin(msg *Message) *AdviceError {
 			"topic: %s", msg.OriginalQueue, fix)
 	case len(msg.PossibleQueues) > 0:
 		advice.error = fmt.Errorf("the message records only its exchange and routing key, and a replay by that route "+
-			"would reach all of the queues %s: %s", list(msg.PossibleQueues), fix)
+			"would reach all of the queues %s: %s", quotedList(msg.PossibleQueues), fix)
 	default:
 		advice.error = fmt.Errorf("the message does not record the queue that it failed in: %s", fix)
 	}
@@ -38,10 +38,10 @@ func InQueues(names ...string) string {
 	if len(names) == 1 {
 		return "queue == " + strconv.Quote(names[0])
 	}
-	return "queue in " + list(names)
+	return "queue in " + quotedList(names)
 }
 
-func list(names []string) string {
+func quotedList(names []string) string {
 	quoted := make([]string, len(names))
 	for i, name := range names {
 		quoted[i] = strconv.Quote(name)

@@ -8,7 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Audit is the result of an audit, and its JSON.
+// Audit is the result of an audit. It is also the JSON output.
 type Audit struct {
 	// Queues is the number of queues that were checked.
 	Queues int `json:"queues"`
@@ -53,7 +53,7 @@ func (a *Audit) Ignore(patterns []string) (unused []string) {
 	a.Findings = slices.DeleteFunc(a.Findings, func(f Finding) (ignored bool) {
 		unscoped, _, _ := strings.Cut(f.ID, "@")
 		for _, name := range []string{string(f.Rule), unscoped, f.ID} {
-			if _, given := used[name]; given {
+			if _, isPattern := used[name]; isPattern {
 				used[name], ignored = true, true
 			}
 		}

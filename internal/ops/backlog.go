@@ -12,9 +12,9 @@ type Backlog struct {
 	// Due counts the messages that need a worker now. It is at least 1 while any message is unsettled, so that a
 	// consumer stays for the retries. It is 0 while the topic is paused.
 	Due int64 `json:"backlog"`
-	// Unsettled also counts the retries that wait.
+	// Unsettled also counts the messages that are waiting for a retry delay to end.
 	Unsettled int64 `json:"unsettled"`
-	// CountsRunning says that Due includes the running messages.
+	// CountsRunning says that Due includes the messages that handlers are processing.
 	CountsRunning bool `json:"counts_running"`
 }
 
@@ -38,7 +38,8 @@ func (s Status) Backlog() (Backlog, error) {
 	if !hasWork {
 		return Backlog{}, fmt.Errorf("no work queue was found for %q: pass the topic's manifest", s.Topic)
 	}
-	if b.Due = max(b.Due, min(1, b.Unsettled)); s.Paused {
+	b.Due = max(b.Due, min(1, b.Unsettled))
+	if s.Paused {
 		b.Due = 0
 	}
 	return b, nil

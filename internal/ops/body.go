@@ -6,13 +6,13 @@ import (
 	"unicode/utf8"
 )
 
-// bodyOf returns the variables body and payload of an expression. They differ only for an Amazon SNS envelope: payload
-// is the inner message, and body has the fields of both. If a field is in both, the envelope's value wins.
+// bodyOf returns the variables body and payload of a --where expression. They differ only for an Amazon SNS envelope:
+// payload is the inner message, and body has the fields of both. If a field is in both, the envelope's value wins.
 func bodyOf(msg *Message) (body, payload any) {
 	body = contentOf(msg)
 	envelope, _ := body.(map[string]any)
-	message, wrapped := snsMessage(body)
-	if !wrapped {
+	message, isEnvelope := snsMessage(body)
+	if !isEnvelope {
 		return body, body
 	}
 	inner := Message{schemas: msg.schemas}
@@ -22,9 +22,9 @@ func bodyOf(msg *Message) (body, payload any) {
 	if !isObject {
 		return body, payload
 	}
-	both := maps.Clone(fields)
-	maps.Copy(both, envelope)
-	return both, payload
+	mergedFields := maps.Clone(fields)
+	maps.Copy(mergedFields, envelope)
+	return mergedFields, payload
 }
 
 // bodyValue returns the value at a path such as customer.id, or nil if the field is missing. If the body is not a JSON

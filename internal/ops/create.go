@@ -25,7 +25,7 @@ type Creator interface {
 type Created struct {
 	Kind verify.Kind `json:"kind"`
 	Name string      `json:"name"`
-	// Note says what was guessed, or differs from the manifest.
+	// Note describes the settings that were guessed, or that differ from the manifest.
 	Note string `json:"note,omitempty"`
 }
 
@@ -43,8 +43,9 @@ func MayBeStarting(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// StatedFirst moves the objects whose settings are guessed to the end, because another manifest may state them.
-func StatedFirst[T any](objects []T, guessed func(T) bool) []T {
-	return slices.Concat(slices.DeleteFunc(slices.Clone(objects), guessed),
-		slices.DeleteFunc(slices.Clone(objects), func(o T) bool { return !guessed(o) }))
+// StatedFirst moves the objects whose settings are guessed to the end, because another manifest may specify the real
+// settings of the same objects.
+func StatedFirst[T any](objects []T, isGuessed func(T) bool) []T {
+	return slices.Concat(slices.DeleteFunc(slices.Clone(objects), isGuessed),
+		slices.DeleteFunc(slices.Clone(objects), func(o T) bool { return !isGuessed(o) }))
 }

@@ -17,9 +17,9 @@ type Place struct{ Broker, Scope string }
 
 // PlaceOf returns the place of a topic.
 func PlaceOf(m topology.Manifest) Place {
-	const region = 3 // in arn:partition:service:region:account:name
-	if arn := strings.Split(m.WorkQueue.ARN, ":"); len(arn) > region {
-		return Place{m.Broker, arn[region]}
+	const regionField = 3 // in arn:partition:service:region:account:name
+	if arn := strings.Split(m.WorkQueue.ARN, ":"); len(arn) > regionField {
+		return Place{m.Broker, arn[regionField]}
 	}
 	return Place{m.Broker, m.VHost}
 }
@@ -34,11 +34,12 @@ type Name struct {
 type Discovered struct {
 	// Manifests cover every queue. See [topology.Discovery] for how they differ from those of Terraform.
 	Manifests []topology.Manifest
-	// Unlisted are queues without a known purpose. Only their names select them, and replays can return to them.
+	// Unlisted are queues without a known purpose. Lists omit them, but a user can select them by name, and a replay
+	// can return messages to them.
 	Unlisted []topology.Manifest
 	// Notes name the queues that could not be read, with the reasons.
 	Notes []string
-	// Where describes the place, for use in messages.
+	// Where describes the place, for use in output and errors.
 	Where string
 }
 
@@ -60,22 +61,28 @@ func (d Discovered) Topics(name Name) ([]topology.Manifest, error) {
 		return byQueue, nil
 	case len(byTopic) > 0:
 		return byTopic, nil
-	case d.unlisted(name.Text) != nil:
-		return d.unlisted(name.Text), nil
+	case d.findUnlisted(name.Text) != nil:
+		return d.findUnlisted(name.Text), nil
 	}
-	if at := slices.IndexFunc(d.Notes, func(note string) bool { return strings.HasPrefix(note, fmt.Sprintf("queue %q:", name.Text)) }); at >= 0 {
-		return nil, errors.New(d.Notes[at])
+	index := slices.IndexFunc(d.Notes, func(note string) bool {
+		return strings.HasPrefix(note, fmt.Sprintf("queue %q:", name.Text))
+	})
+	if index >= 0 {
+		return nil, errors.New(d.Notes[index])
 	}
 	fix := "check the name and the flags that select the broker, or run redeliver status to list the topics"
-	if near := d.near(name.Text); len(near) > 0 {
-		fix = "did you mean " + strings.Join(near, " or ") + "?"
+	if similarNames := d.similarNames(name.Text); len(similarNames) > 0 {
+		fix = "did you mean " + strings.Join(similarNames, " or ") + "?"
 	}
 	return nil, fmt.Errorf("%q is not a file, and not a queue or topic in %s: %s", name.Text, d.Where, fix)
 }
 
-func (d Discovered) unlisted(name string) []topology.Manifest {
-	if at := slices.IndexFunc(d.Unlisted, func(m topology.Manifest) bool { return m.WorkQueue.Name == name }); at >= 0 {
-		return d.Unlisted[at : at+1]
+func (d Discovered) findUnlisted(name string) []topology.Manifest {
+	index := slices.IndexFunc(d.Unlisted, func(m topology.Manifest) bool {
+		return m.WorkQueue.Name == name
+	})
+	if index >= 0 {
+		return d.Unlisted[index : index+1]
 	}
 	return nil
 }
@@ -87,26 +94,26 @@ func (d Discovered) unlisted(name string) []topology.Manifest {
 // an idle queue that has no related queues. Any other name selects only its topic's messages, in the topic's queue with
 // that role.
 func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role topology.Role) (topology.Manifest, error) {
-	hasQueues := func(m topology.Manifest) bool { return len(m.QueueNames()) > 1 }
-	if unlisted := d.unlisted(name); unlisted != nil && !slices.ContainsFunc(topics, hasQueues) {
+	hasSeveralQueues := func(m topology.Manifest) bool { return len(m.QueueNames()) > 1 }
+	if unlisted := d.findUnlisted(name); unlisted != nil && !slices.ContainsFunc(topics, hasSeveralQueues) {
 		topics = unlisted
 	}
 	m := topics[0]
 	for _, q := range QueuesOf(m) {
-		failed := q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
-		alone := q.Role == topology.RoleWork && len(m.QueueNames()) == 1 && !m.Discovery.InUse
-		if q.Name != name || !failed && !alone {
+		holdsFailures := q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
+		isStandalone := q.Role == topology.RoleWork && len(m.QueueNames()) == 1 && !m.Discovery.InUse
+		if q.Name != name || !holdsFailures && !isStandalone {
 			continue
 		}
-		whole := m.Alone(role, q.Manifest)
-		whole.Discovery.Topics = slices.Concat(d.Manifests, d.Unlisted)
+		queueManifest := m.Alone(role, q.Manifest)
+		queueManifest.Discovery.Topics = slices.Concat(d.Manifests, d.Unlisted)
 		switch {
-		case alone, m.Discovery.WholeQueue && len(m.Discovery.ByName) > 0:
-			whole.Discovery.ByName, whole.Discovery.InUse = []string{name}, m.Discovery.InUse
+		case isStandalone, m.Discovery.WholeQueue && len(m.Discovery.ByName) > 0:
+			queueManifest.Discovery.ByName, queueManifest.Discovery.InUse = []string{name}, m.Discovery.InUse
 		case len(topics) == 1:
-			whole.Topic = m.Topic
+			queueManifest.Topic = m.Topic
 		}
-		return whole, nil
+		return queueManifest, nil
 	}
 	if len(topics) > 1 {
 		return m, Invalidf("%q matches %d topics, such as %q and %q: name the %s itself, or a work queue", name, len(topics), m.WorkQueue.Name, topics[1].WorkQueue.Name, RoleName(role))
@@ -117,14 +124,14 @@ func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role to
 	return m, nil
 }
 
-// near returns up to three quoted names that resemble a name, the closest first.
-func (d Discovered) near(name string) []string {
+// similarNames returns up to three quoted names that resemble a name, the closest first.
+func (d Discovered) similarNames(name string) []string {
 	name = strings.ToLower(name)
 	distances := map[string]int{}
 	for _, m := range slices.Concat(d.Manifests, d.Unlisted) {
 		for _, other := range append(m.QueueNames(), m.Topic) {
 			lower := strings.ToLower(other)
-			if n := distance(name, lower); n <= min(3, len(name)/3) || len(name) > 2 && strings.Contains(lower, name) {
+			if n := editDistance(name, lower); n <= min(3, len(name)/3) || len(name) > 2 && strings.Contains(lower, name) {
 				distances[strconv.Quote(other)] = n
 			}
 		}
@@ -133,8 +140,8 @@ func (d Discovered) near(name string) []string {
 	return names[:min(3, len(names))]
 }
 
-// distance is the Levenshtein distance in bytes.
-func distance(a, b string) int {
+// editDistance is the Levenshtein distance in bytes.
+func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j

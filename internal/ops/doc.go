@@ -4,8 +4,8 @@
 //	topic.go    the interface that each broker implements, with its options and results
 //	status.go   the state of a topic's queues, and the problems that need attention
 //	urgency.go  the order of topics, worst first
-//	discover.go the topics of a vhost or region, and what a name selects among them
-//	origin.go   operations on a discovered queue: a replay returns each message to its origin
+//	discover.go the topics of a vhost or region, and their lookup by queue or topic name
+//	origin.go   operations on a discovered queue: a replay returns each message to the topic that it failed in
 //	message.go  a message that failed, and its JSON
 //	filter.go   message filters
 //	patch.go    the edit of a replayed body

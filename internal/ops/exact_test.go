@@ -146,7 +146,7 @@ func FuzzSearchAndMask(f *testing.F) {
 		if len(maskError(text)) > len(text) {
 			t.Errorf("the mask of %q is longer", text)
 		}
-		if folded(text) != "" && !selects(t, Filters{Search: text}, withBody(text)) && withBody(text).Decoded() == nil {
+		if foldText(text) != "" && !selects(t, Filters{Search: text}, withBody(text)) && withBody(text).Decoded() == nil {
 			t.Errorf("%q does not find itself", text)
 		}
 	})

@@ -23,18 +23,19 @@ func Export(ctx context.Context, t Topic, role topology.Role, o PeekOptions, to 
 		}
 		return nil
 	}
-	got, err := t.Peek(ctx, role, o)
+	result, err := t.Peek(ctx, role, o)
 	switch {
-	case err != nil && got.Scanned == 0:
-		return got, err
-	case err == nil && got.Missed > 0:
-		err = fmt.Errorf("%w: %s", ErrIncomplete, got.Coverage())
-	case err == nil && got.Consumers > 0:
+	case err != nil && result.Scanned == 0:
+		return result, err
+	case err == nil && result.Missed > 0:
+		err = fmt.Errorf("%w: %s", ErrIncomplete, result.Coverage())
+	case err == nil && result.Consumers > 0:
 		err = fmt.Errorf("%w: the queue has another consumer", ErrIncomplete)
-		got.Notes = append(got.Notes, "another consumer or scan may have had messages; export again when it has stopped.")
+		result.Notes = append(result.Notes,
+			"another consumer or scan may have had messages; export again when it has stopped.")
 	}
-	if failed := w.Close(err); err == nil && failed != nil {
-		err = fmt.Errorf("writing the last message: %w", failed)
+	if closeErr := w.Close(err); err == nil && closeErr != nil {
+		err = fmt.Errorf("writing the last message: %w", closeErr)
 	}
-	return got, err
+	return result, err
 }

@@ -33,17 +33,17 @@ func (e Exported) Take(msg *Message) bool {
 	return true
 }
 
-// Note describes the messages that were not taken, if there are any.
+// Note describes the exported messages that [Exported.Take] has not matched, if there are any.
 func (e Exported) Note() []string {
-	left := 0
+	unmatchedCount := 0
 	for _, n := range e {
-		left += n
+		unmatchedCount += n
 	}
-	if left == 0 {
+	if unmatchedCount == 0 {
 		return nil
 	}
-	return []string{MessageCount(left) + " of the file matched nothing: already removed, filtered out, edited, or from " +
-		"another queue."}
+	return []string{MessageCount(unmatchedCount) + " of the file matched nothing: already removed, filtered out, " +
+		"edited, or from another queue."}
 }
 
 // fingerprint hashes a record, except for the delivery counts and receive time that a scan changes.

@@ -17,12 +17,12 @@ type Failed[M any] struct {
 	// Message converts a stored message of that queue, and parses how it failed.
 	Message func(topology.ManifestQueue, M) Message
 	// Edited returns a copy of a stored message with another body, and with mark as its [topology.HeaderEdited].
-	Edited func(q topology.ManifestQueue, from M, body []byte, mark string) M
+	Edited func(q topology.ManifestQueue, stored M, body []byte, mark string) M
 	// Shown, if set, changes a message that a peek returns. Filters see it unchanged.
 	Shown func(Message) Message
 }
 
-// openQueue is a [Failed] with one of its queues.
+// openQueue is a [Failed] with its dead-letter or parked queue opened.
 type openQueue[M any] struct {
 	Failed[M]
 	transfer.Queue[M]
@@ -32,8 +32,8 @@ type openQueue[M any] struct {
 func (f Failed[M]) open(ctx context.Context, role topology.Role) (openQueue[M], error) {
 	q := openQueue[M]{Failed: f}
 	schemas, _ := ctx.Value(schemasKey{}).([]Schema)
-	q.Message = func(source topology.ManifestQueue, from M) Message {
-		msg := f.Message(source, from)
+	q.Message = func(source topology.ManifestQueue, stored M) Message {
+		msg := f.Message(source, stored)
 		msg.schemas = schemas
 		return msg
 	}
@@ -44,8 +44,8 @@ func (f Failed[M]) open(ctx context.Context, role topology.Role) (openQueue[M], 
 	return q, err
 }
 
-// own returns a filter for the topic's messages, or nil if messages of other topics are included.
-func (q openQueue[M]) own(otherTopics bool) func(M) bool {
+// topicFilter returns a filter for the topic's messages, or nil if messages of other topics are included.
+func (q openQueue[M]) topicFilter(otherTopics bool) func(M) bool {
 	if d := q.Manifest.Discovery; otherTopics || d != nil && d.WholeQueue {
 		return nil
 	}
@@ -68,13 +68,13 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	collect := out.Collect(o, stop)
-	chosen := transfer.Selection[M]{
-		Own: q.own(o.OtherTopics), Limit: o.Limit, Progress: o.Progress, DryRun: !discard, Discard: discard,
-		Counted: o.counted, Observer: o.observer,
+	selection := transfer.Selection[M]{
+		Own: q.topicFilter(o.OtherTopics), Limit: o.Limit, Progress: o.Progress, DryRun: !discard, Discard: discard,
+		Counted: o.isCounted, Observer: o.observer,
 	}
 	if !discard || o.Filter != nil {
-		chosen.Filter = func(from M) bool {
-			msg := q.Message(q.source, from)
+		selection.Filter = func(stored M) bool {
+			msg := q.Message(q.source, stored)
 			if o.Filter != nil && !o.Filter(&msg) {
 				return false
 			}
@@ -85,7 +85,7 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 			return true
 		}
 	}
-	r, err := q.Run(ctx, transfer.Target{OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss}, chosen)
+	r, err := q.Run(ctx, transfer.Target{OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss}, selection)
 	out.Found, out.Scanned, out.Others, out.Missed, out.Lost = r.Found, r.Scanned(), r.Others, r.Missed, r.Lost
 	out.Unacked, out.Consumers, out.Notes = r.Unacked, r.Consumers, r.Warnings
 	if r.Unacked != nil && (o.Limit == 0 || out.Matched < o.Limit) {
@@ -95,11 +95,12 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 		out.Notes = append(out.Notes, fmt.Sprintf("%s: %s.", out.Coverage(), r.Advice))
 	}
 	if discard {
-		if out.Matched = r.Moved; err == nil && len(r.Failures) > 0 {
+		out.Matched = r.Moved
+		if err == nil && len(r.Failures) > 0 {
 			err = fmt.Errorf("%s may not be deleted: %w", MessageCount(r.Failed+r.Doubtful), r.Failures[0].Err)
 		}
 	}
-	if err = cmp.Or(err, context.Cause(ctx)); err != nil { // the last message may have ended ctx
+	if err = cmp.Or(err, context.Cause(ctx)); err != nil { // the last callback may have cancelled ctx
 		return out, fmt.Errorf("scanning queue %q: %w", q.source.Name, err)
 	}
 	return out, nil
@@ -113,19 +114,19 @@ func (f Failed[M]) Move(ctx context.Context, role topology.Role, o MoveOptions) 
 	}
 	q, err := f.open(ctx, role)
 	if err == nil {
-		err = refuse(q.Abilities(), to)
+		err = checkTargetSupported(q.Abilities(), to)
 	}
 	if err != nil {
 		return NotMoved(), err
 	}
-	chosen := transfer.Selection[M]{
-		Own: q.own(o.OtherTopics), Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun, Progress: o.Progress,
+	selection := transfer.Selection[M]{
+		Own: q.topicFilter(o.OtherTopics), Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun, Progress: o.Progress,
 		Patch: q.patcher(o), Observer: o.Observer,
 	}
 	if o.Filter != nil {
-		chosen.Filter = func(from M) bool { return o.Filter(new(q.Message(q.source, from))) }
+		selection.Filter = func(stored M) bool { return o.Filter(new(q.Message(q.source, stored))) }
 	}
-	r, err := q.Run(ctx, to, chosen)
+	r, err := q.Run(ctx, to, selection)
 	if err != nil && r.Left < 0 && r.Scanned() == 0 {
 		return NotMoved(), err
 	}
@@ -136,16 +137,16 @@ func (f Failed[M]) Move(ctx context.Context, role topology.Role, o MoveOptions) 
 	return out, err
 }
 
-// refuse returns an error that names the flag if the broker does not support an option of the target.
-func refuse(can transfer.Abilities, to transfer.Target) error {
-	switch can.Lacks(to) {
+// checkTargetSupported returns an error that names the flag if the broker does not support an option of the target.
+func checkTargetSupported(abilities transfer.Abilities, to transfer.Target) error {
+	switch abilities.Lacks(to) {
 	case transfer.OptionExchange:
-		return Invalidf("--to-exchange %q: %s has no exchanges; name a queue with --to", to.Exchange, can.Broker)
+		return Invalidf("--to-exchange %q: %s has no exchanges; name a queue with --to", to.Exchange, abilities.Broker)
 	case transfer.OptionRoutingKey:
-		return Invalidf("--routing-key alone does not work on %s: name a queue with --to", can.Broker)
+		return Invalidf("--routing-key alone does not work on %s: name a queue with --to", abilities.Broker)
 	case transfer.OptionKeepCount:
 		return Invalidf("--keep-count does not work on %s: a replayed message is a new message with a new delivery count; "+
-			"remove the flag", can.Broker)
+			"remove the flag", abilities.Broker)
 	default:
 		return nil
 	}
@@ -157,9 +158,9 @@ func (f Failed[M]) Purge(ctx context.Context, role topology.Role, o PurgeOptions
 	if err != nil {
 		return Purged{}, err
 	}
-	unread := o.Confirm == nil && o.Filter == nil && o.Observer == nil && q.own(o.OtherTopics) == nil
-	if all, can := q.Queue.(transfer.Purger); can && unread {
-		r, err := all.Purge(ctx)
+	needsNoScan := o.Confirm == nil && o.Filter == nil && o.Observer == nil && q.topicFilter(o.OtherTopics) == nil
+	if purger, canPurge := q.Queue.(transfer.Purger); canPurge && needsNoScan {
+		r, err := purger.Purge(ctx)
 		out := Purged{Messages: r.Moved, Approximate: r.Approximate, Unacked: r.Unacked, Notes: r.Warnings}
 		if r.Unacked != nil {
 			out.Kept = *r.Unacked

@@ -7,9 +7,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// followRoutes completes a framework's failure headers from the discovered routes. It finds the queue that a recorded
-// route reaches, and decides whether a failure without a timestamp came after a reject.
-func (msg *Message) followRoutes(m topology.Manifest) {
+// inferOriginFromRoutes completes the failure details of a message that a framework such as Spring has republished. It
+// uses the discovered bindings to find the queue that the recorded exchange and routing key reach. If the message also
+// has an x-death header, it decides whether the framework's failure, which has no timestamp, is the later failure.
+func (msg *Message) inferOriginFromRoutes(m topology.Manifest) {
 	if m.Discovery == nil || m.Discovery.Router == nil {
 		return
 	}
@@ -18,14 +19,14 @@ func (msg *Message) followRoutes(m topology.Manifest) {
 		return
 	}
 	router, reason := m.Discovery.Router, cmp.Or(f.Error, f.Cause)
-	var sources []string // the message is in one of them
+	var sources []string // the dead-letter and parked queue; the message was read from one of them
 	for _, q := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 		if q != nil {
 			sources = append(sources, q.Name)
 		}
 	}
 	if msg.Reason != reason {
-		if !msg.blamesDeath() || slices.ContainsFunc(sources, func(source string) bool {
+		if !msg.hasXDeathReason() || slices.ContainsFunc(sources, func(source string) bool {
 			return router.MayDeadLetter(msg.Deaths[0].Queue, source)
 		}) {
 			return
@@ -45,8 +46,8 @@ func (msg *Message) followRoutes(m topology.Manifest) {
 	}
 }
 
-// blamesDeath reports whether the message's reason comes from the broker's x-death header, and the message has not been
-// moved since.
-func (msg *Message) blamesDeath() bool {
+// hasXDeathReason reports whether the message's reason comes from the broker's x-death header, and the message has not
+// been moved since.
+func (msg *Message) hasXDeathReason() bool {
 	return msg.Headers[topology.HeaderDeath] != nil && len(msg.Deaths) > 0 && msg.Reason == msg.Deaths[0].Reason
 }

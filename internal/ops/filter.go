@@ -28,22 +28,22 @@ type Filters struct {
 	// Groups are ids from a [Summary], and Keys are values of [Message.Key]. A message matches a list if it matches any entry.
 	Groups, Keys []string
 
-	// misfits counts the messages on which the expression failed, and misfit is the first such error.
-	misfits int
-	misfit  error
-	// named records that a message has matched Groups or Keys.
-	named bool
+	// evalErrorCount counts the messages on which the expression failed, and firstEvalErr is the first such error.
+	evalErrorCount int
+	firstEvalErr   error
+	// hasMatchedID records that a message has matched Groups or Keys.
+	hasMatchedID bool
 }
 
 // evaluationTimeout is how long an expression may take on one message. An evaluation cannot be interrupted, so after a
 // timeout it keeps running until the command exits.
 const evaluationTimeout = 3 * time.Second
 
-var errTooLong = errors.New("it took longer than " + evaluationTimeout.String())
+var errEvaluationTimeout = errors.New("it took longer than " + evaluationTimeout.String())
 
-// Filter returns the combined filter, or nil if no field is set. The filter calls end if the expression times out.
-func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filter, error) {
-	all, err := f.selections()
+// Filter returns the combined filter, or nil if no field is set. The filter calls abort if the expression times out.
+func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Filter, error) {
+	filters, err := f.idFilters()
 	if err != nil {
 		return nil, err
 	}
@@ -52,56 +52,56 @@ func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filt
 		if !ok || name == "" {
 			return nil, Invalidf("--filter %q: write NAME=VALUE", text)
 		}
-		all = append(all, func(msg *Message) bool {
-			have, there := msg.fields()[name]
-			return there && HeaderText(have) == value
+		filters = append(filters, func(msg *Message) bool {
+			actual, exists := msg.fields()[name]
+			return exists && HeaderText(actual) == value
 		})
 	}
 	if f.Reason != "" {
-		all = append(all, func(msg *Message) bool {
+		filters = append(filters, func(msg *Message) bool {
 			return strings.Contains(msg.Reason, f.Reason) || strings.Contains(msg.LastError, f.Reason)
 		})
 	}
 	if f.CorrelationID != "" {
-		all = append(all, func(msg *Message) bool { return msg.correlationID() == f.CorrelationID })
+		filters = append(filters, func(msg *Message) bool { return msg.correlationID() == f.CorrelationID })
 	}
 	if f.Search != "" {
-		found, err := search(f.Search)
+		searchFilter, err := newSearchFilter(f.Search)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, found)
+		filters = append(filters, searchFilter)
 	}
 	now := time.Now()
 	for _, limit := range []struct {
 		flag, text string
-		older      bool
+		wantsOlder bool
 	}{{"--older-than", f.OlderThan, true}, {"--newer-than", f.NewerThan, false}} {
 		if limit.text == "" {
 			continue
 		}
-		edge, err := parseMoment(limit.text, now)
+		cutoff, err := parseTimeOrAge(limit.text, now)
 		if err != nil {
 			return nil, Invalidf("%s: %w", limit.flag, err)
 		}
-		all = append(all, func(msg *Message) bool {
+		filters = append(filters, func(msg *Message) bool {
 			at := msg.FailedAt
-			return !at.IsZero() && at.Before(edge) == limit.older
+			return !at.IsZero() && at.Before(cutoff) == limit.wantsOlder
 		})
 	}
 	if f.Where != "" {
-		where, err := f.expression(ctx, end, now)
+		where, err := f.compileWhere(ctx, abort, now)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, where)
+		filters = append(filters, where)
 	}
-	if all == nil {
-		return nil, nil //nolint:nilnil // no filter wants every message
+	if filters == nil {
+		return nil, nil //nolint:nilnil // a nil filter selects every message
 	}
 	return func(msg *Message) bool {
-		for _, want := range all {
-			if !want(msg) {
+		for _, filter := range filters {
+			if !filter(msg) {
 				return false
 			}
 		}
@@ -109,8 +109,9 @@ func (f *Filters) Filter(ctx context.Context, end context.CancelCauseFunc) (Filt
 	}, nil
 }
 
-// parseMoment reads a time, or a duration before now. A time needs its zone, because logs and laptops often differ.
-func parseMoment(text string, now time.Time) (time.Time, error) {
+// parseTimeOrAge reads a time, or a duration before now. A time needs its zone, because server logs and the user's
+// machine often use different zones.
+func parseTimeOrAge(text string, now time.Time) (time.Time, error) {
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00"} {
 		if at, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil {
 			return at, nil
@@ -124,21 +125,21 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 	return now.Add(-d), err
 }
 
-// selections are the filters for Groups and Keys.
-func (f *Filters) selections() (all []Filter, err error) {
-	add := func(want Filter) {
-		all = append(all, func(msg *Message) bool {
-			has := want(msg)
-			f.named = f.named || has
-			return has
+// idFilters returns the filters for Groups and Keys.
+func (f *Filters) idFilters() (filters []Filter, err error) {
+	add := func(filter Filter) {
+		filters = append(filters, func(msg *Message) bool {
+			matches := filter(msg)
+			f.hasMatchedID = f.hasMatchedID || matches
+			return matches
 		})
 	}
 	if len(f.Groups) > 0 {
-		want, err := inGroups(f.Groups)
+		filter, err := inGroups(f.Groups)
 		if err != nil {
 			return nil, err
 		}
-		add(want)
+		add(filter)
 	}
 	keys := map[string]bool{}
 	for _, key := range f.Keys {
@@ -151,11 +152,11 @@ func (f *Filters) selections() (all []Filter, err error) {
 	if len(keys) > 0 {
 		add(func(msg *Message) bool { return keys[msg.Key()] })
 	}
-	return all, nil
+	return filters, nil
 }
 
-// scope holds the variables of an expression.
-type scope struct {
+// exprEnv holds the variables of an expression.
+type exprEnv struct {
 	Body        any            `expr:"body"`
 	Payload     any            `expr:"payload"`
 	Headers     map[string]any `expr:"headers"`
@@ -173,9 +174,9 @@ type scope struct {
 	Age         time.Duration  `expr:"age"`
 }
 
-func scopeOf(msg *Message, now time.Time) scope {
-	s := scope{
-		Headers: texts(msg.fields()), ID: msg.ID, Type: msg.Type, ContentType: msg.ContentType, Reason: msg.Reason,
+func newExprEnv(msg *Message, now time.Time) exprEnv {
+	s := exprEnv{
+		Headers: readableHeaders(msg.fields()), ID: msg.ID, Type: msg.Type, ContentType: msg.ContentType, Reason: msg.Reason,
 		Error: msg.LastError, Queue: msg.OriginalQueue, Exchange: msg.OriginalExchange, RoutingKey: msg.OriginalRoutingKey,
 		Attempts: msg.Attempts, Possible: msg.PossibleQueues, Correlation: msg.correlationID(),
 	}
@@ -186,10 +187,10 @@ func scopeOf(msg *Message, now time.Time) scope {
 	return s
 }
 
-// expression compiles Where into a filter. If evaluation fails on a message, for example on a field of a body that is
-// not an object, the message is skipped and counted in misfits.
-func (f *Filters) expression(ctx context.Context, end context.CancelCauseFunc, now time.Time) (Filter, error) {
-	program, err := expr.Compile(f.Where, append(exactFunctions(), expr.Env(scope{}), expr.AsBool())...)
+// compileWhere compiles Where into a filter. If evaluation fails on a message, for example on a field of a body that is
+// not an object, the message is skipped and counted in evalErrorCount.
+func (f *Filters) compileWhere(ctx context.Context, abort context.CancelCauseFunc, now time.Time) (Filter, error) {
+	program, err := expr.Compile(f.Where, append(exactFunctions(), expr.Env(exprEnv{}), expr.AsBool())...)
 	if err != nil {
 		return nil, Invalidf("--where %q: %w", f.Where, err)
 	}
@@ -198,24 +199,26 @@ func (f *Filters) expression(ctx context.Context, end context.CancelCauseFunc, n
 		if ctx.Err() != nil { // a timed-out evaluation may still be using the VM
 			return false
 		}
-		limited, cancel := context.WithTimeoutCause(ctx, evaluationTimeout, errTooLong)
+		evalCtx, cancel := context.WithTimeoutCause(ctx, evaluationTimeout, errEvaluationTimeout)
 		defer cancel()
-		of := scopeOf(msg, now)
-		value, err := Await(limited, func() (any, error) { return machine.Run(program, of) })
+		env := newExprEnv(msg, now)
+		value, err := Await(evalCtx, func() (any, error) { return machine.Run(program, env) })
 		switch {
-		case errors.Is(err, errTooLong):
-			end(fmt.Errorf("--where %q cannot be evaluated on message %q: %w; the message stays in the queue", f.Where, msg.ID, err))
+		case errors.Is(err, errEvaluationTimeout):
+			abort(fmt.Errorf("--where %q cannot be evaluated on message %q: %w; the message stays in the queue",
+				f.Where, msg.ID, err))
 			return false
 		case ctx.Err() != nil:
 			return false
 		case err != nil:
-			if f.misfits++; f.misfit == nil {
-				f.misfit = err
+			f.evalErrorCount++
+			if f.firstEvalErr == nil {
+				f.firstEvalErr = err
 			}
 			return false
 		}
-		yes, isBool := value.(bool)
-		return isBool && yes
+		matches, isBool := value.(bool)
+		return isBool && matches
 	}, nil
 }
 
@@ -226,14 +229,15 @@ type MisfitView struct {
 	Error  string `json:"where_error,omitempty"`
 }
 
-// Misfits is empty if the expression could be evaluated on every message.
+// Misfits summarizes the evaluation errors of Where. The result is empty if the expression could be evaluated on every
+// message.
 func (f *Filters) Misfits() MisfitView {
-	if f.misfits == 0 {
+	if f.evalErrorCount == 0 {
 		return MisfitView{}
 	}
-	reason, _, _ := strings.Cut(f.misfit.Error(), "\n")
-	return MisfitView{f.misfits, reason}
+	reason, _, _ := strings.Cut(f.firstEvalErr.Error(), "\n")
+	return MisfitView{f.evalErrorCount, reason}
 }
 
 // NamesNothing reports whether Groups or Keys were given and matched no message so far. An id may be mistyped.
-func (f *Filters) NamesNothing() bool { return len(f.Groups)+len(f.Keys) > 0 && !f.named }
+func (f *Filters) NamesNothing() bool { return len(f.Groups)+len(f.Keys) > 0 && !f.hasMatchedID }

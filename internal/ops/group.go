@@ -14,8 +14,8 @@ import (
 const (
 	// groupHashLength is the number of hexadecimal digits that start a group's id.
 	groupHashLength = 12
-	// groupText is how many bytes of each text count towards a group.
-	groupText = 255
+	// maxGroupTextBytes is how many bytes of each text count towards a group.
+	maxGroupTextBytes = 255
 )
 
 // The fields that [Summarize] can group by. ByHeader is followed by the header's name, and ByBody by a path.
@@ -34,7 +34,7 @@ type Group struct {
 	// ID is a hash of the grouping fields. If they are not the default fields, a colon and their names follow, so that
 	// the id alone selects the group.
 	ID string `json:"id"`
-	// Cause is the consumer's rule or the broker's reason.
+	// Cause is the consumer's rule that gave up on the message, or the broker's dead-letter reason.
 	Cause string `json:"cause"`
 	// Error is the first line of the error, with # in place of names, ids and numbers.
 	// Example is that line of the first message.
@@ -55,7 +55,7 @@ type Group struct {
 	Last  *time.Time `json:"last,omitempty"`
 }
 
-// grouping is a sorted set of fields.
+// grouping is the sorted set of fields by which messages are grouped.
 type grouping struct {
 	fields []string
 	// suffix ends the id of each group. It needs no quoting in a shell.
@@ -64,24 +64,25 @@ type grouping struct {
 
 var defaultGrouping = grouping{fields: []string{ByCause, ByError, ByKey, ByQueue}}
 
-// namedField matches a header, or a path through the objects of a body.
-var namedField = regexp.MustCompile(`(?s)^(header:.+|body(\.[^.\[]+)+)$`)
+// headerOrBodyField matches a header, or a path through the objects of a body.
+var headerOrBodyField = regexp.MustCompile(`(?s)^(header:.+|body(\.[^.\[]+)+)$`)
 
 // newGrouping validates the fields. Their order does not matter, and an empty list selects the default fields.
 func newGrouping(by []string) (grouping, error) {
 	var fields, escaped []string
 	for _, field := range by {
-		if field == "reason" { // the name of the filter
+		if field == "reason" { // an alias, because the filter flag is --reason
 			field = ByCause
 		}
-		if !namedField.MatchString(field) && field != ByType && !slices.Contains(defaultGrouping.fields, field) {
+		if !headerOrBodyField.MatchString(field) && field != ByType && !slices.Contains(defaultGrouping.fields, field) {
 			return grouping{}, Invalidf("cannot group by %.60q: use cause, error, queue, key, type, header:NAME or "+
 				"body.FIELD", field)
 		}
 		fields = append(fields, field)
 	}
 	slices.Sort(fields)
-	if fields = slices.Compact(fields); len(fields) == 0 || slices.Equal(fields, defaultGrouping.fields) {
+	fields = slices.Compact(fields)
+	if len(fields) == 0 || slices.Equal(fields, defaultGrouping.fields) {
 		return defaultGrouping, nil
 	}
 	for _, field := range fields {
@@ -92,9 +93,9 @@ func newGrouping(by []string) (grouping, error) {
 
 // groupingOf returns the grouping that made an id.
 func groupingOf(id string) (by grouping, ok bool) {
-	hash, list, listed := strings.Cut(id, ":")
+	hash, list, hasFields := strings.Cut(id, ":")
 	var fields []string
-	if listed {
+	if hasFields {
 		for escaped := range strings.SplitSeq(list, ",") {
 			field, _ := url.QueryUnescape(escaped) // newGrouping refuses an empty field
 			fields = append(fields, field)
@@ -108,46 +109,48 @@ func isHex(text string, length int) bool {
 	return len(text) == length && strings.Trim(text, "0123456789abcdef") == ""
 }
 
-// of returns the group that a message belongs to, with a count of zero.
-func (by grouping) of(msg *Message) Group {
+// groupOf returns the group that a message belongs to, with a count of zero.
+func (by grouping) groupOf(msg *Message) Group {
 	var g Group
-	var more []string // values that are hashed without truncation
+	var extraValues []string // values that are hashed without truncation
 	for _, field := range by.fields {
 		switch field {
 		case ByCause:
-			if g.Cause = clip(msg.Cause, groupText); g.Cause == "" && msg.Reason != msg.LastError {
-				g.Cause = clip(msg.Reason, groupText)
+			g.Cause = truncate(msg.Cause, maxGroupTextBytes)
+			if g.Cause == "" && msg.Reason != msg.LastError {
+				g.Cause = truncate(msg.Reason, maxGroupTextBytes)
 			}
 		case ByError:
 			line, _, _ := strings.Cut(strings.TrimSpace(msg.LastError), "\n")
-			line = strings.TrimSpace(clip(line, 4*groupText))
-			g.Error, g.Example = clip(maskError(line), groupText), clip(line, groupText)
+			line = strings.TrimSpace(truncate(line, 4*maxGroupTextBytes))
+			g.Error, g.Example = truncate(maskError(line), maxGroupTextBytes), truncate(line, maxGroupTextBytes)
 		case ByQueue:
-			g.Source = clip(msg.OriginalQueue, groupText)
+			g.Source = truncate(msg.OriginalQueue, maxGroupTextBytes)
 		case ByKey:
-			if g.RoutingKey = routingKeyOf(msg); g.RoutingKey != msg.OriginalQueue { // do not mask a queue's name
+			g.RoutingKey = routingKeyOf(msg)
+			if g.RoutingKey != msg.OriginalQueue { // do not mask a queue's name
 				g.RoutingKey = maskKey(g.RoutingKey)
 			}
 		case ByType:
-			g.Type, more = clip(msg.Type, groupText), append(more, msg.Type)
+			g.Type, extraValues = truncate(msg.Type, maxGroupTextBytes), append(extraValues, msg.Type)
 		default:
 			name, isHeader := strings.CutPrefix(field, ByHeader)
-			value, has := msg.fields()[name]
+			value, exists := msg.fields()[name]
 			values := &g.Headers
 			if !isHeader {
 				value = bodyValue(msg, strings.TrimPrefix(field, ByBody))
-				values, has = &g.Body, value != nil
+				values, exists = &g.Body, value != nil
 			}
-			if has {
+			if exists {
 				if *values == nil {
 					*values = map[string]string{}
 				}
 				text := HeaderText(value)
-				(*values)[name], more = clip(text, groupText), append(more, name, text)
+				(*values)[name], extraValues = truncate(text, maxGroupTextBytes), append(extraValues, name, text)
 			}
 		}
 	}
-	g.ID = g.hash(more...) + by.suffix
+	g.ID = g.hash(extraValues...) + by.suffix
 	return g
 }
 
@@ -155,30 +158,31 @@ func routingKeyOf(msg *Message) string {
 	if msg.Group != "" { // a message group identifies an entity, not a route
 		return ""
 	}
-	return clip(msg.OriginalRoutingKey, groupText)
+	return truncate(msg.OriginalRoutingKey, maxGroupTextBytes)
 }
 
-func (g Group) hash(more ...string) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%+q", append([]string{g.Cause, g.Error, g.Source, g.RoutingKey}, more...)))
+func (g Group) hash(extraValues ...string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%+q",
+		append([]string{g.Cause, g.Error, g.Source, g.RoutingKey}, extraValues...)))
 	return hex.EncodeToString(sum[:groupHashLength/2])
 }
 
 // inGroups selects the messages of these groups.
 func inGroups(ids []string) (Filter, error) {
-	wanted, groupings := map[string]bool{}, map[string]grouping{}
+	wantedIDs, groupings := map[string]bool{}, map[string]grouping{}
 	for _, id := range ids {
 		by, ok := groupingOf(id)
 		if !ok {
 			return nil, Invalidf("--group %.60q is not valid: copy the whole id that summary prints, which starts with "+
 				"%d hexadecimal digits", id, groupHashLength)
 		}
-		wanted[id], groupings[by.suffix] = true, by
+		wantedIDs[id], groupings[by.suffix] = true, by
 	}
 	return func(msg *Message) bool {
 		for _, by := range groupings {
-			g := by.of(msg)
+			g := by.groupOf(msg)
 			g.RoutingKey = routingKeyOf(msg) // earlier versions printed ids of unmasked keys
-			if wanted[g.ID] || by.suffix == "" && wanted[g.hash()] {
+			if wantedIDs[g.ID] || by.suffix == "" && wantedIDs[g.hash()] {
 				return true
 			}
 		}
@@ -186,8 +190,8 @@ func inGroups(ids []string) (Filter, error) {
 	}, nil
 }
 
-// clip copies the first n bytes of a text, so that the rest can be freed.
-func clip(text string, n int) string {
+// truncate copies the first n bytes of a text, so that the rest can be freed.
+func truncate(text string, n int) string {
 	return strings.Clone(strings.ToValidUTF8(text[:min(n, len(text))], "\ufffd"))
 }
 
@@ -196,7 +200,8 @@ func (g *Group) add(msg *Message) {
 	g.Count++
 	at := timeOrNil(msg.FailedAt)
 	if at == nil {
-		if at = timeOrNil(msg.Timestamp); at == nil {
+		at = timeOrNil(msg.Timestamp)
+		if at == nil {
 			return
 		}
 	}

@@ -37,7 +37,7 @@ func TestReleasedGroupIDs(t *testing.T) {
 	t.Parallel()
 	const line = "order 1041 not found"
 	msg := &Message{DeadMessage: redeliver.DeadMessage{Reason: line, LastError: line, OriginalRoutingKey: "order.paid"}}
-	if id := defaultGrouping.of(msg).ID; id != "8c526c4a9bc1" {
+	if id := defaultGrouping.groupOf(msg).ID; id != "8c526c4a9bc1" {
 		t.Errorf("the id has changed to %s", id)
 	}
 	unmasked := Filters{Groups: []string{Group{Error: "order # not found", RoutingKey: "order.7"}.hash()}}
@@ -81,14 +81,14 @@ func TestGroupIDsSelectTheirMessages(t *testing.T) {
 		}
 		ids := map[string]bool{}
 		for _, msg := range all {
-			ids[by.of(msg).ID] = true
+			ids[by.groupOf(msg).ID] = true
 		}
 		if len(ids) != tt.groups {
 			t.Errorf("by %q: %d groups, want %d", tt.by, len(ids), tt.groups)
 		}
 		for id := range ids {
 			for i, msg := range all {
-				if selects(t, Filters{Groups: []string{id}}, msg) != (by.of(msg).ID == id) || !shellWord.MatchString(id) {
+				if selects(t, Filters{Groups: []string{id}}, msg) != (by.groupOf(msg).ID == id) || !shellWord.MatchString(id) {
 					t.Fatalf("id %s is wrong about message %d", id, i)
 				}
 			}

@@ -13,7 +13,8 @@ const DecodedLimit = 1 << 20
 
 // Decoded is the content of a compressed or binary body.
 type Decoded struct {
-	// Encoding is "gzip", or "gzip+base64", which is common on brokers that carry only text. A [Schema] names its own.
+	// Encoding is "gzip", or "gzip+base64", which is common on brokers that carry only text. A [Schema] sets its own
+	// encoding name.
 	Encoding string
 	Body     []byte
 	// Cut says that the content is longer than [DecodedLimit].
@@ -36,7 +37,8 @@ func Decode(body []byte) *Decoded {
 	if d.Body, err = io.ReadAll(io.LimitReader(content, DecodedLimit+1)); err != nil {
 		return nil
 	}
-	if d.Cut = len(d.Body) > DecodedLimit; d.Cut {
+	d.Cut = len(d.Body) > DecodedLimit
+	if d.Cut {
 		end := DecodedLimit
 		for end > DecodedLimit-utf8.UTFMax && !utf8.RuneStart(d.Body[end]) {
 			end--

@@ -51,7 +51,8 @@ type LossCounter interface {
 	Losses(ctx context.Context, published int) (lost int, notes []string)
 }
 
-// CheckOrigin refuses to replay a message to a topic's work queue if it failed in another topic's. origin may be "".
+// CheckOrigin refuses to replay a message to a topic's work queue if it failed in another topic. origin is the queue in
+// which it failed, or "" if that is unknown.
 func (to ImportTarget) CheckOrigin(m topology.Manifest, origin string) error {
 	if !to.Replay || to.Queue != "" || origin == "" || m.Owns(origin) {
 		return nil
@@ -85,15 +86,17 @@ type Imported struct {
 	Notes      []string `json:"notes"`
 }
 
-// Import validates all of from, calls again to read the same input once more, and publishes it.
-func Import(ctx context.Context, to Importer, from io.Reader, again func() (io.Reader, error), o ImportOptions) (Imported, error) {
-	run := importRun{to: to, o: o, Imported: Imported{Notes: []string{}}}
+// Import validates the whole input, calls reopen to read the same input once more, and publishes it.
+func Import(
+	ctx context.Context, importer Importer, from io.Reader, reopen func() (io.Reader, error), o ImportOptions,
+) (Imported, error) {
+	run := importRun{importer: importer, options: o, Imported: Imported{Notes: []string{}}}
 	err := run.validate(ctx, from)
 	if err == nil && run.Found > 0 {
-		err = to.Guard(ctx, run.Found)
+		err = importer.Guard(ctx, run.Found)
 	}
 	if err == nil && !o.DryRun {
-		from, err = again()
+		from, err = reopen()
 	}
 	if err == nil && !o.DryRun && o.Start != nil {
 		err = o.Start()
@@ -104,7 +107,7 @@ func Import(ctx context.Context, to Importer, from io.Reader, again func() (io.R
 	if err = run.publish(ctx, from); err == nil {
 		run.ResumeLine = 0
 	}
-	if counter, counts := to.(LossCounter); counts {
+	if counter, countsLosses := importer.(LossCounter); countsLosses {
 		lost, notes := counter.Losses(context.WithoutCancel(ctx), run.Published)
 		run.Lost, run.Notes = lost, append(run.Notes, notes...)
 	}
@@ -113,28 +116,28 @@ func Import(ctx context.Context, to Importer, from io.Reader, again func() (io.R
 
 type importRun struct {
 	Imported
-	to Importer
-	o  ImportOptions
+	importer Importer
+	options  ImportOptions
 	// batch is the records that wait to be published, with their line numbers and the size of their bodies.
-	batch []*jsonl.Record
-	lines []int
-	bytes int
+	batch      []*jsonl.Record
+	lines      []int
+	batchBytes int
 }
 
-// read calls each with the checked records from FromLine on.
-func (i *importRun) read(ctx context.Context, from io.Reader, each func(line int, r *jsonl.Record) error) error {
+// read calls visit with each checked record from FromLine on.
+func (i *importRun) read(ctx context.Context, from io.Reader, visit func(line int, r *jsonl.Record) error) error {
 	return jsonl.Read(from, func(line int, r *jsonl.Record) error {
-		note, err := i.to.Check(r)
+		note, err := i.importer.Check(r)
 		if err != nil {
 			return fmt.Errorf("line %d: %w", line, err)
 		}
-		if err := context.Cause(ctx); err != nil || line < i.o.FromLine {
+		if err := context.Cause(ctx); err != nil || line < i.options.FromLine {
 			return err
 		}
 		if note != "" && !slices.Contains(i.Notes, note) {
 			i.Notes = append(i.Notes, note)
 		}
-		return each(line, r)
+		return visit(line, r)
 	})
 }
 
@@ -143,17 +146,18 @@ func (i *importRun) validate(ctx context.Context, from io.Reader) error {
 		i.Found++
 		return nil
 	})
-	if err == nil && i.Found == 0 && i.o.FromLine > 1 {
-		return Invalidf("--from-line %d is after the last message: use the line that the interrupted import printed", i.o.FromLine)
+	if err == nil && i.Found == 0 && i.options.FromLine > 1 {
+		return Invalidf("--from-line %d is after the last message: use the line that the interrupted import printed",
+			i.options.FromLine)
 	}
 	return err
 }
 
 func (i *importRun) publish(ctx context.Context, from io.Reader) error {
-	i.ResumeLine = max(1, i.o.FromLine)
+	i.ResumeLine = max(1, i.options.FromLine)
 	err := i.read(ctx, from, func(line int, r *jsonl.Record) error {
-		i.batch, i.lines, i.bytes = append(i.batch, r), append(i.lines, line), i.bytes+len(r.Body)
-		if len(i.batch) < ImportBatch && i.bytes < importBatchBytes {
+		i.batch, i.lines, i.batchBytes = append(i.batch, r), append(i.lines, line), i.batchBytes+len(r.Body)
+		if len(i.batch) < ImportBatch && i.batchBytes < importBatchBytes {
 			return nil
 		}
 		return i.flush(ctx)
@@ -169,32 +173,32 @@ func (i *importRun) publish(ctx context.Context, from io.Reader) error {
 
 // flush publishes the batch. An interruption does not stop it, so that ResumeLine is exact.
 func (i *importRun) flush(ctx context.Context) error {
-	if err := i.to.Guard(ctx, len(i.batch)); err != nil { // other publishers may have filled the target
+	if err := i.importer.Guard(ctx, len(i.batch)); err != nil { // other publishers may have filled the target
 		return cmp.Or(context.Cause(ctx), err)
 	}
-	var failed error
-	for n, err := range i.to.Publish(context.WithoutCancel(ctx), i.batch) {
+	var firstErr error
+	for n, err := range i.importer.Publish(context.WithoutCancel(ctx), i.batch) {
 		result := transfer.Unconfirmed
 		if err == nil {
 			i.Published++
 			result = transfer.Done
-		} else if failed == nil {
-			failed, i.ResumeLine = fmt.Errorf("line %d: %w", i.lines[n], err), i.lines[n]
+		} else if firstErr == nil {
+			firstErr, i.ResumeLine = fmt.Errorf("line %d: %w", i.lines[n], err), i.lines[n]
 		}
-		if failed != nil {
+		if firstErr != nil {
 			i.Duplicates++
 		}
-		if i.o.Observer != nil {
-			i.o.Observer(i.to.ID(i.batch[n]), result)
+		if i.options.Observer != nil {
+			i.options.Observer(i.importer.ID(i.batch[n]), result)
 		}
 	}
-	if failed != nil {
-		return failed
+	if firstErr != nil {
+		return firstErr
 	}
 	i.ResumeLine = i.lines[len(i.lines)-1] + 1
-	i.batch, i.lines, i.bytes = nil, nil, 0
-	if i.o.Progress != nil {
-		i.o.Progress(transfer.Report{Found: i.Found, Moved: i.Published})
+	i.batch, i.lines, i.batchBytes = nil, nil, 0
+	if i.options.Progress != nil {
+		i.options.Progress(transfer.Report{Found: i.Found, Moved: i.Published})
 	}
 	return nil
 }

@@ -15,7 +15,8 @@ const byteOrderMark = "\ufeff"
 
 // decodeJSON decodes JSON without rounding an integer.
 func decodeJSON(text []byte) (value any, err error) {
-	if text = bytes.TrimPrefix(text, []byte(byteOrderMark)); !json.Valid(text) {
+	text = bytes.TrimPrefix(text, []byte(byteOrderMark))
+	if !json.Valid(text) {
 		return nil, errors.New("the text is not JSON")
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))

@@ -7,47 +7,52 @@ import (
 	"strings"
 )
 
-// A group's id depends on one message only, so these rules judge each word by its neighbours. In doubt they keep two
-// errors apart, because a wrong merge replays the wrong messages.
+// The patterns in this file mask the variable parts of an error, so that a summary can group similar errors. A group's
+// id must be computable from a single message, so the patterns classify each word by its neighbours and never compare
+// errors. An ambiguous word stays unmasked, because merging different errors would replay the wrong messages.
 const (
-	// named matches the nouns that usually precede a name, as in "customer Smith".
-	named = `(?:customer|client|user|username|tenant|account|merchant|seller|buyer|supplier|vendor|recipient|sender|` +
-		`member|employee|patient|guest|driver|owner|contact|company|organi[sz]ation|partner|shop|store|product|` +
+	// entityNoun matches the nouns that usually precede a name, as in "customer Smith".
+	entityNoun = `(?:customer|client|user|username|tenant|account|merchant|seller|buyer|supplier|vendor|recipient|` +
+		`sender|member|employee|patient|guest|driver|owner|contact|company|organi[sz]ation|partner|shop|store|product|` +
 		`item|sku|order|invoice|coupon|city|file|name|named|id)`
-	properName = `(?:\p{Lu}['’])?(?:\p{Lu}\p{Ll}|\p{Lo})[\p{L}\p{M}'’-]*`
-	predicate  = ` (?:not found|is|has|does|was|already|cannot)\b`
+	properName    = `(?:\p{Lu}['’])?(?:\p{Lu}\p{Ll}|\p{Lo})[\p{L}\p{M}'’-]*`
+	verbAfterName = ` (?:not found|is|has|does|was|already|cannot)\b`
 )
 
 var (
-	// variables are UUIDs, email addresses, words with a digit, and long hexadecimal words.
-	variables = regexp.MustCompile(`(?i)` + uuidPattern + `|[\w.+-]+@` + hostPattern + `|[a-z]*\d[a-z\d]*|\b[a-f]{8,}\b`)
-	// compounds matches signed numbers, decimals, addresses and times whose digits are already masked.
-	compounds = regexp.MustCompile(`(\B-)?#([-+.,:/]#)*`)
+	// variableWords matches UUIDs, email addresses, words with a digit, and long hexadecimal words.
+	variableWords = regexp.MustCompile(`(?i)` + uuidPattern + `|[\w.+-]+@` + hostPattern +
+		`|[a-z]*\d[a-z\d]*|\b[a-f]{8,}\b`)
+	// maskedCompounds matches signed numbers, decimals, addresses and times whose digits are already masked.
+	maskedCompounds = regexp.MustCompile(`(\B-)?#([-+.,:/]#)*`)
 
-	// names matches a name in its context. The only capture group that takes part in a match holds the name.
-	names = regexp.MustCompile(strings.Join([]string{
-		`\b(?i:` + named + `)[ :=]+(?:"([^"]+)"|'([^']+)')`,
-		`\b(?i:` + named + `)=([^\s,;)]+)`,
-		`\b(?i:` + named + `) (` + properName + `(?: ` + properName + `)*|\p{Ll}[\p{L}_.-]*)` + predicate,
-		`\b` + named + ` (` + properName + `(?: (?:(?:van|von|de|der|da) )*` + properName + `)*)`,
-		`\b(?:for|[uU]nknown|such) ` + named + ` (\p{L}[\p{L}_.-]*)(?:$|[:,;])`,
+	// nameInContext matches a name in its context. The only capture group that takes part in a match holds the name.
+	nameInContext = regexp.MustCompile(strings.Join([]string{
+		`\b(?i:` + entityNoun + `)[ :=]+(?:"([^"]+)"|'([^']+)')`,
+		`\b(?i:` + entityNoun + `)=([^\s,;)]+)`,
+		`\b(?i:` + entityNoun + `) (` + properName + `(?: ` + properName + `)*|\p{Ll}[\p{L}_.-]*)` + verbAfterName,
+		`\b` + entityNoun + ` (` + properName + `(?: (?:(?:van|von|de|der|da) )*` + properName + `)*)`,
+		`\b(?:for|[uU]nknown|such) ` + entityNoun + ` (\p{L}[\p{L}_.-]*)(?:$|[:,;])`,
 		`\b[a-z]{2,4}_([a-z]*[A-Z]{2,}[a-z][A-Za-z]{5,})\b`,
 	}, "|"))
-	// notNames matches words that follow a noun of named but describe an attribute or a state, as in "customer
+	// attributeWords matches words that follow an entityNoun but describe an attribute or a state, as in "customer
 	// address".
-	notNames = regexp.MustCompile(`(?i)^(` + named + `|not|no|is|has|does|was|address|e-?mail|phone|card|balance|status|` +
+	attributeWords = regexp.MustCompile(`(?i)^(` + entityNoun +
+		`|not|no|is|has|does|was|address|e-?mail|phone|card|balance|status|` +
 		`state|type|number|total|amount|price|quantity|currency|country|date|profile|record|data|token|key|secret|` +
 		`password|session|role|limit|quota|size|format|service|api|database|error|timeout|pending|` +
 		`(?-i:[a-z]{3,}(ed|tion|ment)|[A-Z][a-z]{4,}[^m]ed))\b`)
 
+	// The before patterns match the text that precedes a number. They identify the number as an error code, another
+	// kind of code, a status code or a plain value.
 	beforeCode = regexp.MustCompile(`(?i)(status|code|error|\berr|errno|sqlstate|\brc|signal)["']?[ :=(\["'#_-]{1,4}$|` +
 		`\b(?-i:ORA-|PLS-)$`)
 	beforeOtherCode = regexp.MustCompile(`(?i)(zip|post|postal|bar|coupon|promo|discount|voucher|tracking|area|` +
-		`verification|` + named + `)[ _-]?code\W*$`)
+		`verification|` + entityNoun + `)[ _-]?code\W*$`)
 	beforeStatus = regexp.MustCompile(`(?i)(^|[:,>] |[(\[]|\b(https?(/[\d.]+)?|smtp|returned|returns|answered|responded|` +
 		`replied|response|said|got|received|with|failed|was|api|upstream|server)[ =_-]+(an? )?)$`)
-	beforeValue = regexp.MustCompile(`(?i)(\b` + named + `|_id|amount|total|size|count|line|found|exist)\W*$`)
-	// afterQuantity is a unit, a plural, or the rest of a longer number.
+	beforeValue = regexp.MustCompile(`(?i)(\b` + entityNoun + `|_id|amount|total|size|count|line|found|exist)\W*$`)
+	// afterQuantity matches the text that follows a quantity: a unit, a plural, or the rest of a longer number.
 	afterQuantity = regexp.MustCompile(`^([-.,:/]\d| ([a-z]*[^\Wsiua]s|[KM]i?B|EUR|USD|GBP)\b)`)
 	codeWord      = regexp.MustCompile(`^(E|ERR|HTTP|SQL|PGRST|AADSTS)\d{2,6}$`)
 	statusWord    = regexp.MustCompile(`^[345]\d\d$`)
@@ -55,40 +60,40 @@ var (
 
 // maskError replaces the names, ids and numbers in an error. It keeps status codes and error codes.
 func maskError(line string) string {
-	line = mask(line, variables, isCode)
-	line = mask(line, names, func(before, name, _ string) bool {
-		return strings.HasSuffix(before, " ") && notNames.MatchString(name) || strings.Contains(name, "#")
+	line = mask(line, variableWords, isCode)
+	line = mask(line, nameInContext, func(before, name, _ string) bool {
+		return strings.HasSuffix(before, " ") && attributeWords.MatchString(name) || strings.Contains(name, "#")
 	})
-	return compounds.ReplaceAllString(line, "#")
+	return maskedCompounds.ReplaceAllString(line, "#")
 }
 
-// mask writes # for each match that is not kept. In a match of [names], it replaces only the name.
+// mask writes # for each match that is not kept. In a match of [nameInContext], it replaces only the name.
 func mask(line string, pattern *regexp.Regexp, keep func(before, word, after string) bool) string {
 	var out strings.Builder
-	done := 0
+	copiedUpTo := 0
 	for _, match := range pattern.FindAllStringSubmatchIndex(line, -1) {
 		from, to := match[0], match[1]
-		for i := 2; pattern == names && i < len(match); i += 2 {
+		for i := 2; pattern == nameInContext && i < len(match); i += 2 {
 			if match[i] >= 0 {
 				from, to = match[i], match[i+1]
 			}
 		}
-		const context = 32
-		if !keep(line[max(0, from-context):from], line[from:to], line[to:]) {
-			out.WriteString(line[done:from] + "#")
-			done = to
+		const contextBytes = 32
+		if !keep(line[max(0, from-contextBytes):from], line[from:to], line[to:]) {
+			out.WriteString(line[copiedUpTo:from] + "#")
+			copiedUpTo = to
 		}
 	}
-	return out.String() + line[done:]
+	return out.String() + line[copiedUpTo:]
 }
 
 // isCode reports whether a word with a digit is a status code or an error code.
 func isCode(before, word, after string) bool {
-	const longest = 6
+	const maxCodeLength = 6
 	switch {
 	case codeWord.MatchString(word):
 		return !beforeValue.MatchString(before)
-	case len(word) > longest || afterQuantity.MatchString(after):
+	case len(word) > maxCodeLength || afterQuantity.MatchString(after):
 		return false
 	case beforeCode.MatchString(before):
 		return !beforeOtherCode.MatchString(before)

@@ -27,7 +27,7 @@ type Message struct {
 	Group string
 	// PossibleQueues are the queues that it may have failed in, if it records only a route that reaches several.
 	PossibleQueues []string
-	// BodyField names the field that is shown as the body, if that choice is a guess.
+	// BodyField names the field of a Redis stream entry that is shown as the body, if that choice is a guess.
 	BodyField string
 	// Record returns the message as it is exported.
 	Record func() jsonl.Record
@@ -69,7 +69,7 @@ func (msg *Message) Key() string {
 func NewMessage(m topology.Manifest, dead redeliver.DeadMessage) Message {
 	dead.Topic = m.Topic
 	msg := Message{DeadMessage: dead}
-	msg.followRoutes(m)
+	msg.inferOriginFromRoutes(m)
 	if msg.FailedAt.IsZero() {
 		msg.FailedAt = msg.FirstSeen
 	}
@@ -120,12 +120,13 @@ type BodyView struct {
 	BodyTruncated bool            `json:"body_truncated,omitempty"`
 }
 
-// representable reports whether JSON can encode a time. A timestamp in milliseconds, read as seconds, is around the
+// isJSONTime reports whether JSON can encode a time. A timestamp in milliseconds, read as seconds, is around the
 // year 58,000.
-func representable(t time.Time) bool { return t.Year() >= 0 && t.Year() <= 9999 }
+func isJSONTime(t time.Time) bool { return t.Year() >= 0 && t.Year() <= 9999 }
 
 func timeOrNil(t time.Time) *time.Time {
-	if t = t.UTC(); t.IsZero() || !representable(t) {
+	t = t.UTC()
+	if t.IsZero() || !isJSONTime(t) {
 		return nil
 	}
 	return &t
@@ -138,7 +139,7 @@ func NewMessageView(msg *Message, full bool) MessageView {
 		OriginalExchange: msg.OriginalExchange, OriginalRoutingKey: msg.OriginalRoutingKey, Group: msg.Group,
 		SetAsideAt: timeOrNil(msg.FailedAt), FirstSeen: timeOrNil(msg.FirstSeen), Timestamp: timeOrNil(msg.Timestamp),
 		Type: msg.Type, ContentType: msg.ContentType, ContentEncoding: msg.ContentEncoding, CorrelationID: msg.CorrelationID, AppID: msg.AppID,
-		Headers: texts(msg.Headers), BodyView: newBodyView(msg.Body, full), Tombstone: msg.Tombstone,
+		Headers: readableHeaders(msg.Headers), BodyView: newBodyView(msg.Body, full), Tombstone: msg.Tombstone,
 	}
 	if msg.LastError != msg.Reason {
 		v.Error = msg.LastError
@@ -156,10 +157,11 @@ func newBodyView(body []byte, full bool) BodyView {
 	case (full || len(body) <= BodyShown) && Embeddable(body):
 		v.BodyJSON = body
 	case utf8.Valid(body):
-		text, cut := CutText(string(body), full)
-		v.BodyText, v.BodyTruncated = &text, cut
+		text, isTruncated := CutText(string(body), full)
+		v.BodyText, v.BodyTruncated = &text, isTruncated
 	default:
-		if v.BodyTruncated = !full && len(body) > BodyShown; v.BodyTruncated {
+		v.BodyTruncated = !full && len(body) > BodyShown
+		if v.BodyTruncated {
 			body = body[:BodyShown]
 		}
 		v.BodyBase64 = base64.StdEncoding.EncodeToString(body)
@@ -167,9 +169,9 @@ func newBodyView(body []byte, full bool) BodyView {
 	return v
 }
 
-// bodyLevels is the maximum nesting depth of a body that is shown as JSON. Indentation grows quadratically with depth,
-// and both encoding/json and jq reject a whole document if a part is too deep.
-const bodyLevels = 100
+// maxBodyDepth is the maximum nesting depth of a body that is shown as JSON. Indentation grows quadratically with
+// depth, and both encoding/json and jq reject a whole document if a part is too deep.
+const maxBodyDepth = 100
 
 // Embeddable says whether a body is JSON that can be part of the output.
 func Embeddable(body []byte) bool {
@@ -178,7 +180,7 @@ func Embeddable(body []byte) bool {
 	}
 	tokens := json.NewDecoder(bytes.NewReader(body))
 	tokens.UseNumber() // otherwise a number that overflows float64 stops the decoder
-	for level := 0; level <= bodyLevels; {
+	for level := 0; level <= maxBodyDepth; {
 		switch token, err := tokens.Token(); {
 		case err != nil: // end of input
 			return true
@@ -204,24 +206,24 @@ func CutText(text string, full bool) (string, bool) {
 	return strings.Clone(text), true
 }
 
-// texts converts header values, at any depth, for expressions and JSON. Bytes become strings, and a time that JSON
-// cannot encode becomes a number.
-func texts(headers map[string]any) map[string]any {
+// readableHeaders converts header values, at any depth, for expressions and JSON. Bytes become strings, and a time that
+// JSON cannot encode becomes a number.
+func readableHeaders(headers map[string]any) map[string]any {
 	out := make(map[string]any, len(headers))
 	for name, value := range headers {
-		out[name] = legible(value)
+		out[name] = readableValue(value)
 	}
 	return out
 }
 
-func legible(value any) any {
+func readableValue(value any) any {
 	switch v := value.(type) {
 	case map[string]any:
-		return texts(v)
+		return readableHeaders(v)
 	case []any:
 		out := make([]any, len(v))
 		for i, entry := range v {
-			out[i] = legible(entry)
+			out[i] = readableValue(entry)
 		}
 		return out
 	case []byte:
@@ -229,14 +231,14 @@ func legible(value any) any {
 			return string(v)
 		}
 	case time.Time:
-		if !representable(v) {
+		if !isJSONTime(v) {
 			return v.Unix()
 		}
 	}
 	return value
 }
 
-// HeaderText writes a header's value: a text as it is, anything else as JSON.
+// HeaderText formats a header's value: a string unchanged, a time as RFC 3339, anything else as JSON.
 func HeaderText(value any) string {
 	switch v := value.(type) {
 	case string, []byte:

@@ -21,7 +21,7 @@ func TestOddMessagesAsJSON(t *testing.T) {
 		want string
 	}{
 		"milliseconds for seconds": {redeliver.Message{Headers: map[string]any{"a": []any{map[string]any{"t": time.Unix(1700000000000, 0)}}}}, `"t": 1700000000000`},
-		"deep":                     {redeliver.Message{Body: deep(bodyLevels)}, "body_json"},
+		"deep":                     {redeliver.Message{Body: deep(maxBodyDepth)}, "body_json"},
 		"long":                     {redeliver.Message{Body: []byte("[" + strings.Repeat("{},", 1000) + "0]")}, "body_json"},
 		"too deep":                 {redeliver.Message{Body: deep(9999)}, "body_text"},
 		"not UTF-8":                {redeliver.Message{Body: []byte("\"\xff\"")}, "body_base64"},

@@ -13,32 +13,32 @@ func (q openQueue[M]) patcher(o MoveOptions) func(M) (M, error) {
 	if o.Patch == nil {
 		return nil
 	}
-	return func(from M) (M, error) {
-		msg := q.Message(q.source, from)
+	return func(stored M) (M, error) {
+		msg := q.Message(q.source, stored)
 		body, changes, err := patchBody(o.Patch, msg.Body)
 		if err == nil && o.Patched != nil {
 			o.Patched(msg.ID, changes)
 		}
 		if err != nil || len(changes) == 0 {
-			return from, err
+			return stored, err
 		}
-		return q.Edited(q.source, from, body, o.Patch.Digest), nil
+		return q.Edited(q.source, stored, body, o.Patch.Digest), nil
 	}
 }
 
 // patchBody patches the payload that a filter sees: inside gzip, an SNS envelope or the Schema Registry's framing.
 func patchBody(p *mergepatch.Patch, body []byte) ([]byte, []mergepatch.Change, error) {
-	return insideGzip(body, func(content []byte) ([]byte, []mergepatch.Change, error) {
-		if payload, framed := CutRegistryHeader(content); framed {
+	return patchInsideGzip(body, func(content []byte) ([]byte, []mergepatch.Change, error) {
+		if payload, isFramed := CutRegistryHeader(content); isFramed {
 			patched, changes, err := p.Apply(payload)
 			return slices.Concat(content[:len(content)-len(payload)], patched), changes, err
 		}
 		decoded, _ := decodeJSON(content) // Apply reports a body that is not JSON
-		message, wrapped := snsMessage(decoded)
-		if !wrapped {
+		message, isEnvelope := snsMessage(decoded)
+		if !isEnvelope {
 			return p.Apply(content)
 		}
-		inner, changes, err := insideGzip([]byte(message), p.Apply)
+		inner, changes, err := patchInsideGzip([]byte(message), p.Apply)
 		if err == nil {
 			content, _, err = mergepatch.SetText("Message", string(inner)).Apply(content)
 		}
@@ -48,8 +48,8 @@ func patchBody(p *mergepatch.Patch, body []byte) ([]byte, []mergepatch.Change, e
 
 type applyFunc func(body []byte) ([]byte, []mergepatch.Change, error)
 
-// insideGzip applies a patch to a body, or to its content if it is compressed.
-func insideGzip(body []byte, apply applyFunc) ([]byte, []mergepatch.Change, error) {
+// patchInsideGzip applies a patch to a body, or to its content if it is compressed.
+func patchInsideGzip(body []byte, apply applyFunc) ([]byte, []mergepatch.Change, error) {
 	d := Decode(body)
 	if d == nil {
 		return apply(body)
@@ -61,7 +61,7 @@ func insideGzip(body []byte, apply applyFunc) ([]byte, []mergepatch.Change, erro
 	return d.encode(content), changes, err
 }
 
-// PatchView is what a patch would change, as JSON.
+// PatchView is the JSON preview of a patch's changes.
 type PatchView struct {
 	// Changed and Unchanged count messages. Examples are the first changed messages.
 	Changed   int            `json:"changed"`
@@ -75,13 +75,16 @@ type PatchExample struct {
 	Changes []mergepatch.Change `json:"changes"`
 }
 
-const patchExamples = 10
+const maxPatchExamples = 10
 
 // Add counts a message.
 func (v *PatchView) Add(id string, changes []mergepatch.Change) {
 	if len(changes) == 0 {
 		v.Unchanged++
-	} else if v.Changed++; v.Changed <= patchExamples {
+		return
+	}
+	v.Changed++
+	if v.Changed <= maxPatchExamples {
 		v.Examples = append(v.Examples, PatchExample{id, changes})
 	}
 }

@@ -9,15 +9,15 @@ import (
 // Collect returns the function that a broker calls with each matching message. It applies Limit, and passes the message to
 // Each or appends it to p. If Each fails, it calls stop with the error and ignores later messages.
 func (p *Peeked) Collect(o PeekOptions, stop context.CancelCauseFunc) func(Message) {
-	failed := false
+	hasFailed := false
 	return func(msg Message) {
-		if failed || o.Limit > 0 && p.Matched == o.Limit {
+		if hasFailed || o.Limit > 0 && p.Matched == o.Limit {
 			return
 		}
 		if o.Each == nil {
 			p.Messages = append(p.Messages, msg)
 		} else if err := o.Each(&msg); err != nil {
-			failed = true
+			hasFailed = true
 			stop(err)
 			return
 		}
@@ -35,37 +35,40 @@ func (p *Peeked) Coverage() string {
 func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peeked, error)) (Purged, error) {
 	options := PeekOptions{
 		Filter: o.Filter, AcceptLoss: o.AcceptLoss, OtherTopics: o.OtherTopics, Progress: o.Progress,
-		Each: func(*Message) error { return nil }, counted: o.Counted || o.Confirm != nil,
+		Each: func(*Message) error { return nil }, isCounted: o.Counted || o.Confirm != nil,
 	}
-	var counted Purged
+	var preview Purged
 	if o.Confirm != nil {
-		confirmed := KeyCounts{}
-		options.Filter = func(msg *Message) bool { return (o.Filter == nil || o.Filter(msg)) && confirmed.add(msg) }
-		seen, err := scan(options, false)
-		if counted = o.purged(seen); err == nil && counted.Messages > 0 {
-			err = o.Confirm(counted)
+		confirmedKeys := KeyCounts{}
+		options.Filter = func(msg *Message) bool { return (o.Filter == nil || o.Filter(msg)) && confirmedKeys.add(msg) }
+		peek, err := scan(options, false)
+		preview = o.purgeResult(peek)
+		if err == nil && preview.Messages > 0 {
+			err = o.Confirm(preview)
 		}
-		if err != nil || counted.Messages == 0 {
-			counted.Messages = 0
-			return counted, err
+		if err != nil || preview.Messages == 0 {
+			preview.Messages = 0
+			return preview, err
 		}
-		options.Filter, options.Limit = confirmed.Take, counted.Messages
+		options.Filter, options.Limit = confirmedKeys.Take, preview.Messages
 	}
 	options.observer = o.Observer
-	seen, err := scan(options, true)
-	got := o.purged(seen)
-	if got.Others = max(got.Others, counted.Others); counted.Missed > got.Missed {
-		got.Missed, got.Notes = counted.Missed, counted.Notes
+	peek, err := scan(options, true)
+	result := o.purgeResult(peek)
+	result.Others = max(result.Others, preview.Others)
+	if preview.Missed > result.Missed {
+		result.Missed, result.Notes = preview.Missed, preview.Notes
 	}
-	if got.Lost += counted.Lost; counted.Lost > 0 {
-		got.Notes = slices.Compact(slices.Concat(counted.Notes, got.Notes))
+	result.Lost += preview.Lost
+	if preview.Lost > 0 {
+		result.Notes = slices.Compact(slices.Concat(preview.Notes, result.Notes))
 	}
-	return got, err
+	return result, err
 }
 
-// purged converts a scan's result. A purge without a filter covers only ready messages, so unacked messages do not
+// purgeResult converts a scan's result. A purge without a filter covers only ready messages, so unacked messages do not
 // count as missed.
-func (o PurgeOptions) purged(p Peeked) Purged {
+func (o PurgeOptions) purgeResult(p Peeked) Purged {
 	out := Purged{Messages: p.Matched, Unacked: p.Unacked, Others: p.Others, Missed: p.Missed, Lost: p.Lost, Notes: p.Notes}
 	if o.Filter == nil && p.Unacked != nil {
 		out.Kept, out.Missed = *p.Unacked, max(0, p.Missed-int(*p.Unacked))
@@ -73,7 +76,8 @@ func (o PurgeOptions) purged(p Peeked) Purged {
 	return out
 }
 
-// KeyCounts remembers the messages that one scan selected, for a later one. Exact duplicates have the same key.
+// KeyCounts counts the messages that a scan selected by [Message.Key], so that a later scan can select the same
+// messages. Exact duplicates have the same key.
 type KeyCounts map[string]int
 
 func (k KeyCounts) add(msg *Message) bool {

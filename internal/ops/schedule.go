@@ -25,20 +25,21 @@ type Retry struct {
 }
 
 // Schedule lists the retries of a message that always fails, if each attempt takes the handling time.
-func Schedule(m topology.Manifest, handling time.Duration) []Retry {
+func Schedule(m topology.Manifest, handlingTime time.Duration) []Retry {
 	out := make([]Retry, 0, m.Retry.MaxRetries)
 	var earliest, at, latest time.Duration
 	for n := range m.Retry.MaxRetries {
-		where, delay, least, most := retryWait(m, n)
+		location, delay, minDelay, maxDelay := retryWait(m, n)
 		// The consumer decides whether to give up after the handler returns, so the message's age includes the handling
 		// time.
-		earliest, at, latest = earliest+handling, at+handling, latest+handling
+		earliest, at, latest = earliest+handlingTime, at+handlingTime, latest+handlingTime
 		limit := time.Duration(m.Retry.GiveUpAfter)
 		r := Retry{
-			Number: n + 1, Where: where, Delay: topology.Duration(delay), DelayMin: topology.Duration(least), DelayMax: topology.Duration(most),
-			GivenUp: topology.GivesUp(earliest, true, limit), MayGiveUp: topology.GivesUp(latest, true, limit),
+			Number: n + 1, Where: location, Delay: topology.Duration(delay), DelayMin: topology.Duration(minDelay),
+			DelayMax: topology.Duration(maxDelay),
+			GivenUp:  topology.GivesUp(earliest, true, limit), MayGiveUp: topology.GivesUp(latest, true, limit),
 		}
-		earliest, at, latest = earliest+least, at+delay, latest+most
+		earliest, at, latest = earliest+minDelay, at+delay, latest+maxDelay
 		r.Earliest, r.At, r.Latest = topology.Duration(earliest), topology.Duration(at), topology.Duration(latest)
 		out = append(out, r)
 		if r.GivenUp {
@@ -48,8 +49,8 @@ func Schedule(m topology.Manifest, handling time.Duration) []Retry {
 	return out
 }
 
-// retryWait is where and how long the n-th retry, from 0, waits.
-func retryWait(m topology.Manifest, n int) (where string, delay, least, most time.Duration) {
+// retryWait returns the location and delay of retry n, counted from 0, and the delay's bounds with jitter.
+func retryWait(m topology.Manifest, n int) (location string, delay, minDelay, maxDelay time.Duration) {
 	if m.Retry.Strategy == topology.BrokerDelayed {
 		delay = min(time.Duration(m.Retry.DelayMin)*time.Duration(n+1), time.Duration(m.Retry.DelayMax))
 		return "the broker", delay, delay, delay
@@ -57,24 +58,24 @@ func retryWait(m topology.Manifest, n int) (where string, delay, least, most tim
 	tier := topology.TierFor(n, len(m.Retry.Delays))
 	delay = time.Duration(m.Retry.Delays[tier])
 	if m.Retry.Strategy == topology.InPlace || m.Retry.Strategy == topology.Hybrid && delay < time.Duration(m.Retry.HoldFrom) {
-		where = "the consumer"
-		least, most = topology.Jitter(delay, m.Retry.Jitter, 0), topology.Jitter(delay, m.Retry.Jitter, 1)
+		location = "the consumer"
+		minDelay, maxDelay = topology.Jitter(delay, m.Retry.Jitter, 0), topology.Jitter(delay, m.Retry.Jitter, 1)
 		if step := brokers.All.Capabilities(m, topology.RoleWork).DelayStep; step > 0 && m.Sequence == nil { // the broker waits in whole steps, and never shorter
-			where, least, most = "the queue", topology.RoundUp(least, step), topology.RoundUp(most, step)
+			location, minDelay, maxDelay = "the queue", topology.RoundUp(minDelay, step), topology.RoundUp(maxDelay, step)
 		}
-		return where, delay, least, most
+		return location, delay, minDelay, maxDelay
 	}
-	least, most = delay, delay
+	minDelay, maxDelay = delay, delay
 	for _, q := range m.HoldQueues {
 		if q.Tier == tier {
-			where = q.Name
-			least, most = min(least, time.Duration(q.Delay)), max(most, time.Duration(q.Delay))
+			location = q.Name
+			minDelay, maxDelay = min(minDelay, time.Duration(q.Delay)), max(maxDelay, time.Duration(q.Delay))
 		}
 	}
 	for _, q := range m.HoldQueues {
 		if q.Tier == tier && q.Shard == 0 {
-			where = q.Name
+			location = q.Name
 		}
 	}
-	return where, delay, least, most
+	return location, delay, minDelay, maxDelay
 }

@@ -10,21 +10,23 @@ import (
 )
 
 var (
-	// jsonSpellings are the parts of JSON that languages write differently: strings, and numbers with an exponent.
-	jsonSpellings = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d+(?:\.\d+)?[eE][-+]?\d+`)
+	// stringOrExponentToken matches the JSON tokens that encoders write differently: strings, and numbers with an
+	// exponent.
+	stringOrExponentToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d+(?:\.\d+)?[eE][-+]?\d+`)
 	// escapeOrExponent matches a backslash or an exponent. Text without either needs no normalizing.
 	escapeOrExponent = regexp.MustCompile(`\\|\d[eE][-+]?\d`)
 )
 
-// search selects the messages that have a text in their properties, headers or body.
-func search(text string) (Filter, error) {
-	wanted := folded(text)
-	if wanted == "" {
+// newSearchFilter returns a filter for the messages that have a text in their properties, headers or body.
+func newSearchFilter(text string) (Filter, error) {
+	query := foldText(text)
+	if query == "" {
 		return nil, Invalidf("the search has only spaces, so it would select every message: enter some text")
 	}
-	mayBeCopied := escapeOrExponent.MatchString(wanted) // the user may have pasted raw JSON
-	has := func(text string) bool {
-		return strings.Contains(folded(respelled(text)), wanted) || mayBeCopied && strings.Contains(folded(text), wanted)
+	mayBeRawJSON := escapeOrExponent.MatchString(query) // the user may have pasted raw JSON
+	containsQuery := func(text string) bool {
+		return strings.Contains(foldText(normalizeJSON(text)), query) ||
+			mayBeRawJSON && strings.Contains(foldText(text), query)
 	}
 	return func(msg *Message) bool {
 		body := msg.Body
@@ -36,23 +38,23 @@ func search(text string) (Filter, error) {
 			msg.OriginalQueue, msg.OriginalExchange, msg.OriginalRoutingKey, string(body),
 		}
 		for name, value := range msg.fields() {
-			text := HeaderText(legible(value))
-			texts = append(texts, text, name+":"+respelled(text))
+			text := HeaderText(readableValue(value))
+			texts = append(texts, text, name+":"+normalizeJSON(text))
 		}
-		return slices.ContainsFunc(texts, has)
+		return slices.ContainsFunc(texts, containsQuery)
 	}, nil
 }
 
-// respelled removes the escapes and exponents of JSON, also of JSON inside its strings. Other text stays as it is.
-func respelled(text string) string {
+// normalizeJSON removes the escapes and exponents of JSON, also of JSON inside its strings. Other text stays as it is.
+func normalizeJSON(text string) string {
 	if !json.Valid([]byte(strings.TrimPrefix(text, byteOrderMark))) || !strings.ContainsAny(text, `"[`) ||
 		!escapeOrExponent.MatchString(text) {
 		return text
 	}
-	return jsonSpellings.ReplaceAllStringFunc(text, func(token string) string {
+	return stringOrExponentToken.ReplaceAllStringFunc(text, func(token string) string {
 		var content string
 		if json.Unmarshal([]byte(token), &content) == nil {
-			return `"` + respelled(content) + `"`
+			return `"` + normalizeJSON(content) + `"`
 		}
 		if f, err := strconv.ParseFloat(token, 64); err == nil {
 			return strconv.FormatFloat(f, 'f', -1, 64)
@@ -61,21 +63,22 @@ func respelled(text string) string {
 	})
 }
 
-// folded is a text in lower case, with spaces only between words. A search thus finds JSON however it is formatted.
-func folded(text string) string {
+// foldText returns the text in lower case, with spaces only between words. A search thus finds JSON however it is
+// formatted.
+func foldText(text string) string {
 	var out strings.Builder
-	var afterWord, spaced bool
+	var afterWord, afterSpace bool
 	for _, r := range text {
 		if unicode.IsSpace(r) {
-			spaced = true
+			afterSpace = true
 			continue
 		}
 		inWord := unicode.IsLetter(r) || unicode.IsDigit(r)
-		if afterWord && spaced && inWord {
+		if afterWord && afterSpace && inWord {
 			out.WriteByte(' ')
 		}
 		out.WriteRune(unicode.ToLower(r))
-		afterWord, spaced = inWord, false
+		afterWord, afterSpace = inWord, false
 	}
 	return out.String()
 }
@@ -85,14 +88,14 @@ var correlationHeader = regexp.MustCompile(`(?i)^(x-|kafka_|ce[-_]|jms|nserviceb
 
 // correlationID returns the AMQP property, or else the value of the alphabetically first correlation header.
 func (msg *Message) correlationID() string {
-	first, fields := "", msg.fields()
+	firstName, fields := "", msg.fields()
 	for name := range fields {
-		if (first == "" || name < first) && correlationHeader.MatchString(name) {
-			first = name
+		if (firstName == "" || name < firstName) && correlationHeader.MatchString(name) {
+			firstName = name
 		}
 	}
-	if msg.CorrelationID != "" || first == "" {
+	if msg.CorrelationID != "" || firstName == "" {
 		return msg.CorrelationID
 	}
-	return HeaderText(fields[first])
+	return HeaderText(fields[firstName])
 }

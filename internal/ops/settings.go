@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// URLSetting returns the settings that a broker's URL flag gives. envName names the variable of a setting.
+// URLSetting returns the settings that a broker's URL flag gives. envName returns the environment variable of a
+// setting.
 func URLSetting(flag, url string, envName func(string) string) (map[string]string, error) {
 	switch {
 	case strings.Contains(url, "@"):

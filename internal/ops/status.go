@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Status is the state of a topic at one moment, and its JSON.
+// Status is the state of a topic at one moment. It is also the JSON output.
 type Status struct {
 	VHost  string  `json:"vhost,omitempty"`
 	Topic  string  `json:"topic"`
@@ -25,22 +25,23 @@ type Status struct {
 	Unseen []string `json:"unseen"`
 	Notes  []string `json:"notes"`
 
-	// Location and Policy describe the topic's place and its retry policy.
+	// Location and Policy describe the topic's vhost, region or server, and its retry policy.
 	Location string `json:"-"`
 	Policy   string `json:"-"`
 	// CountsDelayed says that the broker counts delayed messages, and reports neither consumers nor rates.
 	CountsDelayed bool `json:"-"`
-	// CountsRunning says that the broker tells running messages from waiting retries, so [Queue.Due] includes them.
+	// CountsRunning says that the broker distinguishes messages in a handler from waiting retries, so [Queue.Due]
+	// includes them.
 	CountsRunning bool `json:"-"`
 }
 
-// Queue is the state of one queue, and its JSON. A value that the broker does not report is nil.
+// Queue is the state of one queue, and part of the JSON output. A value that the broker does not report is nil.
 type Queue struct {
 	Role topology.Role `json:"role"`
 	Name string        `json:"name"`
 	// Delay is set for a hold queue.
 	Delay *topology.Duration `json:"delay,omitempty"`
-	// Missing: the queue does not exist. State describes a queue that exists and is broken.
+	// Missing says that the queue does not exist. State describes a queue that exists and is broken.
 	Missing bool   `json:"missing,omitempty"`
 	State   string `json:"state,omitempty"`
 	// Messages is the total: Ready, Unacked, and messages in any other state.
@@ -101,7 +102,8 @@ func QueuesOf(m topology.Manifest) []Queue {
 // NewStatus derives the status of a topic from the state of its queues.
 func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	s := Status{
-		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: needs(m, queues), Unseen: []string{}, Notes: append([]string{}, notes...),
+		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: listProblems(m, queues), Unseen: []string{},
+		Notes:    append([]string{}, notes...),
 		Location: brokers.All.Location(m), Policy: PolicyText(m), Paused: m.Paused,
 	}
 	for i := range queues {
@@ -109,7 +111,7 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 		if q.Unseen != "" {
 			s.Unseen = append(s.Unseen, q.Unseen)
 		}
-		if q.Role == topology.RoleWork && hasBacklog(*q) && !isAtBound(*q) && q.Acked != nil && *q.Acked == 0 {
+		if q.Role == topology.RoleWork && hasBacklog(*q) && !isAtWaitingLimit(*q) && q.Acked != nil && *q.Acked == 0 {
 			s.Notes = append(s.Notes, fmt.Sprintf("work queue %q has a backlog, and its consumers acked nothing in the last few "+
 				"seconds. If their health check reports that they are full: %s", q.Name, brokers.FullRemedy(m)))
 		}
@@ -125,38 +127,40 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	return s
 }
 
-// needs lists the problems that need attention.
-func needs(m topology.Manifest, queues []Queue) []string {
-	discovered, place := m.Discovery != nil, " --vhost "+ShellQuote(m.VHost)
+// listProblems lists the problems that need attention.
+func listProblems(m topology.Manifest, queues []Queue) []string {
+	isDiscovered, scopeFlag := m.Discovery != nil, " --vhost "+ShellQuote(m.VHost)
 	if scope := PlaceOf(m).Scope; scope == "" {
-		place = " --" + m.Broker
+		scopeFlag = " --" + m.Broker
 	} else if m.VHost == "" {
-		place = " --region " + ShellQuote(scope)
+		scopeFlag = " --region " + ShellQuote(scope)
 	}
 	out := []string{}
-	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	addProblem := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	for _, q := range queues {
-		held := q.Messages != nil && *q.Messages > 0
+		hasMessages := q.Messages != nil && *q.Messages > 0
 		if q.Migration != "" {
-			say("%s", q.Migration)
+			addProblem("%s", q.Migration)
 		}
 		switch {
-		case q.Missing && discovered:
-			say("%s %q is missing: run redeliver audit to see what depends on it", RoleName(q.Role), q.Name)
+		case q.Missing && isDiscovered:
+			addProblem("%s %q is missing: run redeliver audit to see what depends on it", RoleName(q.Role), q.Name)
 			continue
 		case q.Missing:
-			say("%s %q is missing: run redeliver verify to list all missing objects, and terraform apply to create them", RoleName(q.Role), q.Name)
+			addProblem("%s %q is missing: run redeliver verify to list all missing objects, and terraform apply to create them",
+				RoleName(q.Role), q.Name)
 			continue
 		case q.State != "":
-			say("queue %q is %s: its messages may be unavailable", q.Name, q.State)
+			addProblem("queue %q is %s: its messages may be unavailable", q.Name, q.State)
 		}
 		switch q.Role {
 		case topology.RoleWork:
-			if held && !m.Paused && q.Consumers != nil && *q.Consumers == 0 {
-				say("work queue %q has %s and no consumers", q.Name, MessageCount(*q.Messages))
+			if hasMessages && !m.Paused && q.Consumers != nil && *q.Consumers == 0 {
+				addProblem("work queue %q has %s and no consumers", q.Name, MessageCount(*q.Messages))
 			}
-			if isAtBound(q) {
-				say("the consumers of work queue %q are full of messages that wait for a retry (%s unacked), which blocks other messages: %s",
+			if isAtWaitingLimit(q) {
+				addProblem("the consumers of work queue %q are full of messages that wait for a retry (%s unacked), "+
+					"which blocks other messages: %s",
 					q.Name, Count(*q.Unacked), brokers.FullRemedy(m))
 			}
 			out = append(out, q.Problems...)
@@ -165,27 +169,31 @@ func needs(m topology.Manifest, queues []Queue) []string {
 			}
 		case topology.RoleHold:
 			if q.Consumers != nil && *q.Consumers > 0 {
-				say("hold queue %q has consumers: the messages that they receive skip the delay", q.Name)
+				addProblem("hold queue %q has consumers: the messages that they receive skip the delay", q.Name)
 			}
 		case topology.RoleDeadLetter:
-			if held {
-				say("dead-letter queue %q has %s: run redeliver dlq summary %s", q.Name, MessageCount(*q.Messages), ShellQuote(q.Name)+place)
+			if hasMessages {
+				addProblem("dead-letter queue %q has %s: run redeliver dlq summary %s",
+					q.Name, MessageCount(*q.Messages), ShellQuote(q.Name)+scopeFlag)
 			}
 		case topology.RoleParked:
-			if held {
-				say("parked queue %q has %s that consumers could not read: run redeliver parked summary %s",
-					q.Name, MessageCount(*q.Messages), ShellQuote(q.Name)+place)
+			if hasMessages {
+				addProblem("parked queue %q has %s that consumers could not read: run redeliver parked summary %s",
+					q.Name, MessageCount(*q.Messages), ShellQuote(q.Name)+scopeFlag)
 			}
 		}
-		if n := waiting(q); n > 0 && !q.DelaysRetries && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {
-			say("%s of queue %q %s to be dead-lettered: run redeliver verify to check for a missing target, or see the troubleshooting guide", MessageCount(n), q.Name, Plural(n, "waits", "wait"))
+		if n := pendingDeadLetters(q); n > 0 && !q.DelaysRetries && q.Role != topology.RoleDeadLetter &&
+			q.Role != topology.RoleParked {
+			addProblem("%s of queue %q %s to be dead-lettered: run redeliver verify to check for a missing target, "+
+				"or see the troubleshooting guide", MessageCount(n), q.Name, Plural(n, "waits", "wait"))
 		}
 	}
 	return out
 }
 
-// waiting is how many messages are neither ready nor unacked.
-func waiting(q Queue) int64 {
+// pendingDeadLetters returns how many messages are neither ready, unacked nor delayed. Unless the queue itself delays
+// retries, such messages are waiting for the broker to dead-letter them.
+func pendingDeadLetters(q Queue) int64 {
 	if q.Messages == nil || q.Ready == nil || q.Unacked == nil {
 		return 0
 	}
@@ -194,7 +202,7 @@ func waiting(q Queue) int64 {
 		n -= *q.Delayed
 	}
 	if q.Role == topology.RoleHold && q.In != nil && *q.In > 0 && float64(n) <= 1+*q.In {
-		return 0 // a second's worth of expired messages is on its way; stuck ones pile up
+		return 0 // one second's worth of expired messages is normally in transit; stuck messages would exceed that
 	}
 	return max(0, n)
 }
@@ -204,10 +212,10 @@ func hasBacklog(q Queue) bool {
 	return q.Ready != nil && q.Unacked != nil && q.Consumers != nil && *q.Ready > 0 && *q.Unacked > 0 && *q.Consumers > 0
 }
 
-// isAtBound reports whether the unacked messages are near a consumer's default limit of waiting messages, and would
-// take over ten seconds to ack at the current rate. It ignores the number of consumers, because RabbitMQ also counts
-// replaced consumers that still hold messages.
-func isAtBound(q Queue) bool {
+// isAtWaitingLimit reports whether the unacked messages are near a consumer's default limit of messages that wait for a
+// retry, and would take over ten seconds to ack at the current rate. It ignores the number of consumers, because
+// RabbitMQ also counts replaced consumers that still hold messages.
+func isAtWaitingLimit(q Queue) bool {
 	return hasBacklog(q) && !q.CountsWaiting && *q.Unacked >= redeliver.DefaultMaxWaiting*9/10 &&
 		(q.Acked == nil || *q.Acked*10 < float64(*q.Unacked))
 }

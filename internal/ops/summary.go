@@ -37,10 +37,11 @@ func Summarize(ctx context.Context, t Topic, role topology.Role, o PeekOptions, 
 	index := map[string]int{}
 	o.Each = func(msg *Message) error {
 		s.Matched++
-		g := by.of(msg)
+		g := by.groupOf(msg)
 		i, known := index[g.ID]
 		if !known {
-			if i = len(s.Groups); i == maxGroups {
+			i = len(s.Groups)
+			if i == maxGroups {
 				s.Ungrouped++
 				return nil
 			}
@@ -49,9 +50,9 @@ func Summarize(ctx context.Context, t Topic, role topology.Role, o PeekOptions, 
 		s.Groups[i].add(msg)
 		return nil
 	}
-	got, err := t.Peek(ctx, role, o)
-	s.Found, s.Scanned, s.Missed, s.Notes = got.Found, got.Scanned, got.Missed, append([]string{}, got.Notes...)
-	s.Lost = got.Lost
+	peek, err := t.Peek(ctx, role, o)
+	s.Found, s.Scanned, s.Missed, s.Notes = peek.Found, peek.Scanned, peek.Missed, append([]string{}, peek.Notes...)
+	s.Lost = peek.Lost
 	if s.Ungrouped > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("only the first %s groups are counted, which leaves out %s; "+
 			"group by fewer fields, or add a filter.", Count(maxGroups), MessageCount(s.Ungrouped)))

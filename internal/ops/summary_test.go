@@ -28,7 +28,7 @@ func TestErrorsAreNormalised(t *testing.T) {
 		"balance -5 of order-7 for a.b@example.com deadbeef": "balance # of order-# for # #",
 		"card declined": "card declined",
 	} {
-		if got := defaultGrouping.of(&Message{DeadMessage: redeliver.DeadMessage{LastError: text}}).Error; got != want {
+		if got := defaultGrouping.groupOf(&Message{DeadMessage: redeliver.DeadMessage{LastError: text}}).Error; got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}
 	}
@@ -45,7 +45,7 @@ func TestForeignFailures(t *testing.T) {
 	} {
 		dead := consumer.ParseDead(redeliver.Message{Headers: headers}, topology.Headers{})
 		msg := NewMessage(topology.Manifest{}, dead)
-		if g := defaultGrouping.of(&msg); g.Cause+"|"+g.Error != want {
+		if g := defaultGrouping.groupOf(&msg); g.Cause+"|"+g.Error != want {
 			t.Errorf("%+v, want %s", g, want)
 		}
 	}

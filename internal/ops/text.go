@@ -9,7 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Count writes a number with a comma between thousands.
+// Count formats a number with a comma between thousands.
 func Count[T int | int64](n T) string {
 	digits := strconv.FormatInt(int64(n), 10)
 	for at := len(digits) - 3; at > 0 && digits[at-1] != '-'; at -= 3 {
@@ -31,7 +31,7 @@ func Plural[T int | int64](n T, one, many string) string {
 	return many
 }
 
-// RoleName is a role in words.
+// RoleName returns the display name of a queue role.
 func RoleName(r topology.Role) string {
 	switch r {
 	case topology.RoleWork:
@@ -46,7 +46,7 @@ func RoleName(r topology.Role) string {
 	return ""
 }
 
-// PolicyText is a retry policy in words.
+// PolicyText describes the manifest's retry policy for display.
 func PolicyText(m topology.Manifest) string {
 	if m.Discovery != nil {
 		return "discovered from the broker, retry policy unknown"
@@ -64,30 +64,30 @@ func PolicyText(m topology.Manifest) string {
 // Await runs read in a goroutine and waits for its result, or until ctx is done. In that case, read keeps running until
 // it returns or the process exits.
 func Await[T any](ctx context.Context, read func() (T, error)) (T, error) {
-	type answer struct {
+	type result struct {
 		value T
 		err   error
 	}
-	given := make(chan answer, 1)
+	results := make(chan result, 1)
 	go func() {
 		value, err := read()
-		given <- answer{value, err}
+		results <- result{value, err}
 	}()
 	select {
-	case got := <-given:
+	case got := <-results:
 		return got.value, got.err
 	case <-ctx.Done():
-		var none T
-		return none, context.Cause(ctx)
+		var zero T
+		return zero, context.Cause(ctx)
 	}
 }
 
-// ShellQuote writes a word so that a shell reads it as it is.
+// ShellQuote quotes text, if necessary, so that a shell reads it as one literal word.
 func ShellQuote(text string) string {
-	special := func(r rune) bool {
+	needsQuoting := func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("._-/", r)
 	}
-	if text != "" && strings.IndexFunc(text, special) < 0 {
+	if text != "" && strings.IndexFunc(text, needsQuoting) < 0 {
 		return text
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"

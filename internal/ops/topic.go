@@ -60,13 +60,14 @@ type PeekOptions struct {
 	// Progress, if set, is called a few times a second. The report counts matching messages as Moved.
 	Progress func(transfer.Report)
 
-	counted  bool              // see [PurgeOptions].Counted
-	observer transfer.Observer // of a scan that deletes
+	isCounted bool              // see [PurgeOptions].Counted
+	observer  transfer.Observer // set only for a scan that deletes
 }
 
-// Peeked is what Peek read.
+// Peeked is the result of a peek.
 type Peeked struct {
-	// Consumers is how many other consumers the queue had, if the broker says. They may have messages that no count shows yet.
+	// Consumers is how many other consumers the queue had, if the broker reports that. They may hold messages that the
+	// broker's statistics do not include yet.
 	Consumers int
 	// Found is how many messages the queue had, and Scanned how many were read.
 	Found, Scanned int
@@ -74,7 +75,7 @@ type Peeked struct {
 	Matched, Missed int
 	// Lost is how many messages the broker dropped because of the scan.
 	Lost int
-	// Others is how many were skipped because they are another topic's.
+	// Others is how many were skipped because they belong to another topic.
 	Others int
 	// Unacked is how many messages other consumers held unacked before the scan, or nil if that is unknown.
 	Unacked  *int64
@@ -145,9 +146,9 @@ type Purged struct {
 	// many of them stay in the queue.
 	Unacked *int64
 	Kept    int64
-	// Others are how many stay because they are another topic's.
+	// Others is how many messages stay because they belong to another topic.
 	Others int
-	// Missed and Notes are those of the scan, if there was a filter.
+	// Missed and Notes are copied from the scan's result, if there was a filter.
 	Missed int
 	Notes  []string
 	// Lost is how many unselected messages the broker dropped.

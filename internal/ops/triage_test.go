@@ -48,7 +48,7 @@ func TestGroupByBodyField(t *testing.T) {
 		for second := range groups {
 			var a, b Message
 			a.Body, b.Body = []byte(first), []byte(second)
-			if want := groups[first] == groups[second]; selects(t, Filters{Groups: []string{by.of(&a).ID}}, &b) != want {
+			if want := groups[first] == groups[second]; selects(t, Filters{Groups: []string{by.groupOf(&a).ID}}, &b) != want {
 				t.Errorf("the group of %q selects %q: %v", first, second, !want)
 			}
 		}

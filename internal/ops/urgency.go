@@ -33,7 +33,8 @@ func (s Status) urgency() int {
 	return 4
 }
 
-// Problems counts the entries of Needs, except those that report dead letters or parked messages (one for each queue).
+// Problems counts the entries of Needs, except the entries that report dead letters or parked messages (one for each
+// queue).
 func (s Status) Problems() int {
 	return len(s.Needs) - int(min(1, s.Messages(topology.RoleDeadLetter))+min(1, s.Messages(topology.RoleParked)))
 }
@@ -48,7 +49,7 @@ func (s Status) Messages(roles ...topology.Role) (n int64) {
 	return n
 }
 
-// CompareDepth sorts queues worst first: missing ones, then by message count. An unknown count comes before 0.
+// CompareDepth sorts queues worst first: missing queues, then by message count. An unknown count comes before 0.
 func CompareDepth(a, b Queue) int {
 	weight := func(q Queue) float64 {
 		switch {

@@ -5,7 +5,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// PeekView is what Peek read, as JSON.
+// PeekView is the result of a peek as JSON.
 type PeekView struct {
 	VHost    string        `json:"vhost"`
 	Topic    string        `json:"topic"`
@@ -20,10 +20,10 @@ type PeekView struct {
 }
 
 // NewPeekView returns the JSON form of a peek's result. It truncates bodies unless full is set.
-func NewPeekView(m topology.Manifest, queue string, p Peeked, misfits MisfitView, full bool) PeekView {
+func NewPeekView(m topology.Manifest, queue string, p Peeked, evalErrors MisfitView, full bool) PeekView {
 	v := PeekView{
 		VHost: m.VHost, Topic: m.Topic, Queue: queue, Found: p.Found, Scanned: p.Scanned, Lost: p.Lost, Unacked: p.Unacked,
-		Messages: make([]MessageView, len(p.Messages)), Notes: append([]string{}, p.Notes...), MisfitView: misfits,
+		Messages: make([]MessageView, len(p.Messages)), Notes: append([]string{}, p.Notes...), MisfitView: evalErrors,
 	}
 	for i := range p.Messages {
 		v.Messages[i] = NewMessageView(&p.Messages[i], full)
@@ -31,7 +31,7 @@ func NewPeekView(m topology.Manifest, queue string, p Peeked, misfits MisfitView
 	return v
 }
 
-// MoveView is a report as JSON.
+// MoveView is the result of a move or replay as JSON.
 type MoveView struct {
 	VHost    string `json:"vhost"`
 	Topic    string `json:"topic"`
@@ -54,12 +54,12 @@ type MoveView struct {
 	MisfitView
 }
 
-// NewMoveView is a run's result as JSON; err is why it ended early.
-func NewMoveView(m topology.Manifest, queue string, o MoveOptions, r Moved, misfits MisfitView, err error) MoveView {
+// NewMoveView returns the JSON form of a move's result. err is the error that ended the move early, if any.
+func NewMoveView(m topology.Manifest, queue string, o MoveOptions, r Moved, evalErrors MisfitView, err error) MoveView {
 	v := MoveView{
 		VHost: m.VHost, Topic: m.Topic, Queue: queue, DryRun: o.DryRun,
 		Found: r.Found, Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Doubtful: r.Doubtful, Unacked: r.Unacked, Failures: []failureView{},
-		Missed: r.Report.Missed, Lost: r.Lost, Notes: append([]string{}, r.Notes...), MisfitView: misfits,
+		Missed: r.Report.Missed, Lost: r.Lost, Notes: append([]string{}, r.Notes...), MisfitView: evalErrors,
 	}
 	if r.Left >= 0 {
 		v.Left = &r.Left
@@ -104,7 +104,7 @@ type QueueRow struct {
 	CountsDelayed bool `json:"-"`
 }
 
-// VerifyView is a report as JSON.
+// VerifyView is the JSON form of a comparison between the broker and a manifest.
 type VerifyView struct {
 	VHost   string       `json:"vhost,omitempty"`
 	Topic   string       `json:"topic"`
@@ -117,14 +117,14 @@ type VerifyView struct {
 }
 
 type objectView struct {
-	Kind         verify.Kind      `json:"kind"`
-	Name         string           `json:"name"`
-	Role         topology.Role    `json:"role,omitempty"`
-	Status       verify.Status    `json:"status"`
-	Differences  []differenceView `json:"differences"`
-	OverriddenBy []effectView     `json:"overridden_by"`
-	Consumers    *int             `json:"consumers,omitempty"`
-	Messages     *int64           `json:"messages,omitempty"`
+	Kind         verify.Kind        `json:"kind"`
+	Name         string             `json:"name"`
+	Role         topology.Role      `json:"role,omitempty"`
+	Status       verify.Status      `json:"status"`
+	Differences  []differenceView   `json:"differences"`
+	OverriddenBy []policyEffectView `json:"overridden_by"`
+	Consumers    *int               `json:"consumers,omitempty"`
+	Messages     *int64             `json:"messages,omitempty"`
 }
 
 type differenceView struct {
@@ -135,7 +135,7 @@ type differenceView struct {
 	Explanation string           `json:"explanation"`
 }
 
-type effectView struct {
+type policyEffectView struct {
 	Policy      string `json:"policy"`
 	Operator    bool   `json:"operator"` // it is an operator policy
 	Key         string `json:"key"`
@@ -144,24 +144,29 @@ type effectView struct {
 	Explanation string `json:"explanation"`
 }
 
-// NewVerifyView is a report as JSON.
+// NewVerifyView returns the JSON form of a report.
 func NewVerifyView(r verify.Report) VerifyView {
 	view := VerifyView{VHost: r.VHost, Topic: r.Topic, InOrder: r.InOrder(), Objects: make([]objectView, len(r.Objects)), Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...)}
 	view.Warnings = r.Warnings
 	for i, o := range r.Objects {
-		v := objectView{Kind: o.Kind, Name: o.Name, Role: o.Role, Status: o.Status, Differences: viewsOf(o.Differences), OverriddenBy: []effectView{}, Consumers: o.Consumers}
+		v := objectView{
+			Kind: o.Kind, Name: o.Name, Role: o.Role, Status: o.Status, Differences: differenceViews(o.Differences),
+			OverriddenBy: []policyEffectView{}, Consumers: o.Consumers,
+		}
 		if o.Messages != nil {
 			v.Messages = &o.Messages.Total
 		}
 		for _, e := range o.OverriddenBy {
-			v.OverriddenBy = append(v.OverriddenBy, effectView{e.Policy.Name, e.Policy.Operator, e.Key, e.Argument, e.Effective, e.String()})
+			v.OverriddenBy = append(v.OverriddenBy, policyEffectView{
+				e.Policy.Name, e.Policy.Operator, e.Key, e.Argument, e.Effective, e.String(),
+			})
 		}
 		view.Objects[i] = v
 	}
 	return view
 }
 
-func viewsOf(differences []topology.Difference) []differenceView {
+func differenceViews(differences []topology.Difference) []differenceView {
 	out := make([]differenceView, len(differences))
 	for i, d := range differences {
 		out[i] = differenceView(d)
