@@ -24,7 +24,8 @@ const (
 	eventEnd     = "end"
 )
 
-// Line is one line of the log. A run has a start line, a line for each message, and an end line.
+// Line is one line of the log. A run is one execution of an action. It has a start line, a line for each message, and
+// an end line.
 type Line struct {
 	Version int       `json:"version"`
 	Time    time.Time `json:"time"`
@@ -37,15 +38,15 @@ type Line struct {
 	RoutingKey string `json:"routing_key,omitempty"`
 	Patch      string `json:"patch,omitempty"`
 	ID         string `json:"id,omitempty"`
-	// Result is a message's [transfer.Result]. At the end it is done, partial or stopped.
+	// Result is a message's [transfer.Result]. In an end line it is done, partial or stopped.
 	Result string  `json:"result,omitempty"`
 	Counts *Counts `json:"counts,omitempty"`
 	Error  string  `json:"error,omitempty"`
 }
 
-// Request says who asks for an action, and on which messages.
+// Request identifies the user who asks for an action, and the selected messages.
 type Request struct {
-	// User is "" if the page does not know its user. Via is "command" or "page".
+	// User is "" if the web page does not know its user. Via is "command" or "page".
 	User   string `json:"user"`
 	Via    string `json:"via,omitempty"`
 	Broker string `json:"broker,omitempty"`
@@ -56,7 +57,7 @@ type Request struct {
 	Options map[string][]string `json:"options,omitempty"`
 }
 
-// Counts sums up a run. The fields are those of [transfer.Report].
+// Counts sums up a run. The fields correspond to the counts of [transfer.Report].
 type Counts struct {
 	Done        int `json:"done"`
 	Failed      int `json:"failed"`
@@ -73,7 +74,7 @@ func countsOf(r transfer.Report) Counts {
 // records nothing.
 type Log struct {
 	path   string
-	recent recent
+	recent recentCache
 }
 
 // Open creates the file if it is missing, and checks that it is writable.
@@ -81,22 +82,22 @@ func Open(path string) (*Log, error) {
 	l := &Log{path: path}
 	file, err := l.open()
 	if err != nil {
-		return nil, unwritable(err)
+		return nil, wrapWriteError(err)
 	}
 	return l, file.Close()
 }
 
-// open does not wait for the reader of a named pipe.
+// open opens the file for appending. It does not wait for the reader of a named pipe.
 func (l *Log) open() (*os.File, error) {
 	return os.OpenFile(l.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NONBLOCK, 0o600)
 }
 
-func unwritable(err error) error {
+func wrapWriteError(err error) error {
 	return fmt.Errorf("cannot write the action log: %w; check its directory, its permissions and the free space", err)
 }
 
-// torn reports whether the last line lacks its end, as after a full disk.
-func (l *Log) torn(size int64) bool {
+// hasPartialLastLine reports whether the last line lacks its newline, as after a full disk.
+func (l *Log) hasPartialLastLine(size int64) bool {
 	file, err := os.Open(l.path)
 	if err != nil {
 		return false

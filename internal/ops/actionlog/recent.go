@@ -15,9 +15,9 @@ import (
 
 // The limits of [Log.Recent]: actions, ids of each action, and bytes that one call reads.
 const (
-	recentActions = 100
-	recentIDs     = 20
-	recentBytes   = 64 << 20
+	maxRecentActions = 100
+	maxRecentIDs     = 20
+	maxRecentBytes   = 64 << 20
 )
 
 // Action is a run's end line, or its start line if it has not ended.
@@ -34,31 +34,32 @@ type Message struct {
 	Result string `json:"result"`
 }
 
-// recent is what the file says up to offset.
-type recent struct {
-	mu      sync.Mutex
-	file    fs.FileInfo
-	offset  int64
-	actions []Action
-	skipped int
+// recentCache holds the actions that were parsed from the log file up to offset.
+type recentCache struct {
+	mu           sync.Mutex
+	file         fs.FileInfo
+	offset       int64
+	actions      []Action
+	skippedLines int
 }
 
-// Recent returns the latest actions of all processes, newest first. skipped counts the lines that are damaged or have
-// another version. It reads only what was added since the last call.
-func (l *Log) Recent() (actions []Action, skipped int, err error) {
+// Recent returns the latest actions of all processes, newest first. skippedLines counts the lines that are damaged or
+// have another version. It reads only the lines that were appended since the last call.
+func (l *Log) Recent() (actions []Action, skippedLines int, err error) {
 	r := &l.recent
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := r.read(l.path); err != nil && !errors.Is(err, fs.ErrNotExist) { // a rotation has moved it
+	if err := r.read(l.path); err != nil && !errors.Is(err, fs.ErrNotExist) { // a rotation may have moved the file
 		return nil, 0, fmt.Errorf("cannot read the action log: %w", err)
 	}
-	if skipped = r.skipped; r.file != nil && r.offset < r.file.Size() { // an unfinished last line
-		skipped++
+	skippedLines = r.skippedLines
+	if r.file != nil && r.offset < r.file.Size() { // an unfinished last line
+		skippedLines++
 	}
-	return slices.Clone(r.actions), skipped, nil
+	return slices.Clone(r.actions), skippedLines, nil
 }
 
-func (r *recent) read(path string) error {
+func (r *recentCache) read(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err
@@ -72,12 +73,12 @@ func (r *recent) read(path string) error {
 	}
 	defer file.Close()
 	if !os.SameFile(info, r.file) || info.Size() < r.offset {
-		r.offset, r.actions, r.skipped = 0, nil, 0
+		r.offset, r.actions, r.skippedLines = 0, nil, 0
 	}
 	r.file = info
-	midLine := info.Size()-r.offset > recentBytes
-	r.offset = max(r.offset, info.Size()-recentBytes)
-	for lines := bufio.NewReader(io.NewSectionReader(file, r.offset, info.Size()-r.offset)); ; midLine = false {
+	startsMidLine := info.Size()-r.offset > maxRecentBytes
+	r.offset = max(r.offset, info.Size()-maxRecentBytes)
+	for lines := bufio.NewReader(io.NewSectionReader(file, r.offset, info.Size()-r.offset)); ; startsMidLine = false {
 		text, err := lines.ReadBytes('\n')
 		if err != nil && !errors.Is(err, io.EOF) {
 			return err
@@ -85,29 +86,31 @@ func (r *recent) read(path string) error {
 			return nil
 		}
 		r.offset += int64(len(text))
-		if text = bytes.Trim(text, "\ufeff \t\r\n"); len(text) > 0 && !midLine {
+		text = bytes.Trim(text, "\ufeff \t\r\n")
+		if len(text) > 0 && !startsMidLine {
 			r.add(text)
 		}
 	}
 }
 
-func (r *recent) add(text []byte) {
+func (r *recentCache) add(text []byte) {
 	var line Line
 	if json.Unmarshal(text, &line) != nil || line.Version != version || line.Run == "" {
-		r.skipped++
+		r.skippedLines++
 		return
 	}
 	i := slices.IndexFunc(r.actions, func(a Action) bool { return a.Run == line.Run })
 	if i < 0 {
-		first := Action{Line: line}
-		first.ID, first.Result = "", "" // the start line may be in an older part of the log
-		i, r.actions = 0, slices.Insert(r.actions[:min(len(r.actions), recentActions-1)], 0, first)
+		action := Action{Line: line}
+		action.ID, action.Result = "", "" // the start line may be in an older part of the log
+		i, r.actions = 0, slices.Insert(r.actions[:min(len(r.actions), maxRecentActions-1)], 0, action)
 	}
 	switch a := &r.actions[i]; line.Event {
 	case eventEnd:
 		a.Line = line
 	case eventMessage:
-		if a.Recorded++; a.Recorded <= recentIDs {
+		a.Recorded++
+		if a.Recorded <= maxRecentIDs {
 			a.Messages = append(a.Messages, Message{line.ID, line.Result})
 		}
 	}

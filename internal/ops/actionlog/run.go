@@ -24,16 +24,16 @@ func (l *Log) Topic(topic ops.Topic, req Request) ops.Topic {
 	if l == nil {
 		return topic
 	}
-	return recorded{topic, l, req}
+	return loggedTopic{topic, l, req}
 }
 
-type recorded struct {
+type loggedTopic struct {
 	ops.Topic
 	log *Log
 	req Request
 }
 
-func (t recorded) Move(ctx context.Context, role topology.Role, o ops.MoveOptions) (ops.Moved, error) {
+func (t loggedTopic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions) (ops.Moved, error) {
 	if o.DryRun {
 		return t.Topic.Move(ctx, role, o)
 	}
@@ -49,12 +49,12 @@ func (t recorded) Move(ctx context.Context, role topology.Role, o ops.MoveOption
 		return ops.NotMoved(), r.end(err)
 	}
 	o.Observer = r.observe
-	got, err := t.Topic.Move(ctx, role, o)
-	r.counts.Missed, r.counts.Lost = got.Missed, got.Lost
-	return got, r.end(err)
+	result, err := t.Topic.Move(ctx, role, o)
+	r.counts.Missed, r.counts.Lost = result.Missed, result.Lost
+	return result, r.end(err)
 }
 
-func (t recorded) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+func (t loggedTopic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
 	ctx, r := t.log.newRun(ctx, Line{Action: "purge", Request: t.req})
 	if confirm := o.Confirm; confirm != nil {
 		o.Confirm = func(p ops.Purged) error {
@@ -67,34 +67,34 @@ func (t recorded) Purge(ctx context.Context, role topology.Role, o ops.PurgeOpti
 		return ops.Purged{}, r.end(err)
 	}
 	o.Observer = r.observe
-	got, err := t.Topic.Purge(ctx, role, o)
-	r.counts.Missed, r.counts.Lost = got.Missed, got.Lost
-	return got, r.end(err)
+	result, err := t.Topic.Purge(ctx, role, o)
+	r.counts.Missed, r.counts.Lost = result.Missed, result.Lost
+	return result, r.end(err)
 }
 
-// Import records the import that do runs, unless it ends before its first publish.
+// Import records the import that runImport performs, unless the import ends before its first publish.
 func (l *Log) Import(ctx context.Context, req Request, target string, o ops.ImportOptions,
-	do func(context.Context, ops.ImportOptions) (ops.Imported, error),
+	runImport func(context.Context, ops.ImportOptions) (ops.Imported, error),
 ) (ops.Imported, error) {
 	if l == nil {
-		return do(ctx, o)
+		return runImport(ctx, o)
 	}
 	ctx, r := l.newRun(ctx, Line{Action: "import", Request: req, Target: target})
 	o.Start, o.Observer = r.start, r.observe
-	got, err := do(ctx, o)
-	r.counts.Lost = got.Lost
-	return got, r.end(err)
+	result, err := runImport(ctx, o)
+	r.counts.Lost = result.Lost
+	return result, r.end(err)
 }
 
-// run is one recorded action. The first failed write sets err, and ends the action's context.
+// run is one recorded action. The first failed write sets err, and cancels the action's context.
 type run struct {
-	log     *Log
-	line    Line
-	counts  transfer.Report
-	file    *os.File
-	regular bool
-	stop    context.CancelCauseFunc
-	err     error
+	log           *Log
+	line          Line
+	counts        transfer.Report
+	file          *os.File
+	isRegularFile bool
+	stop          context.CancelCauseFunc
+	err           error
 }
 
 func (l *Log) newRun(ctx context.Context, line Line) (context.Context, *run) {
@@ -103,22 +103,23 @@ func (l *Log) newRun(ctx context.Context, line Line) (context.Context, *run) {
 	return ctx, &run{log: l, line: line, stop: stop}
 }
 
-func (r *run) check(err error) {
+func (r *run) stopOnError(err error) {
 	if err != nil && r.err == nil {
-		r.err = unwritable(err)
+		r.err = wrapWriteError(err)
 		r.stop(r.err)
 	}
 }
 
 func (r *run) start() (err error) {
 	if r.file, err = r.log.open(); err != nil {
-		return unwritable(err)
+		return wrapWriteError(err)
 	}
 	info, err := r.file.Stat()
-	if r.regular = err == nil && info.Mode().IsRegular(); r.regular && r.log.torn(info.Size()) {
+	r.isRegularFile = err == nil && info.Mode().IsRegular()
+	if r.isRegularFile && r.log.hasPartialLastLine(info.Size()) {
 		_, err = r.file.WriteString("\n")
 	}
-	r.check(err)
+	r.stopOnError(err)
 	r.write(eventStart, r.line)
 	return r.err
 }
@@ -130,10 +131,10 @@ func (r *run) write(event string, line Line) {
 	if err == nil {
 		_, err = r.file.Write(append(text, '\n'))
 	}
-	if err == nil && r.regular && event != eventMessage {
+	if err == nil && r.isRegularFile && event != eventMessage {
 		err = r.file.Sync()
 	}
-	r.check(err)
+	r.stopOnError(err)
 }
 
 func (r *run) observe(id string, result transfer.Result) {
@@ -152,13 +153,14 @@ func (r *run) end(err error) error {
 	}
 	line := r.line
 	line.Result, line.Counts = "done", new(countsOf(r.counts))
-	if failed := cmp.Or(err, r.err); failed != nil {
-		line.Result, line.Error = "stopped", ops.Redact(failed.Error())
+	if stopErr := cmp.Or(err, r.err); stopErr != nil {
+		line.Result, line.Error = "stopped", ops.Redact(stopErr.Error())
 	} else if *line.Counts != (Counts{Done: line.Counts.Done}) {
 		line.Result = "partial"
 	}
 	r.write(eventEnd, line)
-	if r.check(r.file.Close()); r.err == nil || errors.Is(err, r.err) {
+	r.stopOnError(r.file.Close())
+	if r.err == nil || errors.Is(err, r.err) {
 		return err
 	}
 	return errors.Join(err, r.err)
