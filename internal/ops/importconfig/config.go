@@ -20,10 +20,10 @@ import (
 
 // File is Terraform configuration that is being written, whatever the broker.
 type File struct {
-	file   *hclwrite.File
-	labels map[string]bool
-	blocks int
-	// Topics lists the recognised topics, and Notes describe what the configuration omits.
+	file          *hclwrite.File
+	labels        map[string]bool
+	resourceCount int
+	// Topics lists the recognised topics, and Notes describe the configuration's omissions.
 	Topics, Notes []string
 	// Adopted are the queues in the configuration, and Skipped the queues that were read and left out.
 	Adopted []string
@@ -49,22 +49,23 @@ type Options struct {
 	Group, Prefix string
 }
 
-// Chosen returns the requested conventions, which must be among possible. why is part of the error message: it names
-// the broker, and says why it supports no others.
-func (o Options) Chosen(possible []topology.Convention, why string) ([]topology.Convention, error) {
+// Chosen returns the requested conventions, which must be among the supported conventions. brokerText is part of the
+// error message: it names the broker, and says why it supports no others.
+func (o Options) Chosen(supported []topology.Convention, brokerText string) ([]topology.Convention, error) {
 	if len(o.Conventions) == 0 {
-		return possible, nil
+		return supported, nil
 	}
 	var chosen []topology.Convention
 	for _, name := range o.Conventions {
 		c, err := topology.ParseConvention(name)
-		if own := topology.Convention(name); slices.Contains(possible, own) { // a broker can have its own
-			c = own
+		// A broker can have a convention that ParseConvention does not know.
+		if brokerSpecific := topology.Convention(name); slices.Contains(supported, brokerSpecific) {
+			c = brokerSpecific
 		} else if err != nil {
 			return nil, ops.Invalidf("--convention: %w", err)
 		}
-		if !slices.Contains(possible, c) {
-			return nil, ops.Invalidf("--convention %q does not work on %s", c, why)
+		if !slices.Contains(supported, c) {
+			return nil, ops.Invalidf("--convention %q does not work on %s", c, brokerText)
 		}
 		chosen = append(chosen, c)
 	}
@@ -76,7 +77,7 @@ func NewFile() *File {
 	return &File{file: hclwrite.NewEmptyFile(), labels: map[string]bool{}}
 }
 
-// String is the configuration.
+// String returns the formatted configuration.
 func (f *File) String() string { return string(hclwrite.Format(f.file.Bytes())) }
 
 // Note records something that a topic's configuration omits.
@@ -92,20 +93,20 @@ func (f *File) Skip(queue, reason string) {
 // Label returns a unique Terraform name for a topic's resources.
 func (f *File) Label(topic string) string { return f.LabelOf("topic", topic) }
 
-// LabelOf is a resource name that no other object of this kind has.
+// LabelOf returns a resource name that no other object of this kind has.
 func (f *File) LabelOf(kind, name string) string {
-	word := strings.Map(func(r rune) rune {
+	identifier := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '_' || r == '-' {
 			return r
 		}
 		return '_'
 	}, name)
-	if !hclsyntax.ValidIdentifier(word) {
-		word = kind + "_" + word
+	if !hclsyntax.ValidIdentifier(identifier) {
+		identifier = kind + "_" + identifier
 	}
-	label := word
+	label := identifier
 	for n := 2; f.labels[kind+"."+label]; n++ {
-		label = fmt.Sprintf("%s_%d", word, n)
+		label = fmt.Sprintf("%s_%d", identifier, n)
 	}
 	f.labels[kind+"."+label] = true
 	return label
@@ -115,10 +116,10 @@ func (f *File) LabelOf(kind, name string) string {
 // is empty.
 func (f *File) Import(kind, label, id string) *hclwrite.Body {
 	body := f.file.Body()
-	if f.blocks > 0 {
+	if f.resourceCount > 0 {
 		body.AppendNewline()
 	}
-	f.blocks++
+	f.resourceCount++
 	if id != "" { // otherwise the apply creates the resource
 		imports := body.AppendNewBlock("import", nil).Body()
 		imports.SetAttributeTraversal("to", Traversal(kind, label))
@@ -179,23 +180,23 @@ func Value(value any) cty.Value {
 		return cty.NumberFloatVal(v)
 	case []any:
 		values := make([]cty.Value, len(v))
-		for i, inner := range v {
-			values[i] = Value(inner)
+		for i, element := range v {
+			values[i] = Value(element)
 		}
 		return cty.TupleVal(values)
 	case topology.Arguments:
 		return Value(map[string]any(v))
 	case map[string]any:
 		fields := make(map[string]cty.Value, len(v))
-		for name, inner := range v {
-			fields[name] = Value(inner)
+		for name, element := range v {
+			fields[name] = Value(element)
 		}
 		return cty.ObjectVal(fields)
 	}
 	return cty.NullVal(cty.DynamicPseudoType)
 }
 
-// Traversal refers to an attribute.
+// Traversal returns an HCL reference such as type.label.name.
 func Traversal(root string, rest ...string) hcl.Traversal {
 	out := hcl.Traversal{hcl.TraverseRoot{Name: root}}
 	for _, name := range rest {
@@ -207,14 +208,15 @@ func Traversal(root string, rest ...string) hcl.Traversal {
 // Encoded escapes text for use in an import id.
 func Encoded(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
 
-// ImportID returns head with a query string for the consumer group and the convention. own adds alternating keys and
-// values, for names that the convention does not derive.
-func ImportID(head string, convention topology.Convention, group string, own ...string) string {
+// ImportID returns head with a query string for the consumer group and the convention. extraParams adds alternating
+// keys and values, for names that the convention does not derive.
+func ImportID(head string, convention topology.Convention, group string, extraParams ...string) string {
 	if convention == topology.Redeliver {
 		convention = ""
 	}
 	separator := "?"
-	for p := range slices.Chunk(append([]string{"consumer_group", group, "convention", string(convention)}, own...), 2) {
+	params := append([]string{"consumer_group", group, "convention", string(convention)}, extraParams...)
+	for p := range slices.Chunk(params, 2) {
 		if p[1] != "" {
 			head += separator + p[0] + "=" + Encoded(p[1])
 			separator = "&"

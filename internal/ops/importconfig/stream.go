@@ -11,33 +11,33 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Streams writes the resources of a broker of streams.
+// Streams writes the resources of a broker that stores messages in streams: NATS, Redis or Kafka.
 type Streams struct {
 	*File
 	broker string
-	// labels maps each written dead-letter or parked queue to its resource name. skipped maps each omitted object to
+	// labels maps each written dead-letter or parked queue to its resource name. skipReasons maps each omitted object to
 	// the reason.
-	labels, skipped map[string]string
+	labels, skipReasons map[string]string
 }
 
-// NewStreams starts the file of a broker. where sets [File.Where].
-func NewStreams(broker, where string, unread []ops.Unread) *Streams {
-	w := &Streams{File: NewFile(), broker: broker, labels: map[string]string{}, skipped: map[string]string{}}
-	w.Where, w.Place = where, map[string]any{}
-	for _, u := range unread {
+// NewStreams starts the file of a broker. location sets [File.Where].
+func NewStreams(broker, location string, unreadable []ops.Unread) *Streams {
+	w := &Streams{File: NewFile(), broker: broker, labels: map[string]string{}, skipReasons: map[string]string{}}
+	w.Where, w.Place = location, map[string]any{}
+	for _, u := range unreadable {
 		w.Leave(u.Stream, u.Reason)
 	}
 	return w
 }
 
 // Leave records why an object is left out.
-func (w *Streams) Leave(object, reason string) { w.skipped[object] = reason }
+func (w *Streams) Leave(object, reason string) { w.skipReasons[object] = reason }
 
 // Finish sorts the lists of objects.
 func (w *Streams) Finish() *File {
 	slices.Sort(w.Adopted)
-	for _, name := range slices.Sorted(maps.Keys(w.skipped)) {
-		w.Skip(name, w.skipped[name])
+	for _, name := range slices.Sorted(maps.Keys(w.skipReasons)) {
+		w.Skip(name, w.skipReasons[name])
 	}
 	return w.File
 }
@@ -50,7 +50,8 @@ func (w *Streams) resourceType(role topology.Role) string {
 
 // FailureQueue begins the resource of a dead-letter or parked queue. Without an id, the apply creates the queue.
 func (w *Streams) FailureQueue(role topology.Role, stream string, names topology.Names, id string) *hclwrite.Body {
-	if w.labels[stream] = w.LabelOf(string(role), names.Base()); id != "" {
+	w.labels[stream] = w.LabelOf(string(role), names.Base())
+	if id != "" {
 		w.Adopted = append(w.Adopted, stream)
 	}
 	body := w.Import(w.resourceType(role), w.labels[stream], id)
@@ -68,7 +69,7 @@ func (w *Streams) Topic(object string, names topology.Names, id string) *hclwrit
 	return body
 }
 
-// Failures are where a topic's failed messages go.
+// Failures holds a topic's retry policy and the queues for its failed messages.
 type Failures struct {
 	DeadLetterQueue, ParkedQueue string
 	Retry                        topology.RetryPolicy
@@ -76,15 +77,15 @@ type Failures struct {
 
 // EndTopic ends the resource of a topic. It refers to the queues that were written before.
 func (w *Streams) EndTopic(body *hclwrite.Body, topic string, f Failures) {
-	w.refer(body, topology.RoleDeadLetter, f.DeadLetterQueue)
-	w.refer(body, topology.RoleParked, f.ParkedQueue)
+	w.setQueueReference(body, topology.RoleDeadLetter, f.DeadLetterQueue)
+	w.setQueueReference(body, topology.RoleParked, f.ParkedQueue)
 	body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{"delays": Durations(f.Retry.Delays)}))
 	w.Note(topic, "the server does not know the retry policy, so retry is a guess: set the delays and max_retries that you want")
 }
 
-// refer sets an attribute to a queue's resource, or to its name if it has none.
-func (w *Streams) refer(body *hclwrite.Body, role topology.Role, queue string) {
-	if label, written := w.labels[queue]; written {
+// setQueueReference sets an attribute to a queue's resource, or to its name if it has none.
+func (w *Streams) setQueueReference(body *hclwrite.Body, role topology.Role, queue string) {
+	if label, isWritten := w.labels[queue]; isWritten {
 		body.SetAttributeTraversal(resourceKinds[role], Traversal(w.resourceType(role), label, "name"))
 	} else {
 		SetText(body, resourceKinds[role], queue)
