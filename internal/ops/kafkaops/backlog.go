@@ -15,98 +15,106 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// backlog is what a group has not settled in a Kafka topic.
+// backlog describes the records of one Kafka topic that a consumer group has not settled, that is, not finished
+// processing.
 type backlog struct {
 	kafkatopology.Part
-	// age is the age from which a record is old; 0 if none is. Backlogs of one Kafka topic get the longest.
-	age time.Duration
+	// ageThreshold is the age from which a record counts as old and no longer as recent. With 0, no record is old. If
+	// several backlogs have the same Kafka topic, the largest threshold applies.
+	ageThreshold time.Duration
 
-	*log
+	*topicLog
 	group kafkatopology.Group
-	// unseen is the reason why there are no shares.
-	unseen error
-	// shares has the partitions that are online.
-	shares []share
+	// measureErr is the reason why the backlog could not be measured.
+	measureErr error
+	// partitionBacklogs has an entry for each partition that is online.
+	partitionBacklogs []partitionBacklog
 }
 
-// share is a backlog in one partition.
-type share struct {
+// partitionBacklog is the part of a backlog in one partition. Its State is the group's decoded commit. The records
+// from State.Mark on count as unread, and State.Unsettled lists the earlier offsets that are not finished.
+type partitionBacklog struct {
 	id int32
 	progress.State
-	// ours says that the commit has this product's metadata. full says that its metadata had no space for all retries.
-	committed, ours, full bool
-	// start and end are the offsets of the partition. The records before young are old.
-	start, young, end int64
-	// held is the first offset whose delay in a hold queue has not passed, or else the end.
-	held int64
-	// first is the first unread offset that can have a record. gaps counts the unread offsets that have none.
-	first, gaps int64
-	// guessed says that the one gap is a guess.
-	guessed bool
+	// hasOwnMetadata says that a redeliver consumer wrote the commit's metadata. isMetadataFull says that the metadata
+	// had no space to list all retries.
+	hasCommit, hasOwnMetadata, isMetadataFull bool
+	// start and end are the start and end offsets of the partition. The records before firstRecent are old.
+	start, firstRecent, end int64
+	// firstDelayed is the first offset whose delay in a hold queue has not passed, or else the end.
+	firstDelayed int64
+	// firstUnread is the first unread offset that can have a record. gaps counts the unread offsets that have none.
+	firstUnread, gaps int64
+	// isGapGuessed says that the only unread offset could not be fetched, and is assumed to be a transaction marker.
+	isGapGuessed bool
 	// oldest is the time of the first unsettled record, if it was read.
 	oldest time.Time
 }
 
-// longestRun is more than one waiting retry takes in a commit's metadata.
-const longestRun = 32
+// maxEncodedRetryBytes is an upper bound on the space that one waiting retry takes in a commit's metadata.
+const maxEncodedRetryBytes = 32
 
-// probes is how many partitions are fetched at a time.
-const probes = 16
+// maxConcurrentFetches is how many partitions are fetched at a time.
+const maxConcurrentFetches = 16
 
-// measure fills in backlogs with a fixed number of requests, and a fetch for each partition that needs one. It returns
+// measure fills in backlogs with a fixed number of requests, plus the fetches of [conn.findGaps]. It returns
 // the number of running brokers.
-func (c *conn) measure(ctx context.Context, backlogs []*backlog, now time.Time) (brokers int, err error) {
-	var topics, ids []string
-	ages, heldSince := map[string]time.Duration{}, map[string]int64{}
+func (c *conn) measure(ctx context.Context, backlogs []*backlog, now time.Time) (brokerCount int, err error) {
+	var topics, groupIDs []string
+	ages, delayCutoffs := map[string]time.Duration{}, map[string]int64{}
 	for _, b := range backlogs {
-		topics, ids, ages[b.Topic] = append(topics, b.Topic), append(ids, b.Group), max(ages[b.Topic], b.age)
+		topics, groupIDs = append(topics, b.Topic), append(groupIDs, b.Group)
+		ages[b.Topic] = max(ages[b.Topic], b.ageThreshold)
 		if b.Role == topology.RoleHold {
-			heldSince[b.Topic] = max(1, now.Add(-b.Wait).UnixMilli())
+			delayCutoffs[b.Topic] = max(1, now.Add(-b.Wait).UnixMilli())
 		}
 	}
-	all, brokers, err := readLogs(ctx, c.client, topics)
+	logsByTopic, brokerCount, err := readLogs(ctx, c.client, topics)
 	if err != nil {
 		return 0, err
 	}
-	// In this order, a commit is outside its partition only if records are gone.
-	start := all.offsets(ctx, c.client, func(string) int64 { return atStart })
-	limited, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
+	// Read the start offsets, then the commits, then the end offsets. In this order, a commit lies outside its
+	// partition's range only if records were deleted.
+	start := logsByTopic.offsets(ctx, c.client, func(string) int64 { return earliestTimestamp })
+	requestCtx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
-	groups, groupsErr := kafkaadmin.ReadGroups(limited, c.client, ids...)
-	end := all.offsets(ctx, c.client, func(string) int64 { return atEnd })
-	young := all.offsets(ctx, c.client, func(topic string) int64 {
+	groups, groupsErr := kafkaadmin.ReadGroups(requestCtx, c.client, groupIDs...)
+	end := logsByTopic.offsets(ctx, c.client, func(string) int64 { return latestTimestamp })
+	firstRecent := logsByTopic.offsets(ctx, c.client, func(topic string) int64 {
 		if ages[topic] == 0 {
 			return 0
 		}
 		return max(1, now.Add(-ages[topic]).UnixMilli())
 	})
-	held := all.offsets(ctx, c.client, func(topic string) int64 { return heldSince[topic] })
-	limited, cancel = context.WithTimeout(ctx, kafkaapi.RequestTimeout)
+	firstDelayed := logsByTopic.offsets(ctx, c.client, func(topic string) int64 { return delayCutoffs[topic] })
+	requestCtx, cancel = context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
 	var fetches errgroup.Group
-	fetches.SetLimit(probes)
+	fetches.SetLimit(maxConcurrentFetches)
 	for _, b := range backlogs {
-		b.log, b.group, b.shares = all[b.Topic], groups[b.Group], nil
-		if b.unseen = b.whyUnseen(groupsErr); b.unseen != nil {
+		b.topicLog, b.group, b.partitionBacklogs = logsByTopic[b.Topic], groups[b.Group], nil
+		b.measureErr = b.measureError(groupsErr)
+		if b.measureErr != nil {
 			continue
 		}
 		for id, p := range b.partitions {
 			if p.Leader >= 0 {
-				s := b.share(p.Partition, start[b.Topic][id], young[b.Topic][id], end[b.Topic][id])
-				if s.held = min(held[b.Topic][id], s.end); s.held < 0 {
-					s.held = s.end
+				s := b.partitionBacklog(p.Partition, start[b.Topic][id], firstRecent[b.Topic][id], end[b.Topic][id])
+				s.firstDelayed = min(firstDelayed[b.Topic][id], s.end)
+				if s.firstDelayed < 0 {
+					s.firstDelayed = s.end
 				}
-				b.shares = append(b.shares, s)
+				b.partitionBacklogs = append(b.partitionBacklogs, s)
 			}
 		}
-		for i := range b.shares {
-			fetches.Go(func() error { c.findGaps(limited, b, &b.shares[i]); return nil })
+		for i := range b.partitionBacklogs {
+			fetches.Go(func() error { c.findGaps(requestCtx, b, &b.partitionBacklogs[i]); return nil })
 		}
 	}
-	return brokers, cmp.Or(fetches.Wait(), context.Cause(ctx))
+	return brokerCount, cmp.Or(fetches.Wait(), context.Cause(ctx))
 }
 
-func (b *backlog) whyUnseen(groupsErr error) error {
+func (b *backlog) measureError(groupsErr error) error {
 	switch {
 	case kafkaapi.IsDenied(b.err):
 		return fmt.Errorf("the user may not describe Kafka topic %q: allow it Describe on the topic", b.Topic)
@@ -120,73 +128,78 @@ func (b *backlog) whyUnseen(groupsErr error) error {
 	return cmp.Or(groupsErr, fmt.Errorf("the broker did not answer for group %q", b.Group))
 }
 
-func (b *backlog) share(id int32, start, young, end int64) share {
-	s := share{id: id, start: start, young: min(young, end), end: end}
-	if b.age == 0 {
-		s.young = start
-	} else if young < 0 {
-		s.young = end
+func (b *backlog) partitionBacklog(id int32, start, firstRecent, end int64) partitionBacklog {
+	s := partitionBacklog{id: id, start: start, firstRecent: min(firstRecent, end), end: end}
+	if b.ageThreshold == 0 {
+		s.firstRecent = start
+	} else if firstRecent < 0 {
+		s.firstRecent = end
 	}
-	commit, committed := b.group.Commits[b.Topic][id]
-	if s.State, s.ours = progress.Decode(commit.Offset, commit.Metadata); b.KeepsFailures() && s.Mark > end {
-		s.State = progress.State{} // a cursor for records that are gone, which a scan ignores too
+	commit, hasCommit := b.group.Commits[b.Topic][id]
+	s.State, s.hasOwnMetadata = progress.Decode(commit.Offset, commit.Metadata)
+	if b.KeepsFailures() && s.Mark > end {
+		s.State = progress.State{} // the commit refers to deleted records, so a scan ignores it too
 	}
-	s.committed, s.first = committed, max(start, s.Mark)
-	s.full = s.ours && len(commit.Metadata) > progress.MaxMetadata-longestRun
+	s.hasCommit, s.firstUnread = hasCommit, max(start, s.Mark)
+	s.isMetadataFull = s.hasOwnMetadata && len(commit.Metadata) > progress.MaxMetadata-maxEncodedRetryBytes
 	return s
 }
 
-// findGaps finds the offsets without a record at the head of a backlog: those of transaction markers, aborted
-// transactions and compaction. Other libraries never commit past the last of them.
-func (c *conn) findGaps(ctx context.Context, b *backlog, s *share) {
-	if !b.readable {
-		if s.guessed = s.Mark > s.start && !s.ours && s.end-s.first == 1; s.guessed {
-			s.first, s.gaps = s.end, 1
+// findGaps finds the offsets without a record at the head of a backlog. Transaction markers, aborted transactions and
+// compaction leave such gaps. Other client libraries never commit past a trailing gap, so it would look like lag.
+func (c *conn) findGaps(ctx context.Context, b *backlog, s *partitionBacklog) {
+	if !b.isReadable {
+		s.isGapGuessed = s.Mark > s.start && !s.hasOwnMetadata && s.end-s.firstUnread == 1
+		if s.isGapGuessed {
+			s.firstUnread, s.gaps = s.end, 1
 		}
 		return
 	}
 	if b.KeepsFailures() {
-		s.first, _ = s.Next(s.start)
-	} else if s.first >= s.young && b.group.Consumes(b.Topic) && s.end-s.first > 1 {
-		return // it is new and moves
+		s.firstUnread, _ = s.Next(s.start)
+	} else if s.firstUnread >= s.firstRecent && b.group.Consumes(b.Topic) && s.end-s.firstUnread > 1 {
+		return // the backlog is recent, and the group is consuming it
 	}
-	for s.first < s.end {
-		records, next := b.fetch(ctx, c.client, b.Topic, s.id, s.first)
-		if next == s.first {
+	for s.firstUnread < s.end {
+		records, next := b.fetch(ctx, c.client, b.Topic, s.id, s.firstUnread)
+		if next == s.firstUnread {
 			return
 		}
-		s.gaps += s.Count(s.first, min(next, s.end))
+		s.gaps += s.Count(s.firstUnread, min(next, s.end))
 		head := next
 		for _, r := range records {
 			if r.offset >= s.end || s.Settled(r.offset) {
 				continue
 			}
-			if s.gaps--; head == next {
+			s.gaps--
+			if head == next {
 				head, s.oldest = r.offset, r.time
 			}
 		}
-		if s.first = head; head < next {
+		s.firstUnread = head
+		if head < next {
 			return
 		}
 	}
 }
 
 // messages counts the unsettled records.
-func (s share) messages() int64 { return s.Count(s.start, s.end) - s.gaps }
+func (s partitionBacklog) messages() int64 { return s.Count(s.start, s.end) - s.gaps }
 
-// due counts the unsettled records that do not wait. It is nil if a commit could not list all retries.
-func (b *backlog) due(now time.Time) *int64 {
+// countDue counts the unsettled records that are not waiting for a delay. It returns nil if a commit could not list all
+// retries.
+func (b *backlog) countDue(now time.Time) *int64 {
 	var sum int64
-	for _, s := range b.shares {
-		if s.full {
+	for _, s := range b.partitionBacklogs {
+		if s.isMetadataFull {
 			return nil
 		}
-		n := s.Count(s.start, s.held)
-		if !s.guessed { // a wrong guess would leave a record without a consumer
+		n := s.Count(s.start, s.firstDelayed)
+		if !s.isGapGuessed { // a wrong guess would leave a record without a consumer
 			n -= s.gaps
 		}
 		for _, run := range s.Unsettled {
-			if from, to := max(run.From, s.start), min(run.To, s.held); run.Due.After(now) {
+			if from, to := max(run.From, s.start), min(run.To, s.firstDelayed); run.Due.After(now) {
 				n -= max(0, to-from)
 			}
 		}
@@ -195,17 +208,17 @@ func (b *backlog) due(now time.Time) *int64 {
 	return &sum
 }
 
-// old counts the offsets of the unsettled records that are old.
-func (s share) old() int64 {
-	return s.Count(s.start, min(s.Mark, s.young)) + max(0, s.young-max(s.first, s.Mark))
+// countOld counts the offsets of the unsettled records that are old.
+func (s partitionBacklog) countOld() int64 {
+	return s.Count(s.start, min(s.Mark, s.firstRecent)) + max(0, s.firstRecent-max(s.firstUnread, s.Mark))
 }
 
 // findings reports the records that the group has lost.
 func (b *backlog) findings() []topology.Finding {
 	var lost kafkatopology.Missed
-	for _, s := range b.shares {
+	for _, s := range b.partitionBacklogs {
 		// One offset after another library's commit may have been a transaction marker.
-		if n := s.Count(0, s.start); s.committed && (s.ours || n > 1) {
+		if n := s.Count(0, s.start); s.hasCommit && (s.hasOwnMetadata || n > 1) {
 			lost.Deleted += n
 		}
 		lost.PastEnd = lost.PastEnd || s.Mark > s.end

@@ -16,7 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Access is how Kafka is reached. The environment has the other connection settings.
+// Access holds the Kafka settings from the command line. The environment has the other connection settings.
 type Access struct {
 	// Brokers replaces the bootstrap servers in the environment. Commas separate them.
 	Brokers string
@@ -40,13 +40,13 @@ type conn struct {
 	cfg    kafkaapi.Config
 }
 
-// topic is a manifest on a cluster.
+// topic implements [ops.Topic] for one manifest.
 type topic struct {
 	*conn
 	m topology.Manifest
 }
 
-// New does not connect.
+// New returns a broker. It does not connect.
 func New(access Access) *Broker { return &Broker{access: access} }
 
 // Open binds a manifest to the connection.

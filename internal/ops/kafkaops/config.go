@@ -16,66 +16,70 @@ import (
 
 const ladderType = "redeliver_kafka_hold_ladder"
 
-// WriteConfig reads a cluster and writes its configuration. An apply of it changes nothing on the cluster.
+// WriteConfig reads a cluster and writes its Terraform configuration. Applying that configuration changes nothing on
+// the cluster.
 func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*importconfig.File, error) {
-	possible := kafkatopology.Conventions()
-	chosen, err := o.Chosen(possible, "Kafka: use one of "+topology.QuotedList(possible))
+	supported := kafkatopology.Conventions()
+	conventions, err := o.Chosen(supported, "Kafka: use one of "+topology.QuotedList(supported))
 	if err != nil {
 		return nil, err
 	}
-	c, found, err := broker.find(ctx)
+	c, discovery, err := broker.readCluster(ctx)
 	if err != nil {
 		return nil, err
 	}
 	w := &configWriter{
-		Streams: importconfig.NewStreams(kafkatopology.Name, c.where(), nil), found: found, chosen: chosen,
-		handled: map[string]bool{}, ladders: map[string]string{},
+		Streams: importconfig.NewStreams(kafkatopology.Name, c.location(), nil), discovery: discovery,
+		conventions:   conventions,
+		handledTopics: map[string]bool{}, ladderLabels: map[string]string{},
 	}
-	for _, name := range slices.Sorted(maps.Keys(found.Failures)) {
-		w.failureQueue(name)
+	for _, name := range slices.Sorted(maps.Keys(discovery.Failures)) {
+		w.writeFailureQueue(name)
 	}
-	for _, t := range found.Topics {
-		w.handled[t.Topic] = true
+	for _, t := range discovery.Topics {
+		w.handledTopics[t.Topic] = true
 		if object := kafkatopology.GroupObject(t.Topic, t.Group()); o.Group != "" && o.Group != t.ConsumerGroup {
 			w.Leave(object, "--consumer-group excludes it")
-		} else if s, err := found.Spec(t); w.accepts(object, t.Convention, err) {
-			w.topic(object, t, s)
+		} else if s, err := discovery.Spec(t); w.acceptOrOmit(object, t.Convention, err) {
+			w.writeTopic(object, t, s)
 		}
 	}
-	for _, t := range found.Topics {
+	for _, t := range discovery.Topics {
 		for _, name := range t.KafkaTopics() {
-			w.leaveRest(name, "its topic is skipped")
+			w.omitIfUnhandled(name, "its topic is skipped")
 		}
 	}
-	for name := range found.Cluster.Topics {
-		w.leaveRest(name, "no consumer group reads it")
+	for name := range discovery.Cluster.Topics {
+		w.omitIfUnhandled(name, "no consumer group reads it")
 	}
 	return w.Finish(), nil
 }
 
 type configWriter struct {
 	*importconfig.Streams
-	found  kafkadiscover.Found
-	chosen []topology.Convention
-	// handled has the Kafka topics that are written or left out.
-	handled map[string]bool
-	// ladders has the label of each written ladder by its first hold queue. Under spring, groups share one.
-	ladders map[string]string
+	discovery   kafkadiscover.Found
+	conventions []topology.Convention
+	// handledTopics has the Kafka topics that are written or left out.
+	handledTopics map[string]bool
+	// ladderLabels has the label of each written ladder (a topic's set of hold queues), keyed by its first hold queue.
+	// Under the spring convention, consumer groups share a ladder.
+	ladderLabels map[string]string
 }
 
-func (w *configWriter) leaveRest(name, reason string) {
-	if !w.handled[name] {
-		w.handled[name] = true
+func (w *configWriter) omitIfUnhandled(name, reason string) {
+	if !w.handledTopics[name] {
+		w.handledTopics[name] = true
 		w.Leave(name, reason)
 	}
 }
 
-// accepts leaves an object out if it has an error, or another convention than the chosen ones.
-func (w *configWriter) accepts(object string, c topology.Convention, err error) bool {
+// acceptOrOmit reports whether an object can be written. If err is set or the convention was not selected, it records
+// the object as omitted.
+func (w *configWriter) acceptOrOmit(object string, c topology.Convention, err error) bool {
 	switch {
 	case err != nil:
 		w.Leave(object, err.Error())
-	case !slices.Contains(w.chosen, c):
+	case !slices.Contains(w.conventions, c):
 		w.Leave(object, "it has the convention "+string(c)+", which --convention excludes")
 	default:
 		return true
@@ -83,23 +87,23 @@ func (w *configWriter) accepts(object string, c topology.Convention, err error) 
 	return false
 }
 
-func importID(name string, names topology.Names, own ...string) string {
-	return importconfig.ImportID(name, names.Convention, names.ConsumerGroup, own...)
+func importID(name string, names topology.Names, extraParams ...string) string {
+	return importconfig.ImportID(name, names.Convention, names.ConsumerGroup, extraParams...)
 }
 
-func (w *configWriter) failureQueue(name string) {
-	w.handled[name] = true
-	q, err := w.found.FailureQueue(name)
-	if !w.accepts(name, q.Convention, err) {
+func (w *configWriter) writeFailureQueue(name string) {
+	w.handledTopics[name] = true
+	q, err := w.discovery.FailureQueue(name)
+	if !w.acceptOrOmit(name, q.Convention, err) {
 		return
 	}
-	topic := "" // the import id needs it if the name does not tell it
+	topic := "" // the import id needs the topic if the queue's name does not imply it
 	if q.Name != "" {
 		topic = q.Topic
 	}
 	body := w.FailureQueue(q.Role, name, q.Names, importID(name, q.Names, "topic", topic))
 	importconfig.SetText(body, "name", q.Name)
-	topicOptions(body, q.TopicOptions)
+	writeTopicOptions(body, q.TopicOptions)
 	if q.AllowMessageLoss {
 		body.SetAttributeValue("allow_message_loss", cty.True)
 		w.Note(q.Topic, "%q deletes unread messages after %s: to keep them, remove its retention, and "+
@@ -108,25 +112,27 @@ func (w *configWriter) failureQueue(name string) {
 	w.noteSize(q.Topic, name, q.TopicOptions)
 }
 
-// noteSize explains a max_message_bytes that only keeps the limit of a queue for copies as it is.
+// noteSize adds a note if a hold, dead-letter or parked queue has the same size limit as its work topic. The copy of a
+// failed record has extra headers, so it may not fit.
 func (w *configWriter) noteSize(topic, queue string, o kafkatopology.TopicOptions) {
-	limit := kafkatopology.Limit(w.found.Cluster.Topics[topic].Configs[kafkatopology.MaxMessageBytes])
+	limit := kafkatopology.Limit(w.discovery.Cluster.Topics[topic].Configs[kafkatopology.MaxMessageBytes])
 	if int64(o.MaxMessageBytes+kafkatopology.HeaderBytes) == limit {
 		w.Note(topic, "%q has no space for the headers of a copy of the largest record: raise its max_message_bytes to %d",
 			queue, limit)
 	}
 }
 
-// ladder writes a topic's ladder, and returns the value of its hold_queues. Those are names if the ladder's resource
-// would change them.
-func (w *configWriter) ladder(t kafkadiscover.Topic) hclwrite.Tokens {
-	first := t.Holds[0].Topic
-	l, err := w.found.Ladder(t)
+// writeLadder writes the resource for a topic's hold queues, and returns the value of the topic's hold_queues
+// attribute. If that resource would change the queues, it is omitted, and the value lists the queues by name.
+func (w *configWriter) writeLadder(t kafkadiscover.Topic) hclwrite.Tokens {
+	firstHoldQueue := t.Holds[0].Topic
+	l, err := w.discovery.Ladder(t)
 	var queues []cty.Value
 	for tier, hold := range t.Holds {
-		if w.handled[hold.Topic] = true; err != nil {
+		w.handledTopics[hold.Topic] = true
+		if err != nil {
 			w.Leave(hold.Topic, err.Error())
-		} else if w.ladders[first] == "" {
+		} else if w.ladderLabels[firstHoldQueue] == "" {
 			w.Adopted = append(w.Adopted, hold.Topic)
 		}
 		queues = append(queues, cty.ObjectVal(map[string]cty.Value{
@@ -136,22 +142,22 @@ func (w *configWriter) ladder(t kafkadiscover.Topic) hclwrite.Tokens {
 	if err != nil {
 		return hclwrite.TokensForValue(cty.TupleVal(queues))
 	}
-	if w.ladders[first] == "" {
-		w.ladders[first] = w.LabelOf(ladderType, t.WorkName())
-		body := w.Import(ladderType, w.ladders[first], importID(t.Topic, t.Names))
+	if w.ladderLabels[firstHoldQueue] == "" {
+		w.ladderLabels[firstHoldQueue] = w.LabelOf(ladderType, t.WorkName())
+		body := w.Import(ladderType, w.ladderLabels[firstHoldQueue], importID(t.Topic, t.Names))
 		importconfig.SetText(body, "topic", t.Topic)
 		w.Scheme(body, t.Convention, t.ConsumerGroup)
 		body.SetAttributeValue("delays", importconfig.Durations(l.Delays))
-		topicOptions(body, l.TopicOptions)
-		w.noteSize(t.Topic, first, l.TopicOptions)
+		writeTopicOptions(body, l.TopicOptions)
+		w.noteSize(t.Topic, firstHoldQueue, l.TopicOptions)
 	}
-	return hclwrite.TokensForTraversal(importconfig.Traversal(ladderType, w.ladders[first], "queues"))
+	return hclwrite.TokensForTraversal(importconfig.Traversal(ladderType, w.ladderLabels[firstHoldQueue], "queues"))
 }
 
-func (w *configWriter) topic(object string, t kafkadiscover.Topic, s kafkatopology.Spec) {
-	var holds hclwrite.Tokens
+func (w *configWriter) writeTopic(object string, t kafkadiscover.Topic, s kafkatopology.Spec) {
+	var holdQueues hclwrite.Tokens
 	if len(t.Holds) > 0 {
-		holds = w.ladder(t)
+		holdQueues = w.writeLadder(t)
 	}
 	existing := ""
 	if s.Existing {
@@ -169,19 +175,19 @@ func (w *configWriter) topic(object string, t kafkadiscover.Topic, s kafkatopolo
 		body.SetAttributeValue("replay_topic", cty.BoolVal(*s.ReplayTopic))
 	}
 	if t.Replay != "" {
-		w.handled[t.Replay], w.Adopted = true, append(w.Adopted, t.Replay)
+		w.handledTopics[t.Replay], w.Adopted = true, append(w.Adopted, t.Replay)
 	}
-	topicOptions(body, s.TopicOptions)
+	writeTopicOptions(body, s.TopicOptions)
 	w.EndTopic(body, t.WorkName(),
 		importconfig.Failures{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry})
-	if holds != nil {
+	if holdQueues != nil {
 		retry := map[string]cty.Value{"strategy": cty.StringVal(string(topology.Republish))}
 		body.SetAttributeValue("retry", cty.ObjectVal(retry))
-		body.SetAttributeRaw("hold_queues", holds)
+		body.SetAttributeRaw("hold_queues", holdQueues)
 	}
 }
 
-func topicOptions(body *hclwrite.Body, o kafkatopology.TopicOptions) {
+func writeTopicOptions(body *hclwrite.Body, o kafkatopology.TopicOptions) {
 	if o.Partitions > 0 {
 		body.SetAttributeValue("partitions", cty.NumberIntVal(int64(o.Partitions)))
 	}

@@ -23,10 +23,12 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 		return err
 	}
 	var (
-		derived []kafkatopology.Part
-		largest map[string]string // topics can share a dead-letter queue, which must accept the records of each
+		derivedParts []kafkatopology.Part
+		// largestConfigs belong to the work topic with the highest size limit. Topics can share a dead-letter queue,
+		// which must accept the records of all of them.
+		largestConfigs map[string]string
 	)
-	size := func(configs map[string]string) int64 {
+	sizeLimit := func(configs map[string]string) int64 {
 		return kafkatopology.Limit(configs[kafkatopology.MaxMessageBytes])
 	}
 	for _, m := range ops.StatedFirst(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Kafka.Existing }) {
@@ -38,13 +40,13 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 		if err != nil {
 			return err
 		}
-		if configs := live[parts[0].Topic].Configs; largest == nil || size(configs) > size(largest) {
-			largest = configs
+		if configs := live[parts[0].Topic].Configs; largestConfigs == nil || sizeLimit(configs) > sizeLimit(largestConfigs) {
+			largestConfigs = configs
 		}
-		derived = append(derived, parts[1:]...)
+		derivedParts = append(derivedParts, parts[1:]...)
 	}
-	for _, part := range derived {
-		if err := c.create(ctx, part.StandIn(largest), report); err != nil {
+	for _, part := range derivedParts {
+		if err := c.create(ctx, part.StandIn(largestConfigs), report); err != nil {
 			return err
 		}
 	}
@@ -52,10 +54,10 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 }
 
 func (c *conn) create(ctx context.Context, q topology.KafkaQueue, report func(ops.Created)) error {
-	created, unknown, err := kafkaadmin.CreateMissing(ctx, c.client, q)
+	created, unknownConfigs, err := kafkaadmin.CreateMissing(ctx, c.client, q)
 	o := ops.Created{Kind: kafkaadmin.KindTopic, Name: q.Topic}
-	if len(unknown) > 0 {
-		o.Note = "without configs that this broker does not know: " + strings.Join(unknown, ", ")
+	if len(unknownConfigs) > 0 {
+		o.Note = "without configs that this broker does not know: " + strings.Join(unknownConfigs, ", ")
 	}
 	if created {
 		report(o)

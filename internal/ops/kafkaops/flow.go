@@ -9,135 +9,144 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Kafka does not say when a group last committed, so a stall takes two readings: a member has old records, and none of
-// their commits moves. watchTime is twice the default interval of Kafka's automatic commits.
+// Kafka does not report when a group last committed, so detecting a stall needs two measurements. A group member is
+// stalled if it has partitions with old records, and none of their commits advances within stallTimeout. stallTimeout
+// is twice the default interval of Kafka's automatic commits.
 const (
-	watchTime     = 10 * time.Second
+	stallTimeout  = 10 * time.Second
 	watchInterval = time.Second
 )
 
-// subject is a partition of a group, or the group itself if the topic is "".
-type subject struct {
+// watchKey identifies a partition of a group, or the group itself if the topic is "".
+type watchKey struct {
 	group, topic string
 	partition    int32
 }
 
-// sighting is how far a subject had come when it last changed.
-type sighting struct {
+// observation is a partition's progress: its first unread offset (mark), the number of unsettled records before that
+// offset, and the time since which both have been unchanged.
+type observation struct {
 	mark, unsettled int64
 	since           time.Time
-	// moved says that it was seen to change. It may then rest for longer.
-	moved bool
+	// hasProgressed says that an earlier measurement differed. A stall is then reported only after the longer
+	// [ops.FlowWindow].
+	hasProgressed bool
 }
 
-// watcher remembers the subjects that may be stuck from one reading to the next.
+// watcher remembers the partitions and groups that may be stuck from one measurement to the next.
 type watcher struct {
 	mu sync.Mutex
-	// seen is nil before the first reading.
-	seen map[subject]sighting
+	// observations is nil before the first measurement.
+	observations map[watchKey]observation
 }
 
-// verdict is what the readings say about a backlog.
-type verdict struct {
-	// stalled lists the partitions that do not move. rebalancing says that the group's rebalance does not end.
-	stalled     []int32
-	rebalancing bool
-	// open says that a later reading may find more.
-	open bool
+// stallVerdict is the result of stall detection for one backlog.
+type stallVerdict struct {
+	// stalledPartitions lists the partitions that make no progress. isRebalanceStuck says that the group's rebalance
+	// does not end.
+	stalledPartitions []int32
+	isRebalanceStuck  bool
+	// isUndecided says that a later measurement may still find a stall.
+	isUndecided bool
 }
 
-// judge compares a reading with the earlier ones.
-func (w *watcher) judge(backlogs []*backlog, now time.Time) map[*backlog]verdict {
-	seen, verdicts := map[subject]sighting{}, map[*backlog]verdict{}
-	see := func(of subject, mark, unsettled int64) (stuck, moved bool) {
-		s, known := w.seen[of]
+// detectStalls compares the backlogs with the previous measurement, and stores their progress for the next call.
+func (w *watcher) detectStalls(backlogs []*backlog, now time.Time) map[*backlog]stallVerdict {
+	observations, verdicts := map[watchKey]observation{}, map[*backlog]stallVerdict{}
+	observe := func(key watchKey, mark, unsettled int64) (isStuck, hasProgressed bool) {
+		s, known := w.observations[key]
 		if !known || s.mark != mark || s.unsettled != unsettled {
-			s = sighting{mark, unsettled, now, known}
+			s = observation{mark, unsettled, now, known}
 		}
-		if seen[of] = s; s.moved {
+		observations[key] = s
+		if s.hasProgressed {
 			return now.Sub(s.since) >= ops.FlowWindow, true
 		}
-		return now.Sub(s.since) >= watchTime, false
+		return now.Sub(s.since) >= stallTimeout, false
 	}
 	for _, b := range backlogs {
 		if b.KeepsFailures() || !b.group.Consumes(b.Topic) {
 			continue
 		}
-		var v verdict
+		var v stallVerdict
 		if b.group.Rebalancing {
-			v.rebalancing, _ = see(subject{group: b.Group}, 0, 0)
-			v.open = !v.rebalancing
+			v.isRebalanceStuck, _ = observe(watchKey{group: b.Group}, 0, 0)
+			v.isUndecided = !v.isRebalanceStuck
 		}
-		for _, shares := range b.late(now) {
+		for _, partitions := range b.lateByMember(now) {
 			var ids []int32
-			anyMoved := false
-			for _, s := range shares {
-				stuck, moved := see(subject{b.Group, b.Topic, s.id}, s.Mark, s.Count(0, s.Mark))
-				if anyMoved = anyMoved || moved; stuck {
+			anyProgressed := false
+			for _, s := range partitions {
+				isStuck, hasProgressed := observe(watchKey{b.Group, b.Topic, s.id}, s.Mark, s.Count(0, s.Mark))
+				anyProgressed = anyProgressed || hasProgressed
+				if isStuck {
 					ids = append(ids, s.id)
 				}
 			}
-			if len(ids) == len(shares) { // a member that catches up may take one partition at a time
-				v.stalled = append(v.stalled, ids...)
-			} else if !anyMoved {
-				v.open = true
+			if len(ids) == len(partitions) { // a member that catches up may read one partition at a time
+				v.stalledPartitions = append(v.stalledPartitions, ids...)
+			} else if !anyProgressed {
+				v.isUndecided = true
 			}
 		}
-		slices.Sort(v.stalled)
+		slices.Sort(v.stalledPartitions)
 		verdicts[b] = v
 	}
-	w.seen = seen
+	w.observations = observations
 	return verdicts
 }
 
-// late returns the shares with a record that should have run by now, by their member.
-func (b *backlog) late(now time.Time) map[string][]share {
-	late := map[string][]share{}
-	for _, s := range b.shares {
-		waits, overdue := false, false
+// lateByMember returns the partitions with a record that should have been handled by now, keyed by the group member
+// that owns them.
+func (b *backlog) lateByMember(now time.Time) map[string][]partitionBacklog {
+	lateByMember := map[string][]partitionBacklog{}
+	for _, s := range b.partitionBacklogs {
+		hasWaitingRetry, hasOverdueRetry := false, false
 		for _, r := range s.Unsettled {
 			if !r.Due.IsZero() && r.To > s.start {
-				overdue = overdue || now.Sub(r.Due) > ops.FlowWindow
-				waits = waits || now.Sub(r.Due) <= ops.FlowWindow
+				hasOverdueRetry = hasOverdueRetry || now.Sub(r.Due) > ops.FlowWindow
+				hasWaitingRetry = hasWaitingRetry || now.Sub(r.Due) <= ops.FlowWindow
 			}
 		}
-		// Records can wait behind a retry: those of its key, and all of a hold queue.
-		unread := s.first < s.young && b.Role == topology.RoleWork
-		if !s.full && (overdue || unread || !waits && s.old() > 0) {
+		// A waiting retry legitimately blocks the later records with its key, and all later records in a hold queue.
+		hasOldUnread := s.firstUnread < s.firstRecent && b.Role == topology.RoleWork
+		if !s.isMetadataFull && (hasOverdueRetry || hasOldUnread || !hasWaitingRetry && s.countOld() > 0) {
 			owner := b.group.Owners[b.Topic][s.id]
-			late[owner] = append(late[owner], s)
+			lateByMember[owner] = append(lateByMember[owner], s)
 		}
 	}
-	return late
+	return lateByMember
 }
 
-// latestFailed counts the failed records after which their partitions had no success. It is 0 unless they are nine
-// times as many as the partitions in which a record succeeded after a failure.
-func (b *backlog) latestFailed() int64 {
-	var failed, recovered int64
-	for _, s := range b.shares {
-		var latest, all int64
+// countTrailingFailures counts the failed records that no success follows in their partition. It returns 0 unless that
+// count is at least nine times the number of recovered partitions, in which a record succeeded after the last failure.
+func (b *backlog) countTrailingFailures() int64 {
+	var failedRecords, recoveredPartitions int64
+	for _, s := range b.partitionBacklogs {
+		var trailing, total int64
 		end := s.Mark
 		for _, r := range slices.Backward(s.Unsettled) {
 			n := int64(min(1, r.Retries)) * (r.To - r.From)
-			if all += n; r.To == end {
-				latest, end = latest+n, r.From
+			total += n
+			if r.To == end {
+				trailing, end = trailing+n, r.From
 			}
 		}
-		if failed += latest; latest == 0 && all > 0 {
-			recovered++
+		failedRecords += trailing
+		if trailing == 0 && total > 0 {
+			recoveredPartitions++
 		}
 	}
-	if failed < 9*recovered {
+	if failedRecords < 9*recoveredPartitions {
 		return 0
 	}
-	return failed
+	return failedRecords
 }
 
-// handledLately counts the young records that the group has settled.
-func (b *backlog) handledLately() (n int64) {
-	for _, s := range b.shares {
-		n += s.end - s.young - s.Count(s.young, s.end)
+// countRecentlySettled counts the records below the backlog's age threshold that the group has settled.
+func (b *backlog) countRecentlySettled() (n int64) {
+	for _, s := range b.partitionBacklogs {
+		n += s.end - s.firstRecent - s.Count(s.firstRecent, s.end)
 	}
 	return n
 }

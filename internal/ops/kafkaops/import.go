@@ -41,11 +41,11 @@ func (i *importer) Target() string { return i.route.Topic }
 
 func (i *importer) Close(context.Context) { i.route.Close() }
 
-// Guard has nothing to check: the route has refused a target with a size limit.
+// Guard has nothing to check: OpenRoute already refuses a target with a size limit.
 func (i *importer) Guard(context.Context, int) error { return nil }
 
 func (i *importer) Check(r *jsonl.Record) (note string, err error) {
-	stored, err := importOf(r)
+	stored, err := importRecord(r)
 	if err != nil {
 		return "", err
 	}
@@ -56,7 +56,7 @@ func (i *importer) Publish(ctx context.Context, records []*jsonl.Record) []error
 	stored := make([]*kgo.Record, len(records))
 	for n, r := range records {
 		var err error
-		if stored[n], err = importOf(r); err != nil {
+		if stored[n], err = importRecord(r); err != nil {
 			return []error{err}
 		}
 	}
@@ -64,8 +64,8 @@ func (i *importer) Publish(ctx context.Context, records []*jsonl.Record) []error
 }
 
 func (i *importer) ID(r *jsonl.Record) string {
-	stored, _ := importOf(r)                                                  // it was checked
-	partition, _ := strconv.ParseInt(r.Properties[propertyPartition], 10, 32) // the place is optional
+	stored, _ := importRecord(r)                                              // Check has validated r
+	partition, _ := strconv.ParseInt(r.Properties[propertyPartition], 10, 32) // the position is optional
 	stored.Offset, _ = strconv.ParseInt(r.Properties[propertyOffset], 10, 64)
 	stored.Topic, stored.Partition = r.Properties[propertyTopic], int32(partition)
 	return messageOf(i.m, stored).ID

@@ -16,26 +16,27 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 )
 
-// log is a Kafka topic's partitions. Unlike kadm, its requests go on after a topic that is denied or offline.
-type log struct {
+// topicLog holds the metadata of a Kafka topic and its partitions. This file sends raw requests, because kadm gives up
+// if one topic is denied or offline.
+type topicLog struct {
 	id  [16]byte
 	err error
-	// readable says that the user may read its records.
-	readable bool
-	// partitions are in order.
+	// isReadable says that the user may read its records.
+	isReadable bool
+	// partitions are sorted by id.
 	partitions []kmsg.MetadataResponseTopicPartition
 }
 
-// logs are Kafka topics by name.
-type logs map[string]*log
+// topicLogs are Kafka topics by name.
+type topicLogs map[string]*topicLog
 
-// readLogs also returns the number of running brokers.
-func readLogs(ctx context.Context, client *kgo.Client, names []string) (logs, int, error) {
+// readLogs reads the metadata of the named topics. It also returns the number of running brokers.
+func readLogs(ctx context.Context, client *kgo.Client, names []string) (topicLogs, int, error) {
 	request := kmsg.MetadataRequest{IncludeTopicAuthorizedOperations: true, Topics: []kmsg.MetadataRequestTopic{}}
-	all := logs{}
+	all := topicLogs{}
 	for _, name := range names {
 		if all[name] == nil {
-			all[name] = &log{err: kerr.UnknownTopicOrPartition}
+			all[name] = &topicLog{err: kerr.UnknownTopicOrPartition}
 			request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 		}
 	}
@@ -47,16 +48,16 @@ func readLogs(ctx context.Context, client *kgo.Client, names []string) (logs, in
 		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int {
 			return cmp.Compare(a.Partition, b.Partition)
 		})
-		all[*cmp.Or(t.Topic, new(string))] = &log{
+		all[*cmp.Or(t.Topic, new(string))] = &topicLog{
 			id: t.TopicID, err: kerr.ErrorForCode(t.ErrorCode), partitions: t.Partitions,
-			readable: slices.Contains(kadm.DecodeACLOperations(t.AuthorizedOperations), kadm.OpRead),
+			isReadable: slices.Contains(kadm.DecodeACLOperations(t.AuthorizedOperations), kadm.OpRead),
 		}
 	}
 	return all, len(response.Brokers), nil
 }
 
-// offline lists the partitions that have no leader.
-func (l *log) offline() (ids []int32) {
+// offlinePartitions lists the partitions that have no leader.
+func (l *topicLog) offlinePartitions() (ids []int32) {
 	for _, p := range l.partitions {
 		if p.Leader < 0 {
 			ids = append(ids, p.Partition)
@@ -65,24 +66,26 @@ func (l *log) offline() (ids []int32) {
 	return ids
 }
 
-// The special times of [logs.offsets].
+// These special timestamps make ListOffsets return a partition's start or end offset.
 const (
-	atStart = -2
-	atEnd   = -1
+	earliestTimestamp = -2
+	latestTimestamp   = -1
 )
 
 // offsets returns, for each partition, the offset of the first record from a time on; -1 if there is none. The time is
-// in milliseconds, and 0 skips a topic. A topic that does not answer gets an error.
-func (all logs) offsets(ctx context.Context, client *kgo.Client, at func(topic string) int64) map[string][]int64 {
+// in milliseconds, and 0 skips a topic. If the request fails for a topic, offsets sets that topic's err.
+func (all topicLogs) offsets(
+	ctx context.Context, client *kgo.Client, timestampOf func(topic string) int64,
+) map[string][]int64 {
 	request, offsets := kmsg.NewPtrListOffsetsRequest(), map[string][]int64{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		l, topic := all[name], kmsg.ListOffsetsRequestTopic{Topic: name}
 		offsets[name] = slices.Repeat([]int64{-1}, len(l.partitions))
 		for _, p := range l.partitions {
-			if l.err == nil && p.Leader >= 0 && at(name) != 0 {
-				wanted := kmsg.NewListOffsetsRequestTopicPartition()
-				wanted.Partition, wanted.Timestamp = p.Partition, at(name)
-				topic.Partitions = append(topic.Partitions, wanted)
+			if l.err == nil && p.Leader >= 0 && timestampOf(name) != 0 {
+				partition := kmsg.NewListOffsetsRequestTopicPartition()
+				partition.Partition, partition.Timestamp = p.Partition, timestampOf(name)
+				topic.Partitions = append(topic.Partitions, partition)
 			}
 		}
 		if len(topic.Partitions) > 0 {
@@ -135,37 +138,39 @@ func listOffsets(ctx context.Context, client *kgo.Client, r *kmsg.ListOffsetsReq
 	return shards
 }
 
-// probeBytes bounds a fetch. Kafka returns a larger batch all the same.
-const probeBytes = 64 << 10
+// maxFetchBytes bounds a fetch. Kafka still returns the first batch if that batch is larger.
+const maxFetchBytes = 64 << 10
 
 var decompressor = kgo.DefaultDecompressor()
 
-// stamp is the offset and the time of a record.
-type stamp struct {
+// recordPosition is the offset and the time of a record.
+type recordPosition struct {
 	offset int64
 	time   time.Time
 }
 
-// fetch returns some committed records from an offset on, and the offset after what it has read. If the broker does not
-// answer, that is the same offset.
-func (l *log) fetch(ctx context.Context, client *kgo.Client, topic string, id int32, from int64) ([]stamp, int64) {
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = id, from, probeBytes
+// fetch returns the positions of some committed records, starting at from, and the next offset to fetch. If the broker
+// does not answer, the next offset equals from.
+func (l *topicLog) fetch(
+	ctx context.Context, client *kgo.Client, topic string, id int32, from int64,
+) ([]recordPosition, int64) {
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = id, from, maxFetchBytes
 	request := kmsg.NewPtrFetchRequest()
 	request.ReplicaID, request.IsolationLevel = -1, 1
 	request.Topics = []kmsg.FetchRequestTopic{
-		{Topic: topic, TopicID: l.id, Partitions: []kmsg.FetchRequestTopicPartition{wanted}},
+		{Topic: topic, TopicID: l.id, Partitions: []kmsg.FetchRequestTopicPartition{partition}},
 	}
 	response, err := request.RequestWith(ctx, client.Broker(int(l.partitions[id].Leader)))
 	if err != nil || len(response.Topics) == 0 || len(response.Topics[0].Partitions) == 0 {
 		return nil, from
 	}
-	got, next := kgo.ProcessFetchPartition(
+	result, next := kgo.ProcessFetchPartition(
 		kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: kgo.ReadCommitted()},
 		&response.Topics[0].Partitions[0], decompressor, nil)
-	stamps := make([]stamp, len(got.Records))
-	for i, r := range got.Records {
-		stamps[i] = stamp{r.Offset, r.Timestamp}
+	positions := make([]recordPosition, len(result.Records))
+	for i, r := range result.Records {
+		positions[i] = recordPosition{r.Offset, r.Timestamp}
 	}
-	return stamps, max(from, next)
+	return positions, max(from, next)
 }

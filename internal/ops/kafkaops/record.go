@@ -20,7 +20,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// messageOf is a record of a queue with what it says about its failure.
+// messageOf converts a record, and parses the failure details in its headers.
 func messageOf(m topology.Manifest, r *kgo.Record) ops.Message {
 	msg := kafkatransport.MessageOf(r)
 	if shove := kafkatopology.Headers(topology.Shove); m.Discovery != nil && msg.Headers[shove.OriginalQueue] != nil {
@@ -30,9 +30,10 @@ func messageOf(m topology.Manifest, r *kgo.Record) ops.Message {
 	if dead.FailedAt.IsZero() {
 		dead.FailedAt = r.Timestamp
 	}
-	next, bySpring := topology.HeaderInteger(msg.Headers[topology.Spring.Headers().RetryCount])
-	if bySpring && next > 1 && msg.Headers[topology.HeaderAttempts] == nil { // Spring counts the attempt that would follow
-		dead.Attempts, dead.RetryCount = int(next-1), int(next-2)
+	nextAttempt, isFromSpring := topology.HeaderInteger(msg.Headers[topology.Spring.Headers().RetryCount])
+	// Spring counts the attempt that would follow.
+	if isFromSpring && nextAttempt > 1 && msg.Headers[topology.HeaderAttempts] == nil {
+		dead.Attempts, dead.RetryCount = int(nextAttempt-1), int(nextAttempt-2)
 	}
 	out := ops.NewMessage(m, dead)
 	for _, h := range r.Headers {
@@ -44,7 +45,7 @@ func messageOf(m topology.Manifest, r *kgo.Record) ops.Message {
 		}
 	}
 	out.Group, out.OriginalRoutingKey = msg.RoutingKey, msg.RoutingKey // filters see the key as the routing key
-	out.Record = func() jsonl.Record { return exportOf(r) }
+	out.Record = func() jsonl.Record { return exportRecord(r) }
 	return out
 }
 
@@ -62,8 +63,8 @@ const (
 	propertyOrder = "header_order"
 )
 
-// exportOf is a record as it is exported. A header that repeats is a list, and a null value is null.
-func exportOf(r *kgo.Record) jsonl.Record {
+// exportRecord converts a record to the export format. A header that repeats is a list, and a null value is null.
+func exportRecord(r *kgo.Record) jsonl.Record {
 	out := jsonl.Record{Broker: kafkatopology.Name, Headers: jsonl.Headers{}, Body: r.Value, Properties: map[string]string{
 		propertyTopic: r.Topic, propertyPartition: strconv.Itoa(int(r.Partition)),
 		propertyOffset: strconv.FormatInt(r.Offset, 10), propertyTimestamp: r.Timestamp.UTC().Format(time.RFC3339Nano),
@@ -85,7 +86,8 @@ func exportOf(r *kgo.Record) jsonl.Record {
 		names, values[name] = append(names, name), append(values[name], value)
 	}
 	for name, list := range values {
-		if out.Headers[name] = list; len(list) == 1 {
+		out.Headers[name] = list
+		if len(list) == 1 {
 			out.Headers[name] = list[0]
 		}
 	}
@@ -98,8 +100,8 @@ func exportOf(r *kgo.Record) jsonl.Record {
 	return out
 }
 
-// importOf is the reverse of exportOf, as far as a producer can set it.
-func importOf(r *jsonl.Record) (*kgo.Record, error) {
+// importRecord is the reverse of exportRecord, for the fields that a producer can set.
+func importRecord(r *jsonl.Record) (*kgo.Record, error) {
 	if r.Broker != kafkatopology.Name {
 		return nil, r.OtherBroker(kafkatopology.Name, "Kafka")
 	}
@@ -109,16 +111,16 @@ func importOf(r *jsonl.Record) (*kgo.Record, error) {
 		return nil, err
 	}
 	out := &kgo.Record{Value: r.Body}
-	switch tombstone, set := r.Properties[propertyTombstone]; {
-	case set && (tombstone != "true" || len(r.Body) > 0):
+	switch tombstone, isSet := r.Properties[propertyTombstone]; {
+	case isSet && (tombstone != "true" || len(r.Body) > 0):
 		return nil, fmt.Errorf(`property %q must be "true", with an empty body: remove it to import the body`,
 			propertyTombstone)
-	case set:
+	case isSet:
 		out.Value = nil
 	case r.Body == nil:
 		out.Value = []byte{}
 	}
-	if escaped, set := r.Properties[propertyKey]; set {
+	if escaped, isSet := r.Properties[propertyKey]; isSet {
 		key, err := jsonl.Unescape(escaped)
 		if err != nil {
 			return nil, fmt.Errorf("property %q: %w", propertyKey, err)
@@ -129,21 +131,22 @@ func importOf(r *jsonl.Record) (*kgo.Record, error) {
 	return out, err
 }
 
-// headersOf follows the exported order. Headers that an edit added come last, by name.
+// headersOf returns the headers in their exported order. Headers that a user added to the file come last, sorted by
+// name.
 func headersOf(r *jsonl.Record) (headers []kgo.RecordHeader, err error) {
-	left := map[string][]kgo.RecordHeader{}
+	remaining := map[string][]kgo.RecordHeader{}
 	for name, value := range r.Headers {
-		if left[name], err = valuesOf(name, value); err != nil {
+		if remaining[name], err = valuesOf(name, value); err != nil {
 			return nil, fmt.Errorf("header %.60q: %w", name, err)
 		}
 	}
 	for encoded := range strings.SplitSeq(r.Properties[propertyOrder], ",") {
-		if name, err := url.PathUnescape(encoded); err == nil && len(left[name]) > 0 {
-			headers, left[name] = append(headers, left[name][0]), left[name][1:]
+		if name, err := url.PathUnescape(encoded); err == nil && len(remaining[name]) > 0 {
+			headers, remaining[name] = append(headers, remaining[name][0]), remaining[name][1:]
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(left)) {
-		headers = append(headers, left[name]...)
+	for _, name := range slices.Sorted(maps.Keys(remaining)) {
+		headers = append(headers, remaining[name]...)
 	}
 	return headers, nil
 }
@@ -153,8 +156,8 @@ func valuesOf(escaped string, value any) ([]kgo.RecordHeader, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, repeated := value.([]any)
-	if !repeated {
+	list, isList := value.([]any)
+	if !isList {
 		list = []any{value}
 	}
 	headers := make([]kgo.RecordHeader, len(list))

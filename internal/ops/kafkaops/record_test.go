@@ -13,7 +13,7 @@ import (
 
 func importLine(text string) (got *kgo.Record, err error) {
 	err = jsonl.Read(strings.NewReader(text), func(_ int, r *jsonl.Record) (err error) {
-		got, err = importOf(r)
+		got, err = importRecord(r)
 		return err
 	})
 	return got, err
@@ -38,7 +38,7 @@ func FuzzExport(f *testing.F) {
 		}}
 		var file bytes.Buffer
 		w := jsonl.NewWriter(&file)
-		if err := w.Write(exportOf(want)); err != nil || w.Close(nil) != nil {
+		if err := w.Write(exportRecord(want)); err != nil || w.Close(nil) != nil {
 			t.Fatal(err)
 		}
 		if got, err := importLine(file.String()); err != nil || !reflect.DeepEqual(got, want) {

@@ -33,7 +33,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 }
 
 // Statuses returns the status of each topic. The first call takes up to ten seconds longer if a group seems stuck.
-// Later calls compare with the one before.
+// Later calls compare with the previous call's measurement instead.
 func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
 	c, err := b.connect(ctx)
 	if err != nil {
@@ -42,31 +42,31 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 	return c.statuses(ctx, &b.watcher, manifests)
 }
 
-// reading is what all statuses of one call are made of.
-type reading struct {
+// measurement holds the data from which one call builds the statuses of all its topics.
+type measurement struct {
 	now      time.Time
-	verdicts map[*backlog]verdict
-	// retried has the number of records that each first hold queue received lately.
-	retried map[string]int64
-	// minInSync has that config of the Kafka topics that lack replicas.
+	verdicts map[*backlog]stallVerdict
+	// recentRetries has the number of records that each topic's first hold queue received within [ops.FlowWindow].
+	recentRetries map[string]int64
+	// minInSync has min.insync.replicas of each under-replicated Kafka topic.
 	minInSync map[string]int64
 }
 
 func (c *conn) statuses(ctx context.Context, w *watcher, manifests []topology.Manifest) ([]ops.Status, error) {
-	var all []*backlog
-	own := make([][]*backlog, len(manifests))
+	var allBacklogs []*backlog
+	topicBacklogs := make([][]*backlog, len(manifests))
 	for i, m := range manifests {
-		own[i] = backlogsOf(m)
-		all = append(all, own[i]...)
+		topicBacklogs[i] = backlogsOf(m)
+		allBacklogs = append(allBacklogs, topicBacklogs[i]...)
 	}
-	r, err := c.watch(ctx, w, all)
+	r, err := c.watch(ctx, w, allBacklogs)
 	if err != nil {
 		return nil, err
 	}
-	r.retried, r.minInSync = c.retried(ctx, manifests, all, r.now), c.minInSync(ctx, all)
+	r.recentRetries, r.minInSync = c.recentRetries(ctx, manifests, allBacklogs, r.now), c.minInSync(ctx, allBacklogs)
 	statuses := make([]ops.Status, len(manifests))
 	for i, m := range manifests {
-		statuses[i] = r.status(m, own[i])
+		statuses[i] = r.status(m, topicBacklogs[i])
 	}
 	return statuses, nil
 }
@@ -76,28 +76,29 @@ func backlogsOf(m topology.Manifest) (backlogs []*backlog) {
 	for _, part := range kafkatopology.Parts(m) {
 		b := &backlog{Part: part}
 		if part.Role == topology.RoleWork {
-			b.age = ops.FlowWindow
+			b.ageThreshold = ops.FlowWindow
 		} else if part.Wait > 0 {
-			b.age = part.Wait + ops.FlowWindow
+			b.ageThreshold = part.Wait + ops.FlowWindow
 		}
 		backlogs = append(backlogs, b)
 	}
 	return backlogs
 }
 
-// watch measures backlogs. A new watcher repeats that until it knows whether each of them moves.
-func (c *conn) watch(ctx context.Context, w *watcher, backlogs []*backlog) (r reading, err error) {
+// watch measures backlogs. On a watcher's first use, it repeats the measurement until it knows whether each backlog is
+// stalled.
+func (c *conn) watch(ctx context.Context, w *watcher, backlogs []*backlog) (r measurement, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	isNew := w.seen == nil
-	for began := time.Now(); ; {
+	isNew := w.observations == nil
+	for start := time.Now(); ; {
 		r.now = time.Now()
 		if _, err := c.measure(ctx, backlogs, r.now); err != nil {
 			return r, err
 		}
-		r.verdicts = w.judge(backlogs, r.now)
-		open := slices.ContainsFunc(backlogs, func(b *backlog) bool { return r.verdicts[b].open })
-		if !isNew || !open || r.now.Sub(began) > watchTime+watchInterval {
+		r.verdicts = w.detectStalls(backlogs, r.now)
+		isUndecided := slices.ContainsFunc(backlogs, func(b *backlog) bool { return r.verdicts[b].isUndecided })
+		if !isNew || !isUndecided || r.now.Sub(start) > stallTimeout+watchInterval {
 			return r, nil
 		}
 		if err := sleep.For(ctx, watchInterval); err != nil {
@@ -106,24 +107,24 @@ func (c *conn) watch(ctx context.Context, w *watcher, backlogs []*backlog) (r re
 	}
 }
 
-func (c *conn) retried(
+func (c *conn) recentRetries(
 	ctx context.Context, manifests []topology.Manifest, backlogs []*backlog, now time.Time,
 ) map[string]int64 {
-	counts, holds := map[string]int64{}, logs{}
+	counts, holdLogs := map[string]int64{}, topicLogs{}
 	for _, m := range manifests {
 		if len(m.HoldQueues) > 0 {
 			counts[m.HoldQueues[0].Name] = 0
 		}
 	}
-	measured := map[string]*backlog{}
+	holdBacklogs := map[string]*backlog{}
 	for _, b := range backlogs {
-		if _, wanted := counts[b.Topic]; wanted && b.unseen == nil {
-			holds[b.Topic], measured[b.Topic] = new(*b.log), b
+		if _, isFirstHold := counts[b.Topic]; isFirstHold && b.measureErr == nil {
+			holdLogs[b.Topic], holdBacklogs[b.Topic] = new(*b.topicLog), b
 		}
 	}
 	since := now.Add(-ops.FlowWindow).UnixMilli()
-	for name, offsets := range holds.offsets(ctx, c.client, func(string) int64 { return since }) {
-		for _, s := range measured[name].shares {
+	for name, offsets := range holdLogs.offsets(ctx, c.client, func(string) int64 { return since }) {
+		for _, s := range holdBacklogs[name].partitionBacklogs {
 			if offsets[s.id] >= 0 {
 				counts[name] += max(0, s.end-offsets[s.id])
 			}
@@ -132,39 +133,42 @@ func (c *conn) retried(
 	return counts
 }
 
-// minInSync leaves out a topic whose configs cannot be read.
+// minInSync reads min.insync.replicas of the under-replicated topics. It leaves out a topic whose configs cannot be
+// read.
 func (c *conn) minInSync(ctx context.Context, backlogs []*backlog) map[string]int64 {
-	lacks := func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) < len(p.Replicas) }
+	isUnderReplicated := func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) < len(p.Replicas) }
 	var names []string
 	for _, b := range backlogs {
-		if slices.ContainsFunc(b.partitions, lacks) && len(b.offline()) == 0 && !slices.Contains(names, b.Topic) {
+		if slices.ContainsFunc(b.partitions, isUnderReplicated) && len(b.offlinePartitions()) == 0 &&
+			!slices.Contains(names, b.Topic) {
 			names = append(names, b.Topic)
 		}
 	}
 	topics, _ := kafkaadmin.ReadTopics(ctx, c.client, names...)
-	least := map[string]int64{}
+	minimums := map[string]int64{}
 	for name, t := range topics {
-		least[name], _ = strconv.ParseInt(t.Configs[kafkatopology.MinInSync], 10, 64)
+		minimums[name], _ = strconv.ParseInt(t.Configs[kafkatopology.MinInSync], 10, 64)
 	}
-	return least
+	return minimums
 }
 
-func (r reading) status(m topology.Manifest, backlogs []*backlog) ops.Status {
+func (r measurement) status(m topology.Manifest, backlogs []*backlog) ops.Status {
 	queues := make([]ops.Queue, len(backlogs))
 	notes := []string{"On Kafka, messages are the records that the group has not settled. Its lag is higher while a " +
 		"retry waits."}
 	for i, b := range backlogs {
 		q := &queues[i]
-		*q = r.queue(m, b)
+		*q = r.queueStatus(m, b)
 		if !b.KeepsFailures() {
-			notes = append(notes, r.report(m, &queues[0], q, b)...)
+			notes = append(notes, r.reportProblems(m, &queues[0], q, b)...)
 		}
 	}
 	if len(m.HoldQueues) > 0 && backlogs[0].Role == topology.RoleWork {
-		handled, retried := backlogs[0].handledLately(), r.retried[m.HoldQueues[0].Name]
-		if handled >= ops.ManyMessages && retried*10 >= handled*9 {
+		settledCount, recentRetries := backlogs[0].countRecentlySettled(), r.recentRetries[m.HoldQueues[0].Name]
+		if settledCount >= ops.ManyMessages && recentRetries*10 >= settledCount*9 {
 			queues[0].ReportOutage(fmt.Sprintf("it handled %s in the last %s and hold queue %q received %s",
-				ops.MessageCount(handled), topology.FormatDuration(ops.FlowWindow), m.HoldQueues[0].Name, ops.Count(retried)))
+				ops.MessageCount(settledCount), topology.FormatDuration(ops.FlowWindow), m.HoldQueues[0].Name,
+				ops.Count(recentRetries)))
 		}
 	}
 	status := ops.NewStatus(m, queues, notes...)
@@ -175,44 +179,46 @@ func (r reading) status(m topology.Manifest, backlogs []*backlog) ops.Status {
 	return status
 }
 
-// queue counts a backlog.
-func (r reading) queue(m topology.Manifest, b *backlog) ops.Queue {
+// queueStatus converts a backlog to the state and message counts of its queue.
+func (r measurement) queueStatus(m topology.Manifest, b *backlog) ops.Queue {
 	q := ops.Queue{Role: b.Role, Name: b.Topic, Objects: []string{b.Topic, kafkatopology.GroupObject(b.Topic, b.Group)}}
 	if work := m.WorkQueue.Kafka; work != nil && work.Topic == b.Topic {
 		q.Name = m.WorkQueue.Name
 	}
-	if q.Manifest = (topology.ManifestQueue{Name: q.Name, Kafka: &b.KafkaQueue}); b.Role == topology.RoleHold {
+	q.Manifest = topology.ManifestQueue{Name: q.Name, Kafka: &b.KafkaQueue}
+	if b.Role == topology.RoleHold {
 		q.Delay = new(topology.Duration(b.Wait))
 	}
-	switch q.State = r.state(b); {
+	q.State = r.state(b)
+	switch {
 	case kafkaapi.IsMissing(b.err):
 		q.Missing = true
 		return q
-	case b.unseen != nil:
-		q.Unseen = b.unseen.Error()
+	case b.measureErr != nil:
+		q.Unseen = b.measureErr.Error()
 		return q
-	case len(b.offline()) > 0:
+	case len(b.offlinePartitions()) > 0:
 		return q
 	}
-	q.Due = b.due(r.now)
+	q.Due = b.countDue(r.now)
 	var messages, delayed, unacked int64
-	consumed := b.group.Consumes(b.Topic)
-	for _, s := range b.shares {
+	hasConsumers := b.group.Consumes(b.Topic)
+	for _, s := range b.partitionBacklogs {
 		messages += s.messages()
 		for _, run := range s.Unsettled {
 			if n := s.Count(max(run.From, s.start), min(run.To, s.end)); run.Due.After(r.now) {
 				delayed += n
-			} else if consumed {
+			} else if hasConsumers {
 				unacked += n
 			}
 		}
-		known := s.oldest.Unix() > 0 && (b.KeepsFailures() || len(s.Unsettled) == 0)
-		if known && (q.Oldest.IsZero() || s.oldest.Before(q.Oldest)) {
+		hasOldest := s.oldest.Unix() > 0 && (b.KeepsFailures() || len(s.Unsettled) == 0)
+		if hasOldest && (q.Oldest.IsZero() || s.oldest.Before(q.Oldest)) {
 			q.Oldest = s.oldest
 		}
 	}
 	switch {
-	case b.Role == topology.RoleHold: // its consumers wait for the delay, which those of other brokers would skip
+	case b.Role == topology.RoleHold: // Consumers stays unset: unlike on other brokers, they are no problem here
 		q.Messages, q.Unacked, q.Ready = &messages, new(int64(0)), &messages
 		return q
 	case len(m.HoldQueues) == 0:
@@ -221,78 +227,82 @@ func (r reading) queue(m topology.Manifest, b *backlog) ops.Queue {
 		delayed, unacked = 0, unacked+delayed
 	}
 	q.Messages, q.Unacked, q.Ready, q.Consumers = &messages, &unacked, new(messages-delayed-unacked), new(0)
-	if q.CountsWaiting = true; consumed {
+	q.CountsWaiting = true
+	if hasConsumers {
 		q.Consumers = &b.group.Members
 	}
 	return q
 }
 
 // state describes a Kafka topic that cannot be read or written.
-func (r reading) state(b *backlog) string {
-	if offline := b.offline(); len(offline) > 0 {
+func (r measurement) state(b *backlog) string {
+	if offline := b.offlinePartitions(); len(offline) > 0 {
 		return "offline in " + partitionList(offline)
 	}
-	var short []int32
+	var belowMinimum []int32
 	for _, p := range b.partitions {
 		if int64(len(p.ISR)) < min(r.minInSync[b.Topic], int64(len(p.Replicas))) {
-			short = append(short, p.Partition)
+			belowMinimum = append(belowMinimum, p.Partition)
 		}
 	}
-	if len(short) > 0 {
-		return "below " + kafkatopology.MinInSync + " in " + partitionList(short)
+	if len(belowMinimum) > 0 {
+		return "below " + kafkatopology.MinInSync + " in " + partitionList(belowMinimum)
 	}
 	return ""
 }
 
-// report adds the problems of a queue that consumers read to the work queue, and returns notes.
-func (r reading) report(m topology.Manifest, work, q *ops.Queue, b *backlog) (notes []string) {
-	say := func(format string, args ...any) {
+// reportProblems finds the problems of q, a work or hold queue, and adds them to the topic's work queue. It returns
+// notes.
+func (r measurement) reportProblems(m topology.Manifest, work, q *ops.Queue, b *backlog) (notes []string) {
+	addStall := func(format string, args ...any) {
 		subject := fmt.Sprintf("%s %q ", ops.RoleName(q.Role), q.Name)
 		work.Stalls = append(work.Stalls, subject+fmt.Sprintf(format, args...))
 	}
-	some := func(is func(share) bool) bool { return slices.ContainsFunc(b.shares, is) }
-	consumed, v, failed := b.group.Consumes(b.Topic), r.verdicts[b], b.latestFailed()
+	anyPartition := func(matches func(partitionBacklog) bool) bool {
+		return slices.ContainsFunc(b.partitionBacklogs, matches)
+	}
+	hasConsumers, v, failedCount := b.group.Consumes(b.Topic), r.verdicts[b], b.countTrailingFailures()
 	for _, f := range b.findings() {
 		work.Problems = append(work.Problems, f.Consequence+" "+f.Fix)
 	}
 	switch {
 	case q.Messages == nil:
-	case !consumed && b.Role == topology.RoleHold && *q.Messages > 0:
-		say("has %s and no consumers in group %q", ops.MessageCount(*q.Messages), b.Group)
-	case v.rebalancing:
+	case !hasConsumers && b.Role == topology.RoleHold && *q.Messages > 0:
+		addStall("has %s and no consumers in group %q", ops.MessageCount(*q.Messages), b.Group)
+	case v.isRebalanceStuck:
 		text := fmt.Sprintf("group %q has been rebalancing for %s or more: look for a member that hangs or "+
-			"keeps restarting", b.Group, topology.FormatDuration(watchTime))
+			"keeps restarting", b.Group, topology.FormatDuration(stallTimeout))
 		if !slices.Contains(work.Problems, text) {
 			work.Problems = append(work.Problems, text)
 		}
-	case consumed && failed >= ops.ManyMessages:
-		say("has partitions whose latest %s all failed: check the logs of its consumers for the cause",
-			ops.MessageCount(failed))
-	case len(v.stalled) > 0:
-		say("has messages in %s that are more than %s late, and group %q committed none of them in the last %s: check "+
-			"whether its consumers hang or are full, or a transaction is open", partitionList(v.stalled),
-			topology.FormatDuration(ops.FlowWindow), b.Group, topology.FormatDuration(watchTime))
+	case hasConsumers && failedCount >= ops.ManyMessages:
+		addStall("has partitions whose latest %s all failed: check the logs of its consumers for the cause",
+			ops.MessageCount(failedCount))
+	case len(v.stalledPartitions) > 0:
+		addStall("has messages in %s that are more than %s late, and group %q committed none of them in the last %s: check "+
+			"whether its consumers hang or are full, or a transaction is open", partitionList(v.stalledPartitions),
+			topology.FormatDuration(ops.FlowWindow), b.Group, topology.FormatDuration(stallTimeout))
 	}
-	guess := fmt.Sprintf("a single unread offset at the end of a partition of %q was taken for a transaction marker; "+
+	guessNote := fmt.Sprintf("a single unread offset at the end of a partition of %q was taken for a transaction marker; "+
 		"allow the user Read on the topic to make sure", b.Topic)
-	switch guessed := some(func(s share) bool { return s.guessed }); {
-	case some(func(s share) bool { return s.full }):
+	switch isGapGuessed := anyPartition(func(s partitionBacklog) bool { return s.isGapGuessed }); {
+	case anyPartition(func(s partitionBacklog) bool { return s.isMetadataFull }):
 		q.Unseen = fmt.Sprintf("more retries wait in %q than a commit can list, so later messages count as ready even if "+
 			"they were handled: %s", q.Name, brokers.FullRemedy(m))
-	case guessed && !consumed && !m.Paused:
-		q.Unseen = guess
-	case guessed:
-		notes = append(notes, guess+".")
+	case isGapGuessed && !hasConsumers && !m.Paused:
+		q.Unseen = guessNote
+	case isGapGuessed:
+		notes = append(notes, guessNote+".")
 	}
 	return notes
 }
 
 // partitionList names the first few partitions.
 func partitionList(ids []int32) string {
-	const most = 5
-	text := strings.ReplaceAll(strings.Trim(fmt.Sprint(ids[:min(most, len(ids))]), "[]"), " ", ", ")
-	if len(ids) > most {
-		text += fmt.Sprintf(" and %d more", len(ids)-most)
+	const maxListed = 5
+	text := strings.ReplaceAll(strings.Trim(fmt.Sprint(ids[:min(maxListed, len(ids))]), "[]"), " ", ", ")
+	if len(ids) > maxListed {
+		text += fmt.Sprintf(" and %d more", len(ids)-maxListed)
 	}
 	return ops.Plural(len(ids), "partition ", "partitions ") + text
 }
