@@ -20,10 +20,10 @@ type Patch struct {
 	edits  []edit
 }
 
-// edit is a member of a patch. If its value is an object, inner has that object's members.
+// edit is a member of a patch. If its value is an object, children has that object's members.
 type edit struct {
 	member
-	inner []edit
+	children []edit
 }
 
 // Change is a value that a patch changes. Old and New are JSON texts; "" is an absent value.
@@ -34,19 +34,20 @@ type Change struct {
 }
 
 const (
-	space    = " \t\r\n"
-	maxDepth = 100
-	example  = `write an object with the new values, such as {"currency":"EUR"}`
+	whitespace  = " \t\r\n"
+	maxDepth    = 100
+	exampleHint = `write an object with the new values, such as {"currency":"EUR"}`
 )
 
 // Parse reads a patch, which must be an object.
 func Parse(text []byte) (*Patch, error) {
 	var compact bytes.Buffer
 	if err := json.Compact(&compact, text); err != nil {
-		return nil, fmt.Errorf("the patch is not valid JSON (%w): %s", err, example)
+		return nil, fmt.Errorf("the patch is not valid JSON (%w): %s", err, exampleHint)
 	}
-	if text = compact.Bytes(); text[0] != '{' || len(text) == len("{}") {
-		return nil, errors.New("the patch names no field: " + example)
+	text = compact.Bytes()
+	if text[0] != '{' || len(text) == len("{}") {
+		return nil, errors.New("the patch names no field: " + exampleHint)
 	}
 	edits, err := parse(text, 1)
 	if err != nil {
@@ -69,7 +70,7 @@ func parse(object []byte, depth int) (edits []edit, err error) {
 		seen[m.name] = true
 		e := edit{member: m}
 		if m.value[0] == '{' {
-			if e.inner, err = parse(m.value, depth+1); err != nil {
+			if e.children, err = parse(m.value, depth+1); err != nil {
 				return nil, err
 			}
 		}
@@ -89,7 +90,7 @@ var errNotObject = errors.New("the body is not a JSON object, so it cannot be pa
 
 // Apply returns the patched body and its changes. It does not change body.
 func (p *Patch) Apply(body []byte) ([]byte, []Change, error) {
-	object := bytes.TrimLeft(bytes.TrimPrefix(body, []byte("\ufeff")), space)
+	object := bytes.TrimLeft(bytes.TrimPrefix(body, []byte("\ufeff")), whitespace)
 	if !json.Valid(object) || object[0] != '{' || !utf8.Valid(object) {
 		return nil, nil, errNotObject
 	}
@@ -97,17 +98,18 @@ func (p *Patch) Apply(body []byte) ([]byte, []Change, error) {
 	return slices.Concat(body[:len(body)-len(object)], merged), changes, nil
 }
 
-// merge edits every member of a repeated name, because parsers disagree on which of them counts.
+// merge applies edits to an object. If a name repeats, it edits every member with that name, because parsers disagree
+// on which of them counts.
 func merge(object []byte, edits []edit, path []string) (out []byte, changes []Change) {
-	members, end := split(object)
+	members, tail := split(object)
 	for _, e := range edits {
 		if !slices.ContainsFunc(members, func(m member) bool { return m.name == e.name }) {
-			members = append(members, member{name: e.name, head: e.head})
+			members = append(members, member{name: e.name, keyText: e.keyText})
 		}
 		for i := range members {
 			if m := &members[i]; m.name == e.name {
-				value, made := e.apply(m.value, append(slices.Clip(path), e.name))
-				m.value, changes = value, append(changes, made...)
+				value, memberChanges := e.apply(m.value, append(slices.Clip(path), e.name))
+				m.value, changes = value, append(changes, memberChanges...)
 			}
 		}
 	}
@@ -117,11 +119,11 @@ func merge(object []byte, edits []edit, path []string) (out []byte, changes []Ch
 			continue
 		}
 		if len(out) > 1 {
-			out = append(append(out, m.gap...), ',')
+			out = append(append(out, m.spaceBeforeComma...), ',')
 		}
-		out = append(append(out, m.head...), m.value...)
+		out = append(append(out, m.keyText...), m.value...)
 	}
-	return append(out, end...), changes
+	return append(out, tail...), changes
 }
 
 // apply returns a member's new value. nil is an absent value.
@@ -131,9 +133,9 @@ func (e edit) apply(old []byte, path []string) ([]byte, []Change) {
 	case string(value) == "null":
 		value = nil
 	case value[0] == '{' && old != nil && old[0] == '{':
-		return merge(old, e.inner, path)
+		return merge(old, e.children, path)
 	case value[0] == '{':
-		value, _ = merge([]byte("{}"), e.inner, nil)
+		value, _ = merge([]byte("{}"), e.children, nil)
 	}
 	if bytes.Equal(old, value) {
 		return old, nil
@@ -141,14 +143,15 @@ func (e edit) apply(old []byte, path []string) ([]byte, []Change) {
 	return value, []Change{{path, string(old), string(value)}}
 }
 
-// member is a part of an object's text: gap, a comma unless it is the first, head, and value.
+// member is one name and value of an object, as raw text. keyText is everything between the preceding comma or brace
+// and the value: the quoted name, the colon and white space.
 type member struct {
-	name             string
-	gap, head, value []byte
+	name                             string
+	spaceBeforeComma, keyText, value []byte
 }
 
 // split returns the members of a valid object, and the text after the last value.
-func split(object []byte) (members []member, end []byte) {
+func split(object []byte) (members []member, tail []byte) {
 	d := json.NewDecoder(bytes.NewReader(object))
 	_, _ = d.Token() // valid JSON gives no errors
 	from := 1
@@ -157,9 +160,10 @@ func split(object []byte) (members []member, end []byte) {
 		name, _ := d.Token()
 		_ = d.Decode(&value)
 		to := int(d.InputOffset())
-		m := member{head: object[from : to-len(value)], value: value}
-		if m.name, _ = name.(string); len(members) > 0 {
-			m.gap, m.head, _ = bytes.Cut(m.head, []byte{','})
+		m := member{keyText: object[from : to-len(value)], value: value}
+		m.name, _ = name.(string)
+		if len(members) > 0 {
+			m.spaceBeforeComma, m.keyText, _ = bytes.Cut(m.keyText, []byte{','})
 		}
 		members, from = append(members, m), to
 	}
