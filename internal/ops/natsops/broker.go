@@ -15,16 +15,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Access is how NATS is reached. The environment has the other connection settings.
+// Access holds the NATS settings from the command line. The environment has the other connection settings.
 type Access struct {
-	// URL replaces the one in the environment. It must have no credentials.
+	// URL overrides the URL in the environment. It must have no credentials.
 	URL string
 	// Domain replaces the JetStream domain of a manifest and of the environment.
 	Domain string
 	// Prefix limits discovery to the streams whose names start with it.
 	Prefix string
-	// StatusOnly gets replies in a part of the operator's inbox. A user who may subscribe only to that part cannot see
-	// the messages that operators read.
+	// StatusOnly appends ".status" to the operator's inbox prefix. A monitoring user who may subscribe only to that
+	// longer prefix cannot see the messages that operators read.
 	StatusOnly bool
 }
 
@@ -37,7 +37,7 @@ type Broker struct {
 	conns map[[2]string]*natsapi.Conn
 }
 
-// New does not connect.
+// New returns a broker. It does not connect.
 func New(access Access) *Broker { return &Broker{access: access, conns: map[[2]string]*natsapi.Conn{}} }
 
 // Open binds a manifest to the connection.
@@ -84,16 +84,17 @@ func (b *Broker) connect(ctx context.Context, inbox, domain string) (*natsapi.Co
 	return conn, err
 }
 
-// Config reads the connection settings from the flags and the environment. domain is the manifest's.
+// Config reads the connection settings from the flags and the environment. domain is the manifest's JetStream domain.
 func (b *Broker) Config(domain string) (natsapi.Config, error) {
-	given, err := ops.URLSetting("nats-url", b.access.URL, natsadmin.EnvName)
+	flagSettings, err := ops.URLSetting("nats-url", b.access.URL, natsadmin.EnvName)
 	if err != nil {
 		return natsapi.Config{}, err
 	}
-	if domain = cmp.Or(b.access.Domain, domain); domain != "" {
-		given["domain"] = domain
+	domain = cmp.Or(b.access.Domain, domain)
+	if domain != "" {
+		flagSettings["domain"] = domain
 	}
-	settings := natsadmin.Settings{Given: given, Getenv: os.Getenv}
+	settings := natsadmin.Settings{Given: flagSettings, Getenv: os.Getenv}
 	if settings.Text("url") == "" {
 		return natsapi.Config{}, fmt.Errorf("no NATS server is set: set --nats-url or %s, such as nats://localhost:4222",
 			natsadmin.EnvName("url"))

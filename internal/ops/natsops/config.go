@@ -13,9 +13,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology/natsdiscover"
 )
 
-// WriteConfig reads an account and writes its configuration. Both conventions have the same names, so it uses the first chosen.
+// WriteConfig reads an account and writes its Terraform configuration. Both NATS conventions name their objects alike,
+// so it uses the first selected convention.
 func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*importconfig.File, error) {
-	chosen, err := o.Chosen(natstopology.Conventions(), "NATS: use one of "+topology.QuotedList(natstopology.Conventions()))
+	conventions, err := o.Chosen(natstopology.Conventions(),
+		"NATS: use one of "+topology.QuotedList(natstopology.Conventions()))
 	if err != nil {
 		return nil, err
 	}
@@ -24,27 +26,27 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 		return nil, err
 	}
 	w := &configWriter{
-		Streams: importconfig.NewStreams(natstopology.Name, account.Where, account.Unread), convention: chosen[0],
-		domain: account.Domain, taken: map[string]bool{},
+		Streams: importconfig.NewStreams(natstopology.Name, account.Where, account.Unread), convention: conventions[0],
+		domain: account.Domain, usedNames: map[string]bool{},
 	}
 	for _, u := range account.Unread {
-		w.taken[u.Stream] = true
+		w.usedNames[u.Stream] = true
 	}
 	topics := account.Topics()
 	for _, s := range account.Account {
-		w.taken[s.Name] = true
+		w.usedNames[s.Name] = true
 		for _, name := range s.Ephemeral {
 			w.Leave(s.Name+"/"+name, "it is not durable, so it ends with its client")
 		}
 		if s.Role() != topology.RoleWork {
-			topics = append(topics, w.failureQueue(s)...)
+			topics = append(topics, w.writeFailureQueue(s)...)
 		} else if len(s.Consumers) == 0 {
 			w.Leave(s.Name, "it has no durable consumer")
 		}
 	}
 	for _, t := range topics {
 		if t.Consumer.Settings != nil {
-			w.topic(t)
+			w.writeTopic(t)
 		}
 	}
 	return w.Finish(), nil
@@ -54,12 +56,13 @@ type configWriter struct {
 	*importconfig.Streams
 	convention topology.Convention
 	domain     string
-	// taken has the names of the streams that exist or are written.
-	taken map[string]bool
+	// usedNames has the names of the streams that exist or are written.
+	usedNames map[string]bool
 }
 
-// failureQueue writes a dead-letter or parked queue. If it cannot, it returns the stream's other consumers as topics.
-func (w *configWriter) failureQueue(s natsdiscover.Stream) (topics []natsdiscover.Topic) {
+// writeFailureQueue writes a dead-letter or parked queue. If it cannot, it returns the stream's other consumers as
+// topics.
+func (w *configWriter) writeFailureQueue(s natsdiscover.Stream) (topics []natsdiscover.Topic) {
 	q, err := s.FailureQueue(w.convention)
 	if err != nil {
 		w.Leave(s.Name, err.Error())
@@ -71,18 +74,18 @@ func (w *configWriter) failureQueue(s natsdiscover.Stream) (topics []natsdiscove
 		return topics
 	}
 	body := w.FailureQueue(q.Role, s.Name, q.Names, importconfig.ImportID(importconfig.Encoded(s.Name), w.convention, ""))
-	streamOptions(body, q.StreamOptions)
+	writeStreamOptions(body, q.StreamOptions)
 	return nil
 }
 
-// newDeadLetterQueue writes a queue that the apply creates, and returns its name. Without one, a topic would discard
-// messages that NATS has so far kept.
-func (w *configWriter) newDeadLetterQueue(names topology.Names, replicas int64) string {
+// writeNewDeadLetterQueue writes a queue that the apply creates, and returns its name. Without that queue, a topic
+// would discard messages that NATS has so far kept.
+func (w *configWriter) writeNewDeadLetterQueue(names topology.Names, replicas int64) string {
 	name := names.DeadLetterQueue()
-	for w.taken[name] {
+	for w.usedNames[name] {
 		name += "_"
 	}
-	w.taken[name] = true
+	w.usedNames[name] = true
 	body := w.FailureQueue(topology.RoleDeadLetter, name, names, "")
 	if name != names.DeadLetterQueue() {
 		importconfig.SetText(body, "name", name)
@@ -94,8 +97,8 @@ func (w *configWriter) newDeadLetterQueue(names topology.Names, replicas int64) 
 	return name
 }
 
-// explain notes what the topic's resource does not show.
-func (w *configWriter) explain(t natsdiscover.Topic, s natstopology.Spec) {
+// addTopicNotes adds notes on the manual steps and side effects that the topic's resource does not show.
+func (w *configWriter) addTopicNotes(t natsdiscover.Topic, s natstopology.Spec) {
 	if w.domain != "" {
 		w.Note(t.Name, "set nats.domain = %q on the provider", w.domain)
 	}
@@ -111,7 +114,7 @@ func (w *configWriter) explain(t natsdiscover.Topic, s natstopology.Spec) {
 	}
 }
 
-func (w *configWriter) topic(t natsdiscover.Topic) {
+func (w *configWriter) writeTopic(t natsdiscover.Topic) {
 	id := t.Stream.Name + "/" + t.Consumer.Name
 	s, err := t.Spec(w.convention)
 	if err != nil {
@@ -119,15 +122,15 @@ func (w *configWriter) topic(t natsdiscover.Topic) {
 		return
 	}
 	if s.DeadLetterQueue == "" {
-		s.DeadLetterQueue = w.newDeadLetterQueue(s.Names,
+		s.DeadLetterQueue = w.writeNewDeadLetterQueue(s.Names,
 			natstopology.LimitOf(t.Stream.Settings, natstopology.Replicas))
 	}
-	w.explain(t, s)
+	w.addTopicNotes(t, s)
 	existing := ""
 	if s.ExistingStream == t.Name {
 		existing = "true"
 	}
-	topic := "" // the import id needs it if the consumer's name does not tell it
+	topic := "" // the import id needs the topic if the consumer's name does not imply it
 	if s.Consumer != "" {
 		topic = t.Name
 	}
@@ -146,11 +149,11 @@ func (w *configWriter) topic(t natsdiscover.Topic) {
 		}
 		body.SetAttributeValue("extra_consumer_settings", cty.MapVal(extra))
 	}
-	streamOptions(body, s.StreamOptions)
+	writeStreamOptions(body, s.StreamOptions)
 	w.EndTopic(body, t.Name, importconfig.Failures{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry})
 }
 
-func streamOptions(body *hclwrite.Body, o natstopology.StreamOptions) {
+func writeStreamOptions(body *hclwrite.Body, o natstopology.StreamOptions) {
 	setNumber(body, "replicas", int64(o.Replicas))
 	importconfig.SetText(body, "storage", o.Storage)
 	setDuration(body, "max_age", o.MaxAge)

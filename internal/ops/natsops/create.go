@@ -49,9 +49,9 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 		if err == nil {
 			err = createQueue(ctx, conn, q, report)
 		}
-		refusal, refused := errors.AsType[*jetstream.APIError](err)
+		apiErr, isAPIError := errors.AsType[*jetstream.APIError](err)
 		switch {
-		case errors.Is(err, nats.ErrNoServers), refused && refusal.Code == http.StatusServiceUnavailable:
+		case errors.Is(err, nats.ErrNoServers), isAPIError && apiErr.Code == http.StatusServiceUnavailable:
 			return ops.StartingError{Err: err}
 		case errors.Is(err, nats.ErrNoResponders) && conn.Domain != "":
 			return fmt.Errorf("the NATS server lacks the JetStream domain %q, which consumers and publishers use: "+

@@ -15,15 +15,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology/natsdiscover"
 )
 
-// readers is how many streams are read at a time.
-const readers = 16
+// maxConcurrentReads is how many streams are read at a time.
+const maxConcurrentReads = 16
 
-// Account is what the user can see of an account.
+// Account holds the streams and consumers of a NATS account that the user may read.
 type Account struct {
 	natsdiscover.Account
 	// Unread has the streams whose consumers cannot be listed.
 	Unread []ops.Unread
-	// Where is the server in words.
+	// Where describes the server for display.
 	Where string
 	// Domain is the JetStream domain that was read, or "".
 	Domain string
@@ -45,10 +45,11 @@ func (b *Broker) Read(ctx context.Context) (Account, error) {
 	slices.SortFunc(live, func(a, b natsapi.Stream) int { return cmp.Compare(a.Name(), b.Name()) })
 	streams, errs := make([]natsdiscover.Stream, len(live)), make([]error, len(live))
 	var group errgroup.Group
-	group.SetLimit(readers)
+	group.SetLimit(maxConcurrentReads)
 	for i := range streams {
 		group.Go(func() error {
-			if streams[i], errs[i] = readStream(ctx, conn, live[i]); natsapi.IsDenied(errs[i]) || natsapi.IsMissing(errs[i]) {
+			streams[i], errs[i] = readStream(ctx, conn, live[i])
+			if natsapi.IsDenied(errs[i]) || natsapi.IsMissing(errs[i]) {
 				return nil
 			}
 			return errs[i]
@@ -81,13 +82,13 @@ func readStream(ctx context.Context, conn *natsapi.Conn, live natsapi.Stream) (n
 			s.Ephemeral = append(s.Ephemeral, c.Name)
 			continue
 		}
-		stranded, err := conn.Stranded(ctx, live, c)
+		pastMaxDeliver, err := conn.Stranded(ctx, live, c)
 		if err != nil && !natsapi.IsDenied(err) && !natsapi.IsMissing(err) {
 			return s, err
 		}
 		s.Consumers = append(s.Consumers, natsdiscover.Consumer{
 			Name: c.Name, Settings: c.Own(live), Expires: c.Settings()[natstopology.InactiveTimeout],
-			Stranded: stranded,
+			Stranded: pastMaxDeliver,
 		})
 	}
 	return s, err

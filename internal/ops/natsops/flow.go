@@ -11,40 +11,42 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// flow is the evidence of whether a consumer makes progress.
-type flow struct {
+// consumerActivity holds the consumer info that shows whether a consumer makes progress.
+type consumerActivity struct {
 	natsapi.Consumer
 	// oldest is when the oldest unacked message was stored, or zero if that is unknown.
 	oldest time.Time
 }
 
-// window is how long the consumer may make no progress. A long ack_wait says that handlers are slow.
-func (f flow) window() time.Duration {
+// stallWindow is how long the consumer may make no progress. A long ack_wait says that handlers are slow.
+func (f consumerActivity) stallWindow() time.Duration {
 	return max(ops.FlowWindow, natstopology.DurationOf(f.Settings(), natstopology.AckWait))
 }
 
 // isOld reports whether a time is before the window, by the server's clock. A missing time is old.
-func (f flow) isOld(t *time.Time) bool {
-	return t == nil || cmp.Or(f.TimeStamp, time.Now()).Sub(*t) >= f.window()
+func (f consumerActivity) isOld(t *time.Time) bool {
+	return t == nil || cmp.Or(f.TimeStamp, time.Now()).Sub(*t) >= f.stallWindow()
 }
 
-func (f flow) isPulled() bool { return f.NumWaiting > 0 || f.PushBound }
+func (f consumerActivity) hasClient() bool { return f.NumWaiting > 0 || f.PushBound }
 
-func (f flow) isSilent() bool { return f.isOld(f.Delivered.Last) && f.isOld(f.AckFloor.Last) }
+func (f consumerActivity) isInactive() bool {
+	return f.isOld(f.Delivered.Last) && f.isOld(f.AckFloor.Last)
+}
 
 // isFailing reports whether many messages have failed, and none was acked in the window or since the last delivery.
-func (f flow) isFailing() bool {
-	acked, delivered := f.AckFloor.Last, f.Delivered.Last
-	if f.NumAckPending < ops.ManyMessages || delivered == nil || !f.isOld(acked) ||
-		acked != nil && acked.After(*delivered) {
+func (f consumerActivity) isFailing() bool {
+	lastAck, lastDelivery := f.AckFloor.Last, f.Delivered.Last
+	if f.NumAckPending < ops.ManyMessages || lastDelivery == nil || !f.isOld(lastAck) ||
+		lastAck != nil && lastAck.After(*lastDelivery) {
 		return false
 	}
 	// A burst on an idle topic is unacked too, but it is new and on its first delivery.
-	return f.NumRedelivered >= ops.ManyMessages || f.isOld(delivered) || !f.oldest.IsZero() && f.isOld(&f.oldest)
+	return f.NumRedelivered >= ops.ManyMessages || f.isOld(lastDelivery) || !f.oldest.IsZero() && f.isOld(&f.oldest)
 }
 
 // report adds the problems of a work queue.
-func (f flow) report(q *ops.Queue) {
+func (f consumerActivity) report(q *ops.Queue) {
 	unacked, limit := int64(f.NumAckPending), f.Config.Number(natstopology.MaxAckPending)
 	switch {
 	case f.Paused:
@@ -53,11 +55,11 @@ func (f flow) report(q *ops.Queue) {
 		q.Stallf("has %s unacked or waiting for a retry, and NATS stops delivering at %s: "+
 			"fix the cause of the failures, or raise %s",
 			ops.MessageCount(unacked), ops.Count(limit), natstopology.MaxAckPending)
-	case q.Consumers != nil && *q.Consumers == 0: // the status says that already
-	case f.NumPending > 0 && unacked > 0 && f.isSilent():
-		q.ReportStall(f.window())
+	case q.Consumers != nil && *q.Consumers == 0: // ops.NewStatus reports missing consumers
+	case f.NumPending > 0 && unacked > 0 && f.isInactive():
+		q.ReportStall(f.stallWindow())
 	case f.isFailing():
 		q.ReportOutage(fmt.Sprintf("%s are unacked and none was acked in the last %s",
-			ops.MessageCount(unacked), topology.FormatDuration(f.window())))
+			ops.MessageCount(unacked), topology.FormatDuration(f.stallWindow())))
 	}
 }

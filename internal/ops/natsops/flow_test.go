@@ -60,7 +60,7 @@ func (o orders) problems(after time.Duration) string {
 	o.must(err)
 	c.TimeStamp = c.TimeStamp.Add(after)
 	var q ops.Queue
-	flow{Consumer: c, oldest: stream.State.FirstTime}.report(&q)
+	consumerActivity{Consumer: c, oldest: stream.State.FirstTime}.report(&q)
 	return strings.Join(append(q.Problems, q.Stalls...), "\n")
 }
 

@@ -22,8 +22,8 @@ type importer struct {
 	*topic
 	to    ops.ImportTarget
 	route *natstransfer.Route
-	// largest is the size of the largest body with its headers.
-	largest int
+	// largestSize is the size of the largest body with its headers.
+	largestSize int
 }
 
 func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportTarget) (ops.Importer, error) {
@@ -46,9 +46,10 @@ func (i *importer) Target() string { return i.route.Stream }
 
 func (i *importer) Close(context.Context) {}
 
-// copyOf gives the copy a random id: with the exported one, the stream could confirm and drop it as a duplicate.
+// copyOf returns the message to publish for a record. The message gets a random id: with the exported id, the stream
+// could confirm and drop it as a duplicate.
 func (i *importer) copyOf(r *jsonl.Record) (*nats.Msg, error) {
-	m, err := storedOf(r)
+	m, err := importRecord(r)
 	if err == nil {
 		err = i.to.CheckOrigin(i.m, messageOf(i.m, m).OriginalQueue)
 	}
@@ -59,18 +60,18 @@ func (i *importer) copyOf(r *jsonl.Record) (*nats.Msg, error) {
 }
 
 func (i *importer) Check(r *jsonl.Record) (note string, err error) {
-	made, err := i.copyOf(r)
+	msg, err := i.copyOf(r)
 	if err != nil {
 		return "", err
 	}
-	i.largest = max(i.largest, made.Size())
+	i.largestSize = max(i.largestSize, msg.Size())
 	return strings.Join(i.route.Warnings(), " "), nil
 }
 
 func (i *importer) Losses(context.Context, int) (lost int, notes []string) { return i.route.Losses() }
 
 func (i *importer) Guard(ctx context.Context, n int) error {
-	load := natstransfer.Load{Messages: uint64(max(0, n)), Bytes: uint64(max(0, n*i.largest))}
+	load := natstransfer.Load{Messages: uint64(max(0, n)), Bytes: uint64(max(0, n*i.largestSize))}
 	_, err := natstransfer.OpenRoute(ctx, i.conn, i.route.Target, load)
 	return err
 }
@@ -84,7 +85,8 @@ func (i *importer) Publish(_ context.Context, records []*jsonl.Record) (results 
 				return append(results, err)
 			}
 		}
-		if results = append(results, i.route.Publish(copies)...); errors.Join(results...) != nil {
+		results = append(results, i.route.Publish(copies)...)
+		if errors.Join(results...) != nil {
 			break
 		}
 	}
@@ -92,8 +94,8 @@ func (i *importer) Publish(_ context.Context, records []*jsonl.Record) (results 
 }
 
 func (i *importer) ID(r *jsonl.Record) string {
-	m, _ := storedOf(r) // it was checked
+	m, _ := importRecord(r) // Check has validated r
 	m.Stream = r.Properties[propertyStream]
-	m.Sequence, _ = strconv.ParseUint(r.Properties[propertySequence], 10, 64) // it is optional
+	m.Sequence, _ = strconv.ParseUint(r.Properties[propertySequence], 10, 64) // the sequence is optional
 	return m.ID()
 }

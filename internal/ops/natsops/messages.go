@@ -20,18 +20,20 @@ type topic struct {
 func newTopic(conn *natsapi.Conn, m topology.Manifest) *topic {
 	return &topic{conn: conn, m: m, Failed: ops.Failed[*natstransfer.Message]{
 		Manifest: m,
-		Message:  func(_ topology.ManifestQueue, from *natstransfer.Message) ops.Message { return messageOf(m, from) },
-		Edited:   edited,
+		Message:  func(_ topology.ManifestQueue, stored *natstransfer.Message) ops.Message { return messageOf(m, stored) },
+		Edited:   withBody,
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*natstransfer.Message], error) {
 			return natstransfer.Open(conn, m, q), nil
 		},
 	}}
 }
 
-func edited(_ topology.ManifestQueue, from *natstransfer.Message, body []byte, mark string) *natstransfer.Message {
-	made := *from
-	made.Data, made.Header = body, map[string][]string{}
-	maps.Copy(made.Header, from.Header)
-	made.Header.Set(topology.HeaderEdited, mark)
-	return &made
+func withBody(
+	_ topology.ManifestQueue, stored *natstransfer.Message, body []byte, patchDigest string,
+) *natstransfer.Message {
+	clone := *stored
+	clone.Data, clone.Header = body, map[string][]string{}
+	maps.Copy(clone.Header, stored.Header)
+	clone.Header.Set(topology.HeaderEdited, patchDigest)
+	return &clone
 }

@@ -21,17 +21,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// messageOf is a stored message with what it says about its failure.
-func messageOf(m topology.Manifest, from *natstransfer.Message) ops.Message {
-	msg := natstransport.MessageOf(from.Subject, from.Header, from.Data, from.Time)
-	msg.ID = from.ID()
+// messageOf converts a stored message, and parses the failure details in its headers.
+func messageOf(m topology.Manifest, stored *natstransfer.Message) ops.Message {
+	msg := natstransport.MessageOf(stored.Subject, stored.Header, stored.Data, stored.Time)
+	msg.ID = stored.ID()
 	maps.DeleteFunc(msg.Headers, func(name string, _ any) bool { return natstopology.IsServerHeader(name) })
 	h := m.Headers
-	if shove := natstopology.Headers(topology.Shove); m.Discovery != nil && from.Header[shove.OriginalQueue] != nil {
+	if shove := natstopology.Headers(topology.Shove); m.Discovery != nil && stored.Header[shove.OriginalQueue] != nil {
 		h = shove
 	}
 	out := ops.NewMessage(m, consumer.ParseDead(msg, h))
-	out.Record = func() jsonl.Record { return recordOf(from) }
+	out.Record = func() jsonl.Record { return recordOf(stored) }
 	return out
 }
 
@@ -43,7 +43,7 @@ const (
 	propertyTime     = "time"
 )
 
-// recordOf is a message as it is exported. A header with several values is a list.
+// recordOf converts a message to the export format. A header with several values is a list.
 func recordOf(m *natstransfer.Message) jsonl.Record {
 	r := jsonl.Record{Broker: natstopology.Name, Headers: jsonl.Headers{}, Body: m.Data, Properties: map[string]string{
 		propertyStream: m.Stream, propertySequence: strconv.FormatUint(m.Sequence, 10),
@@ -55,8 +55,8 @@ func recordOf(m *natstransfer.Message) jsonl.Record {
 	return r
 }
 
-// storedOf is the reverse of recordOf, as far as a publisher can set it.
-func storedOf(r *jsonl.Record) (*natstransfer.Message, error) {
+// importRecord is the reverse of recordOf, for the fields that a publisher can set.
+func importRecord(r *jsonl.Record) (*natstransfer.Message, error) {
 	if r.Broker != natstopology.Name {
 		return nil, r.OtherBroker(natstopology.Name, "NATS")
 	}
@@ -75,7 +75,8 @@ func storedOf(r *jsonl.Record) (*natstransfer.Message, error) {
 
 var validName = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
 
-// valuesOf refuses what the client would silently drop or change.
+// valuesOf decodes the values of an exported header. It refuses names and values that the NATS client would silently
+// drop or change.
 func valuesOf(name string, value any) ([]string, error) {
 	if !validName.MatchString(name) {
 		return nil, errors.New(`the name is not valid: use ASCII letters, digits, "-", "_" and "."`)

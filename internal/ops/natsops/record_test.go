@@ -26,7 +26,7 @@ func FuzzRecord(f *testing.F) {
 		}
 		var got *natstransfer.Message
 		err := jsonl.Read(&file, func(_ int, r *jsonl.Record) (err error) {
-			got, err = storedOf(r)
+			got, err = importRecord(r)
 			return err
 		})
 		if valid := validName.MatchString(name) && !strings.ContainsAny(first+second, "\r\n"); valid != (err == nil) {

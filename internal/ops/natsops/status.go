@@ -25,7 +25,7 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 	queues := ops.QueuesOf(t.m)
 	for i := range queues {
-		switch q, err := &queues[i], t.read(ctx, &queues[i]); {
+		switch q, err := &queues[i], t.readQueue(ctx, &queues[i]); {
 		case natsapi.IsMissing(err):
 			q.Missing = true
 		case natsapi.IsDenied(err):
@@ -38,7 +38,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		"On NATS, messages that wait for a retry count as unacked. Consumers are waiting pull requests, and are unknown under load."), nil
 }
 
-func (t *topic) read(ctx context.Context, q *ops.Queue) error {
+func (t *topic) readQueue(ctx context.Context, q *ops.Queue) error {
 	js := q.Manifest.JetStream
 	q.Objects = []string{js.Stream, js.Stream + "/" + js.Consumer}
 	stream, err := t.conn.Stream(ctx, js.Stream)
@@ -59,23 +59,23 @@ func (t *topic) read(ctx context.Context, q *ops.Queue) error {
 	if err != nil && (q.Role == topology.RoleWork || !natsapi.IsMissing(err)) { // a dead-letter queue works without its consumer
 		return err
 	}
-	if stranded, err := t.conn.Stranded(ctx, stream, c); stranded > 0 && err == nil {
+	if pastMaxDeliver, err := t.conn.Stranded(ctx, stream, c); pastMaxDeliver > 0 && err == nil {
 		q.State = fmt.Sprintf("stuck with %d of its messages past max_deliver (remove it, and run terraform apply)",
-			stranded)
+			pastMaxDeliver)
 	}
 	unacked, total := int64(c.NumAckPending), int64(natstransfer.Count(stream))
 	if q.Role == topology.RoleWork {
 		total = int64(c.NumPending) + unacked //nolint:gosec // no stream has 2^63 messages
 	}
 	q.Messages, q.Unacked, q.Ready = &total, &unacked, new(max(0, total-unacked))
-	f := flow{Consumer: c, oldest: q.Oldest}
-	if !f.isPulled() && f.isSilent() && (unacked == 0 || q.Role != topology.RoleWork) ||
+	activity := consumerActivity{Consumer: c, oldest: q.Oldest}
+	if !activity.hasClient() && activity.isInactive() && (unacked == 0 || q.Role != topology.RoleWork) ||
 		c.NumWaiting > 0 && c.NumPending == 0 {
 		q.Consumers = &c.NumWaiting
 	}
 	if q.Role == topology.RoleWork {
 		q.Due = q.Ready
-		f.report(q)
+		activity.report(q)
 	}
 	return nil
 }
