@@ -9,10 +9,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Brokers are brokers by their names in manifests. They are safe for concurrent use, and connect when a topic needs it.
+// Brokers maps the broker names that manifests use to brokers. The brokers are safe for concurrent use, and connect
+// when a topic needs it.
 type Brokers map[string]Broker
 
-// Broker is one kind of broker. A scope is that of an [ops.Place].
+// Broker is one kind of broker. A scope is a vhost or a region, as in [ops.Place].
 type Broker interface {
 	ops.Creator
 	Open(ctx context.Context, m topology.Manifest) (ops.Topic, error)
@@ -24,20 +25,20 @@ type Broker interface {
 
 // Open binds a manifest to its broker.
 func (b Brokers) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
-	of, known := b[m.Broker]
+	broker, known := b[m.Broker]
 	if !known {
 		return nil, fmt.Errorf("the manifest of topic %q is for broker %q, which this version of redeliver does not "+
 			"support: upgrade redeliver to the version that wrote the manifest", m.Topic, m.Broker)
 	}
 	if m.Discovery != nil {
-		return ops.OpenDiscovered(ctx, m, of.Open)
+		return ops.OpenDiscovered(ctx, m, broker.Open)
 	}
-	return of.Open(ctx, m)
+	return broker.Open(ctx, m)
 }
 
 // Close ends all connections that are idle.
 func (b Brokers) Close() {
-	for _, of := range b {
-		of.Close()
+	for _, broker := range b {
+		broker.Close()
 	}
 }

@@ -18,7 +18,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// Kinds are the brokers that a flag selects. RabbitMQ is the default, and the command connects to it with prompts.
+// Kinds are the brokers that a flag selects. RabbitMQ is the default, and is not listed: the command sets it up itself,
+// because that may prompt the user.
 var Kinds = []Kind{
 	{
 		Name: sqstopology.Name, Place: "an Amazon SQS region", ScopeFlag: "region",
@@ -30,7 +31,7 @@ var Kinds = []Kind{
 		New: func(s Settings) Broker {
 			return sqsops.New(sqsops.Access{Region: s.Flag("region"), Profile: s.Flag("profile"), Endpoint: s.Flag("endpoint"), Prefix: s.Prefix, Version: s.Version})
 		},
-		AuditRules: sqstopology.AuditRules(), ImportConfig: importer(sqsops.WriteConfig), Locate: sqsops.Locate,
+		AuditRules: sqstopology.AuditRules(), ImportConfig: importerFor(sqsops.WriteConfig), Locate: sqsops.Locate,
 	},
 	{
 		Name: natstopology.Name, Place: "a NATS account", RoutesByKey: true,
@@ -43,7 +44,7 @@ var Kinds = []Kind{
 				URL: s.Flag("nats-url"), Domain: s.Flag("nats-domain"), Prefix: s.Prefix, StatusOnly: s.StatusOnly,
 			})
 		},
-		AuditRules: natstopology.AuditRules(), ImportConfig: importer(natsops.WriteConfig),
+		AuditRules: natstopology.AuditRules(), ImportConfig: importerFor(natsops.WriteConfig),
 	},
 	{
 		Name: redistopology.Name, Place: "a Redis database",
@@ -53,7 +54,7 @@ var Kinds = []Kind{
 		New: func(s Settings) Broker {
 			return redisops.New(redisops.Access{URL: s.Flag("redis-url"), Prefix: s.Prefix})
 		},
-		AuditRules: redistopology.AuditRules(), ImportConfig: importer(redisops.WriteConfig),
+		AuditRules: redistopology.AuditRules(), ImportConfig: importerFor(redisops.WriteConfig),
 	},
 	{
 		Name: kafkatopology.Name, Place: "a Kafka cluster",
@@ -64,19 +65,20 @@ var Kinds = []Kind{
 		New: func(s Settings) Broker {
 			return kafkaops.New(kafkaops.Access{Brokers: s.Flag("kafka-brokers"), Prefix: s.Prefix})
 		},
-		AuditRules: kafkatopology.AuditRules(), ImportConfig: importer(kafkaops.WriteConfig),
+		AuditRules: kafkatopology.AuditRules(), ImportConfig: importerFor(kafkaops.WriteConfig),
 	},
 }
 
-// Kind is what the command needs to know about a broker.
+// Kind describes one type of broker to the command.
 type Kind struct {
 	// Name is the broker's name in manifests, and the flag that selects it.
 	Name string
-	// Place is what that flag selects, in words.
+	// Place describes the flag's target in help texts, such as "a Kafka cluster".
 	Place string
-	// Flags are the connection flags. The first one implies the selecting flag if a name is looked up.
+	// Flags are the connection flags. If a queue or topic is looked up by name, setting the first flag also selects
+	// this broker.
 	Flags []Flag
-	// ScopeFlag is the flag whose value is the scope of an [ops.Place], if the broker has several.
+	// ScopeFlag is the flag whose value is the scope of an [ops.Place], such as the region, if the broker has scopes.
 	ScopeFlag string
 	// RoutesByKey says that a routing key addresses a message without an exchange.
 	RoutesByKey bool
@@ -91,11 +93,11 @@ type Kind struct {
 // Flag is a command-line flag whose value is text.
 type Flag struct{ Name, Usage string }
 
-// Settings are what the command line says.
+// Settings are the values from the command line.
 type Settings struct {
 	// Flag returns the value of one of a kind's flags.
 	Flag func(name string) string
-	// Prefix limits discovery, audit and import to the names that start with it. Version is the product's.
+	// Prefix limits discovery, audit and import to the names that start with it. Version is the version of redeliver.
 	Prefix, Version string
 	// StatusOnly says that the command needs only counts and settings.
 	StatusOnly bool
@@ -104,7 +106,7 @@ type Settings struct {
 // Importer writes Terraform configuration for a broker that its kind's New returned.
 type Importer func(context.Context, Broker, importconfig.Options) (*importconfig.File, error)
 
-func importer[B Broker](write func(context.Context, B, importconfig.Options) (*importconfig.File, error)) Importer {
+func importerFor[B Broker](write func(context.Context, B, importconfig.Options) (*importconfig.File, error)) Importer {
 	return func(ctx context.Context, b Broker, o importconfig.Options) (*importconfig.File, error) {
 		return write(ctx, b.(B), o)
 	}
@@ -112,8 +114,8 @@ func importer[B Broker](write func(context.Context, B, importconfig.Options) (*i
 
 // KindOf returns the table's entry for a broker; the zero value if it has none.
 func KindOf(name string) Kind {
-	if at := slices.IndexFunc(Kinds, func(k Kind) bool { return k.Name == name }); at >= 0 {
-		return Kinds[at]
+	if index := slices.IndexFunc(Kinds, func(k Kind) bool { return k.Name == name }); index >= 0 {
+		return Kinds[index]
 	}
 	return Kind{}
 }
