@@ -8,16 +8,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 )
 
-// adviser is a hook of the client. It adds the fix to the error of a command that an ACL refused.
-type adviser struct{}
+// aclAdviceHook is a go-redis hook. It adds advice on permissions to the error of a command that an ACL refused.
+type aclAdviceHook struct{}
 
-func (adviser) DialHook(next redis.DialHook) redis.DialHook { return next }
+func (aclAdviceHook) DialHook(next redis.DialHook) redis.DialHook { return next }
 
-func (adviser) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+func (aclAdviceHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error { return redisapi.AdviseOperator(next(ctx, cmd)) }
 }
 
-func (adviser) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+func (aclAdviceHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
 		err := next(ctx, cmds)
 		for _, cmd := range cmds {

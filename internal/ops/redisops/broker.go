@@ -15,9 +15,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Access is how Redis is reached. The environment has the other connection settings.
+// Access holds the Redis settings from the command line. The environment has the other connection settings.
 type Access struct {
-	// URL replaces the one in the environment. It must have no credentials.
+	// URL overrides the URL in the environment. It must have no credentials.
 	URL string
 	// Prefix limits discovery to the streams whose keys start with it, apart from the braces of a hash tag.
 	Prefix string
@@ -31,7 +31,7 @@ type Broker struct {
 	conn *redisapi.Conn
 }
 
-// New does not connect.
+// New returns a broker. It does not connect.
 func New(access Access) *Broker { return &Broker{access: access} }
 
 // Open binds a manifest to the connection.
@@ -53,8 +53,8 @@ func (b *Broker) Close() {
 	}
 }
 
-// silence turns the client's global log off, which would repeat errors on stderr.
-var silence = sync.OnceFunc(logging.Disable)
+// disableClientLog turns the client's global log off, which would repeat errors on stderr.
+var disableClientLog = sync.OnceFunc(logging.Disable)
 
 func (b *Broker) connect(ctx context.Context) (*redisapi.Conn, error) {
 	b.mu.Lock()
@@ -67,22 +67,22 @@ func (b *Broker) connect(ctx context.Context) (*redisapi.Conn, error) {
 		return nil, err
 	}
 	if b.conn, err = redisapi.Dial(ctx, cfg); err == nil {
-		b.conn.AddHook(adviser{})
+		b.conn.AddHook(aclAdviceHook{})
 	}
 	return b.conn, err
 }
 
 // Config reads the connection settings from the flags and the environment.
 func (b *Broker) Config() (redisapi.Config, error) {
-	given, err := ops.URLSetting("redis-url", b.access.URL, redisadmin.EnvName)
+	flagSettings, err := ops.URLSetting("redis-url", b.access.URL, redisadmin.EnvName)
 	if err != nil {
 		return redisapi.Config{}, err
 	}
-	settings := redisadmin.Settings{Given: given, Getenv: os.Getenv}
+	settings := redisadmin.Settings{Given: flagSettings, Getenv: os.Getenv}
 	if settings.Text("url") == "" {
 		return redisapi.Config{}, fmt.Errorf("no Redis server is set: set --redis-url or %s, such as redis://localhost:6379",
 			redisadmin.EnvName("url"))
 	}
-	silence()
+	disableClientLog()
 	return settings.Read()
 }

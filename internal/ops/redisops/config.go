@@ -13,9 +13,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology/redisdiscover"
 )
 
-// WriteConfig reads a database and writes its configuration. A topic whose own convention is not chosen gets the first that is.
+// WriteConfig reads a database and writes its Terraform configuration. If a topic's detected convention was not
+// selected, the topic gets the first selected convention.
 func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*importconfig.File, error) {
-	chosen, err := o.Chosen(redistopology.Conventions(), "Redis: use one of "+topology.QuotedList(redistopology.Conventions()))
+	conventions, err := o.Chosen(redistopology.Conventions(),
+		"Redis: use one of "+topology.QuotedList(redistopology.Conventions()))
 	if err != nil {
 		return nil, err
 	}
@@ -27,8 +29,8 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	var specs []redistopology.Spec
 	owners := map[string]redistopology.Identity{}
 	for _, t := range db.Topics() {
-		if !slices.Contains(chosen, t.Convention) {
-			t.Convention = chosen[0]
+		if !slices.Contains(conventions, t.Convention) {
+			t.Convention = conventions[0]
 		}
 		s, err := t.Spec(time.Now(), db.Cluster)
 		if m, _ := s.Manifest(); err == nil && db.Cluster {
@@ -42,7 +44,8 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	}
 	for _, s := range db.Database {
 		if redisdiscover.RoleOf(s.Name) != topology.RoleWork {
-			failureQueue(w, s, cmp.Or(owners[s.Name], redistopology.Identity{Names: topology.Names{Convention: chosen[0]}}))
+			writeFailureQueue(w, s, cmp.Or(owners[s.Name],
+				redistopology.Identity{Names: topology.Names{Convention: conventions[0]}}))
 		} else if len(s.Groups) == 0 {
 			w.Leave(s.Name, "it has no consumer group")
 		}
@@ -50,14 +53,14 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	for _, s := range specs {
 		_, exists := db.Stream(s.DeadLetterQueue)
 		if !exists && !slices.ContainsFunc(db.Unread, func(u ops.Unread) bool { return u.Stream == s.DeadLetterQueue }) {
-			newDeadLetterQueue(w, s)
+			writeNewDeadLetterQueue(w, s)
 		}
-		topicConfig(w, s)
+		writeTopic(w, s)
 	}
 	return w.Finish(), nil
 }
 
-func failureQueue(w *importconfig.Streams, s redistopology.Stream, owner redistopology.Identity) {
+func writeFailureQueue(w *importconfig.Streams, s redistopology.Stream, owner redistopology.Identity) {
 	q, err := redisdiscover.FailureQueue(s, owner)
 	if err != nil {
 		w.Leave(s.Name, err.Error())
@@ -69,7 +72,7 @@ func failureQueue(w *importconfig.Streams, s redistopology.Stream, owner redisto
 	importconfig.SetText(body, "name", q.Name)
 }
 
-func newDeadLetterQueue(w *importconfig.Streams, s redistopology.Spec) {
+func writeNewDeadLetterQueue(w *importconfig.Streams, s redistopology.Spec) {
 	body := w.FailureQueue(topology.RoleDeadLetter, s.DeadLetterQueue, s.Names, "")
 	if s.ExistingStream != s.Topic {
 		importconfig.SetText(body, "existing_stream", s.ExistingStream)
@@ -80,7 +83,7 @@ func newDeadLetterQueue(w *importconfig.Streams, s redistopology.Spec) {
 	w.Note(s.Topic, "it has no dead-letter queue, so the apply creates stream %q", s.DeadLetterQueue)
 }
 
-func topicConfig(w *importconfig.Streams, s redistopology.Spec) {
+func writeTopic(w *importconfig.Streams, s redistopology.Spec) {
 	q, existing := s.Queue(), ""
 	if q.Existing {
 		existing = "true"

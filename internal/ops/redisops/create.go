@@ -27,7 +27,8 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 		for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked, topology.RoleWork} {
 			if q := redistopology.QueueOf(m, role); q != nil && err == nil {
 				var created bool
-				if created, err = redisadmin.CreateMissing(ctx, conn, *q); created {
+				created, err = redisadmin.CreateMissing(ctx, conn, *q)
+				if created {
 					report(ops.Created{Kind: redisadmin.Group, Name: redistopology.GroupObject(q.Stream, q.Group)})
 				}
 			}

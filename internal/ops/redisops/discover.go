@@ -17,18 +17,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology/redisdiscover"
 )
 
-// readers is how many streams are read at a time, and scanPage how many keys the server checks for one request.
+// maxConcurrentReads is how many streams are read at a time, and scanCount how many keys the server checks for one
+// request.
 const (
-	readers  = 16
-	scanPage = 1000
+	maxConcurrentReads = 16
+	scanCount          = 1000
 )
 
-// Database is what the user can see of a database or cluster.
+// Database holds the streams of a database or cluster that the user may read.
 type Database struct {
 	redisdiscover.Database
 	// Unread has the streams that the user may not read.
 	Unread []ops.Unread
-	// Where is the server in words.
+	// Where describes the server for display.
 	Where   string
 	Cluster bool
 }
@@ -45,10 +46,11 @@ func (b *Broker) Read(ctx context.Context) (Database, error) {
 	}
 	streams, types, errs := make(redisdiscover.Database, len(keys)), make([]string, len(keys)), make([]error, len(keys))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(readers)
+	group.SetLimit(maxConcurrentReads)
 	for i, key := range keys {
 		group.Go(func() error {
-			if streams[i], types[i], errs[i] = redisadmin.Read(ctx, conn, key); redisapi.IsDenied(errs[i]) || redisapi.IsGone(errs[i]) {
+			streams[i], types[i], errs[i] = redisadmin.Read(ctx, conn, key)
+			if redisapi.IsDenied(errs[i]) || redisapi.IsGone(errs[i]) {
 				return nil
 			}
 			return errs[i]
@@ -74,7 +76,7 @@ var withoutBraces = strings.NewReplacer("{", "", "}", "").Replace
 func (b *Broker) keys(ctx context.Context, conn *redisapi.Conn) (keys []string, err error) {
 	var mu sync.Mutex
 	err = conn.EachMaster(ctx, func(ctx context.Context, node redis.UniversalClient, _ string) error {
-		scan := node.ScanType(ctx, 0, "", scanPage, redisapi.TypeStream).Iterator()
+		scan := node.ScanType(ctx, 0, "", scanCount, redisapi.TypeStream).Iterator()
 		for key := range scan.Vals(ctx) {
 			if strings.HasPrefix(withoutBraces(key), withoutBraces(b.access.Prefix)) {
 				mu.Lock()
@@ -110,10 +112,13 @@ func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 	if err != nil {
 		return ops.Audit{}, err
 	}
-	findings, hidden, err := redisadmin.Servers(ctx, conn)
+	findings, uncheckedServers, err := redisadmin.Servers(ctx, conn)
 	var notes []string
-	if len(hidden) > 0 {
-		notes = []string{fmt.Sprintf("Eviction and persistence are not checked, because Redis at %s refuses CONFIG GET and INFO.", strings.Join(hidden, ", "))}
+	if len(uncheckedServers) > 0 {
+		notes = []string{
+			fmt.Sprintf("Eviction and persistence are not checked, because Redis at %s refuses CONFIG GET and INFO.",
+				strings.Join(uncheckedServers, ", ")),
+		}
 	}
 	for _, s := range d.Database {
 		for _, g := range s.Groups {

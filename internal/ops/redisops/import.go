@@ -62,6 +62,6 @@ func (i *importer) Publish(ctx context.Context, records []*jsonl.Record) []error
 }
 
 func (i *importer) ID(r *jsonl.Record) string {
-	e, _ := entryOf(r, i.queue.BodyField) // it was checked
+	e, _ := entryOf(r, i.queue.BodyField) // Check has validated r
 	return e.MessageID()
 }

@@ -20,8 +20,8 @@ func newTopic(conn *redisapi.Conn, m topology.Manifest) *topic {
 	return &topic{conn: conn, m: m, Failed: ops.Failed[*redistransfer.Entry]{
 		Manifest: m,
 		Message:  func(q topology.ManifestQueue, e *redistransfer.Entry) ops.Message { return messageOf(m, *q.Redis, e) },
-		Edited: func(q topology.ManifestQueue, e *redistransfer.Entry, body []byte, mark string) *redistransfer.Entry {
-			return e.With(bodyFieldOf(m, *q.Redis, e), string(body)).With(topology.HeaderEdited, mark)
+		Edited: func(q topology.ManifestQueue, e *redistransfer.Entry, body []byte, patchDigest string) *redistransfer.Entry {
+			return e.With(bodyFieldOf(m, *q.Redis, e), string(body)).With(topology.HeaderEdited, patchDigest)
 		},
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*redistransfer.Entry], error) {
 			return redistransfer.Open(conn, m, q), nil

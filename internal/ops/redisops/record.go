@@ -16,7 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// messageOf is an entry of a queue with what it says about its failure.
+// messageOf converts a stream entry, and parses the failure details in its fields.
 func messageOf(m topology.Manifest, q topology.RedisQueue, e *redistransfer.Entry) ops.Message {
 	q.BodyField = bodyFieldOf(m, q, e)
 	fields, h := redistopology.Decode(e.ID, q.BodyField, e.Fields), m.Headers
@@ -49,7 +49,7 @@ const (
 	propertyBodyField = "body_field"
 )
 
-// recordOf is an entry as it is exported. A field that repeats is a list.
+// recordOf converts an entry to the export format. A field that repeats is a list.
 func recordOf(q topology.RedisQueue, e *redistransfer.Entry) jsonl.Record {
 	r := jsonl.Record{Broker: redistopology.Name, Headers: jsonl.Headers{}, Properties: map[string]string{propertyStream: jsonl.Escape(q.Stream), propertyID: e.ID}}
 	values := map[string][]string{}
@@ -66,7 +66,8 @@ func recordOf(q topology.RedisQueue, e *redistransfer.Entry) jsonl.Record {
 	return r
 }
 
-// entryOf is the reverse of recordOf, with the headers in the order of their names. bodyField is the default.
+// entryOf is the reverse of recordOf, with the headers in the order of their names. bodyField holds the body if the
+// record names no field for it.
 func entryOf(r *jsonl.Record, bodyField string) (*redistransfer.Entry, error) {
 	if r.Broker != redistopology.Name {
 		return nil, r.OtherBroker(redistopology.Name, "Redis")
@@ -75,8 +76,8 @@ func entryOf(r *jsonl.Record, bodyField string) (*redistransfer.Entry, error) {
 		return nil, err
 	}
 	e := &redistransfer.Entry{ID: r.Properties[propertyID]}
-	if own := r.Properties[propertyBodyField]; own != "" || len(r.Body) > 0 || len(r.Headers) == 0 {
-		e.Fields = []string{cmp.Or(own, bodyField), string(r.Body)}
+	if exportedField := r.Properties[propertyBodyField]; exportedField != "" || len(r.Body) > 0 || len(r.Headers) == 0 {
+		e.Fields = []string{cmp.Or(exportedField, bodyField), string(r.Body)}
 	}
 	for _, escaped := range slices.Sorted(maps.Keys(r.Headers)) {
 		name, nameErr := jsonl.Unescape(escaped)

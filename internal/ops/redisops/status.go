@@ -27,10 +27,10 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		"Consumers are those seen in the last minute, and are unknown while a queue is idle."}
 	for i := range queues {
 		q := &queues[i]
-		want := q.Manifest.Redis
-		q.Objects = []string{want.Stream, redistopology.GroupObject(want.Stream, want.Group), t.conn.Address}
-		live, keyType, err := redisadmin.Read(ctx, t.conn, want.Stream)
-		switch group, found := live.Group(want.Group); {
+		spec := q.Manifest.Redis
+		q.Objects = []string{spec.Stream, redistopology.GroupObject(spec.Stream, spec.Group), t.conn.Address}
+		live, keyType, err := redisadmin.Read(ctx, t.conn, spec.Stream)
+		switch group, found := live.Group(spec.Group); {
 		case redisapi.IsDenied(err):
 			q.Unseen = err.Error()
 		case err != nil:
@@ -38,13 +38,13 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		case keyType != redisapi.TypeStream, !found && q.Role == topology.RoleWork: // a dead-letter queue works without its group
 			q.Missing = true
 		case q.Role != topology.RoleWork:
-			count(q, live, group)
+			setCounts(q, live, group)
 		default:
-			more, err := t.readWork(ctx, q, live, group)
+			workNotes, err := t.readWork(ctx, q, live, group)
 			if err != nil {
 				return ops.Status{}, fmt.Errorf("reading stream %q: %w", live.Name, err)
 			}
-			notes = append(notes, more...)
+			notes = append(notes, workNotes...)
 		}
 	}
 	s := ops.NewStatus(t.m, queues, notes...)
@@ -56,40 +56,40 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 func (t *topic) readWork(
 	ctx context.Context, q *ops.Queue, s redistopology.Stream, g redistopology.Group,
 ) (notes []string, err error) {
-	least := int64(-1) // of the unread entries, if they are too many to count
+	minUnread := int64(-1) // set if there are too many to count
 
-	pastFirst := redisapi.CompareIDs(g.LastDeliveredID, s.FirstID) >= 0 // otherwise all entries are unread
-	if g.Unread < 0 || g.Unread > 0 && pastFirst && !redisadmin.CountersAreExact(ctx, t.conn) {
+	hasReadFirst := redisapi.CompareIDs(g.LastDeliveredID, s.FirstID) >= 0 // otherwise all entries are unread
+	if g.Unread < 0 || g.Unread > 0 && hasReadFirst && !redisadmin.CountersAreExact(ctx, t.conn) {
 		switch n, exact, err := redisadmin.CountUnread(ctx, t.conn, s.Name, g); {
 		case err != nil:
 			return nil, err
 		case exact:
 			g.Unread = n
 		case g.Unread < 0 && n > 0:
-			least = n
+			minUnread = n
 		case g.Unread >= ops.ManyMessages:
 			notes = append(notes, fmt.Sprintf("After a restart, Redis before 7.4 can overstate the backlog of %q. "+
 				"With +xrange on its stream, status counts up to 10,000 entries itself.", q.Name))
 		}
 	}
-	count(q, s, g)
+	setCounts(q, s, g)
 	retries, err := redisadmin.CountDue(ctx, t.conn, s.Name, g)
 	if err != nil {
 		return nil, err
 	}
-	if unread := max(g.Unread, least); unread >= 0 {
+	if unread := max(g.Unread, minUnread); unread >= 0 {
 		q.Due = new(unread + g.InFlight + retries)
 	}
-	failing, err := redisadmin.LatestFailed(ctx, t.conn, s, g, ops.ManyMessages)
+	isFailing, err := redisadmin.LatestFailed(ctx, t.conn, s, g, ops.ManyMessages)
 	switch {
-	case q.Messages != nil && q.Consumers != nil && *q.Consumers == 0: // the status says that already
+	case q.Messages != nil && q.Consumers != nil && *q.Consumers == 0: // ops.NewStatus reports missing consumers
 	case g.Active == 0 && (g.InFlight > 0 || g.Overdue):
 		q.ReportStall(redistopology.ActiveWithin)
-	case failing:
+	case isFailing:
 		q.ReportOutage(fmt.Sprintf("its last %d messages all failed", ops.ManyMessages))
 	}
 	for _, f := range redisadmin.Audit(s, t.m, topology.RoleWork) {
-		if f.Rule != redistopology.RuleExpires && f.Rule != redistopology.RulePendingAbandoned { // verify has these
+		if f.Rule != redistopology.RuleExpires && f.Rule != redistopology.RulePendingAbandoned { // left to Verify
 			q.Problems = append(q.Problems, f.Consequence+" "+f.Fix)
 		}
 	}
@@ -99,9 +99,9 @@ func (t *topic) readWork(
 	return notes, err
 }
 
-func count(q *ops.Queue, s redistopology.Stream, g redistopology.Group) {
+func setCounts(q *ops.Queue, s redistopology.Stream, g redistopology.Group) {
 	ready, oldest := g.Unread, g.OldestID
-	if q.Role != topology.RoleWork { // its handlers delete what they ack
+	if q.Role != topology.RoleWork { // handlers of dead letters delete the entries that they ack
 		ready, oldest = max(0, s.Length-g.InFlight-g.Waiting), s.FirstID
 		q.Messages = &s.Length
 	} else if ready >= 0 {
@@ -114,7 +114,8 @@ func count(q *ops.Queue, s redistopology.Stream, g redistopology.Group) {
 		q.Unseen = fmt.Sprintf("Redis cannot count the unread messages of group %q until it has read to the end of stream %q, "+
 			"because entries were deleted or the group started midway; allow +xrange to count them", g.Name, s.Name)
 	}
-	// Redis 7.0 does not see a consumer that reads nothing, and another library's is not seen while it is busy.
+	// A count of 0 active consumers can be wrong. Redis 7.0 does not update the idle time of a consumer that reads
+	// nothing, and another library's consumer looks idle while its handler runs.
 	if g.Active > 0 || ready > 0 && g.InFlight == int64(g.Abandoned) {
 		q.Consumers = &g.Active
 	}
