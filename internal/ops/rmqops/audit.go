@@ -13,8 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 )
 
-// Audit audits a live vhost. If vhost is "", it audits all vhosts that the user may see, and lists those that it cannot
-// read as unchecked.
+// Audit audits a live vhost. If vhost is "", it audits all vhosts that the user may see, and lists the vhosts that it
+// cannot read as unchecked.
 func (b *Broker) Audit(ctx context.Context, vhost string) (ops.Audit, error) {
 	client, err := b.Admin(ctx)
 	if err != nil {
@@ -69,11 +69,11 @@ func auditAll(snapshots []definitions.Snapshot, unchecked []string) ops.Audit {
 }
 
 func danglingNote(s definitions.Snapshot) string {
-	where := "the file"
+	location := "the file"
 	if s.VHost != "" {
-		where = fmt.Sprintf("vhost %q", s.VHost)
+		location = fmt.Sprintf("vhost %q", s.VHost)
 	}
 	n := len(s.Dangling)
 	return fmt.Sprintf("The audit skipped %s %s whose source or destination is not in %s, such as %q -> %q.",
-		ops.Count(n), ops.Plural(n, "binding", "bindings"), where, s.Dangling[0].Source, s.Dangling[0].Destination)
+		ops.Count(n), ops.Plural(n, "binding", "bindings"), location, s.Dangling[0].Source, s.Dangling[0].Destination)
 }

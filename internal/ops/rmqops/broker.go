@@ -26,37 +26,39 @@ import (
 // Access holds the broker's addresses and credentials.
 type Access struct {
 	Config rmqadmin.Config
-	// AMQP is how a vhost is reached over AMQP.
+	// AMQP returns the AMQP dialer for a vhost.
 	AMQP func(vhost string) (*amqp.Broker, error)
 }
 
 // Broker is a RabbitMQ broker. It is safe for concurrent use.
 type Broker struct {
-	find func(context.Context) (Access, error)
+	loadAccess func(context.Context) (Access, error)
 
 	mu     sync.Mutex
 	access *Access          // nil until it is needed
 	client *rmqadmin.Client // nil until it is needed
 }
 
-// New returns a broker that gets its connection settings from find. find is called when a topic is first opened, and
-// again only after an error.
-func New(find func(context.Context) (Access, error)) *Broker { return &Broker{find: find} }
+// New returns a broker that gets its connection settings from loadAccess, which is called when a topic is first opened,
+// and again only after an error.
+func New(loadAccess func(context.Context) (Access, error)) *Broker {
+	return &Broker{loadAccess: loadAccess}
+}
 
 // Open binds a manifest to the broker.
 func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
-	access, err := b.reach(ctx)
+	access, err := b.cachedAccess(ctx)
 	if err != nil {
 		return nil, err
 	}
 	t := &topic{Broker: b, access: access, m: m}
-	t.Failed = t.failed()
+	t.Failed = t.failedMessages()
 	return t, nil
 }
 
 // AMQPConfig returns the settings of an AMQP connection to a vhost.
 func (b *Broker) AMQPConfig(ctx context.Context, vhost string) (amqp.Config, error) {
-	access, err := b.reach(ctx)
+	access, err := b.cachedAccess(ctx)
 	if err != nil {
 		return amqp.Config{}, err
 	}
@@ -76,11 +78,11 @@ func (b *Broker) Close() {
 	}
 }
 
-func (b *Broker) reach(ctx context.Context) (Access, error) {
+func (b *Broker) cachedAccess(ctx context.Context) (Access, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.access == nil {
-		access, err := b.find(ctx)
+		access, err := b.loadAccess(ctx)
 		if err != nil {
 			return Access{}, err
 		}
@@ -92,11 +94,11 @@ func (b *Broker) reach(ctx context.Context) (Access, error) {
 // Admin returns the client of the management API. It pings the broker, so that an outage or a failed login is reported
 // once and not for every object.
 func (b *Broker) Admin(ctx context.Context) (*rmqadmin.Client, error) {
-	access, err := b.reach(ctx)
+	access, err := b.cachedAccess(ctx)
 	if err != nil {
 		return nil, err
 	}
-	client, err := b.shared(access.Config)
+	client, err := b.sharedClient(access.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -104,8 +106,8 @@ func (b *Broker) Admin(ctx context.Context) (*rmqadmin.Client, error) {
 	return client, err
 }
 
-// shared returns the client, and creates it on first use. It sends no request.
-func (b *Broker) shared(cfg rmqadmin.Config) (*rmqadmin.Client, error) {
+// sharedClient returns the client, and creates it on first use. It sends no request.
+func (b *Broker) sharedClient(cfg rmqadmin.Config) (*rmqadmin.Client, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.client != nil {
@@ -118,7 +120,7 @@ func (b *Broker) shared(cfg rmqadmin.Config) (*rmqadmin.Client, error) {
 	case cfg.Anonymous():
 		return nil, fmt.Errorf("no username is set: set --username, %s, or a token", config.EnvName("username"))
 	}
-	cfg.AMQPEndpoints = nil // nothing is deleted here
+	cfg.AMQPEndpoints = nil // the client needs AMQP only to delete queues, which this package never does
 	cfg.External = false
 	var err error
 	b.client, err = rmqadmin.New(cfg)

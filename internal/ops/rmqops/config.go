@@ -24,7 +24,7 @@ func WriteConfig(ctx context.Context, broker *Broker, vhost string, o importconf
 	if err != nil {
 		return nil, err
 	}
-	if client.VHostGone(ctx, vhost) { // its lists are empty
+	if client.VHostGone(ctx, vhost) { // a snapshot of a missing vhost would just be empty
 		return nil, fmt.Errorf("vhost %q does not exist", vhost)
 	}
 	snapshot, err := client.Snapshot(ctx, vhost)
@@ -37,7 +37,7 @@ func WriteConfig(ctx context.Context, broker *Broker, vhost string, o importconf
 // WriteSnapshotConfig writes one configuration for one or more vhosts. A snapshot without a vhost name stands for the
 // default vhost.
 func WriteSnapshotConfig(vhosts []definitions.Snapshot, o importconfig.Options) (*importconfig.File, error) {
-	chosen, err := o.Chosen(topology.ConventionsAndCustom(), "RabbitMQ")
+	conventions, err := o.Chosen(topology.ConventionsAndCustom(), "RabbitMQ")
 	if err != nil {
 		return nil, err
 	}
@@ -45,14 +45,14 @@ func WriteSnapshotConfig(vhosts []definitions.Snapshot, o importconfig.Options) 
 	var names []string
 	for _, s := range vhosts {
 		s.VHost = cmp.Or(s.VHost, rmqtopology.DefaultVHost)
-		skipped := len(file.Skipped)
+		firstSkipped := len(file.Skipped)
 		w := &configWriter{
-			File: file, v: rmqdiscover.NewIndex(s), custom: adopt.New(s),
+			File: file, index: rmqdiscover.NewIndex(s), custom: adopt.New(s),
 			policies:  routes.New(routes.VHost{Policies: s.Policies}),
-			addresses: map[destination]address{}, owned: map[destination]bool{}, policyLabels: map[string]string{},
+			addresses: map[destination]address{}, isManaged: map[destination]bool{}, policyLabels: map[string]string{},
 		}
-		w.vhost(chosen, o.Group)
-		for i := skipped; i < len(file.Skipped) && len(vhosts) > 1; i++ {
+		w.writeVHost(conventions, o.Group)
+		for i := firstSkipped; i < len(file.Skipped) && len(vhosts) > 1; i++ {
 			file.Skipped[i].VHost = s.VHost
 		}
 		names = append(names, s.VHost)
@@ -67,11 +67,11 @@ func WriteSnapshotConfig(vhosts []definitions.Snapshot, o importconfig.Options) 
 // configWriter writes the configuration of one vhost.
 type configWriter struct {
 	*importconfig.File
-	v      *rmqdiscover.Index
+	index  *rmqdiscover.Index
 	custom *adopt.VHost
-	// owned holds the queues and exchanges that the configuration manages. addresses holds the resources whose name
+	// isManaged holds the queues and exchanges that the configuration manages. addresses holds the resources whose name
 	// attribute other resources can refer to.
-	owned     map[destination]bool
+	isManaged map[destination]bool
 	addresses map[destination]address
 	// policies finds policies by queue, and policyLabels has the names of their resources.
 	policies     *routes.Map
@@ -80,49 +80,54 @@ type configWriter struct {
 
 // destination is a queue or an exchange.
 type destination struct {
-	name     string
-	exchange bool
+	name       string
+	isExchange bool
 }
 
 func destinationOf(b rmqtopology.Binding) destination {
 	return destination{b.Destination, b.DestinationType == rmqtopology.BindingToExchange}
 }
 
-// fits reports whether a topic keeps its convention, and adds a note if drift prevents that.
-func (w *configWriter) fits(t rmqdiscover.Topic) bool {
-	fits, drift := w.v.Fit(t, w.custom)
+// fitsConvention reports whether a topic can be imported under its naming convention, and adds a note if drift prevents
+// that.
+func (w *configWriter) fitsConvention(t rmqdiscover.Topic) bool {
+	fitsConvention, drift := w.index.Fit(t, w.custom)
 	if drift != "" {
 		w.Note(t.Topic, "it is imported as custom, because it differs from the %s convention: %s. With --convention %s the plan repairs it", t.Convention, drift, t.Convention)
 	}
-	return fits
+	return fitsConvention
 }
 
 // address is a resource's type and name.
 type address struct{ kind, label string }
 
-func (w *configWriter) vhost(chosen []topology.Convention, group string) {
-	withCustom := slices.Contains(chosen, topology.Custom)
-	naming := slices.DeleteFunc(slices.Clone(chosen), func(c topology.Convention) bool { return c == topology.Custom })
-	for _, r := range w.v.Topics(naming, group, func(r rmqdiscover.Topic) bool { return !withCustom || w.fits(r) }) {
-		w.topic(r)
+func (w *configWriter) writeVHost(conventions []topology.Convention, group string) {
+	withCustom := slices.Contains(conventions, topology.Custom)
+	namingConventions := slices.DeleteFunc(slices.Clone(conventions), func(c topology.Convention) bool {
+		return c == topology.Custom
+	})
+	for _, r := range w.index.Topics(namingConventions, group, func(r rmqdiscover.Topic) bool {
+		return !withCustom || w.fitsConvention(r)
+	}) {
+		w.writeTopic(r)
 		w.Topics = append(w.Topics, r.Topic)
 	}
-	var rest []string
-	for _, q := range w.v.Queues {
-		switch why := w.leftOut(q.Name); {
-		case w.owned[destination{name: q.Name}]:
+	var customNames []string
+	for _, q := range w.index.Queues {
+		switch reason := w.queueSkipReason(q.Name); {
+		case w.isManaged[destination{name: q.Name}]:
 			w.Adopted = append(w.Adopted, q.Name)
-		case why != "":
-			w.Skip(q.Name, why)
+		case reason != "":
+			w.Skip(q.Name, reason)
 		case !withCustom:
 			w.Skip(q.Name, "it follows none of the chosen conventions; add custom to --convention")
 		default:
-			rest = append(rest, q.Name)
+			customNames = append(customNames, q.Name)
 		}
 	}
-	w.customQueues(rest)
+	w.writeCustomQueues(customNames)
 	w.writePolicies(withCustom)
-	for _, b := range w.v.Dangling {
+	for _, b := range w.index.Dangling {
 		w.Notes = append(w.Notes, fmt.Sprintf("the binding of %q to %q with the key %q is skipped: the file does not define both of them", b.Source, b.Destination, b.RoutingKey))
 	}
 }

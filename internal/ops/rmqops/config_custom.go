@@ -20,10 +20,10 @@ var customTypes = map[topology.Role]string{
 	topology.RoleWork: typeTopic, topology.RoleHold: typeLadder, topology.RoleDeadLetter: typeDeadLetter, topology.RoleParked: typeParked,
 }
 
-// leftOut returns the reason why no resource can manage a queue, or "".
-func (w *configWriter) leftOut(name string) string {
-	if why := w.custom.Unmanageable(name); why != "" {
-		return why
+// queueSkipReason returns the reason why no resource can manage a queue, or "".
+func (w *configWriter) queueSkipReason(name string) string {
+	if reason := w.custom.Unmanageable(name); reason != "" {
+		return reason
 	}
 	if importconfig.Text(name).AsString() != name {
 		return "Terraform would change its name to Unicode form NFC"
@@ -40,19 +40,22 @@ func (w *configWriter) leftOut(name string) string {
 	return ""
 }
 
-// customQueues writes queues under the custom convention, with their exchanges and bindings.
-func (w *configWriter) customQueues(names []string) {
-	w.exchanges(names)
+// writeCustomQueues writes queues under the custom convention, which keeps their existing names and arguments, with
+// their exchanges and bindings.
+func (w *configWriter) writeCustomQueues(names []string) {
+	w.writeExchanges(names)
 	for _, name := range names {
-		w.owned[destination{name: name}] = true
+		w.isManaged[destination{name: name}] = true
 		w.addresses[destination{name: name}] = address{customTypes[w.custom.Role(name)], w.Label(name)}
 	}
-	separate := w.separateBindings()
+	bindingResources := w.separateBindings()
 	for _, name := range names {
 		w.Adopted = append(w.Adopted, name)
 		q := w.custom.Queue(w.custom.Role(name), name)
-		at := w.addresses[destination{name: name}]
-		body := w.Import(at.kind, at.label, importIDOf(rmqtopology.Identity{Topic: name, VHost: q.VHost, Convention: topology.Custom}, ""))
+		addr := w.addresses[destination{name: name}]
+		body := w.Import(addr.kind, addr.label, importIDOf(rmqtopology.Identity{
+			Topic: name, VHost: q.VHost, Convention: topology.Custom,
+		}, ""))
 		body.SetAttributeValue("name", importconfig.Text(name))
 		body.SetAttributeValue("vhost", importconfig.Text(q.VHost))
 		w.Scheme(body, topology.Custom, "")
@@ -62,32 +65,32 @@ func (w *configWriter) customQueues(names []string) {
 		switch q.Role {
 		case topology.RoleWork:
 			w.Topics = append(w.Topics, name)
-			w.customTopic(body, w.custom.Topic(name))
+			w.writeCustomTopic(body, w.custom.Topic(name))
 		case topology.RoleHold:
 			body.SetAttributeValue("delays", importconfig.Durations([]time.Duration{q.Delay}))
 		}
 		if len(q.Ignore) > 0 {
 			body.SetAttributeValue("ignore_arguments", cty.TupleVal([]cty.Value{importconfig.Text(q.Ignore[0])}))
 		}
-		w.arguments(body, "extra_arguments", q.Arguments)
-		w.bindings(body, q.Bindings)
+		w.writeArguments(body, "extra_arguments", q.Arguments)
+		w.writeBindings(body, q.Bindings)
 		var bindings []hclwrite.Tokens
 		if q.Role == topology.RoleWork {
-			bindings = w.routeBindings(w.custom.Topic(name), separate)
+			bindings = w.routeBindings(w.custom.Topic(name), bindingResources)
 		}
-		w.dependsOn(body, []rmqtopology.Queue{{Name: name, Type: q.Type}}, bindings...)
+		w.writeDependsOn(body, []rmqtopology.Queue{{Name: name, Type: q.Type}}, bindings...)
 	}
-	for _, b := range separate {
-		w.binding(b)
+	for _, b := range bindingResources {
+		w.writeBinding(b)
 	}
 }
 
-func (w *configWriter) customTopic(body *hclwrite.Body, t adopt.Topic) {
-	route, routed := w.custom.Route(t.Topic)
-	switch loops := t.Retry.Strategy == topology.DeadLetterLoop; {
-	case loops && t.DeadLetterQueue == "":
+func (w *configWriter) writeCustomTopic(body *hclwrite.Body, t adopt.Topic) {
+	route, hasRoute := w.custom.Route(t.Topic)
+	switch hasRetryLoop := t.Retry.Strategy == topology.DeadLetterLoop; {
+	case hasRetryLoop && t.DeadLetterQueue == "":
 		w.Note(t.Topic, "its retry loop has no dead-letter queue, so this library's consumers discard a message after retry.max_retries; add one")
-	case loops || !routed:
+	case hasRetryLoop || !hasRoute:
 	case w.custom.Cycles(t.Topic):
 		w.Note(t.Topic, "its dead letters can return to it by a route other than one queue with a "+
 			"message TTL; no retry strategy describes that, so review retry")
@@ -95,7 +98,7 @@ func (w *configWriter) customTopic(body *hclwrite.Body, t adopt.Topic) {
 		w.Note(t.Topic, "it dead-letters to %s, and no dead-letter queue was found there; see redeliver audit", route)
 	}
 	if t.DeadLetterQueue != "" {
-		body.SetAttributeRaw("dead_letter_queue", w.sideQueue(t.DeadLetterQueue))
+		body.SetAttributeRaw("dead_letter_queue", w.failureQueueRef(t.DeadLetterQueue))
 	}
 	if t.AllowMessageLoss {
 		body.SetAttributeValue("allow_message_loss", cty.True)
@@ -105,7 +108,7 @@ func (w *configWriter) customTopic(body *hclwrite.Body, t adopt.Topic) {
 		w.Note(t.Topic, "queue %q was chosen as its dead-letter queue by name alone; check that this is correct", t.DeadLetterQueue)
 	}
 	if t.ParkedQueue != "" {
-		body.SetAttributeRaw("parked_queue", w.sideQueue(t.ParkedQueue))
+		body.SetAttributeRaw("parked_queue", w.failureQueueRef(t.ParkedQueue))
 		body.SetAttributeValue("park", importconfig.Text(string(t.Park)))
 	}
 	retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(t.Retry.MaxRetries))}
@@ -117,31 +120,31 @@ func (w *configWriter) customTopic(body *hclwrite.Body, t adopt.Topic) {
 		for _, ref := range t.Holds {
 			holds = append(holds, w.holdRef(ref))
 		}
-		body.SetAttributeRaw("hold_queues", list(holds))
+		body.SetAttributeRaw("hold_queues", multilineList(holds))
 		retry["strategy"] = importconfig.Text(string(t.Retry.Strategy))
 	}
 	body.SetAttributeValue("retry", cty.ObjectVal(retry))
 }
 
-// sideQueue returns the expression for a dead-letter or parked queue's name. If that queue is a topic's work queue, it
-// returns a literal, because references between topics could form a cycle.
-func (w *configWriter) sideQueue(name string) hclwrite.Tokens {
+// failureQueueRef returns the expression for a dead-letter or parked queue's name. If that queue is a topic's work
+// queue, it returns a literal, because references between topics could form a cycle.
+func (w *configWriter) failureQueueRef(name string) hclwrite.Tokens {
 	if w.addresses[destination{name: name}].kind == typeTopic {
 		return text(name)
 	}
 	return w.reference(destination{name: name})
 }
 
-// holdRef is an element of hold_queues.
+// holdRef returns an element of hold_queues.
 func (w *configWriter) holdRef(ref rmqtopology.HoldRef) hclwrite.Tokens {
-	first := hcl.TraverseIndex{Key: cty.NumberIntVal(0)}
-	at, written := w.addresses[destination{name: ref.Name}]
-	if written && ref.Route == nil {
-		return hclwrite.TokensForTraversal(append(importconfig.Traversal(at.kind, at.label, "queues"), first))
+	firstIndex := hcl.TraverseIndex{Key: cty.NumberIntVal(0)}
+	addr, hasResource := w.addresses[destination{name: ref.Name}]
+	if hasResource && ref.Route == nil {
+		return hclwrite.TokensForTraversal(append(importconfig.Traversal(addr.kind, addr.label, "queues"), firstIndex))
 	}
 	delay := text(topology.FormatDuration(ref.Delay))
-	if written {
-		delay = hclwrite.TokensForTraversal(append(importconfig.Traversal(at.kind, at.label, "delays"), first))
+	if hasResource {
+		delay = hclwrite.TokensForTraversal(append(importconfig.Traversal(addr.kind, addr.label, "delays"), firstIndex))
 	}
 	fields := []hclwrite.ObjectAttrTokens{field("name", w.reference(destination{name: ref.Name})), field("delay", delay), field("shard", hclwrite.TokensForValue(cty.Zero))}
 	if ref.Route != nil {
@@ -150,8 +153,8 @@ func (w *configWriter) holdRef(ref rmqtopology.HoldRef) hclwrite.Tokens {
 	return hclwrite.TokensForObject(fields)
 }
 
-// arguments writes a table. A dead-letter exchange refers to its resource, if there is one.
-func (w *configWriter) arguments(body *hclwrite.Body, attribute string, arguments topology.Arguments) {
+// writeArguments writes an argument table. A dead-letter exchange refers to its resource, if there is one.
+func (w *configWriter) writeArguments(body *hclwrite.Body, attribute string, arguments topology.Arguments) {
 	var fields []hclwrite.ObjectAttrTokens
 	for _, key := range slices.Sorted(maps.Keys(arguments)) {
 		value := hclwrite.TokensForValue(importconfig.Value(arguments[key]))
@@ -165,10 +168,11 @@ func (w *configWriter) arguments(body *hclwrite.Body, attribute string, argument
 	}
 }
 
-// reference is an object's name: its resource's attribute if the configuration has one.
+// reference returns the expression for a queue's or exchange's name: its resource's name attribute, or a literal if it
+// has no resource.
 func (w *configWriter) reference(to destination) hclwrite.Tokens {
-	if at, ok := w.addresses[to]; ok {
-		return hclwrite.TokensForTraversal(importconfig.Traversal(at.kind, at.label, "name"))
+	if addr, ok := w.addresses[to]; ok {
+		return hclwrite.TokensForTraversal(importconfig.Traversal(addr.kind, addr.label, "name"))
 	}
 	return text(to.name)
 }

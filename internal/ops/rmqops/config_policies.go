@@ -13,23 +13,23 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// skipsPolicy returns the reason why no policy resource can manage a policy, or "".
-func skipsPolicy(p rmqtopology.Policy) string {
-	all := p.Name + p.Pattern + topology.CanonicalJSON(p.Definition)
+// policySkipReason returns the reason why no policy resource can manage a policy, or "".
+func policySkipReason(p rmqtopology.Policy) string {
+	policyText := p.Name + p.Pattern + topology.CanonicalJSON(p.Definition)
 	switch {
 	case p.Operator:
 		return "the provider does not manage operator policies"
-	case isOwn(p):
+	case isQueueOwnedPolicy(p):
 		return "it belongs to a queue's resource"
 	case len(p.Definition) == 0:
 		return "it has no settings"
-	case importconfig.Text(all).AsString() != all:
+	case importconfig.Text(policyText).AsString() != policyText:
 		return "Terraform would change its text to Unicode form NFC"
 	}
 	return ""
 }
 
-func isOwn(p rmqtopology.Policy) bool {
+func isQueueOwnedPolicy(p rmqtopology.Policy) bool {
 	return !p.Operator && strings.HasPrefix(p.Name, rmqtopology.OwnPolicyName(""))
 }
 
@@ -40,50 +40,52 @@ func (w *configWriter) policyLabel(name string) string {
 	return w.policyLabels[name]
 }
 
-// dependsOn orders a resource after other resources, and after the policies that match its queues. Its plan then sees
-// the changes of those policies.
-func (w *configWriter) dependsOn(body *hclwrite.Body, queues []rmqtopology.Queue, others ...hclwrite.Tokens) {
+// writeDependsOn orders a resource after other resources, and after the policies that match its queues. Its plan then
+// sees the changes of those policies.
+func (w *configWriter) writeDependsOn(
+	body *hclwrite.Body, queues []rmqtopology.Queue, dependencies ...hclwrite.Tokens,
+) {
 	var labels []string
 	for _, q := range queues {
 		for _, p := range q.Others(w.policies.Policies(q.Name), "") {
-			if skipsPolicy(p) == "" {
+			if policySkipReason(p) == "" {
 				labels = append(labels, w.policyLabel(p.Name))
 			}
 		}
 	}
 	slices.Sort(labels)
 	for _, label := range slices.Compact(labels) {
-		others = append(others, hclwrite.TokensForTraversal(importconfig.Traversal(typePolicy, label)))
+		dependencies = append(dependencies, hclwrite.TokensForTraversal(importconfig.Traversal(typePolicy, label)))
 	}
-	if len(others) > 0 {
-		body.SetAttributeRaw("depends_on", list(others))
+	if len(dependencies) > 0 {
+		body.SetAttributeRaw("depends_on", multilineList(dependencies))
 	}
 }
 
-// writePolicies writes all policies, or only those that the configuration's queues depend on.
-func (w *configWriter) writePolicies(all bool) {
-	sorted := slices.SortedFunc(slices.Values(w.v.Policies), func(a, b rmqtopology.Policy) int {
+// writePolicies writes all policies, or only the policies that the configuration's queues depend on.
+func (w *configWriter) writePolicies(includeAll bool) {
+	sorted := slices.SortedFunc(slices.Values(w.index.Policies), func(a, b rmqtopology.Policy) int {
 		return strings.Compare(a.Name, b.Name)
 	})
 	for _, p := range sorted {
-		switch why := skipsPolicy(p); {
-		case isOwn(p):
-		case why != "":
-			w.Notes = append(w.Notes, fmt.Sprintf("%s is skipped: %s", p, why))
-		case all || w.policyLabels[p.Name] != "":
-			w.policy(p)
+		switch reason := policySkipReason(p); {
+		case isQueueOwnedPolicy(p):
+		case reason != "":
+			w.Notes = append(w.Notes, fmt.Sprintf("%s is skipped: %s", p, reason))
+		case includeAll || w.policyLabels[p.Name] != "":
+			w.writePolicy(p)
 		}
 	}
 }
 
-func (w *configWriter) policy(p rmqtopology.Policy) {
+func (w *configWriter) writePolicy(p rmqtopology.Policy) {
 	body := w.Import(
 		typePolicy,
 		w.policyLabel(p.Name),
-		importconfig.Encoded(w.v.VHost)+"/"+importconfig.Encoded(p.Name),
+		importconfig.Encoded(w.index.VHost)+"/"+importconfig.Encoded(p.Name),
 	)
 	body.SetAttributeValue("name", importconfig.Text(p.Name))
-	body.SetAttributeValue("vhost", importconfig.Text(w.v.VHost))
+	body.SetAttributeValue("vhost", importconfig.Text(w.index.VHost))
 	body.SetAttributeValue("pattern", importconfig.Text(p.Pattern))
 	if p.ApplyTo != "all" {
 		importconfig.SetText(body, "apply_to", p.ApplyTo)
@@ -91,5 +93,5 @@ func (w *configWriter) policy(p rmqtopology.Policy) {
 	if p.Priority != 0 {
 		body.SetAttributeValue("priority", cty.NumberIntVal(int64(p.Priority)))
 	}
-	w.arguments(body, "definition", p.Definition)
+	w.writeArguments(body, "definition", p.Definition)
 }

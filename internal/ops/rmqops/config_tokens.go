@@ -17,8 +17,8 @@ func token(kind hclsyntax.TokenType, source string) *hclwrite.Token {
 	return &hclwrite.Token{Type: kind, Bytes: []byte(source)}
 }
 
-// list writes each element on its own line.
-func list(elements []hclwrite.Tokens) hclwrite.Tokens {
+// multilineList writes each element on its own line.
+func multilineList(elements []hclwrite.Tokens) hclwrite.Tokens {
 	out := hclwrite.Tokens{token(hclsyntax.TokenOBrack, "["), token(hclsyntax.TokenNewline, "\n")}
 	for _, element := range elements {
 		out = append(append(out, element...), token(hclsyntax.TokenComma, ","), token(hclsyntax.TokenNewline, "\n"))
@@ -26,8 +26,8 @@ func list(elements []hclwrite.Tokens) hclwrite.Tokens {
 	return append(out, token(hclsyntax.TokenCBrack, "]"))
 }
 
-// line writes an object on one line.
-func line(fields ...hclwrite.ObjectAttrTokens) hclwrite.Tokens {
+// inlineObject writes an object on one line.
+func inlineObject(fields ...hclwrite.ObjectAttrTokens) hclwrite.Tokens {
 	out := hclwrite.Tokens{token(hclsyntax.TokenOBrace, "{")}
 	for i, f := range fields {
 		if i > 0 {

@@ -21,62 +21,62 @@ const (
 	typePolicy     = "redeliver_rabbitmq_policy"
 )
 
-// topic writes a topic's resources and their import blocks.
-func (w *configWriter) topic(t rmqdiscover.Topic) {
+// writeTopic writes a topic's resources and their import blocks.
+func (w *configWriter) writeTopic(t rmqdiscover.Topic) {
 	label := w.Label(t.Topic)
 	for _, note := range t.Notes {
 		w.Note(t.Topic, "%s", note)
 	}
-	all, err := w.v.Objects(t)
+	objectSets, err := w.index.Objects(t)
 	if err != nil {
 		w.Note(t.Topic, "%v", err)
 	}
-	for _, objects := range all {
+	for _, objects := range objectSets {
 		for _, q := range objects.Queues {
-			w.owned[destination{name: q.Name}] = true
+			w.isManaged[destination{name: q.Name}] = true
 		}
 		for _, e := range objects.Exchanges {
-			w.owned[destination{e.Name, true}] = true
+			w.isManaged[destination{e.Name, true}] = true
 		}
 	}
 	if t.DeadLetterQueue != "" {
-		w.failureQueue(t, typeDeadLetter, label, topology.RoleDeadLetter)
+		w.writeFailureQueue(t, typeDeadLetter, label, topology.RoleDeadLetter)
 	}
 	if t.ParkedQueue != "" {
-		w.failureQueue(t, typeParked, label, topology.RoleParked)
+		w.writeFailureQueue(t, typeParked, label, topology.RoleParked)
 	}
 	if t.Ladder {
-		w.ladder(t, label)
+		w.writeLadder(t, label)
 	}
 	if t.WorkQueue {
-		w.work(t, label)
+		w.writeWorkQueue(t, label)
 	}
 }
 
-// resource writes an import block, and begins its resource with the attributes that identify the topic.
-func (w *configWriter) resource(t rmqdiscover.Topic, kind, label, topicAttribute, name string) *hclwrite.Body {
-	made := w.Import(kind, label, importIDOf(t.Identity, name))
-	made.SetAttributeValue(topicAttribute, importconfig.Text(t.Topic))
-	made.SetAttributeValue("vhost", importconfig.Text(t.VHost))
-	w.Scheme(made, t.Convention, t.ConsumerGroup)
-	return made
+// beginResource writes an import block, and begins its resource with the attributes that identify the topic.
+func (w *configWriter) beginResource(t rmqdiscover.Topic, kind, label, topicAttribute, name string) *hclwrite.Body {
+	body := w.Import(kind, label, importIDOf(t.Identity, name))
+	body.SetAttributeValue(topicAttribute, importconfig.Text(t.Topic))
+	body.SetAttributeValue("vhost", importconfig.Text(t.VHost))
+	w.Scheme(body, t.Convention, t.ConsumerGroup)
+	return body
 }
 
-func (w *configWriter) failureQueue(t rmqdiscover.Topic, kind, label string, role topology.Role) {
-	name, own := t.DeadLetterQueue, ""
-	derived := t.DeadLetterQueueName()
+func (w *configWriter) writeFailureQueue(t rmqdiscover.Topic, kind, label string, role topology.Role) {
+	name, explicitName := t.DeadLetterQueue, ""
+	derivedName := t.DeadLetterQueueName()
 	if role == topology.RoleParked {
-		name, derived = t.ParkedQueue, t.ParkedQueueName()
+		name, derivedName = t.ParkedQueue, t.ParkedQueueName()
 	}
-	if name != derived {
-		own = name
+	if name != derivedName {
+		explicitName = name
 	}
-	body := w.resource(t, kind, label, "topic", own)
-	if own != "" {
-		body.SetAttributeValue("name", importconfig.Text(own))
+	body := w.beginResource(t, kind, label, "topic", explicitName)
+	if explicitName != "" {
+		body.SetAttributeValue("name", importconfig.Text(explicitName))
 	}
 	w.addresses[destination{name: name}] = address{kind, label}
-	s := w.v.FailureSpec(t, name)
+	s := w.index.FailureSpec(t, name)
 	if s.QueueType != "" {
 		body.SetAttributeValue("work_queue_type", importconfig.Text(string(s.QueueType)))
 	}
@@ -85,13 +85,13 @@ func (w *configWriter) failureQueue(t rmqdiscover.Topic, kind, label string, rol
 		build = s.BuildParkedQueue
 	}
 	if objects, err := build(); err == nil {
-		w.beyond(body, t, objects.Queues)
+		w.writeExtraSettings(body, t, objects.Queues)
 	}
 }
 
-func (w *configWriter) ladder(t rmqdiscover.Topic, label string) {
+func (w *configWriter) writeLadder(t rmqdiscover.Topic, label string) {
 	s := t.LadderSpec()
-	body := w.resource(t, typeLadder, label, "topic", "")
+	body := w.beginResource(t, typeLadder, label, "topic", "")
 	body.SetAttributeValue("delays", importconfig.Durations(s.HoldDelays))
 	if s.JitterShards > 1 {
 		body.SetAttributeValue("jitter_shards", cty.NumberIntVal(int64(s.JitterShards)))
@@ -101,13 +101,13 @@ func (w *configWriter) ladder(t rmqdiscover.Topic, label string) {
 		body.SetAttributeValue("sequence_shards", cty.NumberIntVal(int64(s.SequenceShards)))
 	}
 	if objects, err := s.BuildLadder(); err == nil {
-		w.beyond(body, t, objects.Queues)
+		w.writeExtraSettings(body, t, objects.Queues)
 	}
 }
 
-func (w *configWriter) work(t rmqdiscover.Topic, label string) {
+func (w *configWriter) writeWorkQueue(t rmqdiscover.Topic, label string) {
 	s := t.Spec
-	body := w.resource(t, typeTopic, label, "name", "")
+	body := w.beginResource(t, typeTopic, label, "name", "")
 	if s.QueueType != "" {
 		body.SetAttributeValue("queue_type", importconfig.Text(string(s.QueueType)))
 	}
@@ -149,23 +149,23 @@ func (w *configWriter) work(t rmqdiscover.Topic, label string) {
 		}
 		body.SetAttributeValue("retry", cty.ObjectVal(retry))
 	}
-	w.bindings(body, s.Bindings)
+	w.writeBindings(body, s.Bindings)
 	if objects, err := s.BuildWorkQueue(); err == nil {
-		w.beyond(body, t, objects.Queues)
+		w.writeExtraSettings(body, t, objects.Queues)
 	}
 }
 
-// beyond writes the arguments and policy settings that the queues have in addition to their convention's.
-func (w *configWriter) beyond(body *hclwrite.Body, t rmqdiscover.Topic, queues []rmqtopology.Queue) {
-	extra, left := w.v.Extra(queues)
+// writeExtraSettings writes the arguments and policy settings that the queues have in addition to their convention's.
+func (w *configWriter) writeExtraSettings(body *hclwrite.Body, t rmqdiscover.Topic, queues []rmqtopology.Queue) {
+	extra, differences := w.index.Extra(queues)
 	if len(extra) > 0 {
 		body.SetAttributeValue("extra_arguments", importconfig.Value(map[string]any(extra)))
 	}
-	if w.v.Merged(queues) {
+	if w.index.Merged(queues) {
 		body.SetAttributeValue("merge_policy", cty.True)
 	}
-	w.dependsOn(body, queues)
-	for _, text := range left {
+	w.writeDependsOn(body, queues)
+	for _, text := range differences {
 		w.Note(t.Topic, "it differs from its convention, and the plan will show this: %s", text)
 	}
 }

@@ -20,9 +20,9 @@ import (
 // Addresses implements [ops.Creator]. It also lists a proxy, because a loopback address then refers to the proxy's
 // machine.
 func (b *Broker) Addresses(ctx context.Context, _ topology.Manifest) (hosts []string, _ error) {
-	access, err := b.reach(ctx)
+	access, err := b.cachedAccess(ctx)
 	if err == nil {
-		_, err = b.shared(access.Config)
+		_, err = b.sharedClient(access.Config)
 	}
 	if err != nil {
 		return nil, err
@@ -54,10 +54,10 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 		byVHost[m.VHost] = append(byVHost[m.VHost], m)
 	}
 	for _, vhost := range slices.Sorted(maps.Keys(byVHost)) {
-		c := creation{client, vhost, report}
-		unfinished := c.lacksUsers(ctx)
-		err := c.topics(ctx, byVHost[vhost])
-		if unfinished && (errors.Is(err, rmqadmin.ErrUnauthorized) || errors.Is(err, rmqadmin.ErrVHostUnreadable)) {
+		c := vhostCreator{client, vhost, report}
+		isBeingCreated := c.lacksUsers(ctx)
+		err := c.createTopics(ctx, byVHost[vhost])
+		if isBeingCreated && (errors.Is(err, rmqadmin.ErrUnauthorized) || errors.Is(err, rmqadmin.ErrVHostUnreadable)) {
 			return ops.StartingError{Err: err}
 		} else if err != nil {
 			return err
@@ -69,97 +69,99 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 // checkSupport refuses a topic that cannot work on this broker.
 func checkSupport(ctx context.Context, client *rmqadmin.Client, m topology.Manifest) error {
 	broker, err := client.Ping(ctx)
-	sharded := m.Sequence != nil && m.Sequence.Exchange != ""
-	delayed := m.Retry.Strategy == topology.BrokerDelayed
+	isSharded := m.Sequence != nil && m.Sequence.Exchange != ""
+	isBrokerDelayed := m.Retry.Strategy == topology.BrokerDelayed
 	switch {
 	case err != nil:
 		return err
-	case sharded && !slices.Contains(broker.ExchangeTypes, rmqtopology.ExchangeConsistentHash):
+	case isSharded && !slices.Contains(broker.ExchangeTypes, rmqtopology.ExchangeConsistentHash):
 		return fmt.Errorf("topic %q has shards, which need a plugin: "+
 			"run `rabbitmq-plugins enable rabbitmq_consistent_hash_exchange` on the broker", m.Topic)
-	case delayed && !rmqtopology.AtLeast(broker.Version, rmqtopology.BrokerDelayedSince):
+	case isBrokerDelayed && !rmqtopology.AtLeast(broker.Version, rmqtopology.BrokerDelayedSince):
 		return fmt.Errorf("topic %q has retry strategy %q, which RabbitMQ %s lacks: use RabbitMQ %s or later",
 			m.Topic, m.Retry.Strategy, broker.Version, rmqtopology.BrokerDelayedSince)
 	}
 	return nil
 }
 
-// creation creates the missing objects of one vhost.
-type creation struct {
+// vhostCreator creates the missing objects of one vhost.
+type vhostCreator struct {
 	client *rmqadmin.Client
 	vhost  string
 	report func(ops.Created)
 }
 
 // lacksUsers reports whether no user has permissions in the vhost, as while another run creates it.
-func (c creation) lacksUsers(ctx context.Context) bool {
-	all, err := c.client.Permissions(ctx)
-	for at := range all {
-		if at.VHost == c.vhost {
+func (c vhostCreator) lacksUsers(ctx context.Context) bool {
+	permissions, err := c.client.Permissions(ctx)
+	for key := range permissions {
+		if key.VHost == c.vhost {
 			return false
 		}
 	}
 	return err == nil
 }
 
-func (c creation) topics(ctx context.Context, manifests []topology.Manifest) error {
+func (c vhostCreator) createTopics(ctx context.Context, manifests []topology.Manifest) error {
 	if c.client.VHostGone(ctx, c.vhost) {
 		if err := c.client.CreateVHost(ctx, rmqadmin.LiveVHost{Name: c.vhost}); err != nil {
 			return err
 		}
 		c.report(ops.Created{Kind: "vhost", Name: c.vhost})
 	}
-	all, err := c.wanted(ctx, manifests)
+	objects, err := c.requiredObjects(ctx, manifests)
 	if err != nil {
 		return err
 	}
-	for _, e := range all.Exchanges {
-		if err := c.exchange(ctx, e, ""); err != nil {
+	for _, e := range objects.Exchanges {
+		if err := c.ensureExchange(ctx, e, ""); err != nil {
 			return err
 		}
 	}
-	statedElsewhere := func(q rmqtopology.Queue) bool {
+	isAlsoWorkQueue := func(q rmqtopology.Queue) bool {
 		return q.Role != topology.RoleWork &&
 			slices.ContainsFunc(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Name == q.Name })
 	}
-	for _, q := range ops.StatedFirst(all.Queues, statedElsewhere) {
-		if err := c.queue(ctx, q); err != nil {
+	for _, q := range ops.StatedFirst(objects.Queues, isAlsoWorkQueue) {
+		if err := c.ensureQueue(ctx, q); err != nil {
 			return err
 		}
 	}
-	for _, b := range all.Bindings {
-		source := standin.Exchange(b.Source, all.Bindings)
-		if err := c.exchange(ctx, source, "guessed type: "+source.Type); err != nil {
+	for _, b := range objects.Bindings {
+		source := standin.Exchange(b.Source, objects.Bindings)
+		if err := c.ensureExchange(ctx, source, "guessed type: "+source.Type); err != nil {
 			return err
 		}
-		if err := c.binding(ctx, b); err != nil {
+		if err := c.ensureBinding(ctx, b); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// wanted returns the objects that the manifests need. It skips a custom topic that already matches its manifest,
-// because the real routes may differ from the guessed routes.
-func (c creation) wanted(ctx context.Context, manifests []topology.Manifest) (all rmqtopology.Objects, _ error) {
+// requiredObjects returns the objects that the manifests need. It skips a custom topic that already matches its
+// manifest, because the real routes may differ from the guessed routes.
+func (c vhostCreator) requiredObjects(
+	ctx context.Context, manifests []topology.Manifest,
+) (objects rmqtopology.Objects, _ error) {
 	view := c.client.FreshView()
 	for _, m := range manifests {
 		if m.Convention == topology.Custom {
 			if r, err := rmqverify.Manifest(ctx, view, m); err != nil {
-				return all, err
+				return objects, err
 			} else if r.InOrder() {
 				continue
 			}
 		}
 		o := standin.Objects(m)
-		all.Exchanges = append(all.Exchanges, o.Exchanges...)
-		all.Queues = append(all.Queues, o.Queues...)
-		all.Bindings = append(all.Bindings, o.Bindings...)
+		objects.Exchanges = append(objects.Exchanges, o.Exchanges...)
+		objects.Queues = append(objects.Queues, o.Queues...)
+		objects.Bindings = append(objects.Bindings, o.Bindings...)
 	}
-	return all, nil
+	return objects, nil
 }
 
-func (c creation) exchange(ctx context.Context, e rmqtopology.Exchange, note string) error {
+func (c vhostCreator) ensureExchange(ctx context.Context, e rmqtopology.Exchange, note string) error {
 	if _, err := c.client.Exchange(ctx, c.vhost, e.Name); !errors.Is(err, rmqadmin.ErrNotFound) {
 		return err
 	}
@@ -170,11 +172,11 @@ func (c creation) exchange(ctx context.Context, e rmqtopology.Exchange, note str
 	return err
 }
 
-func (c creation) queue(ctx context.Context, q rmqtopology.Queue) error {
+func (c vhostCreator) ensureQueue(ctx context.Context, q rmqtopology.Queue) error {
 	if _, err := c.client.Queue(ctx, c.vhost, q.Name); !errors.Is(err, rmqadmin.ErrNotFound) {
 		return err
 	}
-	if err := c.policy(ctx, q); err != nil {
+	if err := c.ensurePolicy(ctx, q); err != nil {
 		return err
 	}
 	err := c.client.CreateQueue(ctx, c.vhost, q)
@@ -184,8 +186,8 @@ func (c creation) queue(ctx context.Context, q rmqtopology.Queue) error {
 	return err
 }
 
-// policy creates the policy of a queue that does not exist yet.
-func (c creation) policy(ctx context.Context, q rmqtopology.Queue) error {
+// ensurePolicy creates the policy of a queue that does not exist yet.
+func (c vhostCreator) ensurePolicy(ctx context.Context, q rmqtopology.Queue) error {
 	if q.Policy == nil {
 		return nil
 	}
@@ -199,7 +201,7 @@ func (c creation) policy(ctx context.Context, q rmqtopology.Queue) error {
 	return err
 }
 
-func (c creation) binding(ctx context.Context, b rmqtopology.Binding) error {
+func (c vhostCreator) ensureBinding(ctx context.Context, b rmqtopology.Binding) error {
 	live, err := c.client.BindingsFrom(ctx, c.vhost, b.Source)
 	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, live); err != nil || len(missing) == 0 {
 		return err

@@ -18,7 +18,7 @@ func (b *Broker) Discover(ctx context.Context, vhost string) (ops.Discovered, er
 		return ops.Discovered{}, err
 	}
 	client.Forget(vhost)
-	if client.VHostGone(ctx, vhost) { // its lists are empty
+	if client.VHostGone(ctx, vhost) { // a snapshot of a missing vhost would just be empty
 		return ops.Discovered{}, fmt.Errorf("vhost %q does not exist: check --vhost", vhost)
 	}
 	snapshot, err := client.Snapshot(ctx, vhost)

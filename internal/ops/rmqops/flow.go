@@ -12,18 +12,18 @@ import (
 const (
 	// windowSamples is the number of samples in a minute.
 	windowSamples = 12
-	// unsettledSamples is the number of newest samples in which counters and depths can disagree, because channels and
+	// unreliableSamples is the number of newest samples in which counters and depths can disagree, because channels and
 	// queues report at different times.
-	unsettledSamples = 2
+	unreliableSamples = 2
 )
 
 // reportFlow adds the problems of a topic's work queues. histories has one entry for each queue.
 func reportFlow(queues []ops.Queue, histories []rmqadmin.History) {
-	var published, acked, held int64
+	var published, acked, sentToHold int64
 	for i, h := range histories {
 		switch q := &queues[i]; q.Role {
 		case topology.RoleHold:
-			held += h.Published.Increase()
+			sentToHold += h.Published.Increase()
 		case topology.RoleWork:
 			published, acked = published+h.Published.Increase(), acked+h.Acked
 			if q.Consumers != nil && *q.Consumers > 0 {
@@ -34,28 +34,28 @@ func reportFlow(queues []ops.Queue, histories []rmqadmin.History) {
 	// A consumer acks a failed message after copying it to a hold queue, so only acks beyond those copies are
 	// successes. Publishers also send delayed messages to hold queues. Only direct publishes to the work queue
 	// distinguish an outage from that case.
-	if n := min(published, acked); n >= ops.ManyMessages && max(acked-held, held-acked)*10 <= n {
+	if n := min(published, acked); n >= ops.ManyMessages && max(acked-sentToHold, sentToHold-acked)*10 <= n {
 		queues[0].ReportOutage(fmt.Sprintf("its consumers acked %s in the last minute and sent %s to hold queues",
-			ops.MessageCount(acked), ops.Count(held)))
+			ops.MessageCount(acked), ops.Count(sentToHold)))
 	}
 }
 
 // reportNoAcks reports a queue whose consumers had work during the last minute, and acked nothing.
 func reportNoAcks(q *ops.Queue, h rmqadmin.History) {
-	if h.Acked > 0 || len(h.Delivered) <= unsettledSamples || len(h.Messages) != len(h.Ready) || len(h.Ready) == 0 {
+	if h.Acked > 0 || len(h.Delivered) <= unreliableSamples || len(h.Messages) != len(h.Ready) || len(h.Ready) == 0 {
 		return
 	}
-	var ready, taken []int64 // taken messages are unacked, or wait for a retry in the broker
+	var ready, inProgress []int64 // messages in progress are unacked, or wait for a retry in the broker
 	for i, sample := range h.Ready {
-		ready, taken = append(ready, sample.Value), append(taken, h.Messages[i].Value-sample.Value)
+		ready, inProgress = append(ready, sample.Value), append(inProgress, h.Messages[i].Value-sample.Value)
 	}
-	switch delivered := h.Delivered[unsettledSamples:].Increase(); {
-	case delivered-slices.Max(taken) >= ops.ManyMessages:
+	switch delivered := h.Delivered[unreliableSamples:].Increase(); {
+	case delivered-slices.Max(inProgress) >= ops.ManyMessages:
 		q.ReportOutage(fmt.Sprintf("none of %s deliveries was acked in the last minute", ops.Count(delivered)))
 	case len(ready) < windowSamples: // the queue is new
-	case slices.Min(taken) >= ops.ManyMessages:
+	case slices.Min(inProgress) >= ops.ManyMessages:
 		q.ReportOutage(fmt.Sprintf("%s are unacked or wait for a retry and none was acked in the last minute",
-			ops.MessageCount(taken[0])))
+			ops.MessageCount(inProgress[0])))
 	case slices.Min(ready) > 0:
 		q.ReportStall(ops.FlowWindow)
 	}

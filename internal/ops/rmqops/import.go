@@ -20,8 +20,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// closeWithin bounds the closing of an importer's connections.
-const closeWithin = 5 * time.Second
+// closeTimeout bounds the closing of an importer's connections.
+const closeTimeout = 5 * time.Second
 
 // importer publishes records as a move with the same options publishes deliveries.
 type importer struct {
@@ -29,13 +29,13 @@ type importer struct {
 	to    ops.ImportTarget
 	queue topology.ManifestQueue // the dead-letter or parked queue
 	move  rmqtransfer.Options
-	// limits are those of the target queues that drop their oldest messages.
+	// limits holds the length limits of the target queues that drop their oldest messages.
 	limits map[string]rmqtopology.Capacity
-	// atStart has the initial message counts of the target queues that may lose messages under AcceptLoss.
-	atStart   map[string]int
-	risks     []error    // those that do not depend on the number of messages
-	conn      *amqp.Conn // for counts: the broker may block the publisher's connection
-	publisher *amqp.Publisher
+	// initialCounts has the initial message counts of the target queues that may lose messages under AcceptLoss.
+	initialCounts map[string]int
+	risks         []error    // risks of loss that do not depend on the number of messages
+	conn          *amqp.Conn // for counts: the broker may block the publisher's connection
+	publisher     *amqp.Publisher
 }
 
 // Importer connects, and reads the limits of the target.
@@ -50,22 +50,22 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	}
 	i := &importer{m: t.m, to: to, queue: queue, move: source.Resolve(to.Target(to.Queue))}
 	if !to.Replay && (to.Queue == "" || to.Queue == queue.Name) {
-		i.move.RoutingKey, i.move.Edit = queue.Name, restore
+		i.move.RoutingKey, i.move.Edit = queue.Name, restoreHeaders
 	}
 	dial := i.move.Dial
 	if i.conn, err = dial(ctx, " (import)"); err != nil {
-		return nil, advised(t.m, queue, err)
+		return nil, withAdvice(t.m, queue, err)
 	}
 	i.publisher = amqp.NewPublisher(amqp.Options{Dial: func(ctx context.Context) (*amqp.Conn, error) { return dial(ctx, " (import, publisher)") }})
-	if err := i.inspect(ctx, t, source); err != nil {
+	if err := i.inspectTarget(ctx, t, source); err != nil {
 		i.Close(ctx)
-		return nil, advised(t.m, queue, err)
+		return nil, withAdvice(t.m, queue, err)
 	}
 	return i, nil
 }
 
-// inspect refuses a missing target, and sets limits and risks.
-func (i *importer) inspect(ctx context.Context, t *topic, source rmqtransfer.Queue) error {
+// inspectTarget refuses a missing target, and sets limits and risks.
+func (i *importer) inspectTarget(ctx context.Context, t *topic, source rmqtransfer.Queue) error {
 	targets := t.m.WorkQueues()
 	if i.move.Exchange == "" {
 		targets = []topology.ManifestQueue{{Name: i.move.RoutingKey}}
@@ -73,7 +73,7 @@ func (i *importer) inspect(ctx context.Context, t *topic, source rmqtransfer.Que
 			return fmt.Errorf("queue %q does not exist in vhost %q: create it, or choose another queue with --to", i.move.RoutingKey, t.m.VHost)
 		}
 	}
-	i.limits, i.atStart = map[string]rmqtopology.Capacity{}, map[string]int{}
+	i.limits, i.initialCounts = map[string]rmqtopology.Capacity{}, map[string]int{}
 	api, apiErr := t.management(ctx)
 	for _, q := range targets {
 		live, err := rmqtopology.Deliveries{}, apiErr
@@ -82,16 +82,16 @@ func (i *importer) inspect(ctx context.Context, t *topic, source rmqtransfer.Que
 		}
 		if err != nil {
 			i.risks = append(i.risks, fmt.Errorf("importing to queue %q %w: checking its length limit %w: %s",
-				q.Name, rmqtopology.ErrMayLose, rmqtransfer.ErrUnchecked, err.Error())) // its cause must not select advice
+				q.Name, rmqtopology.ErrMayLose, rmqtransfer.ErrUnchecked, err.Error())) // %s hides it from withAdvice
 			break
 		}
 		if c := live.Queue.Capacity(live.Policies); !c.Refuses && c.Below(rmqtopology.Boundless()) {
 			i.limits[q.Name] = c
 		}
-		_, limited := i.limits[q.Name]
-		if i.to.AcceptLoss && (limited || live.Setting(rmqtopology.ArgMessageTTL) != nil) && !live.DeadLetters() {
+		_, hasLimit := i.limits[q.Name]
+		if i.to.AcceptLoss && (hasLimit || live.Setting(rmqtopology.ArgMessageTTL) != nil) && !live.DeadLetters() {
 			counts, _ := i.count(ctx, q.Name) // if this count fails, the next count fails too
-			i.atStart[q.Name] = counts.Messages
+			i.initialCounts[q.Name] = counts.Messages
 		}
 	}
 	if !i.to.AcceptLoss {
@@ -111,15 +111,15 @@ func (i *importer) count(ctx context.Context, queue string) (amqp091.Queue, erro
 	return q, amqp.Said(err)
 }
 
-// restore adds the original headers, with the dead-letter history, to a copy. It omits CC and BCC, which would also
-// route the copy elsewhere, and the old delivery counts.
-func restore(of *amqp091.Delivery, made *amqp091.Publishing) {
-	all := maps.Clone(of.Headers)
+// restoreHeaders adds the original headers, with the dead-letter history, to a copy. It omits CC and BCC, which would
+// also route the copy elsewhere, and the old delivery counts.
+func restoreHeaders(original *amqp091.Delivery, msg *amqp091.Publishing) {
+	headers := maps.Clone(original.Headers)
 	for _, name := range []string{topology.HeaderCC, topology.HeaderBCC, topology.HeaderDeliveryCount, topology.HeaderAcquiredCount} {
-		delete(all, name)
+		delete(headers, name)
 	}
-	maps.Copy(all, made.Headers)
-	made.Headers = all
+	maps.Copy(headers, msg.Headers)
+	msg.Headers = headers
 }
 
 func (i *importer) Target() string {
@@ -151,7 +151,7 @@ func (i *importer) Check(r *jsonl.Record) (note string, err error) {
 	if i.move.Check != nil {
 		err = i.move.Check(d)
 	}
-	if _, spring := errors.AsType[rmqtransfer.SpringRouteError](err); spring ||
+	if _, isSpringError := errors.AsType[rmqtransfer.SpringRouteError](err); isSpringError ||
 		errors.Is(err, topology.ErrSymfonyStamp) {
 		return "", err
 	} else if err != nil {
@@ -170,20 +170,22 @@ func (i *importer) Check(r *jsonl.Record) (note string, err error) {
 	return strings.TrimSpace(note), nil
 }
 
-// Guard lists every risk. AcceptLoss accepts all but a target that is certain to overflow.
+// Guard returns an error that lists every risk of message loss. With AcceptLoss, it fails only if the target is certain
+// to overflow.
 func (i *importer) Guard(ctx context.Context, n int) error {
 	risks, overflows := slices.Clone(i.risks), []error(nil)
 	for _, queue := range slices.Sorted(maps.Keys(i.limits)) {
 		limit := i.limits[queue]
 		counts, err := i.count(ctx, queue)
-		has := counts.Messages
+		depth := counts.Messages
 		if err != nil {
 			risks = append(risks, fmt.Errorf("importing to queue %q %w: it has a length limit, and its message count "+
 				"cannot be read: %w", queue, rmqtopology.ErrMayLose, err))
-		} else if why := limit.Shortfall(rmqtopology.Boundless(), int64(has+n)); why != "" {
+		} else if shortfall := limit.Shortfall(rmqtopology.Boundless(), int64(depth+n)); shortfall != "" {
 			risk := fmt.Errorf("importing to queue %q %w: it has %d, %d would be added, and %s. Import fewer, or set the "+
-				"queue's overflow to reject-publish", queue, rmqtopology.ErrMayLose, has, n, why)
-			if risks = append(risks, risk); i.move.Exchange == "" && int64(has+n) > limit.Messages {
+				"queue's overflow to reject-publish", queue, rmqtopology.ErrMayLose, depth, n, shortfall)
+			risks = append(risks, risk)
+			if i.move.Exchange == "" && int64(depth+n) > limit.Messages {
 				overflows = append(overflows, risk)
 			}
 		}
@@ -194,21 +196,21 @@ func (i *importer) Guard(ctx context.Context, n int) error {
 	case len(overflows) > 0:
 		return rmqtransfer.JoinRisks(risks)
 	default:
-		return advised(i.m, i.queue, rmqtransfer.JoinRisks(risks))
+		return withAdvice(i.m, i.queue, rmqtransfer.JoinRisks(risks))
 	}
 }
 
-// Losses implements [ops.LossCounter]. Only a queue's count can show what it has dropped.
+// Losses implements [ops.LossCounter]. Only a queue's count can show how many messages it has dropped.
 func (i *importer) Losses(ctx context.Context, published int) (lost int, notes []string) {
-	for _, queue := range slices.Sorted(maps.Keys(i.atStart)) {
-		now, err := i.count(ctx, queue)
-		switch gone := i.atStart[queue] + published - now.Messages; {
-		case gone <= 0:
-		case err != nil || now.Consumers > 0 || i.move.Exchange != "":
+	for _, queue := range slices.Sorted(maps.Keys(i.initialCounts)) {
+		counts, err := i.count(ctx, queue)
+		switch missingCount := i.initialCounts[queue] + published - counts.Messages; {
+		case missingCount <= 0:
+		case err != nil || counts.Consumers > 0 || i.move.Exchange != "":
 			notes = append(notes, fmt.Sprintf("queue %q may have dropped messages at its limits.", queue))
 		default:
-			lost += gone
-			notes = append(notes, fmt.Sprintf("queue %q dropped messages at its limits: %d lost.", queue, gone))
+			lost += missingCount
+			notes = append(notes, fmt.Sprintf("queue %q dropped messages at its limits: %d lost.", queue, missingCount))
 		}
 	}
 	return lost, notes
@@ -219,13 +221,14 @@ func (i *importer) Publish(_ context.Context, records []*jsonl.Record) []error {
 	var confirms sync.WaitGroup
 	for n, r := range records {
 		d, err := deliveryOf(r)
-		if results[n] = err; err != nil {
+		results[n] = err
+		if err != nil {
 			continue
 		}
 		key, msg := i.copyOf(d)
 		confirms.Add(1)
 		i.publisher.Publish(i.move.Exchange, key, msg, func(err error) {
-			results[n] = advised(i.m, i.queue, err)
+			results[n] = withAdvice(i.m, i.queue, err)
 			confirms.Done()
 		})
 	}
@@ -234,12 +237,12 @@ func (i *importer) Publish(_ context.Context, records []*jsonl.Record) []error {
 }
 
 func (i *importer) Close(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeWithin)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	_, _ = i.publisher.Close(ctx), i.conn.Close(ctx) // every message has its result
 }
 
 func (i *importer) ID(r *jsonl.Record) string {
-	d, _ := deliveryOf(r) // it was checked
+	d, _ := deliveryOf(r) // Check has validated r
 	return d.MessageId
 }

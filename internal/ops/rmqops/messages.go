@@ -25,15 +25,15 @@ func messageOf(m topology.Manifest, d *amqp091.Delivery) ops.Message {
 	return msg
 }
 
-// failed returns the topic's Peek, Move and Purge.
-func (t *topic) failed() ops.Failed[*amqp091.Delivery] {
+// failedMessages returns the topic's Peek, Move and Purge.
+func (t *topic) failedMessages() ops.Failed[*amqp091.Delivery] {
 	return ops.Failed[*amqp091.Delivery]{
 		Manifest: t.m,
 		Message:  func(_ topology.ManifestQueue, d *amqp091.Delivery) ops.Message { return messageOf(t.m, d) },
-		Edited:   edited,
+		Edited:   withBody,
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*amqp091.Delivery], error) {
 			queue, err := t.open(q)
-			return advisedQueue{queue, func(err error) error { return advised(t.m, q, err) }}, err
+			return queueWithAdvice{queue, func(err error) error { return withAdvice(t.m, q, err) }}, err
 		},
 	}
 }
@@ -46,8 +46,8 @@ func (t *topic) open(q topology.ManifestQueue) (rmqtransfer.Queue, error) {
 	return rmqtransfer.Open(rmqtransfer.Config{Dial: broker.Dial, Management: t.management}, t.m, q), nil
 }
 
-// management returns a view with an empty cache, so that the guards of a long-lived process see the current limits and
-// routes.
+// management returns a view of the management API with an empty cache, so that the message-loss checks of a long-lived
+// process see the current limits and routes.
 func (t *topic) management(ctx context.Context) (rmqtransfer.Management, error) {
 	client, err := t.Admin(ctx)
 	if err != nil {
@@ -56,13 +56,15 @@ func (t *topic) management(ctx context.Context) (rmqtransfer.Management, error) 
 	return client.FreshView(), nil
 }
 
-// advisedQueue adds the command's advice to a queue's errors.
-type advisedQueue struct {
+// queueWithAdvice adds the command's advice to a queue's errors.
+type queueWithAdvice struct {
 	rmqtransfer.Queue
 	advise func(error) error
 }
 
-func (q advisedQueue) Run(ctx context.Context, to transfer.Target, s rmqtransfer.Selection) (transfer.Report, error) {
+func (q queueWithAdvice) Run(
+	ctx context.Context, to transfer.Target, s rmqtransfer.Selection,
+) (transfer.Report, error) {
 	r, err := q.Queue.Run(ctx, to, s)
 	for i := range r.Failures {
 		r.Failures[i].Err = q.advise(r.Failures[i].Err)
@@ -70,7 +72,7 @@ func (q advisedQueue) Run(ctx context.Context, to transfer.Target, s rmqtransfer
 	return r, q.advise(err)
 }
 
-func (q advisedQueue) Purge(ctx context.Context) (transfer.Report, error) {
+func (q queueWithAdvice) Purge(ctx context.Context) (transfer.Report, error) {
 	r, err := q.Queue.Purge(ctx)
 	return r, q.advise(err)
 }
@@ -78,7 +80,7 @@ func (q advisedQueue) Purge(ctx context.Context) (transfer.Report, error) {
 // Purge implements [ops.Topic]. If the queue cannot be scanned safely, the error names the flags that purge it without
 // a scan.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
-	purged, err := t.Failed.Purge(ctx, role, o)
+	result, err := t.Failed.Purge(ctx, role, o)
 	switch {
 	case o.Filter != nil || !errors.Is(err, rmqtopology.ErrMayLose):
 	case o.Confirm != nil && (o.OtherTopics || errors.Is(err, rmqtransfer.ErrUnchecked)):
@@ -86,13 +88,13 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 	default:
 		err = fmt.Errorf("%w; or pass --yes --other-topics to delete all messages, including those from other topics", err)
 	}
-	return purged, err
+	return result, err
 }
 
-func edited(_ topology.ManifestQueue, from *amqp091.Delivery, body []byte, mark string) *amqp091.Delivery {
-	made := *from
-	made.Body, made.Headers = body, amqp091.Table{}
-	maps.Copy(made.Headers, from.Headers)
-	made.Headers[topology.HeaderEdited] = mark
-	return &made
+func withBody(_ topology.ManifestQueue, original *amqp091.Delivery, body []byte, patchDigest string) *amqp091.Delivery {
+	clone := *original
+	clone.Body, clone.Headers = body, amqp091.Table{}
+	maps.Copy(clone.Headers, original.Headers)
+	clone.Headers[topology.HeaderEdited] = patchDigest
+	return &clone
 }

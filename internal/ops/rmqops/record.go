@@ -15,7 +15,8 @@ import (
 
 const timestampProperty = "timestamp"
 
-// properties are the fields of a delivery by their names in a record, except for the timestamp.
+// properties returns pointers to the fields of a delivery, keyed by their names in an exported record, except for the
+// timestamp.
 func properties(d *amqp091.Delivery) (texts map[string]*string, octets map[string]*uint8) {
 	texts = map[string]*string{
 		"message_id": &d.MessageId, "correlation_id": &d.CorrelationId, "type": &d.Type, "content_type": &d.ContentType,
@@ -25,7 +26,7 @@ func properties(d *amqp091.Delivery) (texts map[string]*string, octets map[strin
 	return texts, map[string]*uint8{"delivery_mode": &d.DeliveryMode, "priority": &d.Priority}
 }
 
-// recordOf is a delivery as it is exported.
+// recordOf converts a delivery to the export format.
 func recordOf(d *amqp091.Delivery) jsonl.Record {
 	r := jsonl.Record{Broker: string(rmqtopology.Name), Properties: map[string]string{}, Headers: encodeTable(d.Headers), Body: d.Body}
 	texts, octets := properties(d)

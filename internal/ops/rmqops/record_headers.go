@@ -26,7 +26,7 @@ func encodeTable(table amqp091.Table) map[string]any {
 	return out
 }
 
-// encodeField is a header's value as JSON that keeps its type.
+// encodeField converts a header's value to a JSON value that preserves its AMQP type.
 func encodeField(value any) any {
 	switch v := value.(type) {
 	case nil, bool:
@@ -138,9 +138,9 @@ func decodeTyped(kind, text string) (any, error) {
 		return parseTime(text)
 	case "decimal":
 		digits, exponent, _ := strings.Cut(text, "e-")
-		value, badValue := parseInteger[int32](digits)
-		scale, badScale := parseInteger[uint8](exponent)
-		if badValue != nil || badScale != nil {
+		value, valueErr := parseInteger[int32](digits)
+		scale, scaleErr := parseInteger[uint8](exponent)
+		if valueErr != nil || scaleErr != nil {
 			return nil, fmt.Errorf(`%.40q is not a decimal: write an int32 and a scale up to 255, such as "1250e-2" for 12.50`, text)
 		}
 		return amqp091.Decimal{Value: value, Scale: scale}, nil

@@ -25,7 +25,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 	if err != nil {
 		return ops.Status{}, err
 	}
-	return status(ctx, client, t.m)
+	return readStatus(ctx, client, t.m)
 }
 
 // statsReader is a client, or the statistics of a vhost that were read in bulk.
@@ -41,12 +41,12 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 	if err != nil {
 		return nil, err
 	}
-	topics := map[string]int{}
+	topicCounts := map[string]int{}
 	for _, m := range manifests {
-		topics[m.VHost]++
+		topicCounts[m.VHost]++
 	}
 	readers := map[string]statsReader{}
-	for vhost, n := range topics {
+	for vhost, n := range topicCounts {
 		client.Forget(vhost)
 		readers[vhost] = client
 		if n == 1 {
@@ -58,14 +58,14 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 	}
 	out := make([]ops.Status, len(manifests))
 	for i, m := range manifests {
-		if out[i], err = status(ctx, readers[m.VHost], m); err != nil {
+		if out[i], err = readStatus(ctx, readers[m.VHost], m); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
 }
 
-func status(ctx context.Context, client statsReader, m topology.Manifest) (ops.Status, error) {
+func readStatus(ctx context.Context, client statsReader, m topology.Manifest) (ops.Status, error) {
 	queues := ops.QueuesOf(m)
 	histories := make([]rmqadmin.History, len(queues))
 	for i := range queues {
@@ -97,14 +97,14 @@ func status(ctx context.Context, client statsReader, m topology.Manifest) (ops.S
 			q.State = stats.State
 		}
 		if q.Messages == nil {
-			if err := count(ctx, client, m.VHost, q); err != nil {
+			if err := fillCounts(ctx, client, m.VHost, q); err != nil {
 				return ops.Status{}, err
 			}
 		}
 		if q.Messages == nil {
 			q.Unseen = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, which is normal for a few seconds on a new queue", q.Name)
 		}
-		q.Due = due(m, *q)
+		q.Due = countDue(m, *q)
 	}
 	reportFlow(queues, histories)
 	s := ops.NewStatus(m, queues)
@@ -118,7 +118,8 @@ func waitsOnBroker(m topology.Manifest) bool {
 	return m.Discovery == nil && m.Retry.Strategy != topology.InPlace
 }
 
-func due(m topology.Manifest, q ops.Queue) *int64 {
+// countDue returns how many messages of a queue need a worker now, or nil if that is unknown.
+func countDue(m topology.Manifest, q ops.Queue) *int64 {
 	switch {
 	case q.Ready == nil || q.Unacked == nil:
 		return nil
@@ -132,8 +133,8 @@ func due(m topology.Manifest, q ops.Queue) *int64 {
 	return q.Ready
 }
 
-// count counts the messages of a queue that has no statistics yet.
-func count(ctx context.Context, client statsReader, vhost string, q *ops.Queue) error {
+// fillCounts counts the messages of a queue that has no statistics yet.
+func fillCounts(ctx context.Context, client statsReader, vhost string, q *ops.Queue) error {
 	depths, err := client.DepthsNow(ctx, vhost, []string{q.Name})
 	if err == nil && len(depths) == 1 && depths[0].Known {
 		d := depths[0]
