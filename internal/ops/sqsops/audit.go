@@ -18,11 +18,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// auditReadsAtOnce bounds the goroutines of an audit. The client has its own bound on requests.
-const auditReadsAtOnce = 32
+// maxConcurrentAuditReads bounds the goroutines of an audit. The client has its own bound on requests.
+const maxConcurrentAuditReads = 32
 
-// AuditScope audits the queues that discovery covers in a region. It reads each queue once, and lists those that the
-// credentials may not read as unchecked.
+// AuditScope audits the queues that discovery covers in a region. It reads each queue once, and lists the queues that
+// the credentials may not read as unchecked.
 func (b *Broker) AuditScope(ctx context.Context, name string) (ops.Audit, error) {
 	region, err := b.Region(ctx, name)
 	if err != nil {
@@ -32,33 +32,33 @@ func (b *Broker) AuditScope(ctx context.Context, name string) (ops.Audit, error)
 	if err != nil {
 		return ops.Audit{}, err
 	}
-	r := &auditReader{region: region, queues: map[string]sqstopology.Attributes{}, denied: map[string]string{}}
+	r := &auditReader{region: region, queues: map[string]sqstopology.Attributes{}, deniedErrors: map[string]string{}}
 	if err := r.read(ctx, slices.Collect(maps.Values(urls))); err != nil {
 		return ops.Audit{}, err
 	}
-	targets := map[string]string{} // URLs, by the name of the source
+	targets := map[string]string{} // dead-letter queue URLs, by the name of the source queue
 	for name, url := range urls {
 		if arn, _, ok := r.queues[url].RedriveTarget(); ok {
 			// SQS requires the dead-letter queue to be in the same account and region.
 			targets[name] = strings.TrimSuffix(url, name) + arn[strings.LastIndexByte(arn, ':')+1:]
 		}
 	}
-	checked := len(r.queues)
+	checkedCount := len(r.queues)
 	if err := r.read(ctx, slices.Collect(maps.Values(targets))); err != nil {
 		return ops.Audit{}, err
 	}
 	var findings []topology.Finding
 	for name, url := range urls {
-		found := sqstopology.AuditSenders(name, r.queues[url])
-		if r.denied[targets[name]] == "" {
-			found = append(found, sqstopology.Audit(name, r.queues[url], r.queues[targets[name]])...)
+		queueFindings := sqstopology.AuditSenders(name, r.queues[url])
+		if r.deniedErrors[targets[name]] == "" {
+			queueFindings = append(queueFindings, sqstopology.Audit(name, r.queues[url], r.queues[targets[name]])...)
 		}
-		for _, f := range found {
+		for _, f := range queueFindings {
 			f.Scope = region.Name
 			findings = append(findings, f)
 		}
 	}
-	return ops.NewAudit(checked, findings, nil, slices.Sorted(maps.Values(r.denied))), nil
+	return ops.NewAudit(checkedCount, findings, nil, slices.Sorted(maps.Values(r.deniedErrors))), nil
 }
 
 // auditReader collects queues by URL. A queue that does not exist is in neither map.
@@ -66,28 +66,30 @@ type auditReader struct {
 	region *Region
 	mu     sync.Mutex
 	queues map[string]sqstopology.Attributes
-	// denied has the error message for each queue that the credentials may not read.
-	denied map[string]string
+	// deniedErrors has the error message for each queue that the credentials may not read.
+	deniedErrors map[string]string
 }
 
 // read reads the queues that it has not read yet.
 func (r *auditReader) read(ctx context.Context, urls []string) error {
 	slices.Sort(urls)
-	urls = slices.DeleteFunc(slices.Compact(urls), func(url string) bool { return r.queues[url] != nil || r.denied[url] != "" })
+	urls = slices.DeleteFunc(slices.Compact(urls), func(url string) bool {
+		return r.queues[url] != nil || r.deniedErrors[url] != ""
+	})
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(auditReadsAtOnce)
+	group.SetLimit(maxConcurrentAuditReads)
 	for _, url := range urls {
 		group.Go(func() error {
 			parent, name := path.Split(url)
-			where := sqstopology.Identity{Region: r.region.Name, Account: path.Base(parent)}
-			live, err := r.region.Attributes(ctx, topology.ManifestQueue{Name: name, URL: url, ARN: where.ARN(name)})
+			identity := sqstopology.Identity{Region: r.region.Name, Account: path.Base(parent)}
+			live, err := r.region.Attributes(ctx, topology.ManifestQueue{Name: name, URL: url, ARN: identity.ARN(name)})
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			switch denied, _ := sqsapi.Denied(err); {
 			case err == nil:
 				r.queues[url] = live.Attributes
 			case denied:
-				r.denied[url] = err.Error()
+				r.deniedErrors[url] = err.Error()
 			case !errors.Is(err, sqsadmin.ErrNotFound):
 				return err
 			}

@@ -33,7 +33,7 @@ const maxRetries = 3
 
 // Access holds the connection settings of Amazon SQS. Empty settings come from the AWS SDK's default sources.
 type Access struct {
-	// Region is the region of all topics; "" is each manifest's own.
+	// Region is the region of all topics; if it is empty, each manifest supplies its region.
 	Region, Profile, Endpoint string
 	// Prefix limits discovery to the queues whose names start with it, and their dead-letter queues.
 	Prefix string
@@ -121,21 +121,21 @@ func (b *Broker) Region(ctx context.Context, name string) (*Region, error) {
 func (r *Region) Attributes(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
 	live, err := r.Admin.Attributes(ctx, sqsadmin.Address{Name: q.Name, URL: q.URL, ARN: q.ARN})
 	r.Admin.Relocate(live.Attributes, q.ARN)
-	return live, advise(ctx, q.ARN, err)
+	return live, withAdvice(ctx, q.ARN, err)
 }
 
-// advise replaces an error's advice, which is written for the Terraform provider, with the command's.
-func advise(ctx context.Context, arn string, err error) error {
-	var refused *sqsadmin.Error
-	if errors.As(err, &refused) {
-		advised := *refused
-		advised.Advice = Advice(ctx, arn, err)
-		return &advised
+// withAdvice replaces an error's advice, which is written for the Terraform provider, with advice for the command.
+func withAdvice(ctx context.Context, arn string, err error) error {
+	var adminErr *sqsadmin.Error
+	if errors.As(err, &adminErr) {
+		clone := *adminErr
+		clone.Advice = Advice(ctx, arn, err)
+		return &clone
 	}
 	return err
 }
 
-// Advice returns what to do about an error in reading a queue, or "".
+// Advice returns advice on an error in reading a queue, or "".
 func Advice(ctx context.Context, arn string, err error) string {
 	denied, _ := sqsapi.Denied(err)
 	switch {

@@ -25,7 +25,8 @@ var resourceTypes = map[topology.Role]string{
 
 // WriteConfig reads the queues of a region and writes their configuration.
 func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*importconfig.File, error) {
-	chosen, err := o.Chosen(append(sqstopology.Conventions(), topology.Custom), "SQS: its queue names contain dots, which SQS does not allow")
+	conventions, err := o.Chosen(append(sqstopology.Conventions(), topology.Custom),
+		"SQS: its queue names contain dots, which SQS does not allow")
 	if err != nil {
 		return nil, err
 	}
@@ -33,15 +34,15 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	if err != nil {
 		return nil, err
 	}
-	v, err := region.Read(ctx, o.Prefix, true)
+	queues, err := region.Read(ctx, o.Prefix, true)
 	if err != nil {
 		return nil, err
 	}
-	w := &configWriter{File: importconfig.NewFile(), v: v, written: map[string]address{}}
-	w.write(v.Resources(chosen, o.Group))
-	w.Where, w.Place = "region "+region.Name, map[string]any{"region": region.Name, "account": v.Where.Account}
-	if v.Where.Account != "" {
-		w.Where += " of account " + v.Where.Account
+	w := &configWriter{File: importconfig.NewFile(), region: queues, addresses: map[string]address{}}
+	w.write(queues.Resources(conventions, o.Group))
+	w.Where, w.Place = "region "+region.Name, map[string]any{"region": region.Name, "account": queues.Where.Account}
+	if queues.Where.Account != "" {
+		w.Where += " of account " + queues.Where.Account
 	}
 	return w.File, nil
 }
@@ -49,9 +50,9 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 // configWriter writes resources of Amazon SQS.
 type configWriter struct {
 	*importconfig.File
-	v *sqsdiscover.Region
-	// written are the resources so far, by the name of their queue.
-	written map[string]address
+	region *sqsdiscover.Region
+	// addresses holds the resources written so far, by the name of their queue.
+	addresses map[string]address
 }
 
 // address is where a resource is in the configuration.
@@ -62,37 +63,37 @@ type address struct {
 
 // write writes each group of resources under one label, and lists the queues that are left out.
 func (w *configWriter) write(groups [][]sqsdiscover.Resource) {
-	skipped := maps.Clone(w.v.Unread)
-	for name := range w.v.Queues {
-		skipped[name] = "it matches none of the chosen conventions; add --convention custom to adopt it"
+	skipReasons := maps.Clone(w.region.Unread)
+	for name := range w.region.Queues {
+		skipReasons[name] = "it matches none of the chosen conventions; add --convention custom to adopt it"
 	}
 	for _, group := range groups {
 		first := group[0]
 		if first.Mismatch != nil {
-			skipped[first.Queue] = first.Mismatch.Error()
+			skipReasons[first.Queue] = first.Mismatch.Error()
 			continue
 		}
 		label := w.Label(cmp.Or(first.ID.Topic, strings.TrimSuffix(first.Queue, ".fifo")))
 		for i, r := range group {
 			if i > 0 && group[i-1].Role == r.Role {
-				w.resource(r, w.Label(r.Queue))
+				w.writeResource(r, w.Label(r.Queue))
 			} else {
-				w.resource(r, label)
+				w.writeResource(r, label)
 			}
-			delete(skipped, r.Queue)
+			delete(skipReasons, r.Queue)
 		}
 		if first.ID.Topic != "" {
 			w.Topics = append(w.Topics, first.ID.Topic)
 		}
 	}
-	w.Adopted = slices.Sorted(maps.Keys(w.written))
-	for _, name := range slices.Sorted(maps.Keys(skipped)) {
-		w.Skip(name, skipped[name])
+	w.Adopted = slices.Sorted(maps.Keys(w.addresses))
+	for _, name := range slices.Sorted(maps.Keys(skipReasons)) {
+		w.Skip(name, skipReasons[name])
 	}
 }
 
-// resource writes a resource and the block that imports it.
-func (w *configWriter) resource(r sqsdiscover.Resource, label string) {
+// writeResource writes a resource and the block that imports it.
+func (w *configWriter) writeResource(r sqsdiscover.Resource, label string) {
 	topic := "" // the import id needs the topic if the queue's name does not imply it
 	if r.Failure.Name != "" {
 		topic = r.ID.Topic
@@ -109,14 +110,14 @@ func (w *configWriter) resource(r sqsdiscover.Resource, label string) {
 		body.SetAttributeValue("fifo", cty.True)
 	}
 	if r.Role == topology.RoleWork {
-		w.topic(body, r.Spec)
+		w.writeTopic(body, r.Spec)
 	} else {
-		failureQueue(body, r.Failure)
+		writeFailureQueue(body, r.Failure)
 	}
-	w.written[r.Queue] = address{r.Role, label}
+	w.addresses[r.Queue] = address{r.Role, label}
 }
 
-func failureQueue(body *hclwrite.Body, e sqstopology.FailureQueue) {
+func writeFailureQueue(body *hclwrite.Body, e sqstopology.FailureQueue) {
 	switch names := e.SourceQueues; len(names) {
 	case 0:
 		importconfig.SetText(body, "allowed_sources", string(e.Sources))
@@ -125,14 +126,14 @@ func failureQueue(body *hclwrite.Body, e sqstopology.FailureQueue) {
 	default:
 		importconfig.SetTexts(body, "source_queues", names)
 	}
-	settings(body, e.QueueSettings)
+	writeSettings(body, e.QueueSettings)
 }
 
-func (w *configWriter) topic(body *hclwrite.Body, s sqstopology.Spec) {
-	w.refer(body, "dead_letter_queue", s.DeadLetterQueue)
-	w.refer(body, "parked_queue", s.ParkedQueue)
+func (w *configWriter) writeTopic(body *hclwrite.Body, s sqstopology.Spec) {
+	w.setQueueReference(body, "dead_letter_queue", s.DeadLetterQueue)
+	w.setQueueReference(body, "parked_queue", s.ParkedQueue)
 	importconfig.SetText(body, "dead_letter_kms_key", s.DeadLetterKMSKey)
-	switch target := w.v.Queues[s.DeadLetterQueue]; {
+	switch target := w.region.Queues[s.DeadLetterQueue]; {
 	case s.DeadLetterQueue == "":
 		body.SetAttributeValue("allow_message_loss", cty.True)
 		w.Note(s.Topic, "it has no dead-letter queue, so the Go consumer deletes rejected and unreadable messages: "+
@@ -147,30 +148,30 @@ func (w *configWriter) topic(body *hclwrite.Body, s sqstopology.Spec) {
 		retry["delays"] = importconfig.Durations(s.Retry.Delays)
 	}
 	body.SetAttributeValue("retry", cty.ObjectVal(retry))
-	settings(body, s.QueueSettings)
+	writeSettings(body, s.QueueSettings)
 }
 
-// refer sets an attribute to the name of a queue. It refers only to resources that are already written, so a cycle of
-// redrive policies is no cycle for Terraform.
-func (w *configWriter) refer(body *hclwrite.Body, attribute, queue string) {
-	to, written := w.written[queue]
-	if !written {
+// setQueueReference sets an attribute to the name of a queue. It refers only to resources that are already written, so
+// a cycle of redrive policies is no cycle for Terraform.
+func (w *configWriter) setQueueReference(body *hclwrite.Body, attribute, queue string) {
+	to, hasResource := w.addresses[queue]
+	if !hasResource {
 		importconfig.SetText(body, attribute, queue)
 		return
 	}
 	name := hclwrite.TokensForTraversal(importconfig.Traversal(resourceTypes[to.role], to.label, "name"))
-	if to.role == topology.RoleWork && w.v.Queues[queue].FIFO() { // a topic's name lacks the suffix
+	if to.role == topology.RoleWork && w.region.Queues[queue].FIFO() { // a topic's name lacks the suffix
 		name = hclwrite.TokensForFunctionCall("format", hclwrite.TokensForValue(importconfig.Text("%s.fifo")), name)
 	}
 	body.SetAttributeRaw(attribute, name)
 }
 
-// settings writes the queue settings that differ from their defaults.
-func settings(body *hclwrite.Body, q sqstopology.QueueSettings) {
+// writeSettings writes the queue settings that differ from their defaults.
+func writeSettings(body *hclwrite.Body, q sqstopology.QueueSettings) {
 	if q.ZeroVisibility {
 		importconfig.SetText(body, "visibility_timeout", topology.FormatDuration(0))
 	}
-	for _, length := range []struct {
+	for _, duration := range []struct {
 		attribute string
 		value     time.Duration
 	}{
@@ -180,8 +181,8 @@ func settings(body *hclwrite.Body, q sqstopology.QueueSettings) {
 		{"receive_wait", q.ReceiveWait},
 		{"kms_data_key_reuse", q.KMSDataKeyReuse},
 	} {
-		if length.value != 0 {
-			body.SetAttributeValue(length.attribute, importconfig.Text(topology.FormatDuration(length.value)))
+		if duration.value != 0 {
+			body.SetAttributeValue(duration.attribute, importconfig.Text(topology.FormatDuration(duration.value)))
 		}
 	}
 	importconfig.SetText(body, "encryption", q.SSE)
@@ -206,7 +207,7 @@ func settings(body *hclwrite.Body, q sqstopology.QueueSettings) {
 	}
 }
 
-// policyTokens is an access policy as an expression that people can read.
+// policyTokens formats an access policy as a readable jsonencode expression.
 func policyTokens(policy string) hclwrite.Tokens {
 	var document map[string]any
 	if err := json.Unmarshal([]byte(policy), &document); err != nil {

@@ -31,13 +31,14 @@ func (b *Broker) Addresses(ctx context.Context, m topology.Manifest) ([]string, 
 
 // CreateMissing implements [ops.Creator].
 func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.Created)) error {
-	// A dead-letter queue can be another topic's work queue.
-	guesses := func(m topology.Manifest) bool {
+	// A dead-letter queue can be another topic's work queue. That topic is created first, because its manifest has the
+	// queue's real settings.
+	deadLettersToTopic := func(m topology.Manifest) bool {
 		return slices.ContainsFunc(manifests, func(other topology.Manifest) bool {
 			return other.WorkQueue.ARN == m.QueueOf(topology.RoleDeadLetter).ARN
 		})
 	}
-	for _, m := range ops.StatedFirst(manifests, guesses) {
+	for _, m := range ops.StatedFirst(manifests, deadLettersToTopic) {
 		r, err := b.Region(ctx, cmp.Or(b.access.Region, ops.PlaceOf(m).Scope))
 		if err == nil {
 			err = r.create(ctx, m, report)
@@ -62,11 +63,12 @@ func (r *Region) create(ctx context.Context, m topology.Manifest, report func(op
 		}
 		created, arn, err := r.Admin.CreateMissing(ctx, sqsadmin.Address{Name: q.Name, URL: q.URL, ARN: q.ARN},
 			sqstopology.StandIn(m, role, arns[topology.RoleDeadLetter]))
-		if arns[role] = arn; created {
+		arns[role] = arn
+		if created {
 			report(ops.Created{Kind: verify.Queue, Name: q.Name})
 		}
 		if ops.MayBeStarting(err) {
-			return advise(ctx, q.ARN, err)
+			return withAdvice(ctx, q.ARN, err)
 		} else if err != nil {
 			return err
 		}

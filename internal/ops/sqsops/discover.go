@@ -15,8 +15,9 @@ import (
 
 // Discover reads the topics of a region; "" is the configured region.
 func (b *Broker) Discover(ctx context.Context, name string) (ops.Discovered, error) {
-	if set := b.access.Region; name != "" && set != "" && name != set {
-		return ops.Discovered{}, ops.Invalidf("the queue is in region %s, but --region is %s: remove --region", name, set)
+	if flagRegion := b.access.Region; name != "" && flagRegion != "" && name != flagRegion {
+		return ops.Discovered{}, ops.Invalidf("the queue is in region %s, but --region is %s: remove --region",
+			name, flagRegion)
 	}
 	region, err := b.Region(ctx, name)
 	if err != nil {
@@ -44,8 +45,8 @@ var (
 // Locate reads a queue's ARN or URL. It takes only names from a URL: requests go to the configured endpoint.
 func Locate(text string) (name ops.Name, ok bool) {
 	name.Place.Broker = sqstopology.Name
-	if where, queue, err := sqstopology.ParseARN(text); err == nil {
-		name.Place.Scope, name.Account, name.Text = where.Region, where.Account, queue
+	if identity, queue, err := sqstopology.ParseARN(text); err == nil {
+		name.Place.Scope, name.Account, name.Text = identity.Region, identity.Account, queue
 		return name, true
 	}
 	u, err := url.Parse(text)

@@ -21,8 +21,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// requestBytes is the size of a batch that every region accepts.
-const requestBytes = 256 << 10
+// maxBatchBytes is the size of a batch that every region accepts.
+const maxBatchBytes = 256 << 10
 
 type entry = types.SendMessageBatchRequestEntry
 
@@ -36,7 +36,7 @@ type importer struct {
 	to      ops.ImportTarget
 }
 
-// Importer reads the size limit of the target.
+// Importer implements [ops.Topic]. It reads the size limit of the target.
 func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportTarget) (ops.Importer, error) {
 	queue, err := ops.FailedQueue(t.m, role)
 	if err != nil {
@@ -48,7 +48,7 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	}
 	i.target = sqstransfer.Sibling(t.m.WorkQueue, cmp.Or(to.Queue, t.m.WorkQueue.Name))
 	live, err := t.Attributes(ctx, i.target)
-	if denied, _ := sqsapi.Denied(err); err != nil && !denied { // sending does not need that permission
+	if denied, _ := sqsapi.Denied(err); err != nil && !denied { // sending does not need GetQueueAttributes
 		return nil, err
 	}
 	i.maxSize, i.fifo = sqstransfer.MaxSize(live.Attributes), sqstransfer.IsFIFO(i.target)
@@ -83,7 +83,7 @@ func (i *importer) rewrite(e *entry, r *jsonl.Record) (note string, err error) {
 	return note, err
 }
 
-// entryOf is the entry of a record, if the target accepts it.
+// entryOf converts a record to a batch entry, and checks that the target accepts it.
 func (i *importer) entryOf(r *jsonl.Record) (entry, error) {
 	e, err := entryOf(r)
 	switch {
@@ -117,7 +117,8 @@ func (i *importer) Publish(ctx context.Context, records []*jsonl.Record) (result
 				return append(results, err)
 			}
 			sameGroup := func(other entry) bool { return i.fifo && *other.MessageGroupId == *e.MessageGroupId }
-			if bytes += sizeOf(&e); len(batch) > 0 && bytes > requestBytes || slices.ContainsFunc(batch, sameGroup) {
+			bytes += sizeOf(&e)
+			if len(batch) > 0 && bytes > maxBatchBytes || slices.ContainsFunc(batch, sameGroup) {
 				break
 			}
 			e.Id = new(strconv.Itoa(len(batch)))
@@ -133,23 +134,24 @@ func (i *importer) send(ctx context.Context, batch []entry) []error {
 	ctx, cancel := context.WithTimeout(ctx, 3*sqsapi.Timeout)
 	defer cancel()
 	out, err := i.client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &i.target.URL, Entries: batch})
-	if denied, key := sqsapi.Denied(err); denied && !key {
+	if denied, isKMSDenial := sqsapi.Denied(err); denied && !isKMSDenial {
 		err = fmt.Errorf("%w; grant %s on %s", sqsapi.Said(err), sqstopology.ActionSend, i.target.ARN)
 	}
 	if err != nil {
 		return slices.Repeat([]error{sqsapi.Said(err)}, len(batch))
 	}
 	byID := map[string]error{}
-	for _, ok := range out.Successful {
-		byID[aws.ToString(ok.Id)] = nil
+	for _, success := range out.Successful {
+		byID[aws.ToString(success.Id)] = nil
 	}
 	for _, f := range out.Failed {
 		byID[aws.ToString(f.Id)] = sqsapi.EntryError(f)
 	}
 	results := make([]error, len(batch))
 	for n, e := range batch {
-		var answered bool
-		if results[n], answered = byID[*e.Id]; !answered {
+		var hasResult bool
+		results[n], hasResult = byID[*e.Id]
+		if !hasResult {
 			results[n] = errors.New("SQS did not confirm the message")
 		}
 	}

@@ -26,9 +26,9 @@ type topic struct {
 
 func newTopic(r *Region, m topology.Manifest) *topic {
 	return &topic{Region: r, m: m, Failed: ops.Failed[*types.Message]{
-		Manifest: m, Shown: shown,
-		Message: func(_ topology.ManifestQueue, from *types.Message) ops.Message { return messageOf(m, from) },
-		Edited:  edited,
+		Manifest: m, Shown: forDisplay,
+		Message: func(_ topology.ManifestQueue, stored *types.Message) ops.Message { return messageOf(m, stored) },
+		Edited:  withBody,
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
 			_, err := r.Attributes(ctx, q) // its error has advice on credentials and endpoints
 			if denied, _ := sqsapi.Denied(err); err != nil && !denied {
@@ -40,14 +40,14 @@ func newTopic(r *Region, m topology.Manifest) *topic {
 }
 
 // messageOf parses a message's failure. Filters see its group as its routing key.
-func messageOf(m topology.Manifest, from *types.Message) ops.Message {
-	msg := ops.NewMessage(m, consumer.ParseDead(sqstransport.MessageOf(from), m.Headers))
-	msg.Group, msg.Record = msg.RoutingKey, func() jsonl.Record { return recordOf(from) }
+func messageOf(m topology.Manifest, stored *types.Message) ops.Message {
+	msg := ops.NewMessage(m, consumer.ParseDead(sqstransport.MessageOf(stored), m.Headers))
+	msg.Group, msg.Record = msg.RoutingKey, func() jsonl.Record { return recordOf(stored) }
 	return msg
 }
 
-// shown removes the fields that only repeat a message's group or the time when it was sent.
-func shown(msg ops.Message) ops.Message {
+// forDisplay removes the fields that only repeat a message's group or the time when it was sent.
+func forDisplay(msg ops.Message) ops.Message {
 	if msg.Group != "" {
 		msg.OriginalRoutingKey = ""
 	}
@@ -59,7 +59,8 @@ func shown(msg ops.Message) ops.Message {
 	return msg
 }
 
-// Purge uses PurgeQueue only with OtherTopics, because that request also deletes in-flight and late messages.
+// Purge uses PurgeQueue only with OtherTopics, because that request also deletes in-flight messages and messages that
+// arrive during the purge.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
 	if o.Confirm != nil {
 		return t.purgeConfirmed(ctx, role, o)
@@ -72,27 +73,28 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 		out.Kept = 0
 		return out, err
 	}
-	oneByOne := t.Failed
-	oneByOne.Open = func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
+	withoutPurgeQueue := t.Failed
+	withoutPurgeQueue.Open = func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
 		queue, err := t.Open(ctx, q)
 		return struct{ transfer.Queue[*types.Message] }{queue}, err
 	}
-	return oneByOne.Purge(ctx, role, o)
+	return withoutPurgeQueue.Purge(ctx, role, o)
 }
 
-// purgeConfirmed reports the confirmed messages that the second scan did not receive. The queue's count cannot tell,
-// because it may still show them in flight.
+// purgeConfirmed purges in two scans: the first counts messages for the user to confirm, and the second deletes them.
+// It reports the confirmed messages that the second scan did not receive. The queue's count cannot reveal them, because
+// it may still show them in flight.
 func (t *topic) purgeConfirmed(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
 	if region := ops.PlaceOf(t.m).Scope; region != "" && region != t.Name { // the prompt would name the wrong region
 		return ops.Purged{}, ops.Invalidf("the queue is in region %s, but --region is %s: remove --region", region, t.Name)
 	}
-	confirm, confirmed := o.Confirm, 0
+	confirm, confirmedCount := o.Confirm, 0
 	o.Confirm = func(p ops.Purged) error {
-		confirmed = p.Messages
+		confirmedCount = p.Messages
 		return confirm(p)
 	}
 	out, err := t.Failed.Purge(ctx, role, o)
-	if n := confirmed - out.Messages; err == nil && n > out.Missed {
+	if n := confirmedCount - out.Messages; err == nil && n > out.Missed {
 		out.Missed = n
 		out.Notes = append(out.Notes, "SQS did not deliver "+ops.Count(n)+" of the confirmed messages again: "+
 			"run the command again.")
@@ -100,12 +102,12 @@ func (t *topic) purgeConfirmed(ctx context.Context, role topology.Role, o ops.Pu
 	return out, err
 }
 
-func edited(_ topology.ManifestQueue, from *types.Message, body []byte, mark string) *types.Message {
-	made := *from
-	made.Body, made.MessageAttributes = new(string(body)), map[string]types.MessageAttributeValue{}
-	maps.Copy(made.MessageAttributes, from.MessageAttributes)
-	made.MessageAttributes[topology.HeaderEdited] = types.MessageAttributeValue{
-		DataType: new("String"), StringValue: &mark,
+func withBody(_ topology.ManifestQueue, stored *types.Message, body []byte, patchDigest string) *types.Message {
+	clone := *stored
+	clone.Body, clone.MessageAttributes = new(string(body)), map[string]types.MessageAttributeValue{}
+	maps.Copy(clone.MessageAttributes, stored.MessageAttributes)
+	clone.MessageAttributes[topology.HeaderEdited] = types.MessageAttributeValue{
+		DataType: new("String"), StringValue: &patchDigest,
 	}
-	return &made
+	return &clone
 }

@@ -19,30 +19,30 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology/sqsdiscover"
 )
 
-// Read reads the queues whose names start with a prefix, and those that they redrive to.
+// Read reads the queues whose names start with a prefix, and their dead-letter queues.
 func (r *Region) Read(ctx context.Context, prefix string, withTags bool) (*sqsdiscover.Region, error) {
-	v := sqsdiscover.NewRegion()
-	if err := r.list(ctx, v, prefix); err != nil {
+	queues := sqsdiscover.NewRegion()
+	if err := r.list(ctx, queues, prefix); err != nil {
 		return nil, err
 	}
-	for names := slices.Collect(maps.Keys(v.URLs)); len(names) > 0; {
-		if err := r.read(ctx, v, names, withTags); err != nil {
+	for names := slices.Collect(maps.Keys(queues.URLs)); len(names) > 0; {
+		if err := r.read(ctx, queues, names, withTags); err != nil {
 			return nil, err
 		}
 		var targets []string
 		for _, name := range names {
-			if target := v.Target(name); target != "" && v.URLs[target] == "" {
-				v.URLs[target] = strings.TrimSuffix(v.URLs[name], name) + target
+			if target := queues.Target(name); target != "" && queues.URLs[target] == "" {
+				queues.URLs[target] = strings.TrimSuffix(queues.URLs[name], name) + target
 				targets = append(targets, target)
 			}
 		}
 		names = targets
 	}
-	return v, nil
+	return queues, nil
 }
 
 // list finds the URLs of queues, and takes the account from them.
-func (r *Region) list(ctx context.Context, v *sqsdiscover.Region, prefix string) error {
+func (r *Region) list(ctx context.Context, queues *sqsdiscover.Region, prefix string) error {
 	in := &sqs.ListQueuesInput{MaxResults: aws.Int32(1000)}
 	if prefix != "" {
 		in.QueueNamePrefix = &prefix
@@ -64,27 +64,29 @@ func (r *Region) list(ctx context.Context, v *sqsdiscover.Region, prefix string)
 			if len(parts) < 2 {
 				continue
 			}
-			v.URLs[parts[len(parts)-1]] = url
-			v.Where = sqstopology.Identity{Region: r.Name, Account: parts[len(parts)-2], Partition: sqstopology.PartitionOf(r.Name)}
+			queues.URLs[parts[len(parts)-1]] = url
+			queues.Where = sqstopology.Identity{
+				Region: r.Name, Account: parts[len(parts)-2], Partition: sqstopology.PartitionOf(r.Name),
+			}
 		}
 	}
 	return nil
 }
 
-// readers is how many queues are read at a time.
-const readers = 16
+// maxConcurrentReads is how many queues are read at a time.
+const maxConcurrentReads = 16
 
 // read reads queues. A queue that no longer exists is ignored.
-func (r *Region) read(ctx context.Context, v *sqsdiscover.Region, names []string, withTags bool) error {
+func (r *Region) read(ctx context.Context, queues *sqsdiscover.Region, names []string, withTags bool) error {
 	read, actions := r.Admin.Attributes, sqstopology.ActionGetAttributes
 	if withTags {
 		read, actions = r.Admin.Queue, actions+" and "+sqstopology.ActionListTags
 	}
 	var mu sync.Mutex
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(readers)
+	group.SetLimit(maxConcurrentReads)
 	for _, name := range names {
-		address := sqsadmin.Address{Name: name, URL: v.URLs[name], ARN: v.Where.ARN(name)}
+		address := sqsadmin.Address{Name: name, URL: queues.URLs[name], ARN: queues.Where.ARN(name)}
 		group.Go(func() error {
 			live, err := read(ctx, address)
 			denied, _ := sqsapi.Denied(err)
@@ -93,11 +95,11 @@ func (r *Region) read(ctx context.Context, v *sqsdiscover.Region, names []string
 			switch {
 			case errors.Is(err, sqsadmin.ErrNotFound):
 			case denied:
-				v.Unread[name] = fmt.Sprintf("the credentials cannot read it; allow %s on %s", actions, address.ARN)
+				queues.Unread[name] = fmt.Sprintf("the credentials cannot read it; allow %s on %s", actions, address.ARN)
 			case err != nil:
 				return err
 			default:
-				v.Queues[name], v.Tags[name] = live.Attributes, live.Tags
+				queues.Queues[name], queues.Tags[name] = live.Attributes, live.Tags
 			}
 			return nil
 		})

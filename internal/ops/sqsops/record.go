@@ -22,12 +22,12 @@ const (
 	idProperty = "MessageId"
 	typeString = "String"
 	typeBinary = "Binary"
-	// maxName is the length limit of an attribute's name or data type.
-	maxName = 256
+	// maxNameLength is the length limit of an attribute's name or data type.
+	maxNameLength = 256
 )
 
-// recordOf is a message as it is exported. Its properties are its id and system attributes, and its headers are its
-// message attributes.
+// recordOf converts a message to the export format. Its properties are its id and system attributes, and its headers
+// are its message attributes.
 func recordOf(m *types.Message) jsonl.Record {
 	r := jsonl.Record{
 		Broker: string(sqstopology.Name), Properties: map[string]string{idProperty: aws.ToString(m.MessageId)},
@@ -49,12 +49,12 @@ func recordOf(m *types.Message) jsonl.Record {
 
 // These patterns describe the values that SQS accepts.
 var (
-	validText   = regexp.MustCompile(`^[\t\n\r -\x{D7FF}\x{E000}-\x{FFFD}\x{10000}-\x{10FFFF}]+$`)
-	validName   = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
-	reserved    = regexp.MustCompile(`(?i)^(aws|amazon)\.`)
-	validType   = regexp.MustCompile(`^(String|Number|Binary)(\..+)?$`)
-	validNumber = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
-	validGroup  = regexp.MustCompile(`^[!-~]{1,128}$`)
+	validText      = regexp.MustCompile(`^[\t\n\r -\x{D7FF}\x{E000}-\x{FFFD}\x{10000}-\x{10FFFF}]+$`)
+	validName      = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
+	reservedPrefix = regexp.MustCompile(`(?i)^(aws|amazon)\.`)
+	validType      = regexp.MustCompile(`^(String|Number|Binary)(\..+)?$`)
+	validNumber    = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
+	validGroup     = regexp.MustCompile(`^[!-~]{1,128}$`)
 )
 
 // entryOf is the reverse of recordOf, for the fields that a sender can set.
@@ -101,9 +101,10 @@ func attributeOf(name string, value any) (a types.MessageAttributeValue, err err
 	}
 	a.DataType = &kind
 	switch {
-	case len(name) > maxName || !validName.MatchString(name) || reserved.MatchString(name):
-		err = fmt.Errorf(`the name is not valid: use up to %d letters, digits, "_", "-" and inner dots, and do not start with "AWS." or "Amazon."`, maxName)
-	case len(kind) > maxName || !validType.MatchString(kind):
+	case len(name) > maxNameLength || !validName.MatchString(name) || reservedPrefix.MatchString(name):
+		err = fmt.Errorf(`the name is not valid: use up to %d letters, digits, "_", "-" and inner dots, `+
+			`and do not start with "AWS." or "Amazon."`, maxNameLength)
+	case len(kind) > maxNameLength || !validType.MatchString(kind):
 		err = errors.New(`the value has no SQS data type: write a string, {"Number": "5"} or {"Binary": "BASE64"}`)
 	case !utf8.ValidString(text) || !validText.MatchString(text):
 		err = errors.New("the value is empty or has control characters: remove the header, or use the type Binary")
