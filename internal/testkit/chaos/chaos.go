@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	// perRound is how many messages are published at a time. Each round kills a consumer.
-	perRound   = 500
-	fullRounds = 20
-	consumers  = 2
-	patience   = 5 * time.Minute
+	// messagesPerRound is how many messages are published at a time. Each round kills a consumer.
+	messagesPerRound = 500
+	defaultRounds    = 20
+	consumers        = 2
+	awaitTimeout     = 5 * time.Minute
 	// ackedPrefix starts the line that a consumer prints before it acks a message.
 	ackedPrefix = "acked "
 )
@@ -37,7 +37,7 @@ type Setup struct {
 	Consumer, URL string
 	Manifest      redeliver.Manifest
 	Publisher     redeliver.Publisher
-	// Rounds makes a shorter run. The default is 20, for 10,000 messages.
+	// Rounds is the number of batches to publish. The default is 20, for 10,000 messages.
 	Rounds int
 	// Faults are spread over the run. Each returns when the broker has recovered.
 	Faults []func()
@@ -54,47 +54,48 @@ func Run(t *testing.T, s Setup) {
 	for range consumers {
 		f.start()
 	}
-	faults, rounds := s.Faults, cmp.Or(s.Rounds, fullRounds)
-	messages := rounds * perRound
+	faults, rounds := s.Faults, cmp.Or(s.Rounds, defaultRounds)
+	messages := rounds * messagesPerRound
 	for round := range rounds {
-		before := len(f.acked())
-		published := make(chan error, 1)
-		go func() { published <- s.Publisher.Publish(t.Context(), batch(round)...) }()
-		f.await("a consumer acks", func() bool { return len(f.acked()) > before })
+		acksBefore := len(f.ackedIDs())
+		publishErr := make(chan error, 1)
+		go func() { publishErr <- s.Publisher.Publish(t.Context(), batch(round)...) }()
+		f.await("a consumer acks", func() bool { return len(f.ackedIDs()) > acksBefore })
 		if len(faults) > 0 && (round+1)%(rounds/(len(s.Faults)+1)) == 0 {
 			faults[0]()
 			faults = faults[1:]
 		}
-		f.all[len(f.all)-consumers].Stop(os.Kill)
+		f.processes[len(f.processes)-consumers].Stop(os.Kill)
 		f.start()
-		f.check(<-published)
+		f.check(<-publishErr)
 	}
 	f.await("the work queue is empty", func() bool { left, err := s.Left(); return left == 0 && err == nil })
 
-	ends, acked, failed := map[string]int{}, f.acked(), s.Failed()
+	endCounts, acked, failed := map[string]int{}, f.ackedIDs(), s.Failed()
 	for _, id := range acked {
-		ends[id]++
+		endCounts[id]++
 	}
 	for _, m := range failed {
-		if ends[m.ID]++; string(m.Body) != m.ID {
+		endCounts[m.ID]++
+		if string(m.Body) != m.ID {
 			t.Errorf("message %q has the body %q", m.ID, m.Body)
 		}
 	}
-	var lost []int
+	var lostIDs []int
 	for i := range messages {
-		if ends[strconv.Itoa(i)] == 0 {
-			lost = append(lost, i)
+		if endCounts[strconv.Itoa(i)] == 0 {
+			lostIDs = append(lostIDs, i)
 		}
 	}
-	if len(lost) > 0 || len(ends) != messages {
-		t.Errorf("%d ids ended, and %d are lost: %v", len(ends), len(lost), lost[:min(len(lost), 50)])
+	if len(lostIDs) > 0 || len(endCounts) != messages {
+		t.Errorf("%d ids ended, and %d are lost: %v", len(endCounts), len(lostIDs), lostIDs[:min(len(lostIDs), 50)])
 	}
 	t.Logf("%d messages, %d consumer kills, %d broker faults: %d acked, %d dead-lettered or parked, %d duplicates, %d lost",
-		messages, rounds, len(s.Faults), len(acked), len(failed), len(acked)+len(failed)-len(ends), len(lost))
+		messages, rounds, len(s.Faults), len(acked), len(failed), len(acked)+len(failed)-len(endCounts), len(lostIDs))
 }
 
 func batch(round int) []redeliver.Outgoing {
-	out := make([]redeliver.Outgoing, perRound)
+	out := make([]redeliver.Outgoing, messagesPerRound)
 	for i := range out {
 		id := strconv.Itoa(round*len(out) + i)
 		out[i] = redeliver.Outgoing{ID: id, Body: []byte(id)}
@@ -102,12 +103,12 @@ func batch(round int) []redeliver.Outgoing {
 	return out
 }
 
-// fleet is all consumer processes, the running ones last.
+// fleet holds all consumer processes in the order of their start, so the running processes come last.
 type fleet struct {
-	t     *testing.T
-	setup Setup
-	dir   string
-	all   []*testproc.Process
+	t         *testing.T
+	setup     Setup
+	dir       string
+	processes []*testproc.Process
 }
 
 func (f *fleet) check(err error) {
@@ -120,15 +121,16 @@ func (f *fleet) check(err error) {
 func (f *fleet) start() {
 	program, err := os.Executable()
 	f.check(err)
-	p, err := testproc.Start(filepath.Join(f.dir, strconv.Itoa(len(f.all))+".log"), program, "-test.run=^"+f.setup.Consumer+"$", "--", f.dir)
+	p, err := testproc.Start(filepath.Join(f.dir, strconv.Itoa(len(f.processes))+".log"), program,
+		"-test.run=^"+f.setup.Consumer+"$", "--", f.dir)
 	f.check(err)
 	f.t.Cleanup(func() { p.Stop(os.Kill) })
-	f.all = append(f.all, p)
+	f.processes = append(f.processes, p)
 }
 
-// acked lists the id of every ack.
-func (f *fleet) acked() (ids []string) {
-	for _, p := range f.all {
+// ackedIDs lists the id of every ack.
+func (f *fleet) ackedIDs() (ids []string) {
+	for _, p := range f.processes {
 		for line := range strings.Lines(p.Log()) {
 			if id, ok := strings.CutPrefix(line, ackedPrefix); ok {
 				ids = append(ids, strings.TrimSpace(id))
@@ -138,13 +140,14 @@ func (f *fleet) acked() (ids []string) {
 	return ids
 }
 
-func (f *fleet) await(what string, holds func() bool) {
+func (f *fleet) await(description string, condition func() bool) {
 	f.t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(awaitTimeout); !condition(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			left, err := f.setup.Left()
-			log := f.all[len(f.all)-1].Log()
-			f.t.Fatalf("waited %s until %s; %d messages are left (%v); the last consumer printed\n%s", patience, what, left, err, log[max(0, len(log)-2000):])
+			log := f.processes[len(f.processes)-1].Log()
+			f.t.Fatalf("waited %s until %s; %d messages are left (%v); the last consumer printed\n%s",
+				awaitTimeout, description, left, err, log[max(0, len(log)-2000):])
 		}
 	}
 }
