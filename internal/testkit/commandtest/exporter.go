@@ -18,10 +18,10 @@ type Exporter struct {
 	Cmd     *exec.Cmd
 	Address string
 	shell   *Shell
-	log     string
+	logPath string
 }
 
-// Listen starts an exporter with further arguments.
+// Listen starts an exporter, and adds args to its command line.
 func (f *Shell) Listen(args string) *Exporter {
 	f.T.Helper()
 	return f.ListenWith(f.Command("status " + args))
@@ -35,7 +35,7 @@ func (f *Shell) ListenWith(cmd *exec.Cmd) *Exporter {
 	log, err := os.CreateTemp(f.Dir, "exporter")
 	f.Must(err)
 	defer log.Close()
-	e := &Exporter{Cmd: cmd, Address: fmt.Sprint("127.0.0.1:", ports[0]), shell: f, log: log.Name()}
+	e := &Exporter{Cmd: cmd, Address: fmt.Sprint("127.0.0.1:", ports[0]), shell: f, logPath: log.Name()}
 	e.Cmd.Args = append(e.Cmd.Args, "--interval=500ms", "--listen", e.Address)
 	e.Cmd.Stderr = log
 	f.Must(e.Cmd.Start())
@@ -56,22 +56,22 @@ func (f *Shell) Get(url string) string {
 	return fmt.Sprintf("%d %s", response.StatusCode, body)
 }
 
-// Await waits until [Shell.Get] of a path has matched each pattern in turn, and returns the last answer.
-func (e *Exporter) Await(path string, patterns ...string) (answer string) {
+// Await waits until [Shell.Get] of a path has matched each pattern in turn, and returns the last response.
+func (e *Exporter) Await(path string, patterns ...string) (response string) {
 	f := e.shell
 	f.T.Helper()
 	deadline := time.Now().Add(2 * time.Minute)
 	for _, pattern := range patterns {
-		for want := regexp.MustCompile("(?m)" + pattern); !want.MatchString(answer); {
+		for want := regexp.MustCompile("(?m)" + pattern); !want.MatchString(response); {
 			if time.Now().After(deadline) {
-				log, _ := os.ReadFile(e.log)
-				f.T.Fatalf("%s does not match %s:\n%s\n%s", path, pattern, answer, log[max(0, len(log)-2000):])
+				log, _ := os.ReadFile(e.logPath)
+				f.T.Fatalf("%s does not match %s:\n%s\n%s", path, pattern, response, log[max(0, len(log)-2000):])
 			}
 			f.Must(sleep.For(f.T.Context(), 100*time.Millisecond))
-			answer = f.Get("http://" + e.Address + path)
+			response = f.Get("http://" + e.Address + path)
 		}
 	}
-	return answer
+	return response
 }
 
 // AwaitBacklog waits until a topic has these counts.

@@ -12,30 +12,30 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"
 )
 
-// asCommand makes the test binary the command, which saves a build.
-const asCommand = "REDELIVER_TEST_AS_COMMAND"
+// envRunAsCommand names the environment variable that makes the test binary act as the command. This saves a build.
+const envRunAsCommand = "REDELIVER_TEST_AS_COMMAND"
 
 // Main is the TestMain of a package that uses a [Shell].
 func Main(m *testing.M) {
-	if os.Getenv(asCommand) != "" {
+	if os.Getenv(envRunAsCommand) != "" {
 		os.Exit(command.Main("test"))
 	}
 	os.Exit(m.Run())
 }
 
-// Command is the command with exactly this environment.
+// Command returns a redeliver command that gets env, and does not inherit the test's environment.
 func Command(t *testing.T, env []string, args ...string) *exec.Cmd {
 	t.Helper()
-	self, err := os.Executable()
+	testBinary, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), self, args...) //nolint:gosec // the test's own binary
-	cmd.Env = append([]string{asCommand + "=1", "GORACE=atexit_sleep_ms=0"}, env...)
+	cmd := exec.CommandContext(t.Context(), testBinary, args...) //nolint:gosec // the test's own binary
+	cmd.Env = append([]string{envRunAsCommand + "=1", "GORACE=atexit_sleep_ms=0"}, env...)
 	return cmd
 }
 
-// Shell is a directory and an environment.
+// Shell holds the working directory and the environment in which a test runs commands.
 type Shell struct {
 	T        *testing.T
 	Dir      string
@@ -57,13 +57,14 @@ func (f *Shell) Must(err error) {
 	}
 }
 
-// Write writes a file.
+// Write writes a file in the shell's directory.
 func (f *Shell) Write(name string, content []byte) {
 	f.T.Helper()
 	f.Must(os.WriteFile(filepath.Join(f.Dir, name), content, 0o600))
 }
 
-// As takes the user of a URL. It sets the whole environment, so the command knows of no other server.
+// As makes later commands connect to server as the user in userURL. It sets the whole environment, so the command knows
+// of no other server.
 func (f *Shell) As(userURL, server string, envName func(string) string) {
 	u, err := url.Parse(userURL)
 	f.Must(err)
@@ -76,7 +77,7 @@ func (f *Shell) As(userURL, server string, envName func(string) string) {
 // SetEnv sets the whole environment.
 func (f *Shell) SetEnv(env ...string) { f.env = env }
 
-// Command is the command with the words of a line as its arguments.
+// Command returns a redeliver command with the words of a line as its arguments.
 func (f *Shell) Command(line string) *exec.Cmd {
 	cmd := Command(f.T, f.env, strings.Fields(line)...)
 	cmd.Dir = f.Dir

@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// uiAnswer has the fields of the page's API that the test reads.
-type uiAnswer struct {
+// uiResponse has the fields of the page's API that the test reads.
+type uiResponse struct {
 	ID, State, Error string
 	Count            int
 	Topics           []struct{ ID string }
@@ -27,8 +27,8 @@ type uiAnswer struct {
 	}
 }
 
-// UsePage opens the web page of orders.json, a topic with drift, this audit finding and three dead letters. It replays the
-// first of them and purges the second.
+// UsePage opens the web page of the topic in orders.json. The topic must have drift, the given audit finding and three
+// dead letters. UsePage replays the first dead letter and purges the second.
 func (f *Shell) UsePage(finding string) {
 	t := f.T
 	t.Helper()
@@ -40,7 +40,7 @@ func (f *Shell) UsePage(finding string) {
 	link, err := bufio.NewReader(out).ReadString('\n')
 	f.Must(err)
 	address, token, _ := strings.Cut(strings.TrimSpace(link), "#token=")
-	ask := func(method, path, body string) (a uiAnswer) {
+	request := func(method, path, body string) (a uiResponse) {
 		r, err := http.NewRequestWithContext(t.Context(), method, address+"api/"+path, strings.NewReader(body))
 		f.Must(err)
 		r.Header.Set("Authorization", "Bearer "+token)
@@ -52,32 +52,34 @@ func (f *Shell) UsePage(finding string) {
 		}
 		return a
 	}
-	await := func(path string, done func(uiAnswer) bool) uiAnswer {
+	await := func(path string, done func(uiResponse) bool) uiResponse {
 		for deadline := time.Now().Add(2 * time.Minute); ; f.Must(sleep.For(t.Context(), 20*time.Millisecond)) {
-			if a := ask(http.MethodGet, path, ""); done(a) {
+			if a := request(http.MethodGet, path, ""); done(a) {
 				return a
 			} else if time.Now().After(deadline) {
 				t.Fatalf("%s: %+v", path, a)
 			}
 		}
 	}
-	job := func(path, body string) uiAnswer {
-		return await("jobs/"+ask(http.MethodPost, path, body).ID, func(a uiAnswer) bool { return a.State == "done" })
+	runJob := func(path, body string) uiResponse {
+		return await("jobs/"+request(http.MethodPost, path, body).ID, func(a uiResponse) bool { return a.State == "done" })
 	}
 
-	id := await("overview", func(a uiAnswer) bool { return len(a.Topics) > 0 }).Topics[0].ID
-	topic := await("topics/"+id, func(a uiAnswer) bool { return a.Topic.Audit.Value != nil && a.Topic.Drift.Value != nil }).Topic
+	id := await("overview", func(a uiResponse) bool { return len(a.Topics) > 0 }).Topics[0].ID
+	topic := await("topics/"+id, func(a uiResponse) bool {
+		return a.Topic.Audit.Value != nil && a.Topic.Drift.Value != nil
+	}).Topic
 	if got := fmt.Sprint(topic.Audit.Value, topic.Drift.Value); !strings.Contains(got, finding) || !strings.Contains(got, "drifted") {
 		t.Errorf("audit and drift: %s", got)
 	}
 	queue := fmt.Sprintf(`"topic":%q,"role":"dead_letter"`, id)
-	messages := job("jobs", `{`+queue+`,"action":"messages"}`).Messages
+	messages := runJob("jobs", `{`+queue+`,"action":"messages"}`).Messages
 	if len(messages) != 3 {
 		t.Fatalf("%d messages", len(messages))
 	}
 	for i, action := range []string{"replay", "purge"} {
-		preview := job("jobs", fmt.Sprintf(`{%s,"action":%q,"keys":[%q]}`, queue, action, messages[i].Key))
-		if done := job("jobs/"+preview.ID+"/confirm", ""); done.Count != 1 {
+		preview := runJob("jobs", fmt.Sprintf(`{%s,"action":%q,"keys":[%q]}`, queue, action, messages[i].Key))
+		if done := runJob("jobs/"+preview.ID+"/confirm", ""); done.Count != 1 {
 			t.Errorf("%s: %+v", action, done)
 		}
 	}
