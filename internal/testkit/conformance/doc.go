@@ -3,6 +3,9 @@
 // the others with the in-memory broker: handlers, dead-letter queues and parked queues must get the same messages with
 // the same headers.
 //
+// A scene is one test case, and a variant is one way to provision its topic. A story is one message with the outcomes
+// that the handler returns for it.
+//
 //	suite.go    the brokers it runs on, Run and RunSQS
 //	variants.go strategy, convention and queue type: where a wait happens
 //	stories.go  test messages and their handlers' outcomes

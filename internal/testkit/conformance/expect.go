@@ -7,45 +7,46 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// fate is where a message ends.
-type fate string
+// finalState says how a message was finally settled.
+type finalState string
 
 const (
-	acked     fate = "acknowledged"
-	dead      fate = "dead-lettered"
-	parked    fate = "parked"
-	discarded fate = "discarded"
+	stateAcked        finalState = "acknowledged"
+	stateDeadLettered finalState = "dead-lettered"
+	stateParked       finalState = "parked"
+	stateDiscarded    finalState = "discarded"
 )
 
-// ending is the expected result of a story.
-type ending struct {
-	// counts are the retry counts of the handler's calls, and waits are the delays between the calls.
-	counts []int
-	waits  []wait
-	fate   fate
-	stats  redeliver.Stats
+// expectation is the expected result of a story, which is a test message with its handler outcomes.
+type expectation struct {
+	// retryCounts are the retry counts of the handler's calls, and waits are the delays between the calls.
+	retryCounts []int
+	waits       []wait
+	state       finalState
+	stats       redeliver.Stats
 }
 
-// expect computes a story's ending, independently of the engine.
-func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) ending {
-	e := ending{stats: redeliver.Stats{Delivered: 1}}
-	budget := cfg.EffectiveMaxRetries(doc.Retry.MaxRetries)
-	finally := func() {
-		if e.fate = dead; doc.DeadLetter == nil {
-			e.fate = discarded
+// expect computes a story's expected result, independently of the engine.
+func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) expectation {
+	e := expectation{stats: redeliver.Stats{Delivered: 1}}
+	retryLimit := cfg.EffectiveMaxRetries(doc.Retry.MaxRetries)
+	deadLetterOrDiscard := func() {
+		e.state = stateDeadLettered
+		if doc.DeadLetter == nil {
+			e.state = stateDiscarded
 		}
 	}
 	count := 0
-	if s.firstCount != nil {
-		count = s.firstCount(v)
+	if s.firstRetryCount != nil {
+		count = s.firstRetryCount(v)
 	}
-	for call := 0; e.fate == ""; call++ {
-		o := s.says(call)
-		if s.oversized {
+	for call := 0; e.state == ""; call++ {
+		o := s.outcomeOf(call)
+		if s.isOversized {
 			o = redeliver.Park(nil)
 			e.stats.Oversized++
 		} else {
-			e.counts = append(e.counts, count)
+			e.retryCounts = append(e.retryCounts, count)
 			e.stats.Handled++
 		}
 		if errors.Is(o.Err(), errPanic) {
@@ -53,71 +54,73 @@ func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) end
 		}
 		switch o.Kind() {
 		case redeliver.OutcomeAck:
-			e.fate = acked
+			e.state = stateAcked
 		case redeliver.OutcomeReject:
-			finally()
+			deadLetterOrDiscard()
 		case redeliver.OutcomePark:
-			var undecodable *redeliver.DecodeError
-			if errors.As(o.Err(), &undecodable) {
+			var decodeErr *redeliver.DecodeError
+			if errors.As(o.Err(), &decodeErr) {
 				e.stats.Undecodable++
 			}
-			if e.fate = parked; doc.Park != topology.ParkPublish {
-				finally()
+			e.state = stateParked
+			if doc.Park != topology.ParkPublish {
+				deadLetterOrDiscard()
 			}
 		case redeliver.OutcomeDefer:
 			if v.sequenced { // a sequenced message is retried instead
-				e.pause(v.retryWait(count, o.Delay()))
+				e.addWait(v.retryWait(count, o.Delay()))
 				e.stats.Retried++
 				count++
 				break
 			}
-			if v.can.DeferCounts() {
-				if count >= budget {
+			if v.capabilities.DeferCounts() {
+				if count >= retryLimit {
 					e.stats.Exhausted++
-					finally()
+					deadLetterOrDiscard()
 					break
 				}
 				count++
 			}
-			e.pause(v.deferWait(count, o.Delay()))
+			e.addWait(v.deferWait(count, o.Delay()))
 			e.stats.Deferred++
 		default:
 			switch {
 			case errors.Is(o.Err(), redeliver.ErrPermanent):
-				finally()
-			case count >= budget:
+				deadLetterOrDiscard()
+			case count >= retryLimit:
 				e.stats.Exhausted++
-				finally()
-			case s.old, s.seen && v.holds(): // in-place retries neither write nor trust the header
+				deadLetterOrDiscard()
+			// In-place retries neither write nor trust the header.
+			case s.hasOldTimestamp, s.hasOldFirstSeen && v.hasHoldQueues():
 				e.stats.TooOld++
-				finally()
+				deadLetterOrDiscard()
 			default:
-				e.pause(v.retryWait(count, o.Delay()))
+				e.addWait(v.retryWait(count, o.Delay()))
 				e.stats.Retried++
 				count++
 			}
 		}
 	}
-	switch e.fate {
-	case acked:
+	switch e.state {
+	case stateAcked:
 		e.stats.Acked++
-	case dead:
+	case stateDeadLettered:
 		e.stats.DeadLettered++
-	case parked:
+	case stateParked:
 		e.stats.Parked++
-	case discarded:
+	case stateDiscarded:
 		e.stats.Discarded++
 	}
 	return e
 }
 
-// pause adds a wait.
-func (e *ending) pause(w wait) {
+// addWait appends a wait, and counts the deliveries and copies that it causes.
+func (e *expectation) addWait(w wait) {
 	e.waits = append(e.waits, w)
-	switch w.place {
-	case requeued, delayed:
+	switch w.location {
+	case inConsumerThenRequeued, inWorkQueue:
 		e.stats.Delivered++
-	case held:
+	case inHoldQueue:
 		e.stats.Delivered += uint64(w.queues)   //nolint:gosec // few
 		e.stats.Republished += uint64(w.queues) //nolint:gosec // few
 		e.stats.Hopped += uint64(w.hops)        //nolint:gosec // few

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// steps is how far the in-memory clock advances between two checks of a condition, and longest is the limit for one
-	// wait.
-	steps   = 10 * time.Millisecond
-	longest = 10 * time.Minute
+	// clockStep is how far the in-memory clock advances between two checks of a condition, and maxWait is the limit for
+	// one wait.
+	clockStep = 10 * time.Millisecond
+	maxWait   = 10 * time.Minute
 )
 
 // InMemory opens brokers in memory that emulate a version.
@@ -60,10 +60,10 @@ func KafkaInMemory(t *testing.T, spec kafkatopology.Spec) Broker {
 
 func newMemory(t *testing.T, doc topology.Manifest, err error, options ...redelivertest.Option) Broker {
 	t.Helper()
-	return &memoryBroker{redelivertest.New(t, parsed(t, doc, err), options...), t}
+	return &memoryBroker{redelivertest.New(t, parseManifest(t, doc, err), options...), t}
 }
 
-func parsed(t *testing.T, doc topology.Manifest, err error) redeliver.Manifest {
+func parseManifest(t *testing.T, doc topology.Manifest, err error) redeliver.Manifest {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -92,13 +92,13 @@ func (b *memoryBroker) Consume(cfg redeliver.Config, handler redeliver.Handler) 
 func (b *memoryBroker) Until(condition func() (bool, string)) {
 	b.t.Helper()
 	b.Wait()
-	for begun := b.Now(); ; b.Advance(steps) {
+	for start := b.Now(); ; b.Advance(clockStep) {
 		ok, state := condition()
 		if ok {
 			return
 		}
-		if b.Now().Sub(begun) > longest {
-			b.t.Fatalf("after %s: %s", longest, state)
+		if b.Now().Sub(start) > maxWait {
+			b.t.Fatalf("after %s: %s", maxWait, state)
 		}
 	}
 }
@@ -106,5 +106,5 @@ func (b *memoryBroker) Until(condition func() (bool, string)) {
 func (b *memoryBroker) Outdate(old rmqtopology.Spec) {
 	b.t.Helper()
 	doc, err := old.Manifest()
-	b.Broker = b.With(parsed(b.t, doc, err)) // queues that exist stay as they are
+	b.Broker = b.With(parseManifest(b.t, doc, err)) // queues that exist stay as they are
 }

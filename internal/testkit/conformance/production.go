@@ -13,18 +13,21 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// production returns scenes of common production failures, with the default configuration.
-func production() []scene {
+// productionScenes returns the test cases for common production failures, with the default configuration.
+func productionScenes() []scene {
 	return []scene{
-		{name: "failing messages keep nobody back", skip: waitsElsewhere, act: healthyAmongFailing},
-		{name: "an outage spends few retries", topic: slower, act: outage},
-		{name: "a restart gives up no message that was not tried", skip: func(v variant) bool { return v.via == "" }, topic: neverRetried, act: restart},
+		{name: "failing messages keep nobody back", skip: cannotAccumulateRetries, run: healthyAmongFailing},
+		{name: "an outage spends few retries", configure: lengthenDelays, run: outage},
+		{
+			name: "a restart gives up no message that was not tried",
+			skip: func(v variant) bool { return v.deadLetterVia == "" }, configure: disableRetries, run: restart,
+		},
 	}
 }
 
-// waitsElsewhere reports whether retries cannot pile up in the consumer. Either it holds no more waiting messages than
-// it has workers, or its prefetch window cannot grow without reordering them.
-func waitsElsewhere(v variant) bool {
+// cannotAccumulateRetries reports whether retries cannot pile up in the consumer. Either it holds no more waiting
+// messages than it has workers, or its prefetch window cannot grow without reordering them.
+func cannotAccumulateRetries(v variant) bool {
 	spec := v.spec()
 	return spec.Sequenced || v.fifo || spec.Retry.Strategy == topology.BrokerDelayed
 }
@@ -33,13 +36,14 @@ func waitsElsewhere(v variant) bool {
 // holds.
 func healthyAmongFailing(w *world) {
 	const failing, healthy = 150, 30
-	c := w.Consume(redeliver.Config{OnEvent: w.note}, redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-		if strings.Contains(string(m.Body), "bad") {
-			return redeliver.RetryAfter(10*time.Minute, errBoom)
-		}
-		return redeliver.Ack()
-	}))
-	begun := w.Now()
+	c := w.Consume(redeliver.Config{OnEvent: w.recordEvent},
+		redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			if strings.Contains(string(m.Body), "bad") {
+				return redeliver.RetryAfter(10*time.Minute, errBoom)
+			}
+			return redeliver.Ack()
+		}))
+	start := w.Now()
 	for i := range failing {
 		w.publish(story{id: fmt.Sprintf("bad %d", i)})
 		if i%(failing/healthy) == 0 {
@@ -50,15 +54,15 @@ func healthyAmongFailing(w *world) {
 		s := c.Stats()
 		return s.Acked == healthy && s.Retried == failing, fmt.Sprintf("%d are acked and %d wait", s.Acked, s.Retried)
 	})
-	if took := w.Now().Sub(begun); took > 5*time.Minute {
-		w.t.Errorf("healthy messages were handled after %s", took)
+	if elapsed := w.Now().Sub(start); elapsed > 5*time.Minute {
+		w.t.Errorf("healthy messages were handled after %s", elapsed)
 	}
 	if err := c.Close(); err != nil {
 		w.t.Error(err)
 	}
 }
 
-func neverRetried(s *rmqtopology.Spec) { s.Retry.MaxRetries, s.Retry.Delays = 0, nil }
+func disableRetries(s *rmqtopology.Spec) { s.Retry.MaxRetries, s.Retry.Delays = 0, nil }
 
 // restart stops a consumer that holds prefetched messages, for which a redelivery would exceed the retry limit.
 func restart(w *world) {
@@ -66,68 +70,75 @@ func restart(w *world) {
 	for i := range messages {
 		w.publish(story{id: strconv.Itoa(i)})
 	}
-	var begun atomic.Int64
-	all, closing := make(chan struct{}), make(chan struct{})
-	first := w.Consume(redeliver.Config{Workers: 4, OnEvent: w.note}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
-		if begun.Add(1) == 4 {
-			close(all)
-		}
-		<-closing
-		return redeliver.Ack()
-	}))
+	var startedCalls atomic.Int64
+	allWorkersBusy, release := make(chan struct{}), make(chan struct{})
+	first := w.Consume(redeliver.Config{Workers: 4, OnEvent: w.recordEvent},
+		redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+			if startedCalls.Add(1) == 4 {
+				close(allWorkersBusy)
+			}
+			<-release
+			return redeliver.Ack()
+		}))
 	select {
-	case <-all:
-	case <-time.After(waitForEvent):
+	case <-allWorkersBusy:
+	case <-time.After(eventTimeout):
 		w.t.Fatal("the handlers were not called")
 	}
-	time.AfterFunc(100*time.Millisecond, func() { close(closing) })
+	time.AfterFunc(100*time.Millisecond, func() { close(release) })
 	if err := first.Close(); err != nil {
 		w.t.Error(err)
 	}
-	c := w.Consume(redeliver.Config{OnEvent: w.note}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }))
+	c := w.Consume(redeliver.Config{OnEvent: w.recordEvent},
+		redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }))
 	w.Until(func() (bool, string) {
-		n, dead := w.count(redeliver.EventAcked), w.Depth(w.doc.DeadLetter.Name)
+		n, dead := w.countEvents(redeliver.EventAcked), w.Depth(w.manifest.DeadLetter.Name)
 		return n+dead >= messages, fmt.Sprintf("%d are acked and %d dead-lettered", n, dead)
 	})
-	if n := w.count(redeliver.EventAcked); n != messages {
+	if n := w.countEvents(redeliver.EventAcked); n != messages {
 		w.t.Errorf("%d messages are acked, want all %d", n, messages)
 	}
-	w.closed(c)
+	w.closeAndCheckEmpty(c)
 }
 
-// slower makes delays so long that a retry does not come back while others are handled for the first time.
-func slower(s *rmqtopology.Spec) {
-	const times = 20
+// lengthenDelays makes delays so long that a retry does not come back while other messages are handled for the first
+// time.
+func lengthenDelays(s *rmqtopology.Spec) {
+	const factor = 20
 	delays := make([]time.Duration, len(s.Retry.Delays))
 	for i, delay := range s.Retry.Delays {
-		delays[i] = times * delay
+		delays[i] = factor * delay
 	}
-	if s.Retry.Delays = delays; len(s.HoldDelays) > 0 {
+	s.Retry.Delays = delays
+	if len(s.HoldDelays) > 0 {
 		s.HoldDelays = delays
 	}
-	s.Retry.HoldFrom, s.Retry.DelayMin, s.Retry.DelayMax = times*s.Retry.HoldFrom, times*s.Retry.DelayMin, times*s.Retry.DelayMax
+	s.Retry.HoldFrom *= factor
+	s.Retry.DelayMin *= factor
+	s.Retry.DelayMax *= factor
 }
 
 // outage makes the handler's dependency fail for a while. Few messages may be retried meanwhile, and all must be
 // handled afterwards.
 func outage(w *world) {
-	const messages, tried = 200, 220
+	const messages, maxCalls = 200, 220
 	for i := range messages {
 		w.publish(story{id: strconv.Itoa(i)})
 	}
-	var up atomic.Bool
-	c := w.Consume(redeliver.Config{OnEvent: w.note}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
-		if up.Load() {
-			return redeliver.Ack()
-		}
-		return redeliver.Retry(errBoom)
-	}))
-	begun := w.Now()
-	w.Until(func() (bool, string) { return w.Now().Sub(begun) > 3*time.Second, "the outage lasts" })
-	if n := c.Stats().Handled; n > tried {
-		w.t.Errorf("handlers were called %d times in the outage, want %d at most", n, tried)
+	var isDependencyUp atomic.Bool
+	c := w.Consume(redeliver.Config{OnEvent: w.recordEvent},
+		redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+			if isDependencyUp.Load() {
+				return redeliver.Ack()
+			}
+			return redeliver.Retry(errBoom)
+		}))
+	start := w.Now()
+	w.Until(func() (bool, string) { return w.Now().Sub(start) > 3*time.Second, "the outage lasts" })
+	if n := c.Stats().Handled; n > maxCalls {
+		w.t.Errorf("handlers were called %d times in the outage, want %d at most", n, maxCalls)
 	}
-	up.Store(true)
+	isDependencyUp.Store(true)
 	w.Until(func() (bool, string) {
 		s := c.Stats()
 		return s.Acked+s.DeadLettered+s.Discarded == messages, fmt.Sprintf("%d are acked", s.Acked)
@@ -135,5 +146,5 @@ func outage(w *world) {
 	if s := c.Stats(); s.Acked != messages {
 		w.t.Errorf("%d messages are acked, want all %d: %+v", s.Acked, messages, s)
 	}
-	w.closed(c)
+	w.closeAndCheckEmpty(c)
 }

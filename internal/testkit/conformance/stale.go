@@ -15,41 +15,53 @@ type Outdater interface {
 	Outdate(old rmqtopology.Spec)
 }
 
-// stale are scenes in which the topic has changed, and the consumer still has the old manifest.
-func stale() []scene {
+// staleManifestScenes returns the test cases in which the topic has changed, and the consumer still has the old
+// manifest.
+func staleManifestScenes() []scene {
 	const delay = 400 * time.Millisecond
-	only := func(name string) func(variant) bool { return func(v variant) bool { return v.name != name } }
-	quorum := func(s *rmqtopology.Spec) {
+	skipAllBut := func(name string) func(variant) bool { return func(v variant) bool { return v.name != name } }
+	useQuorum := func(s *rmqtopology.Spec) {
 		s.QueueType, s.Retry.Delays = rmqtopology.Quorum, []time.Duration{delay}
 	}
-	delayed := func(s *rmqtopology.Spec) {
+	useBrokerDelay := func(s *rmqtopology.Spec) {
 		s.Convention, s.QueueType = topology.Redeliver, rmqtopology.Quorum
 		s.Retry = topology.RetryPolicy{Strategy: topology.BrokerDelayed, MaxRetries: maxRetries, DelayMin: delay, DelayMax: delay}
 	}
 	return []scene{
-		{name: "the queue no longer delays", skip: only("in_place/quorum"), act: outdated(delayed, delay, "does not delay")},
-		{name: "the queue no longer counts", skip: only("in_place/classic"), act: outdated(quorum, delay, "does not count")},
-		{name: "the queue no longer delays or counts", skip: only("in_place/classic"), act: outdated(delayed, delay, "does not count")},
+		{
+			name: "the queue no longer delays", skip: skipAllBut("in_place/quorum"),
+			run: checkOutdatedManifest(useBrokerDelay, delay, "does not delay"),
+		},
+		{
+			name: "the queue no longer counts", skip: skipAllBut("in_place/classic"),
+			run: checkOutdatedManifest(useQuorum, delay, "does not count"),
+		},
+		{
+			name: "the queue no longer delays or counts", skip: skipAllBut("in_place/classic"),
+			run: checkOutdatedManifest(useBrokerDelay, delay, "does not count"),
+		},
 	}
 }
 
-// outdated checks that a message still gets its attempts and its delays, and that health names the cause.
-func outdated(old func(*rmqtopology.Spec), delay time.Duration, finding string) func(*world) {
+// checkOutdatedManifest returns a test whose consumer has the manifest that configureOld describes. It checks that a
+// message still gets its attempts and its delays, and that health names the cause.
+func checkOutdatedManifest(configureOld func(*rmqtopology.Spec), delay time.Duration, wantReason string) func(*world) {
 	return func(w *world) {
 		spec := w.v.spec()
-		old(&spec)
+		configureOld(&spec)
 		spec.DeadLetterQueue = spec.DeadLetterQueueName()
 		w.Broker.(Outdater).Outdate(spec)
-		s := story{id: "fails", outcomes: says(redeliver.Retry(errBoom)), loose: true}
+		s := story{id: "fails", outcomes: outcomeList(redeliver.Retry(errBoom)), variesBetweenRuns: true}
 		c := w.consume(redeliver.Config{}, s)
 		w.publish(s)
 		w.untilEnded(s)
-		if h := c.Health(); h.Status != redeliver.HealthDegraded || !strings.Contains(strings.Join(h.Reasons, "; "), finding) {
-			w.t.Errorf("health is %+v, want degraded because the queue %s", h, finding)
+		if h := c.Health(); h.Status != redeliver.HealthDegraded ||
+			!strings.Contains(strings.Join(h.Reasons, "; "), wantReason) {
+			w.t.Errorf("health is %+v, want degraded because the queue %s", h, wantReason)
 		}
-		w.find(w.doc.DeadLetter, []string{s.id})
-		w.closed(c)
-		pause := wait{lasts: delay}
-		w.check(s, ending{fate: dead, counts: []int{0, 1, 2, 3}, waits: []wait{pause, pause, pause}})
+		w.awaitMessages(w.manifest.DeadLetter, []string{s.id})
+		w.closeAndCheckEmpty(c)
+		pause := wait{duration: delay}
+		w.check(s, expectation{state: stateDeadLettered, retryCounts: []int{0, 1, 2, 3}, waits: []wait{pause, pause, pause}})
 	}
 }

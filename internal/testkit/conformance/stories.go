@@ -32,23 +32,25 @@ type story struct {
 	headers  map[string]any
 	priority uint8
 	key      string
-	// old gives the message a timestamp older than give_up_after. seen marks a message that has no timestamp, and is
-	// that old by the convention's first-seen header. oversized makes the body too large to reach a handler.
-	old, seen, oversized bool
-	// millis: the publisher's timestamp counts milliseconds.
-	millis bool
-	// firstCount returns the expected retry count of the first call, if the publisher forged a count.
-	firstCount func(v variant) int
-	// hops means that, on a real broker, the number of hold queues that the message passes depends on the load.
-	hops bool
-	// loose means that the dead-lettered or parked message records a remaining time, which differs between runs.
-	loose bool
+	// hasOldTimestamp gives the message a timestamp older than give_up_after. hasOldFirstSeen marks a message that has
+	// no timestamp, and is that old by the convention's first-seen header. isOversized makes the body too large to
+	// reach a handler.
+	hasOldTimestamp, hasOldFirstSeen, isOversized bool
+	// usesMilliseconds means that the publisher's timestamp counts milliseconds.
+	usesMilliseconds bool
+	// firstRetryCount returns the expected retry count of the first call, if the publisher forged a count.
+	firstRetryCount func(v variant) int
+	// hasVariableHops means that, on a real broker, the number of hold queues that the message passes depends on the load.
+	hasVariableHops bool
+	// variesBetweenRuns means that the dead-lettered or parked message records a remaining time, which differs between
+	// runs.
+	variesBetweenRuns bool
 }
 
-func (s story) says(call int) redeliver.Outcome { return s.outcomes[min(call, len(s.outcomes)-1)] }
+func (s story) outcomeOf(call int) redeliver.Outcome { return s.outcomes[min(call, len(s.outcomes)-1)] }
 
-// storyOf returns the id of a message's story. It reads the body, because not every broker keeps message ids.
-func storyOf(m *redeliver.Message) string {
+// storyID returns the id of a message's story. It reads the body, because not every broker keeps message ids.
+func storyID(m *redeliver.Message) string {
 	parts := strings.SplitN(string(m.Body), `"`, 3)
 	return parts[min(1, len(parts)-1)]
 }
@@ -59,70 +61,78 @@ func (s story) message(v variant, now time.Time) redeliver.Message {
 		ID: s.id, Body: []byte(`"` + s.id + `"`), Headers: s.headers, Priority: s.priority, ContentType: "application/json",
 		Type: "order", CorrelationID: "correlation", AppID: "conformance",
 	}
-	if s.old {
+	if s.hasOldTimestamp {
 		m.Timestamp = now.Add(-giveUpAfter - time.Hour)
 	}
-	if s.millis {
+	if s.usesMilliseconds {
 		m.Timestamp = time.Unix(m.Timestamp.UnixMilli(), 0)
 	}
-	if s.oversized {
+	if s.isOversized {
 		m.Body = append(m.Body, strings.Repeat("x", maxSize+1)...)
 	}
 	if s.key != "" {
 		m.Headers = map[string]any{keyHeader: s.key}
 	}
-	if v.fifo || v.can.NativeOrderKey && s.key != "" {
+	if v.fifo || v.capabilities.NativeOrderKey && s.key != "" {
 		m.RoutingKey = cmp.Or(s.key, "group of "+s.id)
 	}
 	return m
 }
 
-func says(outcomes ...redeliver.Outcome) []redeliver.Outcome { return outcomes }
+func outcomeList(outcomes ...redeliver.Outcome) []redeliver.Outcome { return outcomes }
 
-// stories are messages for every outcome.
+// stories returns test messages for every outcome.
 func stories(v variant, doc topology.Manifest) []story {
 	retry, ack := redeliver.Retry(errBoom), redeliver.Ack()
 	tick := v.tick()
 	all := []story{
-		{id: "ack", outcomes: says(ack)},
-		{id: "retried once", outcomes: says(retry, ack)},
-		{id: "retried as often as may be", outcomes: says(retry, retry, retry, ack)},
-		{id: "exhausted", outcomes: says(retry)},
-		{id: "panic", outcomes: says(redeliver.Retry(errPanic), ack)},
-		{id: "no outcome", outcomes: says(redeliver.Outcome{}, ack)},
-		{id: "retry after", outcomes: says(redeliver.RetryAfter(5*tick, errBoom), ack)},
-		{id: "retry soon after", outcomes: says(redeliver.RetryAfter(tick, errBoom), ack)},
-		{id: "reject", outcomes: says(redeliver.Reject(errBoom))},
-		{id: "retried, then rejected", outcomes: says(retry, redeliver.Reject(errBoom))},
-		{id: "permanent", outcomes: says(redeliver.Retry(redeliver.Permanent(errBoom)))},
-		{id: "defer", outcomes: says(redeliver.Defer(), redeliver.Defer(), ack)},
-		{id: "retried, deferred, retried", outcomes: says(retry, redeliver.Defer(), retry, ack)},
-		{id: "defer for", outcomes: says(redeliver.DeferFor(5*tick), ack)},
-		{id: "park", outcomes: says(redeliver.Park(errBoom))},
-		{id: "retried, then parked", outcomes: says(retry, redeliver.Park(errBoom))},
-		{id: "undecodable", outcomes: says(redeliver.Park(&redeliver.DecodeError{Into: "order", Err: errBoom}))},
-		{id: "oversized", oversized: true, outcomes: says(ack)},
+		{id: "ack", outcomes: outcomeList(ack)},
+		{id: "retried once", outcomes: outcomeList(retry, ack)},
+		{id: "retried as often as may be", outcomes: outcomeList(retry, retry, retry, ack)},
+		{id: "exhausted", outcomes: outcomeList(retry)},
+		{id: "panic", outcomes: outcomeList(redeliver.Retry(errPanic), ack)},
+		{id: "no outcome", outcomes: outcomeList(redeliver.Outcome{}, ack)},
+		{id: "retry after", outcomes: outcomeList(redeliver.RetryAfter(5*tick, errBoom), ack)},
+		{id: "retry soon after", outcomes: outcomeList(redeliver.RetryAfter(tick, errBoom), ack)},
+		{id: "reject", outcomes: outcomeList(redeliver.Reject(errBoom))},
+		{id: "retried, then rejected", outcomes: outcomeList(retry, redeliver.Reject(errBoom))},
+		{id: "permanent", outcomes: outcomeList(redeliver.Retry(redeliver.Permanent(errBoom)))},
+		{id: "defer", outcomes: outcomeList(redeliver.Defer(), redeliver.Defer(), ack)},
+		{id: "retried, deferred, retried", outcomes: outcomeList(retry, redeliver.Defer(), retry, ack)},
+		{id: "defer for", outcomes: outcomeList(redeliver.DeferFor(5*tick), ack)},
+		{id: "park", outcomes: outcomeList(redeliver.Park(errBoom))},
+		{id: "retried, then parked", outcomes: outcomeList(retry, redeliver.Park(errBoom))},
+		{id: "undecodable", outcomes: outcomeList(redeliver.Park(&redeliver.DecodeError{Into: "order", Err: errBoom}))},
+		{id: "oversized", isOversized: true, outcomes: outcomeList(ack)},
 	}
-	if v.holds() {
-		all = append(all, story{id: "over the last tier", outcomes: says(redeliver.RetryAfter(15*tick, errBoom), ack), hops: true},
-			story{id: "deferred over the last tier", outcomes: says(redeliver.DeferFor(15*tick), ack), hops: true})
+	if v.hasHoldQueues() {
+		all = append(all, story{
+			id: "over the last tier", outcomes: outcomeList(redeliver.RetryAfter(15*tick, errBoom), ack), hasVariableHops: true,
+		}, story{
+			id: "deferred over the last tier", outcomes: outcomeList(redeliver.DeferFor(15*tick), ack), hasVariableHops: true,
+		})
 	}
-	return append(all, v.own(doc)...)
+	return append(all, v.brokerStories(doc)...)
 }
 
-// aged are messages whose age is in a timestamp or a header.
-func aged(doc topology.Manifest) []story {
+// agedStories returns messages whose age is in a timestamp or a header.
+func agedStories(doc topology.Manifest) []story {
 	retry, ack := redeliver.Retry(errBoom), redeliver.Ack()
-	all := []story{{id: "too old", outcomes: says(retry), old: true}, {id: "too old, in milliseconds", outcomes: says(retry), old: true, millis: true}}
+	all := []story{
+		{id: "too old", outcomes: outcomeList(retry), hasOldTimestamp: true},
+		{id: "too old, in milliseconds", outcomes: outcomeList(retry), hasOldTimestamp: true, usesMilliseconds: true},
+	}
 	if doc.Headers.FirstSeen != "" {
-		long := map[string]any{doc.Headers.FirstSeen: int64(1_600_000_000_000)} // in 2020
-		all = append(all, story{id: "first seen long ago", seen: true, headers: long, outcomes: says(retry, ack)})
+		headers := map[string]any{doc.Headers.FirstSeen: int64(1_600_000_000_000)} // in 2020
+		all = append(all, story{
+			id: "first seen long ago", hasOldFirstSeen: true, headers: headers, outcomes: outcomeList(retry, ack),
+		})
 	}
 	return all
 }
 
-// attributes are Amazon SQS messages with attributes. No attribute overrides the service's receive count.
-func attributes(doc topology.Manifest) []story {
+// attributeStories returns Amazon SQS messages with attributes. No attribute overrides the service's receive count.
+func attributeStories(doc topology.Manifest) []story {
 	all := map[string]any{
 		"text": "ä", "whole": int64(-1), "half": 0.5, "bytes": []byte{0, 255}, "long": redeliver.Attribute{Type: "Number", Text: "12345678901234567890"},
 		"typed": redeliver.Attribute{Type: "String.uuid", Text: "x"}, topology.HeaderDeliveryCount: int64(2),
@@ -131,16 +141,16 @@ func attributes(doc topology.Manifest) []story {
 		all[doc.Headers.RetryCount] = int64(2)
 	}
 	return []story{
-		{id: "attributes", headers: all, outcomes: says(redeliver.Retry(errBoom), redeliver.Ack())},
-		{id: "attributes, rejected", headers: all, outcomes: says(redeliver.Reject(errBoom))},
+		{id: "attributes", headers: all, outcomes: outcomeList(redeliver.Retry(errBoom), redeliver.Ack())},
+		{id: "attributes, rejected", headers: all, outcomes: outcomeList(redeliver.Reject(errBoom))},
 	}
 }
 
-// forgeries are messages whose publisher claims that they were delivered before.
-func forgeries(doc topology.Manifest) []story {
-	claim := func(count, delivered any) map[string]any {
+// forgedCountStories returns messages whose publisher claims that they were delivered before.
+func forgedCountStories(doc topology.Manifest) []story {
+	forgeHeaders := func(count, deliveryCount any) map[string]any {
 		h := map[string]any{
-			topology.HeaderDeliveryCount: delivered, topology.HeaderAcquiredCount: delivered, "kept": "yes",
+			topology.HeaderDeliveryCount: deliveryCount, topology.HeaderAcquiredCount: deliveryCount, "kept": "yes",
 			"nested": map[string]any{"list": []any{int32(1), "two", map[string]any{"deep": "er"}}},
 		}
 		if doc.Headers.RetryCount != "" {
@@ -148,47 +158,66 @@ func forgeries(doc topology.Manifest) []story {
 		}
 		return h
 	}
-	from := int64(doc.Headers.RetryCountFrom)
-	// counted returns the first retry count: the header's value, clamped. The broker's count is trusted only on a
+	countBase := int64(doc.Headers.RetryCountFrom)
+	// wantCount returns the first retry count: the header's value, clamped. The broker's count is trusted only on a
 	// redelivery.
-	counted := func(header int) func(variant) int {
+	wantCount := func(header int) func(variant) int {
 		return func(v variant) int {
-			if v.holds() && doc.Headers.RetryCount != "" {
+			if v.hasHoldQueues() && doc.Headers.RetryCount != "" {
 				return min(header, maxRetries)
 			}
 			return 0
 		}
 	}
-	ack, reject := says(redeliver.Ack()), says(redeliver.Reject(errBoom))
+	ack, reject := outcomeList(redeliver.Ack()), outcomeList(redeliver.Reject(errBoom))
 	return []story{
-		{id: "forged", headers: claim(2+from, int64(1)), firstCount: counted(2), outcomes: ack},
-		{id: "forged, retried", headers: claim(from, int64(maxRetries)), firstCount: counted(0), outcomes: says(redeliver.Retry(errBoom), redeliver.Ack())},
-		{id: "forged, rejected", headers: claim(2+from, int64(1)), firstCount: counted(2), outcomes: reject},
-		{id: "forged, negative", headers: claim(-5+from, int64(-5)), firstCount: counted(0), outcomes: ack},
-		{id: "forged, large", headers: claim(int64(math.MaxInt64), int64(math.MaxInt64)), firstCount: counted(maxRetries), outcomes: ack},
-		{id: "forged, malformed", headers: claim("many", "many"), firstCount: counted(0), outcomes: ack},
+		{id: "forged", headers: forgeHeaders(2+countBase, int64(1)), firstRetryCount: wantCount(2), outcomes: ack},
+		{
+			id: "forged, retried", headers: forgeHeaders(countBase, int64(maxRetries)), firstRetryCount: wantCount(0),
+			outcomes: outcomeList(redeliver.Retry(errBoom), redeliver.Ack()),
+		},
+		{
+			id: "forged, rejected", headers: forgeHeaders(2+countBase, int64(1)), firstRetryCount: wantCount(2),
+			outcomes: reject,
+		},
+		{
+			id: "forged, negative", headers: forgeHeaders(-5+countBase, int64(-5)), firstRetryCount: wantCount(0), outcomes: ack,
+		},
+		{
+			id: "forged, large", headers: forgeHeaders(int64(math.MaxInt64), int64(math.MaxInt64)),
+			firstRetryCount: wantCount(maxRetries), outcomes: ack,
+		},
+		{id: "forged, malformed", headers: forgeHeaders("many", "many"), firstRetryCount: wantCount(0), outcomes: ack},
 	}
 }
 
-// outcomes are scenes in which every outcome happens.
-func outcomes() []scene {
-	everything := func(w *world) { w.tell(redeliver.Config{}, stories(w.v, w.doc)...) }
-	few := func(cfg redeliver.Config) func(w *world) {
+// outcomeScenes returns the test cases in which every outcome happens.
+func outcomeScenes() []scene {
+	runAll := func(w *world) { w.runStories(redeliver.Config{}, stories(w.v, w.manifest)...) }
+	runFew := func(cfg redeliver.Config) func(w *world) {
 		return func(w *world) {
 			retry := redeliver.Retry(errBoom)
-			w.tell(cfg, story{id: "retry", outcomes: says(retry)}, story{id: "reject", outcomes: says(redeliver.Reject(errBoom))},
-				story{id: "park", outcomes: says(redeliver.Park(errBoom))}, story{id: "ack", outcomes: says(redeliver.Ack())})
+			w.runStories(cfg,
+				story{id: "retry", outcomes: outcomeList(retry)},
+				story{id: "reject", outcomes: outcomeList(redeliver.Reject(errBoom))},
+				story{id: "park", outcomes: outcomeList(redeliver.Park(errBoom))},
+				story{id: "ack", outcomes: outcomeList(redeliver.Ack())})
 		}
 	}
 	return []scene{
-		{name: "outcomes", act: everything, topic: func(s *rmqtopology.Spec) {
+		{name: "outcomes", run: runAll, configure: func(s *rmqtopology.Spec) {
 			if s.Convention.HasParkedQueue() {
 				s.ParkedQueue, s.Park = s.ParkedQueueName(), topology.ParkPublish
 			}
 		}},
-		{name: "nothing to park in", act: few(redeliver.Config{})},
-		{name: "no retries", act: few(redeliver.Config{}), topic: func(s *rmqtopology.Spec) { s.Retry.MaxRetries = 0 }},
-		{name: "fewer retries", act: few(redeliver.Config{MaxRetries: 1})},
-		{name: "no dead-letter queue", act: few(redeliver.Config{}), topic: func(s *rmqtopology.Spec) { s.AllowMessageLoss = true }},
+		{name: "nothing to park in", run: runFew(redeliver.Config{})},
+		{
+			name: "no retries", run: runFew(redeliver.Config{}), configure: func(s *rmqtopology.Spec) { s.Retry.MaxRetries = 0 },
+		},
+		{name: "fewer retries", run: runFew(redeliver.Config{MaxRetries: 1})},
+		{
+			name: "no dead-letter queue", run: runFew(redeliver.Config{}),
+			configure: func(s *rmqtopology.Spec) { s.AllowMessageLoss = true },
+		},
 	}
 }

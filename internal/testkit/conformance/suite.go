@@ -54,127 +54,139 @@ type (
 	OpenKafka func(t *testing.T, spec kafkatopology.Spec) Broker
 )
 
-// Run runs the suite on the brokers that open creates. If they are real, twin creates an in-memory broker of the same
-// version, and each scene must give the same results on both. Otherwise twin is nil. since43 says whether the brokers
-// are of version 4.3 or later, which some topics need. On a real broker, the quick tier runs every strategy on a quorum
-// queue, and one other library's convention for each queue type.
-func Run(t *testing.T, since43 bool, open, twin Open) {
+// Run runs the suite on the brokers that open creates. If they are real, openModel creates an in-memory broker of the
+// same version, and each scene must give the same results on both. Otherwise openModel is nil. isAtLeast43 says whether
+// the brokers are of version 4.3 or later, which some topics need. On a real broker, the quick tier runs every strategy
+// on a quorum queue, and one other library's convention for each queue type.
+func Run(t *testing.T, isAtLeast43 bool, open, openModel Open) {
 	all := variants()
-	if twin != nil {
+	if openModel != nil {
 		all = slices.DeleteFunc(all, func(v variant) bool { return v.convention != "" })
 		for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
-			foreign := slices.DeleteFunc(variants(), func(v variant) bool { return v.convention == "" || v.queueType != kind })
-			all = append(all, testtier.Sample(t, 1, foreign)...)
+			otherConventions := slices.DeleteFunc(variants(), func(v variant) bool {
+				return v.convention == "" || v.queueType != kind
+			})
+			all = append(all, testtier.Sample(t, 1, otherConventions)...)
 		}
 	}
 	for _, v := range all {
-		if v.since43 && !since43 {
+		if v.needs43 && !isAtLeast43 {
 			t.Run(v.name, func(t *testing.T) {
 				t.Skip("the provider refuses such a topic before RabbitMQ 4.3: there is nothing that would have to work")
 			})
 			continue
 		}
-		v.own = func(doc topology.Manifest) []story { return append(aged(doc), forgeries(doc)...) }
-		v.run(t, slices.Concat(outcomes(), faults(), production(), causes(), stale(), ordered()), func(t *testing.T, spec rmqtopology.Spec) stage {
+		v.brokerStories = func(manifest topology.Manifest) []story {
+			return append(agedStories(manifest), forgedCountStories(manifest)...)
+		}
+		scenes := slices.Concat(outcomeScenes(), faultScenes(), productionScenes(), causeScenes(), staleManifestScenes(),
+			orderScenes())
+		v.run(t, scenes, func(t *testing.T, spec rmqtopology.Spec) fixture {
 			t.Helper()
-			doc, err := spec.Manifest()
-			return newStage(t, spec, doc, err, open, twin)
+			manifest, err := spec.Manifest()
+			return newFixture(t, spec, manifest, err, open, openModel)
 		})
 	}
 }
 
 // RunSQS is Run for Amazon SQS. It omits the fault scenes: SQS has no connections, and redeliver/sqs tests its faults.
 // The quick tier runs other libraries' conventions only in memory.
-func RunSQS(t *testing.T, open, twin OpenSQS) {
+func RunSQS(t *testing.T, open, openModel OpenSQS) {
 	for _, v := range sqsVariants() {
-		if v.convention != "" && twin != nil && !testtier.IsFull() {
+		if v.convention != "" && openModel != nil && !testtier.IsFull() {
 			continue
 		}
-		v.own, v.newIDs = attributes, true
-		v.run(t, slices.Concat(outcomes(), production(), causes(), ordered()), func(t *testing.T, common rmqtopology.Spec) stage {
+		v.brokerStories, v.assignsIDs = attributeStories, true
+		scenes := slices.Concat(outcomeScenes(), productionScenes(), causeScenes(), orderScenes())
+		v.run(t, scenes, func(t *testing.T, common rmqtopology.Spec) fixture {
 			t.Helper()
 			spec := v.sqsSpec(common)
-			doc, err := spec.Manifest()
-			return newStage(t, spec, doc, err, open, twin)
+			manifest, err := spec.Manifest()
+			return newFixture(t, spec, manifest, err, open, openModel)
 		})
 	}
 }
 
 // RunNATS is Run for NATS JetStream. The quick tier runs only the default topic on a real server.
-func RunNATS(t *testing.T, open, twin OpenNATS) {
+func RunNATS(t *testing.T, open, openModel OpenNATS) {
 	all := streamVariants()
-	if twin != nil && !testtier.IsFull() {
+	if openModel != nil && !testtier.IsFull() {
 		all = all[:1]
 	}
 	for _, v := range all {
-		v.own = textHeaders
-		v.run(t, slices.Concat(outcomes(), production(), causes(), streams()), func(t *testing.T, common rmqtopology.Spec) stage {
+		v.brokerStories = textHeaderStories
+		scenes := slices.Concat(outcomeScenes(), productionScenes(), causeScenes(), streamScenes())
+		v.run(t, scenes, func(t *testing.T, common rmqtopology.Spec) fixture {
 			t.Helper()
 			spec := v.natsSpec(common)
-			doc, err := spec.Manifest()
-			return newStage(t, spec, doc, err, open, twin)
+			manifest, err := spec.Manifest()
+			return newFixture(t, spec, manifest, err, open, openModel)
 		})
 	}
 }
 
 // RunRedis is Run for Redis Streams. The quick tier runs only the default topic on a real server.
-func RunRedis(t *testing.T, open, twin OpenRedis) {
+func RunRedis(t *testing.T, open, openModel OpenRedis) {
 	all := streamVariants()
-	if twin != nil && !testtier.IsFull() {
+	if openModel != nil && !testtier.IsFull() {
 		all = all[:1]
 	}
 	for _, v := range all {
-		v.own, v.freeHandBack = textHeaders, true
-		v.run(t, slices.Concat(outcomes(), production(), causes(), streams(), missingStreams()), func(t *testing.T, common rmqtopology.Spec) stage {
+		v.brokerStories, v.hasFreeRequeue = textHeaderStories, true
+		scenes := slices.Concat(outcomeScenes(), productionScenes(), causeScenes(), streamScenes(), missingStreamScenes())
+		v.run(t, scenes, func(t *testing.T, common rmqtopology.Spec) fixture {
 			t.Helper()
 			spec := v.redisSpec(common)
-			doc, err := spec.Manifest()
-			return newStage(t, spec, doc, err, open, twin)
+			manifest, err := spec.Manifest()
+			return newFixture(t, spec, manifest, err, open, openModel)
 		})
 	}
 }
 
 // RunKafka is Run for Apache Kafka. The quick tier runs only the default convention on a real cluster.
-func RunKafka(t *testing.T, open, twin OpenKafka) {
+func RunKafka(t *testing.T, open, openModel OpenKafka) {
 	for _, v := range kafkaVariants() {
-		if v.convention != "" && twin != nil && !testtier.IsFull() {
+		if v.convention != "" && openModel != nil && !testtier.IsFull() {
 			continue
 		}
-		twin := twin
+		openModel := openModel
 		if v.convention == topology.Spring { // the model has no binary headers
-			twin = nil
+			openModel = nil
 		}
-		v.own = recordHeaders
-		scenes := slices.Concat(outcomes(), production(), causes(), ordered(), journals(), missingStreams())
-		v.run(t, scenes, func(t *testing.T, common rmqtopology.Spec) stage {
+		v.brokerStories = recordHeaderStories
+		scenes := slices.Concat(outcomeScenes(), productionScenes(), causeScenes(), orderScenes(), storedProgressScenes(),
+			missingStreamScenes())
+		v.run(t, scenes, func(t *testing.T, common rmqtopology.Spec) fixture {
 			t.Helper()
 			spec := v.kafkaSpec(common)
-			doc, err := spec.Manifest()
-			return newStage(t, spec, doc, err, open, twin)
+			manifest, err := spec.Manifest()
+			return newFixture(t, spec, manifest, err, open, openModel)
 		})
 	}
 }
 
-// stage is a scene's fixture: a manifest, and functions that open brokers with its queues.
-type stage struct {
-	doc        topology.Manifest
-	open, twin func() Broker
+// fixture holds a scene's manifest, and functions that open the broker under test and its in-memory model.
+type fixture struct {
+	manifest        topology.Manifest
+	open, openModel func() Broker
 }
 
-func newStage[S any](t *testing.T, spec S, doc topology.Manifest, err error, open, twin func(*testing.T, S) Broker) stage {
+func newFixture[S any](
+	t *testing.T, spec S, manifest topology.Manifest, err error, open, openModel func(*testing.T, S) Broker,
+) fixture {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := stage{doc: doc, open: func() Broker { return open(t, spec) }}
-	if twin != nil {
-		s.twin = func() Broker { return twin(t, spec) }
+	s := fixture{manifest: manifest, open: func() Broker { return open(t, spec) }}
+	if openModel != nil {
+		s.openModel = func() Broker { return openModel(t, spec) }
 	}
 	return s
 }
 
-// run runs each scene as a subtest, on the stage that set returns for its topic.
-func (v variant) run(t *testing.T, scenes []scene, set func(t *testing.T, spec rmqtopology.Spec) stage) {
+// run runs each scene as a subtest, on the fixture that setUp returns for its topic.
+func (v variant) run(t *testing.T, scenes []scene, setUp func(t *testing.T, spec rmqtopology.Spec) fixture) {
 	t.Run(v.name, func(t *testing.T) {
 		t.Parallel()
 		for _, c := range scenes {
@@ -183,10 +195,10 @@ func (v variant) run(t *testing.T, scenes []scene, set func(t *testing.T, spec r
 			}
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()
-				s := set(t, c.spec(v))
-				seen := c.play(t, v, s.doc, s.open())
-				if s.twin != nil && !t.Failed() {
-					seen.compare(t, c.play(t, v, s.doc, s.twin()))
+				s := setUp(t, c.spec(v))
+				observations := c.runOn(t, v, s.manifest, s.open())
+				if s.openModel != nil && !t.Failed() {
+					observations.compare(t, c.runOn(t, v, s.manifest, s.openModel()))
 				}
 			})
 		}
@@ -198,17 +210,17 @@ type scene struct {
 	name string
 	// skip excludes the variants to which the scene does not apply.
 	skip func(v variant) bool
-	// topic changes the topic.
-	topic func(s *rmqtopology.Spec)
-	// act runs the scene and checks the result.
-	act func(w *world)
+	// configure changes the topic.
+	configure func(s *rmqtopology.Spec)
+	// run runs the scene and checks the result.
+	run func(w *world)
 }
 
 // spec is the scene's topic.
 func (c scene) spec(v variant) rmqtopology.Spec {
 	spec := v.spec()
-	if c.topic != nil {
-		c.topic(&spec)
+	if c.configure != nil {
+		c.configure(&spec)
 	}
 	if !spec.AllowMessageLoss {
 		spec.DeadLetterQueue = spec.DeadLetterQueueName()
@@ -216,9 +228,9 @@ func (c scene) spec(v variant) rmqtopology.Spec {
 	return spec
 }
 
-func (c scene) play(t *testing.T, v variant, doc topology.Manifest, b Broker) *seen {
+func (c scene) runOn(t *testing.T, v variant, manifest topology.Manifest, b Broker) *observations {
 	t.Helper()
-	w := newWorld(t, v, doc, b)
-	c.act(w)
-	return &w.seen
+	w := newWorld(t, v, manifest, b)
+	c.run(w)
+	return &w.history
 }

@@ -21,25 +21,26 @@ type variant struct {
 	strategy   topology.Strategy
 	// unit scales the delays. It is larger for a convention that supports only whole seconds.
 	unit    time.Duration
-	since43 bool
-	// via is how a permanently failed message reaches the dead-letter queue on Amazon SQS. fifo selects FIFO queues.
-	via  sqstopology.DeadLetterVia
-	fifo bool
-	// existing: the topic is bound to a stream that is managed elsewhere.
-	existing bool
-	// freeHandBack: a deferral or a shutdown spends no delivery.
-	freeHandBack bool
-	// own returns the stories that are specific to this broker. newIDs means that the broker assigns its own message
-	// ids.
-	own    func(doc topology.Manifest) []story
-	newIDs bool
+	needs43 bool
+	// deadLetterVia is how a permanently failed message reaches the dead-letter queue on Amazon SQS. fifo selects FIFO
+	// queues.
+	deadLetterVia sqstopology.DeadLetterVia
+	fifo          bool
+	// usesExistingStream means that the topic is bound to a stream that is managed elsewhere.
+	usesExistingStream bool
+	// hasFreeRequeue means that a deferral or a shutdown does not raise the delivery count.
+	hasFreeRequeue bool
+	// brokerStories returns the stories that are specific to this broker. assignsIDs means that the broker assigns its
+	// own message ids.
+	brokerStories func(doc topology.Manifest) []story
+	assignsIDs    bool
 
-	// can holds the broker's capabilities for the scene's topic, and sequenced means that the topic is sequenced.
-	can       topology.Capabilities
-	sequenced bool
+	// capabilities holds the broker's capabilities for the scene's topic, and sequenced means that the topic is sequenced.
+	capabilities topology.Capabilities
+	sequenced    bool
 }
 
-const milliseconds = 25 * time.Millisecond
+const defaultTick = 25 * time.Millisecond
 
 func variants() []variant {
 	return []variant{
@@ -47,7 +48,7 @@ func variants() []variant {
 		{name: "in_place/classic", strategy: topology.InPlace, queueType: rmqtopology.Classic, convention: topology.RabbitKit},
 		{name: "in_place/queuey", strategy: topology.InPlace, queueType: rmqtopology.Classic, convention: topology.Queuey},
 		{name: "in_place/acemq", strategy: topology.InPlace, queueType: rmqtopology.Quorum, convention: topology.AceMQ},
-		{name: "broker_delayed/quorum", strategy: topology.BrokerDelayed, queueType: rmqtopology.Quorum, since43: true},
+		{name: "broker_delayed/quorum", strategy: topology.BrokerDelayed, queueType: rmqtopology.Quorum, needs43: true},
 		{name: "republish/quorum", strategy: topology.Republish, queueType: rmqtopology.Quorum},
 		{name: "republish/classic", strategy: topology.Republish, queueType: rmqtopology.Classic, convention: topology.RabbitKit},
 		{name: "republish/shove", strategy: topology.Republish, queueType: rmqtopology.Classic, convention: topology.Shove, unit: 500 * time.Millisecond},
@@ -60,28 +61,28 @@ func variants() []variant {
 func sqsVariants() []variant {
 	const second = 500 * time.Millisecond // makes the delays whole seconds, as SQS requires
 	return []variant{
-		{name: "standard/redrive", via: sqstopology.ViaRedrive, unit: second},
-		{name: "standard/send", via: sqstopology.ViaSend, unit: second},
-		{name: "standard/shove", via: sqstopology.ViaRedrive, unit: second, convention: topology.Shove},
-		{name: "fifo/redrive", via: sqstopology.ViaRedrive, unit: second, fifo: true},
-		{name: "fifo/send", via: sqstopology.ViaSend, unit: second, fifo: true},
+		{name: "standard/redrive", deadLetterVia: sqstopology.ViaRedrive, unit: second},
+		{name: "standard/send", deadLetterVia: sqstopology.ViaSend, unit: second},
+		{name: "standard/shove", deadLetterVia: sqstopology.ViaRedrive, unit: second, convention: topology.Shove},
+		{name: "fifo/redrive", deadLetterVia: sqstopology.ViaRedrive, unit: second, fifo: true},
+		{name: "fifo/send", deadLetterVia: sqstopology.ViaSend, unit: second, fifo: true},
 	}
 }
 
 func streamVariants() []variant {
 	return []variant{
-		{name: "own stream", unit: 2 * milliseconds},
-		{name: "existing stream", unit: 2 * milliseconds, existing: true},
+		{name: "own stream", unit: 2 * defaultTick},
+		{name: "existing stream", unit: 2 * defaultTick, usesExistingStream: true},
 		{name: "shove", unit: 500 * time.Millisecond, convention: topology.Shove},
 	}
 }
 
 func kafkaVariants() []variant {
 	return []variant{
-		{name: "in_place", strategy: topology.InPlace, unit: 2 * milliseconds},
-		{name: "republish", strategy: topology.Republish, unit: 2 * milliseconds},
+		{name: "in_place", strategy: topology.InPlace, unit: 2 * defaultTick},
+		{name: "republish", strategy: topology.Republish, unit: 2 * defaultTick},
 		{name: "in_place/shove", strategy: topology.InPlace, unit: 500 * time.Millisecond, convention: topology.Shove},
-		{name: "republish/spring", strategy: topology.Republish, unit: 2 * milliseconds, convention: topology.Spring},
+		{name: "republish/spring", strategy: topology.Republish, unit: 2 * defaultTick, convention: topology.Spring},
 	}
 }
 
@@ -92,7 +93,7 @@ const (
 
 func (v variant) tick() time.Duration {
 	if v.unit == 0 {
-		return milliseconds
+		return defaultTick
 	}
 	return v.unit
 }
@@ -119,7 +120,7 @@ func (v variant) spec() rmqtopology.Spec {
 		s.Retry.HoldFrom = v.holdFrom()
 	}
 	s.Retry.Delays = v.delays()
-	if v.holds() {
+	if v.hasHoldQueues() {
 		s.HoldDelays = v.delays()
 	}
 	return s
@@ -136,7 +137,7 @@ func (v variant) sqsSpec(common rmqtopology.Spec) sqstopology.Spec {
 	}
 	s.Retry.LastDelayRepeats = false
 	if !s.AllowMessageLoss {
-		s.DeadLetterQueue, s.DeadLetterVia = s.DeadLetterQueueName(), v.via
+		s.DeadLetterQueue, s.DeadLetterVia = s.DeadLetterQueueName(), v.deadLetterVia
 	}
 	if common.ParkedQueue != "" {
 		s.ParkedQueue = s.ParkedQueueName()
@@ -151,7 +152,7 @@ func (v variant) natsSpec(common rmqtopology.Spec) natstopology.Spec {
 		DeadLetterQueue: common.DeadLetterQueue, ParkedQueue: common.ParkedQueue, AllowMessageLoss: common.AllowMessageLoss, Retry: common.Retry,
 	}
 	s.Retry.LastDelayRepeats = false
-	if v.existing {
+	if v.usesExistingStream {
 		s.ExistingStream, s.Subjects = "events", []string{"events.orders"}
 	}
 	return s
@@ -164,15 +165,16 @@ func (v variant) redisSpec(common rmqtopology.Spec) redistopology.Spec {
 		Lease:    5 * time.Minute, AllowMessageLoss: common.AllowMessageLoss, Retry: common.Retry, // no lease ends in a scene
 	}
 	s.Retry.LastDelayRepeats = false
-	if v.existing {
+	if v.usesExistingStream {
 		s.ExistingStream = "events"
 	}
-	tagged := redistopology.Identity{Names: topology.Names{Topic: s.Topic}, ExistingStream: s.ExistingStream} // a cluster refuses shove's keys
+	// A cluster refuses shove's keys.
+	hashTagged := redistopology.Identity{Names: topology.Names{Topic: s.Topic}, ExistingStream: s.ExistingStream}
 	if common.DeadLetterQueue != "" {
-		s.DeadLetterQueue = tagged.FailureKey(topology.RoleDeadLetter)
+		s.DeadLetterQueue = hashTagged.FailureKey(topology.RoleDeadLetter)
 	}
 	if common.ParkedQueue != "" {
-		s.ParkedQueue = tagged.FailureKey(topology.RoleParked)
+		s.ParkedQueue = hashTagged.FailureKey(topology.RoleParked)
 	}
 	return s
 }
@@ -184,7 +186,8 @@ func (v variant) kafkaSpec(common rmqtopology.Spec) kafkatopology.Spec {
 		Identity: kafkatopology.Identity{Names: names}, TopicOptions: kafkatopology.TopicOptions{Partitions: 2},
 		Sequenced: common.Sequenced, AllowMessageLoss: common.AllowMessageLoss, Retry: common.Retry,
 	}
-	if s.Retry.LastDelayRepeats = false; len(s.Retry.Delays) == 0 {
+	s.Retry.LastDelayRepeats = false
+	if len(s.Retry.Delays) == 0 {
 		s.Retry.Strategy = topology.InPlace
 	}
 	if !s.AllowMessageLoss {
@@ -196,95 +199,97 @@ func (v variant) kafkaSpec(common rmqtopology.Spec) kafkatopology.Spec {
 	return s
 }
 
-// holds says that the topic has hold queues.
-func (v variant) holds() bool {
+// hasHoldQueues reports whether the topic has hold queues.
+func (v variant) hasHoldQueues() bool {
 	return v.strategy == topology.Republish || v.strategy == topology.Hybrid
 }
 
-// counts reports whether the broker counts the retries.
-func (v variant) counts() bool {
-	return v.can.Counts != topology.CountsNothing && v.strategy != topology.Republish && !v.sequenced
+// brokerCountsRetries reports whether the broker counts the retries.
+func (v variant) brokerCountsRetries() bool {
+	return v.capabilities.Counts != topology.CountsNothing && v.strategy != topology.Republish && !v.sequenced
 }
 
-// place is where a wait happens.
-type place uint8
+// waitLocation is where a wait happens.
+type waitLocation uint8
 
 const (
-	// again: in the consumer, and then the message is handed to a handler of the same process.
-	again place = iota
-	// requeued: in the consumer, and then the message is requeued and redelivered.
-	requeued
-	// delayed: in the work queue.
-	delayed
-	// held: in a hold queue.
-	held
+	// inConsumer means that the message waits in the consumer, and then goes to a handler of the same process.
+	inConsumer waitLocation = iota
+	// inConsumerThenRequeued means that the message waits in the consumer, and is then requeued and redelivered.
+	inConsumerThenRequeued
+	// inWorkQueue means that the broker delays the message in the work queue.
+	inWorkQueue
+	// inHoldQueue means that the message waits in a hold queue.
+	inHoldQueue
 )
 
 // wait is a wait between two calls of a handler.
 type wait struct {
-	place place
-	lasts time.Duration
+	location waitLocation
+	duration time.Duration
 	// queues is how many hold queues the message passes, and hops is how often it returns to the work queue before it
 	// is due.
 	queues, hops int
 }
 
-// retryWait is the wait after the retry of a message that was retried count
-// times; asked is the delay that was asked for, or 0.
-func (v variant) retryWait(count int, asked time.Duration) wait {
-	in := requeued
-	if !v.counts() {
-		in = again
+// retryWait returns the wait before the next retry of a message that was retried count times. requestedDelay is the
+// delay that the handler asked for, or 0.
+func (v variant) retryWait(count int, requestedDelay time.Duration) wait {
+	location := inConsumerThenRequeued
+	if !v.brokerCountsRetries() {
+		location = inConsumer
 	}
 	if v.strategy == topology.BrokerDelayed {
-		return wait{place: delayed, lasts: max(asked, min(v.delayMin()*time.Duration(count+1), v.delayMax()))}
+		return wait{
+			location: inWorkQueue, duration: max(requestedDelay, min(v.delayMin()*time.Duration(count+1), v.delayMax())),
+		}
 	}
-	return v.wait(in, v.delays()[min(count, 1)], asked)
+	return v.wait(location, v.delays()[min(count, 1)], requestedDelay)
 }
 
 // deferWait is the wait after a deferral.
-func (v variant) deferWait(count int, asked time.Duration) wait {
-	if v.can.DeferCounts() || v.can.Defers == topology.DefersByHandBack {
-		return v.wait(requeued, v.delays()[0], asked)
+func (v variant) deferWait(count int, requestedDelay time.Duration) wait {
+	if v.capabilities.DeferCounts() || v.capabilities.Defers == topology.DefersByHandBack {
+		return v.wait(inConsumerThenRequeued, v.delays()[0], requestedDelay)
 	}
 	if v.strategy == topology.BrokerDelayed {
-		if asked > 0 {
-			return wait{place: again, lasts: asked}
+		if requestedDelay > 0 {
+			return wait{location: inConsumer, duration: requestedDelay}
 		}
-		return wait{place: delayed, lasts: min(v.delayMin()*time.Duration(max(1, count)), v.delayMax())}
+		return wait{location: inWorkQueue, duration: min(v.delayMin()*time.Duration(max(1, count)), v.delayMax())}
 	}
-	return v.wait(again, v.delays()[0], asked)
+	return v.wait(inConsumer, v.delays()[0], requestedDelay)
 }
 
-func (v variant) wait(in place, tier, asked time.Duration) wait {
-	lasts := tier
-	if asked > 0 {
-		lasts = asked
+func (v variant) wait(location waitLocation, tierDelay, requestedDelay time.Duration) wait {
+	duration := tierDelay
+	if requestedDelay > 0 {
+		duration = requestedDelay
 	}
-	if in == requeued {
-		lasts = topology.RoundUp(lasts, v.can.DelayStep)
+	if location == inConsumerThenRequeued {
+		duration = topology.RoundUp(duration, v.capabilities.DelayStep)
 	}
-	if !v.holds() || v.strategy == topology.Hybrid && lasts < v.holdFrom() {
-		return wait{place: in, lasts: lasts}
+	if !v.hasHoldQueues() || v.strategy == topology.Hybrid && duration < v.holdFrom() {
+		return wait{location: location, duration: duration}
 	}
-	w := wait{place: held}
+	w := wait{location: inHoldQueue}
 	for {
-		w.lasts += v.hop(lasts - w.lasts)
+		w.duration += v.nextHoldDelay(duration - w.duration)
 		w.queues++
-		remaining := lasts - w.lasts
+		remaining := duration - w.duration
 		if remaining <= 0 {
 			return w
 		}
 		w.hops++
 		if v.strategy == topology.Hybrid && remaining < v.holdFrom() {
-			w.lasts = lasts // the message waits out the rest in the consumer
+			w.duration = duration // the message waits out the rest in the consumer
 			return w
 		}
 	}
 }
 
-// hop returns the delay of the hold queue that is used for the remaining wait.
-func (v variant) hop(remaining time.Duration) time.Duration {
+// nextHoldDelay returns the delay of the hold queue that is used for the remaining wait.
+func (v variant) nextHoldDelay(remaining time.Duration) time.Duration {
 	delays := v.delays()
 	for _, delay := range delays {
 		if delay >= remaining {

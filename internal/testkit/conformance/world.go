@@ -16,50 +16,54 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// waitForEvent bounds the wait for an event that needs no time to pass.
-const waitForEvent = 30 * time.Second
+// eventTimeout bounds the wait for an event that needs no time to pass.
+const eventTimeout = 30 * time.Second
 
-// world is one topic on one broker, with the calls and events observed during a scene.
+// world is one topic on one broker, with the calls and events observed during a test case. Each test message is
+// described by a story: its id and the outcomes that the handler returns for it.
 type world struct {
 	Broker
-	t   *testing.T
-	v   variant
-	doc topology.Manifest
+	t        *testing.T
+	v        variant
+	manifest topology.Manifest
 
-	mu    sync.Mutex
-	seen  seen
-	ended map[string]fate // by message id, once an event has reported the fate
-	// events are the consumer's events so far. told is closed and replaced on each event.
-	events []redeliver.Event
-	told   chan struct{}
+	mu          sync.Mutex
+	history     observations
+	finalStates map[string]finalState // by message id, once an event has reported the state
+	// events are the consumer's events so far. eventSignal is closed and replaced on each event.
+	events      []redeliver.Event
+	eventSignal chan struct{}
 }
 
-// seen records what happened to each message, by id.
-type seen struct {
-	doc    topology.Manifest
-	newIDs bool
+// observations records what happened to each message, by id.
+type observations struct {
+	manifest   topology.Manifest
+	assignsIDs bool
 	// calls are the handler's calls.
 	calls map[string][]call
 	// order lists the message id of every call, in call order.
 	order []string
-	// setAside are the messages that were found in dead-letter and parked queues.
-	setAside map[string]redeliver.Message
-	// loose marks the messages that differ between runs.
-	loose map[string]bool
+	// failedMessages are the messages that were found in dead-letter and parked queues.
+	failedMessages map[string]redeliver.Message
+	// variesBetweenRuns marks the messages that differ between runs.
+	variesBetweenRuns map[string]bool
 }
 
-// call is a message as a handler got it, and when.
+// call holds the time and the message of one handler call.
 type call struct {
 	at  time.Time
 	msg redeliver.Message
 }
 
-func newWorld(t *testing.T, v variant, doc topology.Manifest, b Broker) *world {
+func newWorld(t *testing.T, v variant, manifest topology.Manifest, b Broker) *world {
 	t.Helper()
-	v.can, v.sequenced = brokers.All.Capabilities(doc, topology.RoleWork), doc.Sequence != nil
+	v.capabilities, v.sequenced = brokers.All.Capabilities(manifest, topology.RoleWork), manifest.Sequence != nil
 	return &world{
-		Broker: b, t: t, v: v, doc: doc, ended: make(map[string]fate), told: make(chan struct{}),
-		seen: seen{doc: doc, newIDs: v.newIDs, calls: make(map[string][]call), setAside: make(map[string]redeliver.Message), loose: make(map[string]bool)},
+		Broker: b, t: t, v: v, manifest: manifest, finalStates: make(map[string]finalState), eventSignal: make(chan struct{}),
+		history: observations{
+			manifest: manifest, assignsIDs: v.assignsIDs, calls: make(map[string][]call),
+			failedMessages: make(map[string]redeliver.Message), variesBetweenRuns: make(map[string]bool),
+		},
 	}
 }
 
@@ -68,13 +72,13 @@ func (w *world) consume(cfg redeliver.Config, all ...story) Consumer {
 	byID := make(map[string]story)
 	for _, s := range all {
 		byID[s.id] = s
-		w.seen.loose[s.id] = s.loose || s.hops
+		w.history.variesBetweenRuns[s.id] = s.variesBetweenRuns || s.hasVariableHops
 	}
 	cfg.MaxMessageSize = maxSize
-	cfg.OnEvent = w.note
+	cfg.OnEvent = w.recordEvent
 	return w.Consume(cfg, redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-		o := byID[storyOf(m)].says(w.called(m))
-		if o.Err() == errPanic { //nolint:errorlint // the very one
+		o := byID[storyID(m)].outcomeOf(w.recordCall(m))
+		if o.Err() == errPanic { //nolint:errorlint // only the unwrapped sentinel counts
 			panic(errPanic)
 		}
 		return o
@@ -87,36 +91,36 @@ func (w *world) publish(s story) {
 	w.Publish(s.message(w.v, w.Now()))
 }
 
-// called records a handler call, and returns the number of earlier calls for the message.
-func (w *world) called(m *redeliver.Message) int {
-	at, id := w.Now(), storyOf(m)
+// recordCall records a handler call, and returns the number of earlier calls for the message.
+func (w *world) recordCall(m *redeliver.Message) int {
+	at, id := w.Now(), storyID(m)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.seen.calls[id] = append(w.seen.calls[id], call{at, *m})
-	w.seen.order = append(w.seen.order, id)
-	return len(w.seen.calls[id]) - 1
+	w.history.calls[id] = append(w.history.calls[id], call{at, *m})
+	w.history.order = append(w.history.order, id)
+	return len(w.history.calls[id]) - 1
 }
 
-func (w *world) note(e redeliver.Event) {
+func (w *world) recordEvent(e redeliver.Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.events = append(w.events, e)
 	switch e.Kind {
 	case redeliver.EventAcked:
-		w.ended[storyOf(e.Message)] = acked
+		w.finalStates[storyID(e.Message)] = stateAcked
 	case redeliver.EventDeadLettered:
-		w.ended[storyOf(e.Message)] = dead
+		w.finalStates[storyID(e.Message)] = stateDeadLettered
 	case redeliver.EventParked:
-		w.ended[storyOf(e.Message)] = parked
+		w.finalStates[storyID(e.Message)] = stateParked
 	case redeliver.EventDiscarded:
-		w.ended[storyOf(e.Message)] = discarded
+		w.finalStates[storyID(e.Message)] = stateDiscarded
 	}
-	close(w.told)
-	w.told = make(chan struct{})
+	close(w.eventSignal)
+	w.eventSignal = make(chan struct{})
 }
 
-// count counts the events of a kind.
-func (w *world) count(kind redeliver.EventKind) int {
+// countEvents counts the events of a kind.
+func (w *world) countEvents(kind redeliver.EventKind) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n := 0
@@ -128,29 +132,29 @@ func (w *world) count(kind redeliver.EventKind) int {
 	return n
 }
 
-// await waits for an event that comes without time passing.
-func (w *world) await(kind redeliver.EventKind) {
+// awaitEvent waits for an event that comes without time passing.
+func (w *world) awaitEvent(kind redeliver.EventKind) {
 	w.t.Helper()
-	timeout := time.After(waitForEvent)
+	timeout := time.After(eventTimeout)
 	for {
 		w.mu.Lock()
-		told := w.told
+		eventSignal := w.eventSignal
 		w.mu.Unlock()
-		if w.count(kind) > 0 {
+		if w.countEvents(kind) > 0 {
 			return
 		}
 		select {
-		case <-told:
+		case <-eventSignal:
 		case <-timeout:
 			w.t.Fatalf("the event %q did not come", kind)
 		}
 	}
 }
 
-// until lets time pass until an event has happened.
-func (w *world) until(kind redeliver.EventKind) {
+// untilEvent lets time pass until an event has happened.
+func (w *world) untilEvent(kind redeliver.EventKind) {
 	w.t.Helper()
-	w.Until(func() (bool, string) { return w.count(kind) > 0, fmt.Sprintf("no event %q", kind) })
+	w.Until(func() (bool, string) { return w.countEvents(kind) > 0, fmt.Sprintf("no event %q", kind) })
 }
 
 // untilEnded lets time pass until all stories have ended.
@@ -159,49 +163,49 @@ func (w *world) untilEnded(all ...story) {
 	w.Until(func() (bool, string) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		var open []string
+		var pendingIDs []string
 		for _, s := range all {
-			if w.ended[s.id] == "" {
-				open = append(open, s.id)
+			if w.finalStates[s.id] == "" {
+				pendingIDs = append(pendingIDs, s.id)
 			}
 		}
-		return len(open) == 0, fmt.Sprintf("not ended: %q", open)
+		return len(pendingIDs) == 0, fmt.Sprintf("not ended: %q", pendingIDs)
 	})
 }
 
-// tell publishes and consumes the stories' messages, and checks that each ends as expected.
-func (w *world) tell(cfg redeliver.Config, all ...story) {
+// runStories publishes and consumes the stories' messages, and checks that each ends as expected.
+func (w *world) runStories(cfg redeliver.Config, all ...story) {
 	w.t.Helper()
 	c := w.consume(cfg, all...)
-	want := make(map[string]ending)
+	want := make(map[string]expectation)
 	var sum redeliver.Stats
 	for _, s := range all {
 		w.publish(s)
-		want[s.id] = expect(w.v, w.doc, cfg, s)
+		want[s.id] = expect(w.v, w.manifest, cfg, s)
 		sum = sum.Add(want[s.id].stats)
 	}
 	w.untilEnded(all...)
-	w.collect(want)
-	w.closed(c)
+	w.collectFailed(want)
+	w.closeAndCheckEmpty(c)
 	for _, s := range all {
 		w.check(s, want[s.id])
 	}
 	w.checkStats(c.Stats(), sum)
 }
 
-// collect finds the dead-lettered and parked messages in their expected queues.
-func (w *world) collect(want map[string]ending) {
+// collectFailed finds the dead-lettered and parked messages in their expected queues.
+func (w *world) collectFailed(want map[string]expectation) {
 	w.t.Helper()
-	ids := map[fate][]string{}
+	ids := map[finalState][]string{}
 	for id, e := range want {
-		ids[e.fate] = append(ids[e.fate], id)
+		ids[e.state] = append(ids[e.state], id)
 	}
-	w.find(w.doc.DeadLetter, ids[dead])
-	w.find(w.doc.Parked, ids[parked])
+	w.awaitMessages(w.manifest.DeadLetter, ids[stateDeadLettered])
+	w.awaitMessages(w.manifest.Parked, ids[stateParked])
 }
 
-// find waits until exactly these messages are in a queue.
-func (w *world) find(target *topology.ManifestTarget, ids []string) {
+// awaitMessages waits until exactly these messages are in a queue.
+func (w *world) awaitMessages(target *topology.ManifestTarget, ids []string) {
 	w.t.Helper()
 	if target == nil {
 		return
@@ -210,45 +214,45 @@ func (w *world) find(target *topology.ManifestTarget, ids []string) {
 	var found []redeliver.Message
 	w.Until(func() (bool, string) {
 		found = w.Messages(target.Name)
-		var have []string
+		var gotIDs []string
 		for i := range found {
-			have = append(have, storyOf(&found[i]))
+			gotIDs = append(gotIDs, storyID(&found[i]))
 		}
-		slices.Sort(have)
-		return slices.Equal(have, ids), fmt.Sprintf("queue %q has %q, want %q", target.Name, have, ids)
+		slices.Sort(gotIDs)
+		return slices.Equal(gotIDs, ids), fmt.Sprintf("queue %q has %q, want %q", target.Name, gotIDs, ids)
 	})
 	for i := range found {
-		w.seen.setAside[storyOf(&found[i])] = found[i]
+		w.history.failedMessages[storyID(&found[i])] = found[i]
 	}
 }
 
-// closed shuts the consumer down. Nothing may be left in the work queue.
-func (w *world) closed(c Consumer) {
+// closeAndCheckEmpty shuts the consumer down. Nothing may be left in the work queue.
+func (w *world) closeAndCheckEmpty(c Consumer) {
 	w.t.Helper()
 	if err := c.Close(); err != nil {
 		w.t.Errorf("the consumer did not stop cleanly: %v", err)
 	}
-	if n := w.Depth(w.doc.WorkQueue.Name); n > 0 {
+	if n := w.Depth(w.manifest.WorkQueue.Name); n > 0 {
 		w.t.Errorf("%d messages are left in the work queue", n)
 	}
 }
 
-// check compares what a handler saw of a story with its ending.
-func (w *world) check(s story, want ending) {
+// check compares a story's handler calls and final state with the expected result.
+func (w *world) check(s story, want expectation) {
 	w.t.Helper()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	calls := w.seen.calls[s.id]
+	calls := w.history.calls[s.id]
 	var counts []int
 	for _, c := range calls {
 		counts = append(counts, c.msg.RetryCount)
 	}
-	if !slices.Equal(counts, want.counts) {
-		w.t.Errorf("%q was handled with the retry counts %v, want %v", s.id, counts, want.counts)
+	if !slices.Equal(counts, want.retryCounts) {
+		w.t.Errorf("%q was handled with the retry counts %v, want %v", s.id, counts, want.retryCounts)
 		return
 	}
-	if w.ended[s.id] != want.fate {
-		w.t.Errorf("%q was %s, want %s", s.id, w.ended[s.id], want.fate)
+	if w.finalStates[s.id] != want.state {
+		w.t.Errorf("%q was %s, want %s", s.id, w.finalStates[s.id], want.state)
 	}
 	for i, c := range calls {
 		if first := calls[0].msg; c.msg.OriginalExchange != first.Exchange || c.msg.OriginalRoutingKey != first.RoutingKey {
@@ -257,12 +261,12 @@ func (w *world) check(s story, want ending) {
 	}
 	for i, pause := range want.waits {
 		waited := calls[i+1].at.Sub(calls[i].at)
-		asked := s.says(i).Delay()
+		requestedDelay := s.outcomeOf(i).Delay()
 		switch {
-		case w.Exact() && waited != pause.lasts:
-			w.t.Errorf("%q waited %s after call %d, want %s", s.id, waited, i, pause.lasts)
-		case waited < max(asked, pause.lasts) && !s.hops, waited < asked:
-			w.t.Errorf("%q waited only %s after call %d, want %s", s.id, waited, i, pause.lasts)
+		case w.Exact() && waited != pause.duration:
+			w.t.Errorf("%q waited %s after call %d, want %s", s.id, waited, i, pause.duration)
+		case waited < max(requestedDelay, pause.duration) && !s.hasVariableHops, waited < requestedDelay:
+			w.t.Errorf("%q waited only %s after call %d, want %s", s.id, waited, i, pause.duration)
 		}
 	}
 }
@@ -283,10 +287,10 @@ func (w *world) checkStats(got, want redeliver.Stats) {
 }
 
 // compare reports the differences from the same scene on the in-memory broker.
-func (s *seen) compare(t *testing.T, memory *seen) {
+func (s *observations) compare(t *testing.T, memory *observations) {
 	t.Helper()
 	for _, id := range slices.Sorted(maps.Keys(s.calls)) {
-		if s.loose[id] {
+		if s.variesBetweenRuns[id] {
 			continue
 		}
 		if len(s.calls[id]) != len(memory.calls[id]) {
@@ -294,36 +298,36 @@ func (s *seen) compare(t *testing.T, memory *seen) {
 			continue
 		}
 		for i := range s.calls[id] {
-			s.same(t, fmt.Sprintf("%q, call %d", id, i), s.calls[id][i].msg, memory.calls[id][i].msg)
+			s.checkEqual(t, fmt.Sprintf("%q, call %d", id, i), s.calls[id][i].msg, memory.calls[id][i].msg)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.setAside)) {
-		if s.loose[id] {
+	for _, id := range slices.Sorted(maps.Keys(s.failedMessages)) {
+		if s.variesBetweenRuns[id] {
 			continue
 		}
-		s.same(t, fmt.Sprintf("%q, set aside", id), s.setAside[id], memory.setAside[id])
+		s.checkEqual(t, fmt.Sprintf("%q, set aside", id), s.failedMessages[id], memory.failedMessages[id])
 	}
 }
 
-func (s *seen) same(t *testing.T, what string, got, memory redeliver.Message) {
+func (s *observations) checkEqual(t *testing.T, label string, got, memory redeliver.Message) {
 	t.Helper()
-	a, b := s.comparable(got), s.comparable(memory)
+	a, b := s.normalize(got), s.normalize(memory)
 	if a.Headers[topology.HeaderDeliveryCount] == int64(0) { // basic.get on 3.10 always reports 0
 		delete(a.Headers, topology.HeaderDeliveryCount)
 		delete(b.Headers, topology.HeaderDeliveryCount)
 	}
 	if fmt.Sprintf("%#v", a) != fmt.Sprintf("%#v", b) { // %#v also compares types
-		t.Errorf("%s:\n  here      %s\n  in memory %s", what, describe(a), describe(b))
+		t.Errorf("%s:\n  here      %s\n  in memory %s", label, describe(a), describe(b))
 	}
 }
 
-// comparable returns a message without the fields that differ between runs.
-func (s *seen) comparable(m redeliver.Message) redeliver.Message {
+// normalize returns a message without the fields that differ between runs.
+func (s *observations) normalize(m redeliver.Message) redeliver.Message {
 	m.Timestamp, m.FirstSeen = time.Time{}, time.Time{}
-	if s.newIDs {
+	if s.assignsIDs {
 		m.ID = ""
 	}
-	h := s.doc.Headers
+	h := s.manifest.Headers
 	headers := maps.Clone(m.Headers)
 	for _, name := range []string{h.FirstSeen, h.FirstFailedAt, h.LastFailedAt, topology.HeaderFailedAt, topology.HeaderNotBefore} {
 		delete(headers, name)
@@ -332,14 +336,14 @@ func (s *seen) comparable(m redeliver.Message) redeliver.Message {
 		delete(headers, name)
 	}
 	deaths, _ := headers[topology.HeaderDeath].([]any)
-	timeless := make([]any, len(deaths))
+	deathsWithoutTime := make([]any, len(deaths))
 	for i, death := range deaths {
 		table := maps.Clone(death.(map[string]any))
 		delete(table, "time")
-		timeless[i] = table
+		deathsWithoutTime[i] = table
 	}
-	if len(timeless) > 0 {
-		headers[topology.HeaderDeath] = timeless
+	if len(deathsWithoutTime) > 0 {
+		headers[topology.HeaderDeath] = deathsWithoutTime
 	}
 	m.Headers = headers
 	if headers == nil {
