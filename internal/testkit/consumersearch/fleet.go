@@ -29,9 +29,11 @@ type Editor interface {
 	RemoveHoldQueues()
 }
 
-// Counts says what a broker counts as a delivery although no handler has failed. It is the table of exceptions.
+// Counts describes the events that a broker counts as a delivery although no handler has failed. The checks allow for
+// these exceptions to the promises.
 type Counts struct {
-	// Losses is what a kill or a lost connection can cost a message, and Shutdowns what a shutdown can.
+	// Losses is the number of deliveries that a kill or a lost connection can cost a message. Shutdowns is the same for
+	// a shutdown.
 	Losses, Shutdowns int
 	// Deferrals is true if a deferral spends a retry.
 	Deferrals bool
@@ -48,12 +50,12 @@ type Instance interface {
 	Run(ctx context.Context) error
 	Health() redeliver.Health
 	Stats() redeliver.Stats
-	// Disconnect cuts its connections, and Kill also refuses new ones.
+	// Disconnect cuts the consumer's connections. Kill also refuses new connections.
 	Disconnect()
 	Kill()
 }
 
-// Holder is an [Instance] whose broker tells what it has delivered to it.
+// Holder is an [Instance] whose broker reports the instance's unacked messages.
 type Holder interface {
 	Unacked() (messages, bytes int)
 }
@@ -65,52 +67,54 @@ type run struct {
 	start  time.Time
 	// slack is added to time limits on a real clock.
 	slack time.Duration
-	// stopped ends with the run.
-	stopped context.Context //nolint:containedctx // it is the run's lifetime
-	fleet   sync.WaitGroup
+	// ctx is cancelled when the run ends.
+	ctx        context.Context //nolint:containedctx // it is the run's lifetime
+	goroutines sync.WaitGroup
 
-	mu        sync.Mutex
-	processes []*process
-	entries   []*entry
-	byID      map[string]*entry
-	calls     []call
-	early     []early
-	dead      map[string]bool
-	outageEnd time.Duration
-	// faults are the times at which sessions ended.
-	faults []time.Duration
+	mu            sync.Mutex
+	processes     []*process
+	entries       []*entry
+	byID          map[string]*entry
+	calls         []call
+	earlyCalls    []earlyCall
+	deadLetterIDs map[string]bool
+	outageEnd     time.Duration
+	// sessionEnds are the times at which sessions ended.
+	sessionEnds []time.Duration
 	faultCounts
-	// failing is when every message of some process was last seen to fail.
-	failing time.Duration
-	// edited is true once the hold queues are gone.
-	edited bool
-	// stopping counts the shutdowns in progress. They can still meet a new message.
-	stopping   int
-	violations map[string]string
+	// lastAllFailing is when every message of some process was last seen to fail.
+	lastAllFailing time.Duration
+	// areHoldQueuesRemoved is true once the hold queues are gone.
+	areHoldQueuesRemoved bool
+	// activeShutdowns counts the shutdowns in progress. A stopping consumer can still receive a new message.
+	activeShutdowns int
+	violations      map[string]string
 }
 
-// faultCounts counts the ends of sessions. losses and shutdowns are the injected ones, crashes those of messages, and
-// timeouts all that a consumer has noticed.
+// faultCounts counts the ends of sessions. losses and shutdowns count injected faults, crashes counts the processes
+// that a message killed, and timeouts counts every disconnection that a consumer has noticed.
 type faultCounts struct{ losses, shutdowns, crashes, timeouts int }
 
-// process is one life of an instance. The run's lock guards its counters.
+// process is one run of a consumer instance, from its start to its exit. The run's lock guards its counters.
 type process struct {
 	run      *run
 	instance Instance
 	stop     context.CancelFunc
-	// dead is closed when it is killed or has shut down.
-	dead   chan struct{}
-	killed bool
+	// exited is closed when the process is killed or has shut down.
+	exited    chan struct{}
+	hasExited bool
 
-	running int
-	// freeSince is since when it has had a free worker. draining is true during its shutdown.
-	freeSince time.Duration
-	draining  bool
-	// failures counts the failures since the last success, from failingSince to failed. moved is the last start or end.
-	failures                    int
-	failingSince, failed, moved time.Duration
-	// disconnected is its last lost connection. The outcome of a call that spans it is discarded.
-	disconnected time.Duration
+	runningCalls int
+	// freeSince is the time since which the process has had a free worker. isDraining is true during its shutdown.
+	freeSince  time.Duration
+	isDraining bool
+	// failures counts the failures since the last success, from failingSince to lastFailure. lastActivity is when a
+	// handler call last started or ended.
+	failures                                int
+	failingSince, lastFailure, lastActivity time.Duration
+	// lastDisconnect is when the process last lost its connection. The outcome of a call that spans this time is
+	// discarded.
+	lastDisconnect time.Duration
 }
 
 func (r *run) now() time.Duration { return time.Since(r.start) }
@@ -118,11 +122,11 @@ func (r *run) now() time.Duration { return time.Since(r.start) }
 // supervise keeps an instance running.
 func (r *run) supervise(index int) {
 	if index > 0 {
-		sleep(r.stopped, r.ScaleAt)
+		sleep(r.ctx, r.ScaleAt)
 	}
-	for r.stopped.Err() == nil {
-		ctx, stop := context.WithCancel(r.stopped)
-		p := &process{run: r, stop: stop, dead: make(chan struct{})}
+	for r.ctx.Err() == nil {
+		ctx, stop := context.WithCancel(r.ctx)
+		p := &process{run: r, stop: stop, exited: make(chan struct{})}
 		cfg := redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: r.onEvent}
 		if r.Topic.Sequenced && r.Version != "" {
 			cfg.Sequence = &redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}
@@ -136,7 +140,7 @@ func (r *run) supervise(index int) {
 			p.exit()
 		}
 		stop()
-		sleep(r.stopped, 200*ms)
+		sleep(r.ctx, 200*ms)
 	}
 }
 
@@ -146,7 +150,7 @@ func (r *run) onEvent(e redeliver.Event) {
 	defer r.mu.Unlock()
 	switch {
 	case e.Kind == redeliver.EventDisconnected:
-		r.faults, r.timeouts = append(r.faults, r.now()), r.timeouts+1
+		r.sessionEnds, r.timeouts = append(r.sessionEnds, r.now()), r.timeouts+1
 	case e.Kind == redeliver.EventHandedBack && !errors.Is(e.Err, redeliver.ErrDraining) &&
 		!errors.Is(e.Err, redeliver.ErrLeaseLost) && r.now() >= topology.InPlaceBound(topology.DefaultConsumerTimeout):
 		r.byID[fmt.Sprint(e.Message.Headers[idHeader])].timeouts++
@@ -164,27 +168,27 @@ func (p *process) kill() {
 
 func (p *process) exit() {
 	p.run.mu.Lock()
-	first := !p.killed
-	p.killed = true
-	p.run.faults = append(p.run.faults, p.run.now())
+	isFirstExit := !p.hasExited
+	p.hasExited = true
+	p.run.sessionEnds = append(p.run.sessionEnds, p.run.now())
 	p.run.mu.Unlock()
-	if first {
+	if isFirstExit {
 		p.instance.Kill()
-		close(p.dead)
+		close(p.exited)
 	}
 }
 
-// live returns an instance's process, after waiting for its restart. It returns nil at the end of the run.
-func (r *run) live(index int) *process {
+// awaitProcess returns an instance's process, after waiting for its restart. It returns nil at the end of the run.
+func (r *run) awaitProcess(index int) *process {
 	for {
 		r.mu.Lock()
 		p := r.processes[index]
-		alive := p != nil && !p.killed
+		alive := p != nil && !p.hasExited
 		r.mu.Unlock()
 		if alive {
 			return p
 		}
-		if !sleep(r.stopped, 100*ms) {
+		if !sleep(r.ctx, 100*ms) {
 			return nil
 		}
 	}
@@ -195,7 +199,7 @@ func (r *run) inject(f Fault) {
 	if f.Kind == Edit {
 		if editor, ok := r.broker.(Editor); ok && (r.Topic.Strategy == "republish" || r.Topic.Strategy == "hybrid") {
 			r.mu.Lock()
-			r.edited = true
+			r.areHoldQueuesRemoved = true
 			r.mu.Unlock()
 			editor.RemoveHoldQueues()
 		}
@@ -211,18 +215,19 @@ func (r *run) inject(f Fault) {
 		if f.Kind != Deploy && index != f.Instance {
 			continue
 		}
-		p := r.live(index)
+		p := r.awaitProcess(index)
 		if p == nil {
 			return
 		}
 		r.mu.Lock()
-		if r.faults = append(r.faults, r.now()); f.Kind == Deploy {
+		r.sessionEnds = append(r.sessionEnds, r.now())
+		if f.Kind == Deploy {
 			r.shutdowns++
-			r.stopping++
-			p.draining = true
+			r.activeShutdowns++
+			p.isDraining = true
 		} else {
 			r.losses++
-			p.failures, p.disconnected = 0, r.now()
+			p.failures, p.lastDisconnect = 0, r.now()
 		}
 		r.mu.Unlock()
 		switch f.Kind {
@@ -233,33 +238,33 @@ func (r *run) inject(f Fault) {
 			p.stop()
 		default:
 			p.stop()
-			<-p.dead
+			<-p.exited
 			r.mu.Lock()
-			r.stopping--
+			r.activeShutdowns--
 			r.mu.Unlock()
-			r.live(index)
+			r.awaitProcess(index)
 		}
 	}
 }
 
-// mostCrashes ends a scenario whose crashes do not.
-const mostCrashes = 300
+// maxCrashes is the number of crashes after which a scenario is stopped as an endless crash loop.
+const maxCrashes = 300
 
 // play runs the scenario until every message has ended, or for the time limit.
 func (r *run) play(limit time.Duration) error {
 	var stop context.CancelFunc
-	r.stopped, stop = context.WithCancel(context.Background())
+	r.ctx, stop = context.WithCancel(context.Background())
 	defer func() {
 		stop()
-		r.fleet.Wait()
+		r.goroutines.Wait()
 	}()
 	r.start, r.processes = time.Now(), make([]*process, r.Instances)
 	for index := range r.Instances {
-		r.fleet.Go(func() { r.supervise(index) })
+		r.goroutines.Go(func() { r.supervise(index) })
 	}
 	for _, f := range r.Faults {
-		r.fleet.Go(func() {
-			if sleep(r.stopped, f.At) {
+		r.goroutines.Go(func() {
+			if sleep(r.ctx, f.At) {
 				r.inject(f)
 			}
 		})
@@ -273,9 +278,9 @@ func (r *run) play(limit time.Duration) error {
 		}
 		r.sample()
 		r.mu.Lock()
-		crashLoop := r.crashes > mostCrashes
+		crashLoop := r.crashes > maxCrashes
 		r.mu.Unlock()
-		if ended, err := r.ended(); err != nil || ended && len(bursts) == 0 || r.now() > limit || crashLoop {
+		if ended, err := r.haveAllEnded(); err != nil || ended && len(bursts) == 0 || r.now() > limit || crashLoop {
 			return err
 		}
 		pause := max(250*ms, r.now()/50)
@@ -286,8 +291,8 @@ func (r *run) play(limit time.Duration) error {
 	}
 }
 
-// ended reports whether every message is acked or dead-lettered.
-func (r *run) ended() (bool, error) {
+// haveAllEnded reports whether every message is acked or dead-lettered.
+func (r *run) haveAllEnded() (bool, error) {
 	failed, err := r.broker.Failed()
 	if err != nil {
 		return false, fmt.Errorf("reading the dead letters: %w", err)
@@ -295,11 +300,11 @@ func (r *run) ended() (bool, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range failed {
-		if id := fmt.Sprint(m.Headers[idHeader]); !r.dead[id] {
-			r.dead[id], r.byID[id].after = true, r.faultCounts
+		if id := fmt.Sprint(m.Headers[idHeader]); !r.deadLetterIDs[id] {
+			r.deadLetterIDs[id], r.byID[id].faultsAtDeadLetter = true, r.faultCounts
 		}
 	}
-	return !slices.ContainsFunc(r.entries, func(e *entry) bool { return !e.acked && !r.dead[e.id] }), nil
+	return !slices.ContainsFunc(r.entries, func(e *entry) bool { return !e.isAcked && !r.deadLetterIDs[e.id] }), nil
 }
 
 func sleep(ctx context.Context, d time.Duration) bool {

@@ -10,56 +10,62 @@ import (
 )
 
 const (
-	// mostBytes is the documented bound of the bodies that a consumer has, with bodies of 256 KiB.
-	mostBytes = 115 << 20
-	// healthyGrace is how much longer than one try of the messages before it a healthy message may wait.
+	// maxBodyBytes is the documented limit on the total size of the bodies that a consumer holds, with bodies of 256 KiB.
+	maxBodyBytes = 115 << 20
+	// healthyGrace is how long a healthy message may wait beyond the time needed to handle each earlier message once.
 	healthyGrace = 15 * time.Second
-	// slowHandler is a handler time at which a consumer should prefetch nothing.
-	slowHandler = 15 * time.Second
+	// slowHandlerTime is a handler time at which a consumer should prefetch nothing.
+	slowHandlerTime = 15 * time.Second
 )
 
-// violate records the first example of a kind of violation. r.mu is held.
-func (r *run) violate(promise, kind, format string, args ...any) {
+// recordViolation records the first example of a kind of violation. promise is the label of the broken promise in
+// reports, such as C3. r.mu is held.
+func (r *run) recordViolation(promise, kind, format string, args ...any) {
 	if key := promise + ": " + kind; r.violations[key] == "" {
 		r.violations[key] = fmt.Sprintf("at %s: ", r.now()) + fmt.Sprintf(format, args...)
 	}
 }
 
-// early is a call that came before its message's wait was over.
-type early struct {
+// earlyCall is a call that came before its message's wait was over.
+type earlyCall struct {
 	entry
 	at time.Duration
 }
 
-// noteWait notes an early call at its start. r.mu is held.
-func (r *run) noteWait(e *entry, now time.Duration) {
-	moved := e.timeouts > 0 && r.Instances > 1 // only the process that requeued it knows the rest of its wait
-	if now-e.ended < e.wait-r.slack/100 && !moved {
-		r.early = append(r.early, early{*e, now})
+// recordIfEarly records a starting call if its message's wait is not over. r.mu is held.
+func (r *run) recordIfEarly(e *entry, now time.Duration) {
+	// Only the process that requeued the message knows the rest of its wait.
+	mayHaveChangedProcess := e.timeouts > 0 && r.Instances > 1
+	if now-e.lastCallEnd < e.minWait-r.slack/100 && !mayHaveChangedProcess {
+		r.earlyCalls = append(r.earlyCalls, earlyCall{*e, now})
 	}
 }
 
-// judgeEarly checks C3. The end of a session may keep an outcome from the broker, and ends a wait inside the consumer.
-func (r *run) judgeEarly(e early) {
+// judgeEarly checks that no retry comes early (C3). The end of a session may keep an outcome from the broker, and ends
+// a wait inside the consumer.
+func (r *run) judgeEarly(e earlyCall) {
 	margin := time.Second + e.Takes + r.slack/2
-	from, to := e.ended-redeliver.DefaultDrainTimeout-margin, e.at+redeliver.DefaultDrainTimeout+margin
-	inBroker := r.Version == "" && e.Kind != Defers || r.Topic.Strategy == "republish"
-	if inBroker && !r.edited && !r.Topic.Sequenced {
-		from, to = e.ended-margin, e.ended+margin
+	from, to := e.lastCallEnd-redeliver.DefaultDrainTimeout-margin, e.at+redeliver.DefaultDrainTimeout+margin
+	waitsInBroker := r.Version == "" && e.Kind != Defers || r.Topic.Strategy == "republish"
+	if waitsInBroker && !r.areHoldQueuesRemoved && !r.Topic.Sequenced {
+		from, to = e.lastCallEnd-margin, e.lastCallEnd+margin
 	}
-	excuses := func(at time.Duration) bool {
-		// A fault during a call can let its copy through and not its ack. That leaves two messages, each with its own schedule.
-		doubles := (r.Version != "" || r.Topic.Strategy != "") && r.Topic.Strategy != "in_place" &&
-			slices.ContainsFunc(e.ends, func(end time.Duration) bool { return at >= end-e.Takes-r.slack/10 && at <= end+r.slack/10 })
-		return from <= at && at <= to || doubles
+	isExcuse := func(at time.Duration) bool {
+		// A fault during a call can lose the ack after the message's copy was published. That leaves two messages, each
+		// with its own schedule.
+		mayDuplicate := (r.Version != "" || r.Topic.Strategy != "") && r.Topic.Strategy != "in_place" &&
+			slices.ContainsFunc(e.callEnds, func(end time.Duration) bool {
+				return at >= end-e.Takes-r.slack/10 && at <= end+r.slack/10
+			})
+		return from <= at && at <= to || mayDuplicate
 	}
-	if !slices.ContainsFunc(r.faults, excuses) {
-		r.violate("C3", "a retry was early", "%s waited %s of %s; its calls ended at %v, and sessions at %v",
-			e.id, e.at-e.ended, e.wait, e.ends, r.faults)
+	if !slices.ContainsFunc(r.sessionEnds, isExcuse) {
+		r.recordViolation("C3", "a retry was early", "%s waited %s of %s; its calls ended at %v, and sessions at %v",
+			e.id, e.at-e.lastCallEnd, e.minWait, e.callEnds, r.sessionEnds)
 	}
 }
 
-// sample checks C5 to C7 for each instance.
+// sample checks each instance's resource limits (C5), health (C6) and idle workers (C7).
 func (r *run) sample() {
 	for index := range r.Instances {
 		r.mu.Lock()
@@ -74,7 +80,7 @@ func (r *run) sample() {
 			messages, bytes = holder.Unacked()
 		}
 		r.mu.Lock()
-		if !p.killed {
+		if !p.hasExited {
 			r.judgeHealth(p, health)
 			r.judgeBounds(messages-stats.Held, bytes)
 			r.judgeIdle(p)
@@ -85,91 +91,99 @@ func (r *run) sample() {
 
 func (r *run) judgeHealth(p *process, health redeliver.Health) {
 	now := r.now()
-	failing := p.failures >= 100 || p.failures >= 10 && p.failed-p.failingSince > 30*time.Second
+	isFailing := p.failures >= 100 || p.failures >= 10 && p.lastFailure-p.failingSince > 30*time.Second
 	switch {
 	case health.Status != redeliver.HealthOK:
-	case failing && now-p.failed < time.Minute && now > p.failed+r.slack/100:
-		r.violate("C6", "health is ok while nothing succeeds", "%d failures since %s", p.failures, p.failingSince)
-	case p.running > 0 && now-p.moved > 15*time.Minute && (p.running == redeliver.DefaultWorkers || r.hasBacklog()):
-		r.violate("C6", "health is ok while the backlog does not move", "since %s", p.moved)
+	case isFailing && now-p.lastFailure < time.Minute && now > p.lastFailure+r.slack/100:
+		r.recordViolation("C6", "health is ok while nothing succeeds", "%d failures since %s", p.failures, p.failingSince)
+	case p.runningCalls > 0 && now-p.lastActivity > 15*time.Minute &&
+		(p.runningCalls == redeliver.DefaultWorkers || r.hasBacklog()):
+		r.recordViolation("C6", "health is ok while the backlog does not move", "since %s", p.lastActivity)
 	}
 }
 
 // hasBacklog reports whether a message has waited long for its first call, with only one instance to take it.
 func (r *run) hasBacklog() bool {
 	return r.Instances == 1 && slices.ContainsFunc(r.entries, func(e *entry) bool {
-		return e.calls == 0 && !r.dead[e.id] && r.now()-e.published > 15*time.Minute
+		return e.calls == 0 && !r.deadLetterIDs[e.id] && r.now()-e.publishedAt > 15*time.Minute
 	})
 }
 
-// judgeBounds checks the bodies that an instance has, and its messages that do not wait for a retry.
+// judgeBounds checks the total size of an instance's bodies, and the number of its messages that do not wait for a
+// retry.
 func (r *run) judgeBounds(active, bytes int) {
-	if bytes > mostBytes && !r.hasFixedWindow() {
-		r.violate("C5", "a consumer has more than its bound of bodies", "%d MiB", bytes>>20)
+	if bytes > maxBodyBytes && !r.hasFixedWindow() {
+		r.recordViolation("C5", "a consumer has more than its bound of bodies", "%d MiB", bytes>>20)
 	}
-	slow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Kind != Healthy || b.Takes < slowHandler })
-	if slow && r.outageEnd == 0 && !r.Topic.Sequenced && active > 2*redeliver.DefaultWorkers {
-		r.violate("C2", "a consumer prefetches for slow handlers", "it has %d messages", active)
+	areAllSlow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool {
+		return b.Kind != Healthy || b.Takes < slowHandlerTime
+	})
+	if areAllSlow && r.outageEnd == 0 && !r.Topic.Sequenced && active > 2*redeliver.DefaultWorkers {
+		r.recordViolation("C2", "a consumer prefetches for slow handlers", "it has %d messages", active)
 	}
 }
 
-// judge checks C1 to C4 at the end.
+// judge checks at the end of a run that no message was lost (C1), dead-lettered too soon (C2), retried early (C3) or
+// held up (C4).
 func (r *run) judge() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, e := range r.entries {
 		switch {
-		case r.dead[e.id]:
+		case r.deadLetterIDs[e.id]:
 			r.judgeDeadLetter(e)
-		case !e.acked:
-			r.violate("C1", "a message is lost or stuck", "%s after %d calls", e.id, e.calls)
+		case !e.isAcked:
+			r.recordViolation("C1", "a message is lost or stuck", "%s after %d calls", e.id, e.calls)
 		}
 	}
-	for _, e := range r.early {
+	for _, e := range r.earlyCalls {
 		r.judgeEarly(e)
 	}
 	r.judgeFlow()
 }
 
-// judgeDeadLetter checks that a message failed for its own faults, as far as the broker allows.
+// judgeDeadLetter checks that a message was dead-lettered only for its own failures, as far as the broker allows.
 func (r *run) judgeDeadLetter(e *entry) {
-	if e.rejected || e.fatal {
+	if e.isRejected || e.crashesOrHangs {
 		return
 	}
 	if r.mustSurviveOutage() {
-		r.violate("C2", "a short outage dead-lettered a message", "%s after %d calls", e.id, e.calls)
+		r.recordViolation("C2", "a short outage dead-lettered a message", "%s after %d calls", e.id, e.calls)
 	}
 	counts := r.broker.Counts()
-	// A shutdown that cannot finish a handler is a loss. The consumer timeout of a neighbour is one too.
+	// A shutdown that cannot finish a handler counts as a lost connection. So does the consumer timeout of a neighbour,
+	// which is another message in the same consumer.
 	if counts.LateLosses {
-		e.before.losses = 0
+		e.faultsAtPublish.losses = 0
 	}
-	losses, shutdowns := e.after.losses-e.before.losses, e.after.shutdowns-e.before.shutdowns
-	spent := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptible(counts))
+	losses := e.faultsAtDeadLetter.losses - e.faultsAtPublish.losses
+	shutdowns := e.faultsAtDeadLetter.shutdowns - e.faultsAtPublish.shutdowns
+	faultCost := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptionCost(counts))
 	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Takes >= 2*time.Second || b.Delay >= 15*time.Minute }) {
-		spent += e.timeouts * counts.Shutdowns // there was no time to try it before the consumer timeout
+		faultCost += e.timeouts * counts.Shutdowns // there was no time to try it before the consumer timeout
 	}
-	neighbours := (e.after.crashes - e.before.crashes) * counts.Losses
-	if r.has(Hangs, Deaf) {
-		neighbours += (e.after.timeouts - e.before.timeouts) * counts.Losses
+	neighbourCost := (e.faultsAtDeadLetter.crashes - e.faultsAtPublish.crashes) * counts.Losses
+	if r.hasKind(Hangs, Deaf) {
+		neighbourCost += (e.faultsAtDeadLetter.timeouts - e.faultsAtPublish.timeouts) * counts.Losses
 	}
 	switch limit := r.maxRetries(); {
-	case e.failures+spent+neighbours <= limit:
-		r.violate("C2", "a message was dead-lettered after too few failures", "%s after %d", e.id, e.failures)
+	case e.failures+faultCost+neighbourCost <= limit:
+		r.recordViolation("C2", "a message was dead-lettered after too few failures", "%s after %d", e.id, e.failures)
 	case e.failures > 0:
-	case counts.NoHeadroom && (r.has(Bad, Flaky, Asks) || r.outageEnd > 0) && spent+neighbours > limit:
-	case counts.NoHeadroom && spent+min(neighbours, 3) > limit: // too few are left to take turns twice
-	case spent < limit+topology.DeliveryHeadroom-isolatedAfter:
-		r.violate("C2", "a message that never failed was dead-lettered", "%s after %d calls", e.id, e.calls)
+	case counts.NoHeadroom && (r.hasKind(Bad, Flaky, Asks) || r.outageEnd > 0) && faultCost+neighbourCost > limit:
+	case counts.NoHeadroom && faultCost+min(neighbourCost, 3) > limit: // too few deliveries remain to isolate it twice
+	case faultCost < limit+topology.DeliveryHeadroom-deliveriesBeforeIsolation:
+		r.recordViolation("C2", "a message that never failed was dead-lettered", "%s after %d calls", e.id, e.calls)
 	}
 }
 
-// isolatedAfter is how many deliveries a message can lose to one that crashes the process, before it is isolated.
-const isolatedAfter = 6
+// deliveriesBeforeIsolation is how many deliveries a message can lose to another message that crashes the process,
+// before it is isolated.
+const deliveriesBeforeIsolation = 6
 
-// interruptible returns what a shutdown costs if it has to interrupt or abandon handlers.
-func (r *run) interruptible(counts Counts) int {
-	if r.has(Deaf) {
+// interruptionCost returns how many deliveries a shutdown costs a message if it has to interrupt or abandon handlers.
+func (r *run) interruptionCost(counts Counts) int {
+	if r.hasKind(Deaf) {
 		return counts.Losses
 	}
 	return 0
@@ -177,43 +191,46 @@ func (r *run) interruptible(counts Counts) int {
 
 // judgeFlow checks how long healthy messages waited for their first call, if nothing else held them up.
 func (r *run) judgeFlow() {
-	if r.has(Crashes, Hangs, Deaf) || r.maxRetries() == 0 {
+	if r.hasKind(Crashes, Hangs, Deaf) || r.maxRetries() == 0 {
 		return
 	}
-	var longest, work time.Duration
+	var longestCall, workTime time.Duration
 	waitingBytes := 0
 	for _, b := range r.Bursts {
-		if longest = max(longest, b.Takes); b.Kind != Invalid && (b.Kind != Healthy || r.outageEnd > 0) {
+		longestCall = max(longestCall, b.Takes)
+		if b.Kind != Invalid && (b.Kind != Healthy || r.outageEnd > 0) {
 			waitingBytes += b.N * b.Size
 		}
 	}
 	for i, e := range r.entries {
-		work += e.Takes
+		workTime += e.Takes
 		lastOfBurst := i+1 == len(r.entries) || r.entries[i+1].Burst != e.Burst
 		// The end of a session holds up the messages that it had, and a shutdown waits for its handlers.
-		interrupted := slices.ContainsFunc(r.faults, func(at time.Duration) bool {
-			return at >= e.published-r.slack/10 && at <= e.started
+		interrupted := slices.ContainsFunc(r.sessionEnds, func(at time.Duration) bool {
+			return at >= e.publishedAt-r.slack/10 && at <= e.firstCallStart
 		})
-		if e.Kind != Healthy || !lastOfBurst || waitingBytes > mostBytes/2 || interrupted {
+		if e.Kind != Healthy || !lastOfBurst || waitingBytes > maxBodyBytes/2 || interrupted {
 			continue
 		}
 		// While some messages succeed, retries are work like any other.
-		var retries time.Duration
+		var retryTime time.Duration
 		succeeded := false
 		for _, c := range r.calls {
-			if c.to > e.published && c.from < e.started {
-				if succeeded = succeeded || c.acked; !c.first {
-					retries += c.to - c.from
+			if c.end > e.publishedAt && c.start < e.firstCallStart {
+				succeeded = succeeded || c.isAcked
+				if !c.isFirst {
+					retryTime += c.end - c.start
 				}
 			}
 		}
-		if !succeeded && !r.has(Defers) {
-			retries = 0
+		if !succeeded && !r.hasKind(Defers) {
+			retryTime = 0
 		}
 		// One worker of an instance may be busy with a retry, and one instance may have prefetched the message.
-		limit := (work+retries)/(redeliver.DefaultWorkers-1) + 3*longest + healthyGrace + r.slack
-		if waited := e.started - e.published; waited > limit {
-			r.violate("C4", "a healthy message waited too long", "%s waited %s, and the limit is %s", e.id, waited, limit)
+		limit := (workTime+retryTime)/(redeliver.DefaultWorkers-1) + 3*longestCall + healthyGrace + r.slack
+		if waited := e.firstCallStart - e.publishedAt; waited > limit {
+			r.recordViolation("C4", "a healthy message waited too long", "%s waited %s, and the limit is %s",
+				e.id, waited, limit)
 		}
 	}
 }

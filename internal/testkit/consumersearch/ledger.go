@@ -20,30 +20,32 @@ var errFailed = errors.New("the handler failed")
 type entry struct {
 	Burst
 	id string
-	// published, started and ended are since the start of the run. ended is that of its last handler call.
-	published, started, ended time.Duration
-	calls                     int
-	// failures counts the calls that returned a retry, and waits those that returned a retry or a deferral.
+	// publishedAt, firstCallStart and lastCallEnd are measured from the start of the run.
+	publishedAt, firstCallStart, lastCallEnd time.Duration
+	calls                                    int
+	// failures counts the calls that returned a retry, and waits counts the calls that returned a retry or a deferral.
 	failures, waits int
-	// ends has the ends of all its calls.
-	ends []time.Duration
-	// timeouts counts its requeues because the consumer timeout was near.
+	// callEnds has the end time of each handler call.
+	callEnds []time.Duration
+	// timeouts counts how often the message was requeued because the consumer timeout was near.
 	timeouts int
-	// wait is the least time that must follow the last call.
-	wait time.Duration
-	// due is the latest time at which its next call is due. It is never while it runs, and after its last call.
-	due time.Duration
-	// before and after count the faults until it was published, and until it was seen to be dead-lettered.
-	before, after          faultCounts
-	acked, rejected, fatal bool
+	// minWait is the least time that must follow the last call.
+	minWait time.Duration
+	// dueAt is the latest time at which the next call is due. It equals the constant never during a call, and after the
+	// last call.
+	dueAt time.Duration
+	// faultsAtPublish and faultsAtDeadLetter are the run's fault counts when the message was published, and when it was
+	// found in the dead-letter queue.
+	faultsAtPublish, faultsAtDeadLetter faultCounts
+	isAcked, isRejected, crashesOrHangs bool
 }
 
 const never = time.Duration(math.MaxInt64)
 
 // call is a handler call that has ended.
 type call struct {
-	from, to     time.Duration
-	first, acked bool
+	start, end       time.Duration
+	isFirst, isAcked bool
 }
 
 // publish sends a burst.
@@ -55,11 +57,14 @@ func (r *run) publish(b Burst) error {
 	messages := make([]redeliver.Message, b.N)
 	r.mu.Lock()
 	for i := range messages {
-		e := &entry{Burst: b, id: fmt.Sprint(b.Kind, "-", len(r.entries)), published: r.now(), before: r.faultCounts}
-		e.before.shutdowns -= r.stopping
+		e := &entry{
+			Burst: b, id: fmt.Sprint(b.Kind, "-", len(r.entries)), publishedAt: r.now(), faultsAtPublish: r.faultCounts,
+		}
+		e.faultsAtPublish.shutdowns -= r.activeShutdowns
 		r.entries, r.byID[e.id] = append(r.entries, e), e
 		messages[i] = redeliver.Message{ID: e.id, Body: body, Headers: map[string]any{idHeader: e.id}}
-		if e.due = e.published; r.Topic.Sequenced {
+		e.dueAt = e.publishedAt
+		if r.Topic.Sequenced {
 			messages[i].RoutingKey = cmp.Or(b.Key, e.id)
 		}
 	}
@@ -70,117 +75,122 @@ func (r *run) publish(b Burst) error {
 // Handle implements redeliver.Handler.
 func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
 	r := p.run
-	e, from := p.begin(m)
+	e, start := p.beginCall(m)
 	if e == nil {
-		<-p.dead // its connections are cut then, so the outcome does not reach the broker
+		<-p.exited // its connections are cut then, so the outcome does not reach the broker
 		return redeliver.Defer()
 	}
-	takes, cancelled := time.NewTimer(e.Takes), ctx.Done()
-	defer takes.Stop()
+	workTimer, cancelled := time.NewTimer(e.Takes), ctx.Done()
+	defer workTimer.Stop()
 	if e.Kind == Hangs || e.Kind == Deaf {
-		takes.Stop()
+		workTimer.Stop()
 	}
 	if e.Kind == Deaf {
 		cancelled = nil
 	}
-	var interrupted error
+	var interruptErr error
 	select {
-	case <-takes.C:
+	case <-workTimer.C:
 	case <-cancelled:
-		interrupted = ctx.Err()
-	case <-p.dead:
-		interrupted = context.Canceled
+		interruptErr = ctx.Err()
+	case <-p.exited:
+		interruptErr = context.Canceled
 	}
-	if interrupted == nil && e.Kind == Crashes {
+	if interruptErr == nil && e.Kind == Crashes {
 		p.kill()
-		interrupted = context.Canceled
+		interruptErr = context.Canceled
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if p.running == redeliver.DefaultWorkers {
+	if p.runningCalls == redeliver.DefaultWorkers {
 		p.freeSince = r.now()
 	}
-	p.running--
-	p.moved, e.ended, e.wait = r.now(), r.now(), 0
-	e.ends = append(e.ends, e.ended)
-	if interrupted != nil {
-		return redeliver.Retry(interrupted)
+	p.runningCalls--
+	p.lastActivity, e.lastCallEnd, e.minWait = r.now(), r.now(), 0
+	e.callEnds = append(e.callEnds, e.lastCallEnd)
+	if interruptErr != nil {
+		return redeliver.Retry(interruptErr)
 	}
 	outcome := r.outcome(e, m)
-	if e.wait > 0 && m.RetryCount < r.maxRetries() {
-		e.due = r.now() + r.longestDelay(e, outcome)
+	if e.minWait > 0 && m.RetryCount < r.maxRetries() {
+		e.dueAt = r.now() + r.longestDelay(e, outcome)
 	} else if outcome.Kind() == redeliver.OutcomeRetry {
-		e.wait = 0 // on its way to the dead-letter queue, SQS may deliver it to another instance
+		e.minWait = 0 // on its way to the dead-letter queue, SQS may deliver it to another instance
 	}
-	r.calls = append(r.calls, call{from: from, to: r.now(), first: from == e.started, acked: e.acked})
+	r.calls = append(r.calls, call{start: start, end: r.now(), isFirst: start == e.firstCallStart, isAcked: e.isAcked})
 	switch outcome.Kind() {
 	case redeliver.OutcomeAck:
 		p.failures = 0
 	case redeliver.OutcomeDefer:
 	default:
-		if from < p.disconnected {
+		if start < p.lastDisconnect {
 			break
 		}
-		if p.failures++; p.failures == 1 {
+		p.failures++
+		if p.failures == 1 {
 			p.failingSince = r.now()
 		}
-		if p.failed = r.now(); p.failures >= redeliver.DefaultWorkers {
-			r.failing = r.now()
+		p.lastFailure = r.now()
+		if p.failures >= redeliver.DefaultWorkers {
+			r.lastAllFailing = r.now()
 		}
 	}
 	return outcome
 }
 
-// begin records the start of a call. It returns nil in a dead process.
-func (p *process) begin(m *redeliver.Message) (*entry, time.Duration) {
+// beginCall records the start of a call. It returns nil in a dead process.
+func (p *process) beginCall(m *redeliver.Message) (*entry, time.Duration) {
 	r := p.run
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if p.killed {
+	if p.hasExited {
 		return nil, 0
 	}
 	e, now := r.byID[fmt.Sprint(m.Headers[idHeader])], r.now()
-	if e.calls++; e.calls == 1 {
-		e.started = now
+	e.calls++
+	if e.calls == 1 {
+		e.firstCallStart = now
 	}
-	e.fatal = e.Kind == Crashes || e.Kind == Hangs || e.Kind == Deaf
-	if p.running++; p.running > redeliver.DefaultWorkers {
-		r.violate("C5", "more handlers ran than there are workers", "%d", p.running)
+	e.crashesOrHangs = e.Kind == Crashes || e.Kind == Hangs || e.Kind == Deaf
+	p.runningCalls++
+	if p.runningCalls > redeliver.DefaultWorkers {
+		r.recordViolation("C5", "more handlers ran than there are workers", "%d", p.runningCalls)
 	}
-	if e.acked && r.isOrdinary() {
-		r.violate("C8", "an acked message was repeated", "%s", e.id)
+	if e.isAcked && r.hasOnlyCleanExits() {
+		r.recordViolation("C8", "an acked message was repeated", "%s", e.id)
 	}
-	p.moved, e.due = now, never
-	r.noteWait(e, now)
+	p.lastActivity, e.dueAt = now, never
+	r.recordIfEarly(e, now)
 	return e, now
 }
 
-// outcome decides a call that ran to its end. r.mu is held.
+// outcome returns and records the outcome of a call that ran to its end. r.mu is held.
 func (r *run) outcome(e *entry, m *redeliver.Message) redeliver.Outcome {
 	switch {
 	case e.Kind == Invalid:
-		e.rejected = true
+		e.isRejected = true
 		return redeliver.Reject(errFailed)
 	case r.now() < r.outageEnd, e.Kind == Bad, e.Kind == Flaky && e.waits < e.Times:
-		e.failures, e.waits, e.wait = e.failures+1, e.waits+1, r.leastDelay(m.RetryCount)
+		e.failures, e.waits, e.minWait = e.failures+1, e.waits+1, r.minDelay(m.RetryCount)
 		return redeliver.Retry(errFailed)
 	case e.Kind == Asks && e.waits < e.Times:
-		e.failures, e.waits, e.wait = e.failures+1, e.waits+1, e.Delay
+		e.failures, e.waits, e.minWait = e.failures+1, e.waits+1, e.Delay
 		return redeliver.RetryAfter(e.Delay, errFailed)
 	case e.Kind == Defers && e.waits < e.Times:
-		if e.waits, e.wait = e.waits+1, e.Delay; r.broker.Counts().Deferrals {
+		e.waits, e.minWait = e.waits+1, e.Delay
+		if r.broker.Counts().Deferrals {
 			e.failures++
 		}
 		return redeliver.DeferFor(e.Delay)
 	default:
-		e.acked = true
+		e.isAcked = true
 		return redeliver.Ack()
 	}
 }
 
-// leastDelay is the topic's delay for a retry count, less the jitter.
-func (r *run) leastDelay(retryCount int) time.Duration {
+// minDelay is the topic's delay for a retry count, less the jitter.
+func (r *run) minDelay(retryCount int) time.Duration {
 	delays := r.Topic.Delays
 	if len(delays) == 0 {
 		return r.Topic.DelayMin

@@ -23,7 +23,7 @@ type Consumer interface {
 
 // Topic is a scenario's topic on a real broker.
 type Topic struct {
-	// Address is the broker's host and port. Open connects to another one, that of a proxy.
+	// Address is the broker's host and port. Open is given the address of a proxy instead.
 	Address    string
 	Open       func(ctx context.Context, address string, cfg redeliver.Config, h redeliver.Handler) (Consumer, error)
 	HandleDead func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (Consumer, error)
@@ -39,7 +39,8 @@ func (s Scenario) Retry() topology.RetryPolicy {
 	}
 }
 
-// OnReal runs scenarios on a real broker. version is that of RabbitMQ. A failure is not shrunk, because a run is slow.
+// OnReal runs scenarios on a real broker. version is the RabbitMQ version, if the broker is RabbitMQ. A failure is not
+// shrunk, because a run is slow.
 func OnReal(t *testing.T, broker string, provision func(*testing.T, Scenario) Topic, version ...string) {
 	t.Helper()
 	for _, seed := range Seeds(t, testtier.Size(2, 30)) {
@@ -47,12 +48,12 @@ func OnReal(t *testing.T, broker string, provision func(*testing.T, Scenario) To
 			t.Parallel()
 			s := Generator(Real(), broker, version...).Example(seed)
 			b := &realBroker{Topic: provision(t, s), counts: CountsOf(s), t: t}
-			dead, err := b.HandleDead(t.Context(), redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, b.collect)
+			deadConsumer, err := b.HandleDead(t.Context(), redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, b.collect)
 			if err != nil {
 				t.Fatal(err)
 			}
-			go func() { _ = dead.Run(t.Context()) }()
-			defer dead.Close()
+			go func() { _ = deadConsumer.Run(t.Context()) }()
+			defer deadConsumer.Close()
 			if violations := Play(s, b, false); len(violations) > 0 {
 				t.Error(Describe(s, violations))
 			}
@@ -65,8 +66,8 @@ type realBroker struct {
 	counts Counts
 	t      *testing.T
 
-	mu     sync.Mutex
-	failed []redeliver.Message
+	mu          sync.Mutex
+	deadLetters []redeliver.Message
 }
 
 func (b *realBroker) Counts() Counts { return b.counts }
@@ -82,15 +83,15 @@ func (b *realBroker) Publish(msgs ...redeliver.Message) error {
 func (b *realBroker) collect(_ context.Context, m *redeliver.DeadMessage) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.failed = append(b.failed, m.Message)
+	b.deadLetters = append(b.deadLetters, m.Message)
 	return nil
 }
 
-func (b *realBroker) Failed() (failed []redeliver.Message, err error) {
+func (b *realBroker) Failed() (deadLetters []redeliver.Message, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	failed, b.failed = b.failed, nil
-	return failed, nil
+	deadLetters, b.deadLetters = b.deadLetters, nil
+	return deadLetters, nil
 }
 
 func (b *realBroker) Open(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (Instance, error) {

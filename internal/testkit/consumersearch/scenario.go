@@ -10,9 +10,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
 
-// Scenario is a topic, its messages, and what happens to its consumers. Consumers have the default settings.
+// Scenario is a topic, its messages, and the faults that hit its consumers. Consumers have the default settings.
 type Scenario struct {
-	// Version is that of RabbitMQ.
+	// Version is the RabbitMQ version. It is empty for other brokers.
 	Version   string
 	Topic     redelivertest.Topic
 	Instances int
@@ -22,7 +22,7 @@ type Scenario struct {
 	ScaleAt time.Duration
 }
 
-// Kind is what a handler does with a message.
+// Kind selects the handler's behaviour for a message.
 type Kind string
 
 // The kinds.
@@ -42,21 +42,21 @@ const (
 	Deaf  Kind = "deaf"
 )
 
-// Burst is messages of one kind that are published together.
+// Burst is a group of messages of one kind that are published together.
 type Burst struct {
 	At   time.Duration
 	N    int
 	Kind Kind
-	// Takes is the time of a handler call, and Size that of a body.
+	// Takes is the duration of a handler call. Size is the size of a body in bytes.
 	Takes time.Duration
 	Size  int
 	Times int
 	Delay time.Duration
-	// Key is the ordering key of all its messages. Without one, each has its own.
+	// Key is the ordering key of all messages of the burst. If it is empty, each message has its own key.
 	Key string
 }
 
-// FaultKind is what happens to consumers.
+// FaultKind is a type of event that disturbs consumers.
 type FaultKind string
 
 // The faults.
@@ -71,7 +71,7 @@ const (
 	Edit FaultKind = "edit"
 )
 
-// Fault is one event.
+// Fault is one event that disturbs consumers, at the time At after the start of the run.
 type Fault struct {
 	At       time.Duration
 	Kind     FaultKind
@@ -79,14 +79,14 @@ type Fault struct {
 	Lasts    time.Duration
 }
 
-// Scale is the values that scenarios draw from.
+// Scale holds the values that scenarios draw from.
 type Scale struct {
 	Takes, Times, Delays, Outages []time.Duration
 	Counts                        []int
 	// Tiers are the topic's delays, and Lease is its lease, ack_wait or visibility timeout.
 	Tiers []time.Duration
 	Lease time.Duration
-	// Virtual allows what takes too long on a real clock: hanging handlers and large bodies.
+	// Virtual allows the cases that take too long on a real clock: hanging handlers and large bodies.
 	Virtual bool
 }
 
@@ -118,7 +118,7 @@ func Real() Scale {
 	}
 }
 
-// Generator draws scenarios for a broker. versions lists those of RabbitMQ.
+// Generator draws scenarios for a broker. versions lists the RabbitMQ versions to draw from.
 func Generator(scale Scale, broker string, versions ...string) *rapid.Generator[Scenario] {
 	return rapid.Custom(func(t *rapid.T) Scenario {
 		s := Scenario{
@@ -173,7 +173,7 @@ func (s *Scenario) drawOrdinaryDay(t *rapid.T, scale Scale) {
 	}
 }
 
-// pick draws each value about equally often. rapid's own choice prefers the first ones.
+// pick draws each value about equally often. rapid's own choice prefers the first values.
 func pick[T any](t *rapid.T, values ...T) T {
 	const mix = 0x9E3779B97F4A7C15
 	n := (rapid.Uint64().Draw(t, "") + 1) * mix
@@ -191,13 +191,15 @@ func (s *Scenario) drawStrategy(t *rapid.T) {
 	if topic.MaxRetries == redeliver.NoRetries {
 		return
 	}
-	switch topic.Strategy = pick(t, "in_place", "in_place", "republish", "hybrid", "broker_delayed", "dead_letter_loop"); topic.Strategy {
+	topic.Strategy = pick(t, "in_place", "in_place", "republish", "hybrid", "broker_delayed", "dead_letter_loop")
+	switch topic.Strategy {
 	case "hybrid":
 		topic.HoldFrom, topic.QueueType = topic.Delays[1], "quorum"
 	case "dead_letter_loop":
 		topic.Delays = topic.Delays[:1]
 	case "broker_delayed":
-		if topic.QueueType = "quorum"; s.Version < "4.3" {
+		topic.QueueType = "quorum"
+		if s.Version < "4.3" {
 			topic.Strategy = "in_place"
 			return
 		}
@@ -214,16 +216,19 @@ func (s *Scenario) drawBurst(t *rapid.T, scale Scale) Burst {
 	case Flaky, Asks, Defers:
 		b.Times, b.Delay = pick(t, 1, 2), pick(t, scale.Delays...)
 	case Crashes:
-		if b.N = 1; s.Topic.QueueType == "classic" { // it counts nothing, so the crashes never end
+		b.N = 1
+		if s.Topic.QueueType == "classic" { // a classic queue counts no deliveries, so the crashes never end
 			b.Kind = Invalid
 		}
 	case Hangs, Deaf:
-		if b.N = 1; !scale.Virtual || !s.hasConsumerTimeout() {
+		b.N = 1
+		if !scale.Virtual || !s.hasConsumerTimeout() {
 			b.Kind = Bad
 		}
 	case Bad:
-		// Their retries run one at a time once nothing else succeeds.
-		if b.N = min(b.N, int(time.Hour/b.Takes)); !scale.Virtual {
+		// The retries of such messages run one at a time once nothing else succeeds.
+		b.N = min(b.N, int(time.Hour/b.Takes))
+		if !scale.Virtual {
 			b.N = min(b.N, 5)
 		}
 	}
@@ -240,8 +245,8 @@ func (s *Scenario) hasConsumerTimeout() bool {
 
 func (s *Scenario) maxRetries() int { return max(0, s.Topic.MaxRetries) }
 
-// has reports whether a burst has one of the kinds.
-func (s *Scenario) has(kinds ...Kind) bool {
+// hasKind reports whether a burst has one of the kinds.
+func (s *Scenario) hasKind(kinds ...Kind) bool {
 	for _, b := range s.Bursts {
 		for _, kind := range kinds {
 			if b.Kind == kind {

@@ -12,11 +12,13 @@ import (
 	"time"
 )
 
-// Play runs a scenario, and returns its violations by kind. virtual is true on the clock of testing/synctest.
-func Play(s Scenario, b Broker, virtual bool) map[string]string {
-	r := &run{Scenario: s, broker: b, byID: map[string]*entry{}, dead: map[string]bool{}, violations: map[string]string{}}
+// Play runs a scenario, and returns its violations by kind. isVirtual is true on the clock of testing/synctest.
+func Play(s Scenario, b Broker, isVirtual bool) map[string]string {
+	r := &run{
+		Scenario: s, broker: b, byID: map[string]*entry{}, deadLetterIDs: map[string]bool{}, violations: map[string]string{},
+	}
 	limit := 10 * 24 * time.Hour
-	if !virtual {
+	if !isVirtual {
 		limit, r.slack = 30*time.Minute, 20*time.Second
 	}
 	if err := r.play(limit); err != nil {
@@ -26,11 +28,11 @@ func Play(s Scenario, b Broker, virtual bool) map[string]string {
 	return r.violations
 }
 
-// Seeds returns fixed seeds. With REDELIVER_SEARCH_SCENARIOS it returns that many, from REDELIVER_SEARCH_SEED or a new
-// seed.
-func Seeds(t *testing.T, fixed int) []int {
+// Seeds returns the seeds 1 to count. If REDELIVER_SEARCH_SCENARIOS is set, it returns that many seeds instead,
+// starting at REDELIVER_SEARCH_SEED or at a random seed.
+func Seeds(t *testing.T, count int) []int {
 	t.Helper()
-	variable := func(name string, fallback int) int {
+	envInt := func(name string, fallback int) int {
 		text := os.Getenv("REDELIVER_SEARCH_" + name)
 		if text == "" {
 			return fallback
@@ -42,11 +44,11 @@ func Seeds(t *testing.T, fixed int) []int {
 		return n
 	}
 	first := 1
-	if n := variable("SCENARIOS", 0); n > 0 {
-		first, fixed = variable("SEED", rand.IntN(1_000_000_000)), n
+	if n := envInt("SCENARIOS", 0); n > 0 {
+		first, count = envInt("SEED", rand.IntN(1_000_000_000)), n
 		t.Logf("%d scenarios from seed %d", n, first)
 	}
-	seeds := make([]int, fixed)
+	seeds := make([]int, count)
 	for i := range seeds {
 		seeds[i] = first + i
 	}
@@ -56,28 +58,28 @@ func Seeds(t *testing.T, fixed int) []int {
 // Shrink returns a smaller scenario for which fails still holds.
 func Shrink(s Scenario, fails func(Scenario) bool) Scenario {
 	for {
-		i := slices.IndexFunc(smaller(s), fails)
+		i := slices.IndexFunc(smallerScenarios(s), fails)
 		if i < 0 {
 			return s
 		}
-		s = smaller(s)[i]
+		s = smallerScenarios(s)[i]
 	}
 }
 
-func smaller(s Scenario) (all []Scenario) {
-	try := func(change func(*Scenario)) {
+func smallerScenarios(s Scenario) (all []Scenario) {
+	addCandidate := func(change func(*Scenario)) {
 		next := s
 		next.Bursts, next.Faults = slices.Clone(s.Bursts), slices.Clone(s.Faults)
 		change(&next)
 		all = append(all, next)
 	}
 	for i := range s.Faults {
-		try(func(s *Scenario) { s.Faults = slices.Delete(s.Faults, i, i+1) })
+		addCandidate(func(s *Scenario) { s.Faults = slices.Delete(s.Faults, i, i+1) })
 	}
 	for i, b := range s.Bursts {
-		try(func(s *Scenario) { s.Bursts = slices.Delete(s.Bursts, i, i+1) })
+		addCandidate(func(s *Scenario) { s.Bursts = slices.Delete(s.Bursts, i, i+1) })
 		if b.N > 1 {
-			try(func(s *Scenario) { s.Bursts[i].N /= 2 })
+			addCandidate(func(s *Scenario) { s.Bursts[i].N /= 2 })
 		}
 	}
 	return all
