@@ -18,14 +18,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// VHost is a virtual host of a test's own.
+// VHost is a virtual host that belongs to one test.
 type VHost struct {
 	t      testing.TB
 	broker *rmqtest.Broker
 	name   string
 }
 
-// NewVHost makes one on the shared broker. Without a broker it skips the test.
+// NewVHost creates a virtual host on the shared broker. Without a broker it skips the test.
 func NewVHost(t testing.TB) *VHost {
 	t.Helper()
 	b := rmqtest.Shared(t)
@@ -49,20 +49,20 @@ func (v *VHost) Topic(name string) (manifestPath string) {
 	if err := os.WriteFile(path, manifest.Encode(), 0o600); err != nil {
 		v.t.Fatal(err)
 	}
-	// The examples' module lacks the command's dependencies, so the command runs in this one.
-	_, self, _, _ := runtime.Caller(0)
-	up := exec.CommandContext(v.t.Context(), "go", "run", "../../../cmd/redeliver", "dev", "up", "-")
-	up.Dir, up.Stdin = filepath.Dir(self), bytes.NewReader(manifest.Encode())
-	up.Env = append(up.Environ(), "REDELIVER_RABBITMQ_ENDPOINTS="+v.broker.ManagementURL(),
+	// The examples' module lacks the command's dependencies, so the command runs in the root module.
+	_, thisFile, _, _ := runtime.Caller(0)
+	devUp := exec.CommandContext(v.t.Context(), "go", "run", "../../../cmd/redeliver", "dev", "up", "-")
+	devUp.Dir, devUp.Stdin = filepath.Dir(thisFile), bytes.NewReader(manifest.Encode())
+	devUp.Env = append(devUp.Environ(), "REDELIVER_RABBITMQ_ENDPOINTS="+v.broker.ManagementURL(),
 		"REDELIVER_RABBITMQ_USERNAME="+v.broker.Username(), "REDELIVER_RABBITMQ_PASSWORD="+v.broker.Password())
-	if out, err := up.CombinedOutput(); err != nil {
+	if out, err := devUp.CombinedOutput(); err != nil {
 		v.t.Fatalf("redeliver dev up: %v\n%s", err, out)
 	}
 	return path
 }
 
-// URL is the broker's for a user that may read the queues that match and nothing
-// else; the vhost is in the manifest.
+// URL returns the broker's URL for a user that may only read the queues that match the pattern. The URL has no vhost,
+// because the manifest names it.
 func (v *VHost) URL(queues string) string {
 	v.t.Helper()
 	return v.url("^$", queues)
@@ -91,7 +91,7 @@ func (v *VHost) Publish(queue string, msgs ...amqp091.Publishing) {
 	rmqtest.Publish(v.t, v.broker, v.name, "", queue, msgs...)
 }
 
-// WaitDepth waits until a queue has so many messages.
+// WaitDepth waits until a queue has want messages.
 func (v *VHost) WaitDepth(queue string, want int) {
 	v.t.Helper()
 	rmqtest.WaitDepth(v.t, v.broker, v.name, queue, want)
