@@ -38,7 +38,7 @@ func (c *Cluster) withAdmin(ctx context.Context, do func(*kgo.Client, *kadm.Clie
 	return do(client, kadm.NewClient(client))
 }
 
-// await polls until ready returns nil. Only a failure uses its time up.
+// await polls until ready returns nil. After 90 seconds it returns the last error.
 func await(ctx context.Context, ready func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
 	defer cancel()
@@ -49,7 +49,7 @@ func await(ctx context.Context, ready func(context.Context) error) error {
 	}
 }
 
-// prepare gives the super user its passwords, and has Kafka create the topic of the offsets.
+// prepare gives the super user its passwords, and has Kafka create the consumer offsets topic.
 func (c *Cluster) prepare(ctx context.Context) error {
 	return c.withAdmin(ctx, func(client *kgo.Client, adm *kadm.Client) error {
 		return errors.Join(
@@ -62,10 +62,10 @@ func (c *Cluster) prepare(ctx context.Context) error {
 }
 
 // awaitMetadata waits until every running node has applied all earlier changes to topics, users and ACLs. Nodes apply
-// changes in order, so it makes one more and waits for that.
+// changes in order, so it makes one more change, a marker ACL, and waits until each node has it.
 func (c *Cluster) awaitMetadata(ctx context.Context, client *kgo.Client) error {
 	marker := "marker-" + rand.Text()
-	if err := allow(ctx, client, marker, []ACL{GroupACL(marker, kadm.OpDescribe)}); err != nil {
+	if err := createACLs(ctx, client, marker, []ACL{GroupACL(marker, kadm.OpDescribe)}); err != nil {
 		return err
 	}
 	for _, seed := range client.SeedBrokers() {
@@ -75,7 +75,7 @@ func (c *Cluster) awaitMetadata(ctx context.Context, client *kgo.Client) error {
 				ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 				Operation:           kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
 			}).RequestWith(ctx, seed)
-			if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
+			if opErr, ok := errors.AsType[*net.OpError](err); ok && opErr.Op == "dial" {
 				return nil // the node is down
 			}
 			if err == nil && len(response.Resources) == 0 {
@@ -107,8 +107,8 @@ func createTopic(ctx context.Context, adm *kadm.Client, name string, partitions 
 	for key, value := range configs {
 		values[key] = &value
 	}
-	if created, err := adm.CreateTopic(ctx, partitions, replicas, values, name); err != nil {
-		return fmt.Errorf("creating topic %s: %w %s", name, err, created.ErrMessage)
+	if response, err := adm.CreateTopic(ctx, partitions, replicas, values, name); err != nil {
+		return fmt.Errorf("creating topic %s: %w %s", name, err, response.ErrMessage)
 	}
 	return nil
 }
@@ -144,11 +144,12 @@ func (c *Cluster) ChangeLeader(ctx context.Context, topic string, partition int3
 			return fmt.Errorf("topic %s has one replica: start a cluster with three nodes", topic)
 		}
 		return await(ctx, func(ctx context.Context) error {
-			now, err := describePartition(ctx, adm, topic, partition)
-			if id = now.Leader; err != nil || id != old.Leader {
+			current, err := describePartition(ctx, adm, topic, partition)
+			id = current.Leader
+			if err != nil || id != old.Leader {
 				return err
 			}
-			return errors.Join(errors.New("the leader has not changed"), electAnother(ctx, adm, now))
+			return errors.Join(errors.New("the leader has not changed"), electAnother(ctx, adm, current))
 		})
 	})
 	return id, err
@@ -162,8 +163,8 @@ func electAnother(ctx context.Context, adm *kadm.Client, p kadm.PartitionDetail)
 	}
 	var assignment kadm.AlterPartitionAssignmentsReq
 	assignment.Assign(p.Topic, p.Partition, slices.Concat(p.Replicas[next:], p.Replicas[:next]))
-	assigned, err := adm.AlterPartitionAssignments(ctx, assignment)
-	if err = errors.Join(err, assigned.Error()); err != nil {
+	responses, err := adm.AlterPartitionAssignments(ctx, assignment)
+	if err = errors.Join(err, responses.Error()); err != nil {
 		return err
 	}
 	_, err = adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{p.Topic: {p.Partition: {}}})

@@ -1,5 +1,5 @@
 // Package kafkatest runs Apache Kafka on loopback for tests, demos and benchmarks. A node takes seconds to start, so
-// tests use [Shared] with topics and groups of their own, unless they kill or reconfigure a node.
+// tests use [Shared] with their own topics and groups, unless they kill or reconfigure a node.
 //
 // Every cluster enforces ACLs, and creates no topic by itself. Its plaintext listener makes each client a super user.
 package kafkatest
@@ -30,15 +30,15 @@ type Options struct {
 	// Nodes is the number of nodes, 1 by default. Their ids start at 1. With three, a topic has three replicas by
 	// default and needs two in sync.
 	Nodes int
-	// Version is a version of Kafka, [Oldest], or "" for the one that scripts/kafka.sh selects.
+	// Version is a version of Kafka, [Oldest], or "" for the version that scripts/kafka.sh selects.
 	Version string
 	// TLS adds the listeners [TLS] and [SASLTLS] with this certificate.
 	TLS *testcert.Pair
 	// MutualTLS makes those listeners demand the same certificate of clients.
 	MutualTLS bool
-	// Properties add to those of server.properties, or replace them.
+	// Properties adds or overrides entries of server.properties.
 	Properties map[string]string
-	// Benchmark gives Java its optimizing compiler and a large heap. The default spares the processor.
+	// Benchmark gives Java its optimizing compiler and a large heap. The default uses less CPU.
 	Benchmark bool
 }
 
@@ -60,15 +60,15 @@ type Cluster struct {
 	// dir and nodes are empty if another process owns the cluster.
 	dir   string
 	nodes []*node
-	// lifeline is a pipe whose end makes a shell delete the data.
-	lifeline io.Closer
+	// cleanupPipe is a pipe to a shell that deletes the data when the pipe is closed.
+	cleanupPipe io.Closer
 }
 
-var installing sync.Mutex
+var installMu sync.Mutex
 
 func install(ctx context.Context, version string) (jars string, err error) {
-	installing.Lock()
-	defer installing.Unlock()
+	installMu.Lock()
+	defer installMu.Unlock()
 	return testproc.Script(ctx, "kafka.sh", version)
 }
 
@@ -81,13 +81,13 @@ func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	for try := 0; ; try++ {
+	for attempt := 0; ; attempt++ {
 		c := &Cluster{addresses: map[Listener][]string{}}
 		if err = c.start(ctx, jars, opts); err == nil {
 			return c, nil
 		}
 		c.Close()
-		if try == 3 || !errors.Is(err, errPortTaken) {
+		if attempt == 3 || !errors.Is(err, errPortInUse) {
 			return nil, err
 		}
 	}
@@ -109,15 +109,15 @@ func (c *Cluster) start(ctx context.Context, jars string, opts Options) error {
 		return err
 	}
 	clusterID := rand.Text()[:21] + "A" // 16 bytes in base64
-	group, starting := errgroup.WithContext(ctx)
+	group, startCtx := errgroup.WithContext(ctx)
 	for i := range count {
-		n := &node{dir: filepath.Join(c.dir, strconv.Itoa(i+1)), java: javaArgs(jars, opts)}
+		n := &node{dir: filepath.Join(c.dir, strconv.Itoa(i+1)), jvmArgs: javaArgs(jars, opts)}
 		c.nodes = append(c.nodes, n)
 		group.Go(func() error {
-			if err := n.format(starting, clusterID, c.properties(i, opts)); err != nil {
+			if err := n.format(startCtx, clusterID, c.properties(i, opts)); err != nil {
 				return err
 			}
-			return n.start(starting)
+			return n.start(startCtx)
 		})
 	}
 	if err := group.Wait(); err != nil {
@@ -126,7 +126,7 @@ func (c *Cluster) start(ctx context.Context, jars string, opts Options) error {
 	return c.prepare(ctx)
 }
 
-// Addresses are those of a listener, in the order of the nodes.
+// Addresses returns the addresses of a listener, in the order of the nodes.
 func (c *Cluster) Addresses(l Listener) []string { return append([]string(nil), c.addresses[l]...) }
 
 // Address is the plaintext addresses, separated by commas.
@@ -135,7 +135,7 @@ func (c *Cluster) Address() string { return strings.Join(c.addresses[Plaintext],
 // Nodes is the number of nodes.
 func (c *Cluster) Nodes() int { return len(c.addresses[Plaintext]) }
 
-// Config connects as a super user, without TLS and SASL.
+// Config returns settings that connect as a super user, without TLS and SASL.
 func (c *Cluster) Config() kafkaapi.Config { return kafkaapi.Config{Brokers: c.Addresses(Plaintext)} }
 
 // Kill ends a node like a crash. The others notice within three seconds.
@@ -148,7 +148,7 @@ func (c *Cluster) Stop(id int32) { c.node(id).stop(os.Interrupt) }
 func (c *Cluster) Restart(ctx context.Context, id int32) error { return c.node(id).start(ctx) }
 
 // Log is the output of a node since its last start.
-func (c *Cluster) Log(id int32) string { return c.node(id).running().Log() }
+func (c *Cluster) Log(id int32) string { return c.node(id).currentProcess().Log() }
 
 func (c *Cluster) node(id int32) *node {
 	if len(c.nodes) == 0 {

@@ -14,12 +14,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
-var errPortTaken = errors.New("another process took a port")
+var errPortInUse = errors.New("another process took a port")
 
 // node is one Java process with its directory.
 type node struct {
-	dir  string
-	java []string
+	dir     string
+	jvmArgs []string
 
 	mu      sync.Mutex
 	process *testproc.Process
@@ -38,7 +38,7 @@ func javaArgs(jars string, opts Options) []string {
 		"-XX:ReservedCodeCacheSize=128m", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote")
 }
 
-func (n *node) config() string { return filepath.Join(n.dir, "server.properties") }
+func (n *node) configPath() string { return filepath.Join(n.dir, "server.properties") }
 
 // format writes the node's configuration and prepares its storage.
 func (n *node) format(ctx context.Context, clusterID string, properties map[string]string) error {
@@ -47,10 +47,10 @@ func (n *node) format(ctx context.Context, clusterID string, properties map[stri
 	for key, value := range properties {
 		text = fmt.Appendf(text, "%s=%s\n", key, strings.ReplaceAll(value, "\n", `\n`))
 	}
-	if err := errors.Join(os.Mkdir(n.dir, 0o700), os.WriteFile(n.config(), text, 0o600)); err != nil {
+	if err := errors.Join(os.Mkdir(n.dir, 0o700), os.WriteFile(n.configPath(), text, 0o600)); err != nil {
 		return err
 	}
-	args := slices.Concat(n.java, []string{"kafka.tools.StorageTool", "format", "-t", clusterID, "-c", n.config()})
+	args := slices.Concat(n.jvmArgs, []string{"kafka.tools.StorageTool", "format", "-t", clusterID, "-c", n.configPath()})
 	if out, err := exec.CommandContext(ctx, "java", args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("formatting Kafka's storage: %w\n%s", err, out)
 	}
@@ -58,9 +58,9 @@ func (n *node) format(ctx context.Context, clusterID string, properties map[stri
 }
 
 func (n *node) start(ctx context.Context) error {
-	log := filepath.Join(n.dir, "log")
-	_ = os.Remove(log)
-	p, err := testproc.Start(log, "java", slices.Concat(n.java, []string{"kafka.Kafka", n.config()})...)
+	logPath := filepath.Join(n.dir, "log")
+	_ = os.Remove(logPath)
+	p, err := testproc.Start(logPath, "java", slices.Concat(n.jvmArgs, []string{"kafka.Kafka", n.configPath()})...)
 	if err != nil {
 		return err
 	}
@@ -69,19 +69,19 @@ func (n *node) start(ctx context.Context) error {
 	n.mu.Unlock()
 	err = p.AwaitLog(ctx, "Kafka Server started", 1)
 	if err != nil && strings.Contains(p.Log(), "Address already in use") {
-		err = errors.Join(errPortTaken, err)
+		err = errors.Join(errPortInUse, err)
 	}
 	return err
 }
 
-func (n *node) running() *testproc.Process {
+func (n *node) currentProcess() *testproc.Process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.process
 }
 
 func (n *node) stop(signal os.Signal) {
-	if p := n.running(); p != nil {
+	if p := n.currentProcess(); p != nil {
 		p.Stop(signal)
 	}
 }

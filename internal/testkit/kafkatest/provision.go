@@ -43,16 +43,18 @@ func queuesOf(spec kafkatopology.Spec) (queues []topology.KafkaQueue) {
 	if replay := spec.ReplayQueue(); replay != nil {
 		queues = append(queues, *replay)
 	}
-	derived := kafkatopology.TopicOptions{ReplicationFactor: spec.ReplicationFactor, MaxMessageBytes: spec.MaxMessageBytes}
+	derivedOptions := kafkatopology.TopicOptions{
+		ReplicationFactor: spec.ReplicationFactor, MaxMessageBytes: spec.MaxMessageBytes,
+	}
 	for _, name := range []string{spec.DeadLetterQueue, spec.ParkedQueue} {
 		if name != "" {
-			q := kafkatopology.FailureQueue{Identity: spec.Identity, TopicOptions: derived, Name: name}
+			q := kafkatopology.FailureQueue{Identity: spec.Identity, TopicOptions: derivedOptions, Name: name}
 			queues = append(queues, q.Queue())
 		}
 	}
 	if spec.Retry.StrategyOrDefault() == topology.Republish {
-		derived.Partitions = spec.Partitions
-		ladder := kafkatopology.Ladder{Identity: spec.Identity, TopicOptions: derived, Delays: spec.Retry.Delays}
+		derivedOptions.Partitions = spec.Partitions
+		ladder := kafkatopology.Ladder{Identity: spec.Identity, TopicOptions: derivedOptions, Delays: spec.Retry.Delays}
 		queues = append(queues, ladder.Queues()...)
 	}
 	return queues

@@ -14,7 +14,7 @@ const (
 	EnvSASLBrokers = "REDELIVER_TEST_KAFKA_SASL_BROKERS"
 )
 
-// Environ is the variables that make this cluster the shared one of other processes, as NAME=value.
+// Environ returns the variables, as NAME=value, that make [Shared] return this cluster in other processes.
 func (c *Cluster) Environ() []string {
 	return []string{EnvBrokers + "=" + c.Address(), EnvSASLBrokers + "=" + strings.Join(c.addresses[SASL], ",")}
 }
@@ -24,7 +24,7 @@ func StartShared(ctx context.Context, nodes int) (*Cluster, error) {
 	return Start(ctx, Options{Nodes: nodes, Properties: map[string]string{"broker.session.timeout.ms": "60000"}})
 }
 
-var shared = sync.OnceValues(func() (*Cluster, error) {
+var sharedCluster = sync.OnceValues(func() (*Cluster, error) {
 	if brokers := os.Getenv(EnvBrokers); brokers != "" {
 		return &Cluster{addresses: map[Listener][]string{
 			Plaintext: strings.Split(brokers, ","), SASL: strings.Split(os.Getenv(EnvSASLBrokers), ","),
@@ -35,11 +35,12 @@ var shared = sync.OnceValues(func() (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	// No test knows that it is the last. A shell deletes the data after this process; a node without its data ends.
+	// No test knows that it is the last, so a shell deletes the data after this process exits. A node stops when its
+	// data is gone.
 	cleaner := exec.CommandContext(ctx, "sh", "-c", `trap '' INT; read -r _; sleep 1; rm -rf "$0"`, c.dir)
-	lifeline, err := cleaner.StdinPipe()
+	cleanupPipe, err := cleaner.StdinPipe()
 	if err == nil {
 		err = cleaner.Start()
 	}
-	return &Cluster{addresses: c.addresses, lifeline: lifeline}, err
+	return &Cluster{addresses: c.addresses, cleanupPipe: cleanupPipe}, err
 })

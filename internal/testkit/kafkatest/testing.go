@@ -28,7 +28,7 @@ func New(t testing.TB, opts Options) *Cluster {
 func Shared(t testing.TB) *Cluster {
 	t.Helper()
 	skipShort(t)
-	c, err := shared()
+	c, err := sharedCluster()
 	must(t, err)
 	return c
 }
@@ -40,8 +40,8 @@ func skipShort(t testing.TB) {
 	}
 }
 
-// Name returns a unique prefix for topics and groups, of lowercase letters and digits. Its topics stay: see
-// [Cluster.Name].
+// Name returns a unique prefix for topics and groups, of lowercase letters and digits. Unlike [Cluster.Name], it does
+// not delete the topics when the test ends.
 func Name(t testing.TB) string {
 	t.Helper()
 	return "t" + strings.ToLower(rand.Text()[:10])
@@ -59,9 +59,9 @@ func (c *Cluster) Name(t testing.TB) string {
 		defer cancel()
 		_ = c.withAdmin(ctx, func(_ *kgo.Client, adm *kadm.Client) error {
 			topics, err := adm.ListTopics(ctx)
-			own := slices.DeleteFunc(topics.Names(), func(topic string) bool { return !strings.Contains(topic, name) })
-			if len(own) > 0 {
-				_, err = adm.DeleteTopics(ctx, own...)
+			ownTopics := slices.DeleteFunc(topics.Names(), func(topic string) bool { return !strings.Contains(topic, name) })
+			if len(ownTopics) > 0 {
+				_, err = adm.DeleteTopics(ctx, ownTopics...)
 			}
 			return err
 		})

@@ -62,7 +62,7 @@ func (c *Cluster) AddUser(ctx context.Context, acls ...ACL) (kafkaapi.Config, er
 		if err := setPassword(ctx, adm, cfg.Username, kadm.ScramSha512); err != nil {
 			return err
 		}
-		if err := allow(ctx, client, cfg.Username, acls); err != nil {
+		if err := createACLs(ctx, client, cfg.Username, acls); err != nil {
 			return err
 		}
 		return c.awaitMetadata(ctx, client)
@@ -72,7 +72,7 @@ func (c *Cluster) AddUser(ctx context.Context, acls ...ACL) (kafkaapi.Config, er
 // Allow adds ACLs to a user, and waits until every running node knows them.
 func (c *Cluster) Allow(ctx context.Context, user string, acls ...ACL) error {
 	return c.withAdmin(ctx, func(client *kgo.Client, _ *kadm.Client) error {
-		if err := allow(ctx, client, user, acls); err != nil {
+		if err := createACLs(ctx, client, user, acls); err != nil {
 			return err
 		}
 		return c.awaitMetadata(ctx, client)
@@ -80,12 +80,12 @@ func (c *Cluster) Allow(ctx context.Context, user string, acls ...ACL) error {
 }
 
 func setPassword(ctx context.Context, adm *kadm.Client, user string, mechanism kadm.ScramMechanism) error {
-	altered, err := adm.AlterUserSCRAMs(ctx, nil,
+	responses, err := adm.AlterUserSCRAMs(ctx, nil,
 		[]kadm.UpsertSCRAM{{User: user, Mechanism: mechanism, Iterations: 4096, Password: Password}})
-	return errors.Join(err, altered.Error())
+	return errors.Join(err, responses.Error())
 }
 
-func allow(ctx context.Context, client *kgo.Client, user string, acls []ACL) error {
+func createACLs(ctx context.Context, client *kgo.Client, user string, acls []ACL) error {
 	request := kmsg.NewPtrCreateACLsRequest()
 	for _, acl := range acls {
 		pattern := kmsg.ACLResourcePatternTypeLiteral
