@@ -41,12 +41,14 @@ type Server struct {
 	nodes []*testproc.Process
 }
 
-var program = sync.OnceValues(func() (string, error) { return testproc.Script(context.Background(), "nats-server.sh") })
+var serverProgram = sync.OnceValues(func() (string, error) {
+	return testproc.Script(context.Background(), "nats-server.sh")
+})
 
 // Start starts a server and waits until JetStream answers.
 func Start(ctx context.Context, opts Options) (*Server, error) {
 	s, err := start(ctx, opts)
-	for try := 0; try < 3 && err != nil && strings.Contains(err.Error(), "address already in use"); try++ {
+	for attempt := 0; attempt < 3 && err != nil && strings.Contains(err.Error(), "address already in use"); attempt++ {
 		s, err = start(ctx, opts)
 	}
 	return s, err
@@ -54,7 +56,7 @@ func Start(ctx context.Context, opts Options) (*Server, error) {
 
 func start(ctx context.Context, opts Options) (*Server, error) {
 	n := max(1, opts.Nodes)
-	path, err := program()
+	path, err := serverProgram()
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +153,7 @@ func (s *Server) node(i int) *testproc.Process {
 	return s.nodes[i]
 }
 
-// URL has all nodes, with the credentials of a user who may do everything.
+// URL returns the comma-separated URLs of all nodes, with the credentials of a user who may do everything.
 func (s *Server) URL() string {
 	if s.opts.NoUsers {
 		return s.Address()
@@ -159,7 +161,7 @@ func (s *Server) URL() string {
 	return s.url("admin:" + s.password + "@")
 }
 
-// Address has all nodes, without credentials.
+// Address returns the comma-separated URLs of all nodes, without credentials.
 func (s *Server) Address() string { return s.url("") }
 
 // Password is the password of every user.
@@ -182,9 +184,9 @@ func (s *Server) SetUser(ctx context.Context, name, permissions string) (string,
 	s.users = append(s.users, fmt.Sprintf("%spassword: %q, permissions: %s}", prefix, s.password, permissions))
 	err := s.writeConfig()
 	for _, p := range s.nodes {
-		const reloaded = "Reloaded server configuration"
-		before := strings.Count(p.Log(), reloaded)
-		err = errors.Join(err, p.Signal(syscall.SIGHUP), p.AwaitLog(ctx, reloaded, before+1))
+		const reloadMessage = "Reloaded server configuration"
+		earlierReloads := strings.Count(p.Log(), reloadMessage)
+		err = errors.Join(err, p.Signal(syscall.SIGHUP), p.AwaitLog(ctx, reloadMessage, earlierReloads+1))
 	}
 	return s.url(name + ":" + s.password + "@"), err
 }
