@@ -19,7 +19,9 @@ func (s *Server) NewReplica(t testing.TB, opts Options) *Server {
 	defer master.Close()
 	if opts.Cluster {
 		must(t, client.Do(ctx, "cluster", "meet", "127.0.0.1", s.port, s.busPort).Err())
-		must(t, replica.running().Await(ctx, func() error { return client.ClusterReplicate(ctx, master.ClusterMyID(ctx).Val()).Err() }))
+		must(t, replica.currentProcess().Await(ctx, func() error {
+			return client.ClusterReplicate(ctx, master.ClusterMyID(ctx).Val()).Err()
+		}))
 	} else {
 		must(t, client.Do(ctx, "replicaof", "127.0.0.1", s.port).Err())
 	}
@@ -30,7 +32,7 @@ func (s *Server) NewReplica(t testing.TB, opts Options) *Server {
 func (s *Server) awaitReplication(ctx context.Context, line string) error {
 	client := s.Client()
 	defer client.Close()
-	return s.running().Await(ctx, func() error {
+	return s.currentProcess().Await(ctx, func() error {
 		if info, err := client.Info(ctx, "replication").Result(); !strings.Contains(info, line) {
 			return errors.Join(err, fmt.Errorf("INFO does not say %s", line))
 		}
@@ -38,22 +40,23 @@ func (s *Server) awaitReplication(ctx context.Context, line string) error {
 	})
 }
 
-// Promote makes a replica in a cluster the master. The old master first stops its writes and sends all of them.
+// Promote makes a replica in a cluster the master. The old master first stops accepting writes, and replicates all
+// earlier writes.
 func (s *Server) Promote(ctx context.Context) error {
 	client := s.Client()
 	defer client.Close()
 	if err := s.awaitReplication(ctx, "master_link_status:up"); err != nil {
 		return err
 	}
-	// The server gives a failover up after five seconds, and asking again starts it anew.
-	asked := time.Time{}
-	return s.running().Await(ctx, func() error {
+	// The server abandons a failover after five seconds, and each new request restarts the failover.
+	lastRequest := time.Time{}
+	return s.currentProcess().Await(ctx, func() error {
 		if strings.Contains(client.Info(ctx, "replication").Val(), "role:master") {
 			return nil
 		}
 		var err error
-		if time.Since(asked) > 6*time.Second {
-			asked, err = time.Now(), client.ClusterFailover(ctx).Err()
+		if time.Since(lastRequest) > 6*time.Second {
+			lastRequest, err = time.Now(), client.ClusterFailover(ctx).Err()
 		}
 		return errors.Join(err, errors.New("it is still a replica"))
 	})

@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
-// MasterName is what a sentinel calls its server.
+// MasterName is the name under which a sentinel monitors its master.
 const MasterName = "main"
 
 // NewSentinel starts a sentinel of this server that ends with the test, and returns its address once it knows a replica.

@@ -20,7 +20,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
-// The builds that the full tier runs besides the installed one.
+// The builds that "make test-full" runs besides the installed server.
 const (
 	Redis8 = "redis-server=8.8.0"
 	Valkey = "valkey-server=9.1.0"
@@ -40,7 +40,7 @@ type Options struct {
 	// Args are further arguments. By default the server has an append-only file, and never syncs it.
 	Args []string
 
-	// master is the server whose users this one gets.
+	// master is the server whose users the new server copies.
 	master *Server
 }
 
@@ -54,11 +54,11 @@ type Server struct {
 	process *testproc.Process
 }
 
-var installing sync.Mutex
+var installMu sync.Mutex
 
-func program(ctx context.Context, build string) (string, error) {
-	installing.Lock()
-	defer installing.Unlock()
+func installServer(ctx context.Context, build string) (string, error) {
+	installMu.Lock()
+	defer installMu.Unlock()
 	path, err := testproc.Script(ctx, "redis-server.sh", strings.Fields(build)...)
 	if err == nil && path == "" {
 		err = ErrUnavailable
@@ -69,14 +69,14 @@ func program(ctx context.Context, build string) (string, error) {
 // Start starts a server and waits until it answers.
 func Start(ctx context.Context, opts Options) (*Server, error) {
 	s, err := start(ctx, opts)
-	for try := 0; try < 3 && err != nil && strings.Contains(err.Error(), "Address already in use"); try++ {
+	for attempt := 0; attempt < 3 && err != nil && strings.Contains(err.Error(), "Address already in use"); attempt++ {
 		s, err = start(ctx, opts)
 	}
 	return s, err
 }
 
 func start(ctx context.Context, opts Options) (*Server, error) {
-	path, err := program(ctx, opts.Build)
+	path, err := installServer(ctx, opts.Build)
 	if err != nil {
 		return nil, err
 	}
@@ -88,8 +88,11 @@ func start(ctx context.Context, opts Options) (*Server, error) {
 	if s.dir, err = os.MkdirTemp("", "redeliver-redis-"); err != nil {
 		return nil, err
 	}
-	users := filepath.Join(s.dir, "users.acl")
-	s.args = []string{"--bind", "127.0.0.1", "--port", strconv.Itoa(s.port), "--dir", s.dir, "--aclfile", users, "--save", "", "--appendonly", "yes", "--appendfsync", "no"}
+	aclFile := filepath.Join(s.dir, "users.acl")
+	s.args = []string{
+		"--bind", "127.0.0.1", "--port", strconv.Itoa(s.port), "--dir", s.dir, "--aclfile", aclFile, "--save", "",
+		"--appendonly", "yes", "--appendfsync", "no",
+	}
 	if opts.Cluster {
 		s.args = append(s.args, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(ports[1]), "--cluster-announce-ip", "127.0.0.1")
 	}
@@ -103,7 +106,7 @@ func start(ctx context.Context, opts Options) (*Server, error) {
 		acl, err = os.ReadFile(filepath.Join(opts.master.dir, "users.acl"))
 	}
 	s.args = append(s.args, "--masterauth", s.password, "--repl-diskless-sync-delay", "0")
-	if err = errors.Join(err, os.WriteFile(users, acl, 0o600)); err == nil {
+	if err = errors.Join(err, os.WriteFile(aclFile, acl, 0o600)); err == nil {
 		err = s.Restart(ctx)
 	}
 	if err == nil && opts.Cluster && opts.master == nil {
@@ -123,9 +126,9 @@ func (s *Server) Client() *redis.Client {
 
 // Restart starts a server that was stopped or killed, with its data, users and port.
 func (s *Server) Restart(ctx context.Context) error {
-	log := filepath.Join(s.dir, "log")
-	_ = os.Remove(log)
-	p, err := testproc.Start(log, s.program, s.args...)
+	logPath := filepath.Join(s.dir, "log")
+	_ = os.Remove(logPath)
+	p, err := testproc.Start(logPath, s.program, s.args...)
 	if err != nil {
 		return err
 	}
@@ -141,10 +144,10 @@ func (s *Server) formCluster(ctx context.Context) error {
 	if err := client.Do(ctx, "cluster", "addslotsrange", 0, 16383).Err(); err != nil {
 		return err
 	}
-	return s.running().AwaitLog(ctx, "Cluster state changed: ok", 1)
+	return s.currentProcess().AwaitLog(ctx, "Cluster state changed: ok", 1)
 }
 
-func (s *Server) running() *testproc.Process {
+func (s *Server) currentProcess() *testproc.Process {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.process
@@ -159,7 +162,7 @@ func (s *Server) TLSAddress() string { return "127.0.0.1:" + strconv.Itoa(s.tlsP
 // Password is the password of every user.
 func (s *Server) Password() string { return s.password }
 
-// URL has the credentials of the default user, who may do everything.
+// URL returns the server's URL with the credentials of the default user, who may do everything.
 func (s *Server) URL() string { return s.url("default") }
 
 func (s *Server) url(user string) string {
@@ -178,14 +181,14 @@ func (s *Server) SetUser(ctx context.Context, name, rules string) (string, error
 }
 
 // Kill ends the server like a crash.
-func (s *Server) Kill() { s.running().Stop(os.Kill) }
+func (s *Server) Kill() { s.currentProcess().Stop(os.Kill) }
 
 // Stop shuts the server down cleanly.
-func (s *Server) Stop() { s.running().Stop(os.Interrupt) }
+func (s *Server) Stop() { s.currentProcess().Stop(os.Interrupt) }
 
 // Close kills the server and deletes its data.
 func (s *Server) Close() {
-	if s.running() != nil {
+	if s.currentProcess() != nil {
 		s.Kill()
 	}
 	_ = os.RemoveAll(s.dir)

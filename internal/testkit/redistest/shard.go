@@ -9,22 +9,24 @@ import (
 // NewMaster adds a master without slots to the cluster, until the test ends. It gets the users that exist now.
 func (s *Server) NewMaster(t testing.TB) *Server {
 	t.Helper()
-	other, ctx := New(t, Options{Cluster: true, master: s}), t.Context()
-	first, client := s.Client(), other.Client()
-	defer first.Close()
+	newMaster, ctx := New(t, Options{Cluster: true, master: s}), t.Context()
+	firstClient, client := s.Client(), newMaster.Client()
+	defer firstClient.Close()
 	defer client.Close()
 	must(t, client.Do(ctx, "cluster", "meet", "127.0.0.1", s.port, s.busPort).Err())
-	must(t, other.running().Await(ctx, func() error {
-		if !strings.Contains(client.ClusterInfo(ctx).Val(), "cluster_state:ok") || !strings.Contains(first.ClusterNodes(ctx).Val(), client.ClusterMyID(ctx).Val()) {
+	must(t, newMaster.currentProcess().Await(ctx, func() error {
+		if !strings.Contains(client.ClusterInfo(ctx).Val(), "cluster_state:ok") ||
+			!strings.Contains(firstClient.ClusterNodes(ctx).Val(), client.ClusterMyID(ctx).Val()) {
 			return errors.New("the masters do not know each other")
 		}
 		return nil
 	}))
-	return other
+	return newMaster
 }
 
-// MoveSlot moves the slot of a key to another master, one key at a time, as a resharding does. moved is called after each.
-func (s *Server) MoveSlot(t testing.TB, key string, to *Server, moved func()) {
+// MoveSlot moves the slot of a key to another master, one key at a time, as a resharding does. It calls afterKey after
+// each key.
+func (s *Server) MoveSlot(t testing.TB, key string, to *Server, afterKey func()) {
 	t.Helper()
 	ctx, source, target := t.Context(), s.Client(), to.Client()
 	defer source.Close()
@@ -34,7 +36,7 @@ func (s *Server) MoveSlot(t testing.TB, key string, to *Server, moved func()) {
 	must(t, source.Do(ctx, "cluster", "setslot", slot, "migrating", targetID).Err())
 	for _, key := range source.ClusterGetKeysInSlot(ctx, slot, 100).Val() {
 		must(t, source.Do(ctx, "migrate", "127.0.0.1", to.port, key, 0, 60_000, "auth", to.password).Err())
-		moved()
+		afterKey()
 	}
 	must(t, target.Do(ctx, "cluster", "setslot", slot, "node", targetID).Err())
 	must(t, source.Do(ctx, "cluster", "setslot", slot, "node", targetID).Err())

@@ -30,7 +30,7 @@ func New(t testing.TB, opts Options) *Server {
 	return s
 }
 
-// Each runs a test in parallel on the installed server. The full tier adds cluster mode, Redis 8 and Valkey.
+// Each runs a test in parallel on the installed server. "make test-full" adds cluster mode, Redis 8 and Valkey.
 func Each(t *testing.T, test func(*testing.T, Options)) {
 	t.Helper()
 	all := []Options{{}, {Cluster: true}, {Build: Redis8}, {Build: Valkey}}
