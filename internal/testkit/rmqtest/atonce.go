@@ -9,9 +9,9 @@ import (
 // which is far too low for tests that mostly wait for a broker. TestMain calls it.
 func AtOnce(n int) {
 	flag.Parse()
-	asked := false
-	flag.Visit(func(f *flag.Flag) { asked = asked || f.Name == "test.parallel" })
-	if asked {
+	isFlagSet := false
+	flag.Visit(func(f *flag.Flag) { isFlagSet = isFlagSet || f.Name == "test.parallel" })
+	if isFlagSet {
 		return
 	}
 	if err := flag.Set("test.parallel", strconv.Itoa(n)); err != nil {

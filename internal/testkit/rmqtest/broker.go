@@ -61,12 +61,12 @@ type Options struct {
 	// errors either way.
 	Log io.Writer
 
-	// Progress receives a line for each slow thing Start does besides starting a node: installing
-	// packages, building a directory tree. Nil discards them.
+	// Progress receives a line for each slow step that Start takes besides starting a node: installing packages,
+	// building a directory tree. Nil discards them.
 	Progress io.Writer
 
-	// Install allows Start to install rabbitmq-server with apt-get when Version is empty and neither an
-	// installed server nor Docker is there. It needs root or sudo without a password.
+	// Install allows Start to install rabbitmq-server with apt-get if Version is empty and neither an installed server
+	// nor Docker is available. It needs root or sudo without a password.
 	Install bool
 }
 
@@ -84,8 +84,8 @@ func (o Options) erlArgs() string {
 	return args
 }
 
-// Broker is one RabbitMQ node: either a private one made by [Start], or one that was announced in the
-// environment and that [Shared] found. Its methods may be called from several goroutines.
+// Broker is one RabbitMQ node: either a private node from [Start], or the node that [Shared] finds in the environment.
+// Its methods may be called from several goroutines.
 type Broker struct {
 	amqp       url.URL // with credentials, without a path
 	management url.URL // without credentials
@@ -94,13 +94,13 @@ type Broker struct {
 	version    string
 
 	mu      sync.Mutex
-	node    *node // nil when the broker was stopped or is not ours
+	node    *node // nil if the broker was stopped, or another process started it
 	stopped bool
 }
 
-// starting lets one node start at a time. A start is CPU-bound, so concurrent starts save no time, and many at once
-// time out.
-var starting = make(chan struct{}, 1)
+// startSemaphore lets one node start at a time. A start is CPU-bound, so concurrent starts save no time, and many at
+// once time out.
+var startSemaphore = make(chan struct{}, 1)
 
 // Start starts a private node and waits until it serves both AMQP and the management API. The context
 // bounds the start only: the node runs until Stop is called or this process ends, however it ends.
@@ -115,8 +115,8 @@ func Start(ctx context.Context, opts Options) (*Broker, error) {
 		return nil, err
 	}
 	select {
-	case starting <- struct{}{}:
-		defer func() { <-starting }()
+	case startSemaphore <- struct{}{}:
+		defer func() { <-startSemaphore }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -126,7 +126,7 @@ func Start(ctx context.Context, opts Options) (*Broker, error) {
 		if err == nil {
 			break
 		}
-		if attempt == startAttempts || !errors.Is(err, errPortTaken) {
+		if attempt == startAttempts || !errors.Is(err, errPortInUse) {
 			return nil, fmt.Errorf("starting RabbitMQ from %s: %w", src, err)
 		}
 	}
@@ -205,13 +205,14 @@ func (b *Broker) Dir() string {
 	return b.node.dir.path
 }
 
-// errNotOurs is returned by Kill, Halt, Restart and Control if the broker was stopped, or this process did not start
+// errNotOwned is returned by Kill, Halt, Restart and Control if the broker was stopped, or this process did not start
 // it.
-var errNotOurs = errors.New("this broker was stopped already, or it was not started by this process: use a Dedicated one")
+var errNotOwned = errors.New(
+	"this broker was stopped already, or it was not started by this process: use a Dedicated one")
 
-// Stop ends the node and its epmd, waits for them, and removes its directory. It does nothing when the node
-// was stopped before, or was not started by this process. Clients see a broken connection, not an orderly
-// close: see [Broker.Halt] for that.
+// Stop ends the node and its epmd, waits for them, and removes its directory. It does nothing if the node was stopped
+// before, or was not started by this process. Clients see a broken connection, not an orderly close: see [Broker.Halt]
+// for that.
 func (b *Broker) Stop() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -235,18 +236,18 @@ func (b *Broker) Kill() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.node == nil {
-		return fmt.Errorf("killing the RabbitMQ node: %w", errNotOurs)
+		return fmt.Errorf("killing the RabbitMQ node: %w", errNotOwned)
 	}
 	return b.node.kill()
 }
 
-// Halt shuts the node down in good order: clients are told (320 CONNECTION_FORCED), and everything is on
-// disk. Its data stays for Restart. It takes some seconds.
+// Halt shuts the node down cleanly: clients are notified (320 CONNECTION_FORCED), and everything is on disk. Its data
+// stays for Restart. It takes some seconds.
 func (b *Broker) Halt() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.node == nil {
-		return fmt.Errorf("halting the RabbitMQ node: %w", errNotOurs)
+		return fmt.Errorf("halting the RabbitMQ node: %w", errNotOwned)
 	}
 	return b.node.stop()
 }
@@ -257,7 +258,7 @@ func (b *Broker) Restart(ctx context.Context) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.node == nil {
-		return fmt.Errorf("restarting the RabbitMQ node: %w", errNotOurs)
+		return fmt.Errorf("restarting the RabbitMQ node: %w", errNotOwned)
 	}
 	if err := b.node.stop(); err != nil {
 		return fmt.Errorf("restarting the RabbitMQ node: %w", err)
@@ -275,7 +276,7 @@ func (b *Broker) Control(ctx context.Context, args ...string) (string, error) {
 	n := b.node
 	b.mu.Unlock()
 	if n == nil {
-		return "", fmt.Errorf("running rabbitmqctl %s: %w", strings.Join(args, " "), errNotOurs)
+		return "", fmt.Errorf("running rabbitmqctl %s: %w", strings.Join(args, " "), errNotOwned)
 	}
 	cmd, err := n.src.controlCommand(n, args...)
 	if err != nil {
@@ -283,9 +284,9 @@ func (b *Broker) Control(ctx context.Context, args ...string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
-	run := exec.CommandContext(ctx, cmd.Path, cmd.Args[1:]...)
-	run.Env, run.Dir, run.WaitDelay = cmd.Env, cmd.Dir, stopTimeout
-	out, err := run.CombinedOutput()
+	timedCmd := exec.CommandContext(ctx, cmd.Path, cmd.Args[1:]...)
+	timedCmd.Env, timedCmd.Dir, timedCmd.WaitDelay = cmd.Env, cmd.Dir, stopTimeout
+	out, err := timedCmd.CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("running rabbitmqctl %s: %w: %s", strings.Join(args, " "), err, lastBytes(out, tailBytes))
 	}

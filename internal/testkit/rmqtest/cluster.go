@@ -26,7 +26,7 @@ type Nodes []*Broker
 // A client connects to any node. A queue is led by the node through which it was declared.
 func Cluster(t testing.TB, size int, opts Options) Nodes {
 	t.Helper()
-	needBroker(t)
+	skipWithoutBroker(t)
 	if opts.Version == "" {
 		opts.Version = os.Getenv(EnvVersion)
 	}
@@ -68,18 +68,19 @@ func (c Nodes) Leader(t testing.TB, vhost, queue string) *Broker {
 	WaitFor(t, func() (bool, string) {
 		state := "no node answers"
 		for _, b := range c {
-			status, answer, err := b.request(context.WithoutCancel(t.Context()), http.MethodGet, "/api/queues/"+url.PathEscape(vhost)+"/"+url.PathEscape(queue), nil)
+			status, body, err := b.request(context.WithoutCancel(t.Context()), http.MethodGet,
+				"/api/queues/"+url.PathEscape(vhost)+"/"+url.PathEscape(queue), nil)
 			if err != nil {
 				continue
 			}
 			var q struct{ Leader, Node string } // a classic queue has no leader but a node
-			if status != http.StatusOK || json.Unmarshal(answer, &q) != nil {
-				return false, fmt.Sprintf("asking for queue %q: status %d: %s", queue, status, answer)
+			if status != http.StatusOK || json.Unmarshal(body, &q) != nil {
+				return false, fmt.Sprintf("asking for queue %q: status %d: %s", queue, status, body)
 			}
 			state = fmt.Sprintf("queue %q is led by %q at %q", queue, q.Leader, q.Node)
-			for _, one := range c {
-				if name := one.node.name; name == q.Leader || q.Leader == "" && name == q.Node {
-					leader = one
+			for _, candidate := range c {
+				if name := candidate.node.name; name == q.Leader || q.Leader == "" && name == q.Node {
+					leader = candidate
 					return true, ""
 				}
 			}
@@ -96,13 +97,13 @@ func startCluster(ctx context.Context, src native, size int, opts Options) (Node
 		if err == nil {
 			return nodes, nil
 		}
-		if attempt == startAttempts || !errors.Is(err, errPortTaken) {
+		if attempt == startAttempts || !errors.Is(err, errPortInUse) {
 			return nil, fmt.Errorf("starting a cluster of %d nodes from %s: %w", size, src, err)
 		}
 	}
 }
 
-func tryCluster(ctx context.Context, src native, size int, opts Options) (started Nodes, err error) {
+func tryCluster(ctx context.Context, src native, size int, opts Options) (cluster Nodes, err error) {
 	var nodes []*node
 	defer func() {
 		if err == nil {
@@ -130,29 +131,29 @@ func tryCluster(ctx context.Context, src native, size int, opts Options) (starte
 		}
 	}
 	if err := nodes[0].bootEpmd(ctx); err != nil {
-		return nil, nodes[0].explain(err, 0)
+		return nil, nodes[0].annotateStartError(err, 0)
 	}
-	failed := make([]error, size)
-	var booting sync.WaitGroup
+	bootErrs := make([]error, size)
+	var boots sync.WaitGroup
 	for i, n := range nodes {
 		n.epmd = nodes[0].epmd
-		booting.Go(func() { failed[i] = n.boot(ctx) })
+		boots.Go(func() { bootErrs[i] = n.boot(ctx) })
 	}
-	booting.Wait()
-	if err := errors.Join(failed...); err != nil {
+	boots.Wait()
+	if err := errors.Join(bootErrs...); err != nil {
 		return nil, err
 	}
 	for _, n := range nodes {
 		b := brokerOf(n)
 		if err := b.awaitMembers(ctx, size); err != nil {
-			return nil, n.explain(err, 0)
+			return nil, n.annotateStartError(err, 0)
 		}
 		if b.version, err = b.fetchVersion(ctx); err != nil {
 			return nil, err
 		}
-		started = append(started, b)
+		cluster = append(cluster, b)
 	}
-	return started, nil
+	return cluster, nil
 }
 
 // awaitMembers waits until the node sees size running nodes in its cluster.
@@ -162,25 +163,26 @@ func (b *Broker) awaitMembers(ctx context.Context, size int) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for {
-		_, answer, err := b.request(ctx, http.MethodGet, "/api/nodes?columns=name,running", nil)
+		_, body, err := b.request(ctx, http.MethodGet, "/api/nodes?columns=name,running", nil)
 		var members []struct {
 			Name    string
 			Running bool
 		}
-		running := 0
-		if err == nil && json.Unmarshal(answer, &members) == nil {
+		runningNodes := 0
+		if err == nil && json.Unmarshal(body, &members) == nil {
 			for _, m := range members {
 				if m.Running {
-					running++
+					runningNodes++
 				}
 			}
 		}
-		if running == size {
+		if runningNodes == size {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%s sees %d running nodes of %d (last answer: %s): %w", b.node.name, running, size, answer, ctx.Err())
+			return fmt.Errorf("%s sees %d running nodes of %d (last answer: %s): %w",
+				b.node.name, runningNodes, size, body, ctx.Err())
 		case <-ticker.C:
 		}
 	}

@@ -21,14 +21,14 @@ type workDir struct {
 	lock *os.File
 }
 
-// newWorkDir makes a node's directory, after removing those that dead owners left behind.
+// newWorkDir makes a node's directory, after removing the directories that dead processes left behind.
 func newWorkDir(ctx context.Context) (*workDir, error) {
-	sweep(ctx, os.TempDir())
+	removeOrphanDirs(ctx, os.TempDir())
 	path, err := os.MkdirTemp("", dirPattern)
 	if err != nil {
 		return nil, fmt.Errorf("making a directory for a RabbitMQ node: %w", err)
 	}
-	// Lock before renaming: a sweep in another process must not find the lock file unlocked.
+	// Lock before renaming: a cleanup in another process must not find the lock file unlocked.
 	lock, err := os.Create(filepath.Join(path, lockName+".new"))
 	if err == nil {
 		err = errors.Join(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB),
@@ -58,9 +58,9 @@ func (d *workDir) remove() error {
 	return nil
 }
 
-// sweep removes the node directories in parent whose owning processes have died. It ignores a directory that it cannot
-// remove, such as another user's.
-func sweep(ctx context.Context, parent string) {
+// removeOrphanDirs removes the node directories in parent whose owning processes have died. It ignores a directory that
+// it cannot remove, such as another user's.
+func removeOrphanDirs(ctx context.Context, parent string) {
 	locks, err := filepath.Glob(filepath.Join(parent, dirPattern, lockName))
 	if err != nil {
 		return

@@ -21,16 +21,16 @@ const (
 	containerSecure     = 5671
 	// containerDir is where the node sees its directory.
 	containerDir = "/mnt"
-	// volumeName is the file in a node's directory that names its volume.
-	volumeName = "volume"
-	// idName is the file in a node's directory that Docker writes the container's id to.
-	idName = "container"
+	// volumeFile is the file in a node's directory that names its volume.
+	volumeFile = "volume"
+	// containerIDFile is the file in a node's directory that Docker writes the container's id to.
+	containerIDFile = "container"
 )
 
 // docker runs the official image. Each boot is a container of its own; the data lives in a volume.
 type docker struct{ image string }
 
-// newDocker gets the image if it is not there yet.
+// newDocker returns the source for a RabbitMQ series, and pulls its image if that is missing.
 func newDocker(ctx context.Context, series string, progress io.Writer) (docker, error) {
 	if series == "" {
 		series = "4"
@@ -55,16 +55,17 @@ func hasImage(ctx context.Context, image string) bool {
 func (s docker) String() string { return "the Docker image " + s.image }
 
 func (docker) listeners(ports) (amqp, management, secure string) {
-	at := func(port int) string { return net.JoinHostPort("0.0.0.0", strconv.Itoa(port)) }
-	return at(containerAMQP), at(containerManagement), at(containerSecure)
+	address := func(port int) string { return net.JoinHostPort("0.0.0.0", strconv.Itoa(port)) }
+	return address(containerAMQP), address(containerManagement), address(containerSecure)
 }
 
-func (docker) seen(*workDir) string { return containerDir }
+func (docker) dirInsideNode(*workDir) string { return containerDir }
 
 func (docker) epmdCommand(*node) *exec.Cmd { return nil }
 
-// tied is false: the docker client must outlive this process long enough to close the container's standard input.
-func (docker) tied() bool { return false }
+// diesWithParent is false: the docker client must outlive this process long enough to close the container's standard
+// input.
+func (docker) diesWithParent() bool { return false }
 
 // containerScript runs the broker until it exits, TERM arrives, or standard input closes. The docker client closes
 // standard input when this process ends, so the container does not outlive it.
@@ -83,11 +84,11 @@ exit $code`
 
 func (s docker) serverCommand(n *node) (*exec.Cmd, error) {
 	// docker run refuses to overwrite the previous container's id file.
-	if err := os.Remove(n.dir.file(idName)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Remove(n.dir.file(containerIDFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("starting a RabbitMQ container: %w", err)
 	}
 	volume := filepath.Base(n.dir.path)
-	if err := n.dir.write(volumeName, volume, 0o644); err != nil {
+	if err := n.dir.write(volumeFile, volume, 0o644); err != nil {
 		return nil, err
 	}
 	cmd := exec.Command("docker", s.runArgs(n.dir, volume, n.ports, n.opts)...)
@@ -102,7 +103,7 @@ func (s docker) runArgs(dir *workDir, volume string, p ports, opts Options) []st
 	publish := func(host, container int) string { return fmt.Sprintf("127.0.0.1:%d:%d", host, container) }
 	return []string{
 		"run", "--rm", "--interactive",
-		"--cidfile", dir.file(idName),
+		"--cidfile", dir.file(containerIDFile),
 		"--hostname", "localhost",
 		"--env", "RABBITMQ_NODENAME=" + nodeName(1),
 		"--env", "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=" + opts.erlArgs(),
@@ -121,10 +122,10 @@ func (s docker) runArgs(dir *workDir, volume string, p ports, opts Options) []st
 
 func (s docker) stopServer(n *node) error {
 	seconds := strconv.Itoa(int(stopTimeout / time.Second))
-	return s.end(n, "stop", "-t", seconds)
+	return s.endContainer(n, "stop", "-t", seconds)
 }
 
-func (s docker) killServer(n *node) error { return s.end(n, "kill") }
+func (s docker) killServer(n *node) error { return s.endContainer(n, "kill") }
 
 func (docker) controlCommand(n *node, args ...string) (*exec.Cmd, error) {
 	id, err := containerID(n.dir)
@@ -136,15 +137,15 @@ func (docker) controlCommand(n *node, args ...string) (*exec.Cmd, error) {
 
 // containerID returns the id of the node's container, or "" before the client has made one.
 func containerID(dir *workDir) (string, error) {
-	text, err := os.ReadFile(dir.file(idName))
+	text, err := os.ReadFile(dir.file(containerIDFile))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return "", fmt.Errorf("finding a RabbitMQ container: %w", err)
 	}
 	return strings.TrimSpace(string(text)), nil
 }
 
-// end stops or kills the node's container by its id and waits for the client that ran it.
-func (docker) end(n *node, verb ...string) error {
+// endContainer stops or kills the node's container by its id and waits for the client that ran it.
+func (docker) endContainer(n *node, verb ...string) error {
 	id, err := containerID(n.dir)
 	if err != nil {
 		return err
@@ -163,7 +164,7 @@ func (docker) clean(n *node) error { return removeVolume(context.Background(), n
 
 // removeVolume removes the volume of the node whose directory is dir, if it has one.
 func removeVolume(ctx context.Context, dir string) error {
-	name, err := os.ReadFile(filepath.Join(dir, volumeName))
+	name, err := os.ReadFile(filepath.Join(dir, volumeFile))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

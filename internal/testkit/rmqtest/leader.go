@@ -15,13 +15,13 @@ import (
 // requests midway until that happens. arguments is a JSON object.
 func HalfDeclare(t testing.TB, b *Broker, vhost, queue, arguments string) {
 	t.Helper()
-	for try := range 2000 {
-		step := 200 * time.Microsecond << (try / 40 % 4) // a busy machine needs longer
-		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(2+try%40)*step)
-		_, _, _ = b.request(ctx, http.MethodPut, queuePath(vhost, queue), durable(arguments))
+	for attempt := range 2000 {
+		step := 200 * time.Microsecond << (attempt / 40 % 4) // a busy machine needs longer
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(2+attempt%40)*step)
+		_, _, _ = b.request(ctx, http.MethodPut, queuePath(vhost, queue), durableQueueBody(arguments))
 		cancel()
 		awaitQuorumWork(t, b, vhost) // the broker may still be starting the queue's member
-		if leaderless(t, b, vhost, queue) {
+		if isLeaderless(t, b, vhost, queue) {
 			return
 		}
 		Request(t, b, http.MethodDelete, queuePath(vhost, queue), nil)
@@ -33,7 +33,7 @@ func queuePath(vhost, queue string) string {
 	return "/api/queues/" + url.PathEscape(vhost) + "/" + url.PathEscape(queue)
 }
 
-func durable(arguments string) json.RawMessage {
+func durableQueueBody(arguments string) json.RawMessage {
 	return json.RawMessage(`{"durable": true, "arguments": ` + arguments + `}`)
 }
 
@@ -42,43 +42,43 @@ func durable(arguments string) json.RawMessage {
 func awaitQuorumWork(t testing.TB, b *Broker, vhost string) {
 	t.Helper()
 	path := queuePath(vhost, uniqueName("barrier"))
-	mustRequest(t, b, http.MethodPut, path, durable(`{"x-queue-type": "quorum"}`))
+	mustRequest(t, b, http.MethodPut, path, durableQueueBody(`{"x-queue-type": "quorum"}`))
 	mustRequest(t, b, http.MethodDelete, path, nil)
 }
 
-// leaderless reports whether a basic.get finds no member, or stays unanswered while another queue works.
-func leaderless(t testing.TB, b *Broker, vhost, queue string) bool {
+// isLeaderless reports whether a basic.get finds no member, or stays unanswered while another queue works.
+func isLeaderless(t testing.TB, b *Broker, vhost, queue string) bool {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	answers := make(chan string, 1)
+	responses := make(chan string, 1)
 	go func() {
 		get := json.RawMessage(`{"count": 1, "ackmode": "ack_requeue_true", "encoding": "auto"}`)
-		_, answer, _ := b.request(ctx, http.MethodPost, queuePath(vhost, queue)+"/get", get)
-		answers <- string(answer)
+		_, response, _ := b.request(ctx, http.MethodPost, queuePath(vhost, queue)+"/get", get)
+		responses <- string(response)
 	}()
 	for range 4 {
 		select {
-		case answer := <-answers:
-			return strings.Contains(answer, "noproc")
+		case response := <-responses:
+			return strings.Contains(response, "noproc")
 		case <-time.After(500 * time.Millisecond):
 			awaitQuorumWork(t, b, vhost)
 		}
 	}
-	return len(answers) == 0
+	return len(responses) == 0
 }
 
 // StopQueue stops the only member of a quorum queue on a dedicated broker. The queue keeps its messages.
 func StopQueue(t testing.TB, b *Broker, vhost, queue string) (restart func()) {
 	t.Helper()
-	call := func(format string) {
+	eval := func(expression string) {
 		t.Helper()
-		find := fmt.Sprintf(`{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<%q>>, queue, <<%q>>)), `+
+		lookup := fmt.Sprintf(`{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<%q>>, queue, <<%q>>)), `+
 			`Id = amqqueue:get_pid(Q), `, vhost, queue)
-		if _, err := b.Control(t.Context(), "eval", find+format); err != nil {
+		if _, err := b.Control(t.Context(), "eval", lookup+expression); err != nil {
 			t.Fatal(err)
 		}
 	}
-	call(`ok = ra:stop_server(quorum_queues, Id).`)
-	return func() { call(`ok = ra:restart_server(quorum_queues, Id), {ok, _, _} = ra:members(Id, 30000).`) }
+	eval(`ok = ra:stop_server(quorum_queues, Id).`)
+	return func() { eval(`ok = ra:restart_server(quorum_queues, Id), {ok, _, _} = ra:members(Id, 30000).`) }
 }

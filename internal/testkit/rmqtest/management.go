@@ -15,7 +15,7 @@ func newHTTPClient() *http.Client {
 	return &http.Client{Transport: &http.Transport{}, Timeout: time.Minute}
 }
 
-// doRequest does one request with a JSON body, unless that is nil, and reads the whole answer.
+// doRequest sends one request, and returns the response's status and body. A non-nil body is sent as JSON.
 func doRequest(ctx context.Context, client *http.Client, method, url, user, password string, body any) (int, []byte, error) {
 	var reader io.Reader
 	if body != nil {
@@ -43,8 +43,8 @@ func doRequest(ctx context.Context, client *http.Client, method, url, user, pass
 	return resp.StatusCode, text, nil
 }
 
-// request does one request to the management API as the administrator. The path begins with "/api/" and
-// is sent as it is.
+// request sends one request to the management API as the administrator. The path begins with "/api/" and is sent as it
+// is.
 func (b *Broker) request(ctx context.Context, method, path string, body any) (int, []byte, error) {
 	client := newHTTPClient()
 	defer client.CloseIdleConnections()

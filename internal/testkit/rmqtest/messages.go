@@ -49,26 +49,26 @@ func withChannel(t testing.TB, b *Broker, vhost string, do func(ch *amqp091.Chan
 	do(ch)
 }
 
-// Publish publishes messages in order and returns when the broker has confirmed all of them. A message that
-// no queue takes, or that the broker refuses, fails the test.
+// Publish publishes messages in order and returns when the broker has confirmed all of them. A message that is
+// unroutable, or that the broker refuses, fails the test.
 func Publish(t testing.TB, b *Broker, vhost, exchange, key string, msgs ...amqp091.Publishing) {
 	t.Helper()
 	withChannel(t, b, vhost, func(ch *amqp091.Channel) {
 		if err := ch.Confirm(false); err != nil {
 			t.Fatalf("publishing to exchange %q: turning confirms on: %v", exchange, err)
 		}
-		returned := ch.NotifyReturn(make(chan amqp091.Return, len(msgs)))
+		returns := ch.NotifyReturn(make(chan amqp091.Return, len(msgs)))
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), waitTimeout)
 		defer cancel()
-		pending := make([]*amqp091.DeferredConfirmation, 0, len(msgs))
+		confirms := make([]*amqp091.DeferredConfirmation, 0, len(msgs))
 		for i, msg := range msgs {
 			c, err := ch.PublishWithDeferredConfirmWithContext(ctx, exchange, key, true, false, msg)
 			if err != nil {
 				t.Fatalf("publishing message %d to exchange %q with key %q: %v", i, exchange, key, err)
 			}
-			pending = append(pending, c)
+			confirms = append(confirms, c)
 		}
-		for i, c := range pending {
+		for i, c := range confirms {
 			acked, err := c.WaitContext(ctx)
 			if err != nil {
 				t.Fatalf("publishing message %d to exchange %q with key %q: waiting for the confirm: %v", i, exchange, key, err)
@@ -78,7 +78,7 @@ func Publish(t testing.TB, b *Broker, vhost, exchange, key string, msgs ...amqp0
 			}
 		}
 		select {
-		case r := <-returned: // a return arrives before its confirm
+		case r := <-returns: // a return arrives before its confirm
 			t.Fatalf("publishing to exchange %q with key %q: returned: %d %s", exchange, key, r.ReplyCode, r.ReplyText)
 		default:
 		}
@@ -88,43 +88,45 @@ func Publish(t testing.TB, b *Broker, vhost, exchange, key string, msgs ...amqp0
 // Get takes one message from a queue and acknowledges it. It returns false when the queue is empty.
 func Get(t testing.TB, b *Broker, vhost, queue string) (amqp091.Delivery, bool) {
 	t.Helper()
-	got := take(t, b, vhost, queue, 1)
-	if len(got) == 0 {
+	deliveries := getMessages(t, b, vhost, queue, 1)
+	if len(deliveries) == 0 {
 		return amqp091.Delivery{}, false
 	}
-	return got[0], true
+	return deliveries[0], true
 }
 
 // Drain takes all messages that are ready in a queue, acknowledges them, and returns them in the order in
 // which they came.
 func Drain(t testing.TB, b *Broker, vhost, queue string) []amqp091.Delivery {
 	t.Helper()
-	return take(t, b, vhost, queue, -1)
+	return getMessages(t, b, vhost, queue, -1)
 }
 
-// takeAttempts is how many times take tries. On a busy machine, a queue may time out inside the broker. RabbitMQ 3.10
-// then closes the connection (541) and requeues any message that it took.
-const takeAttempts = 3
+// getAttempts is how many times getMessages tries. On a busy machine, a queue may time out inside the broker. RabbitMQ
+// 3.10 then closes the connection (541) and requeues any message that it took.
+const getAttempts = 3
 
-// take takes up to limit messages; any number when limit is negative.
-func take(t testing.TB, b *Broker, vhost, queue string, limit int) []amqp091.Delivery {
+// getMessages gets and acks up to limit messages, or all ready messages if limit is negative.
+func getMessages(t testing.TB, b *Broker, vhost, queue string, limit int) []amqp091.Delivery {
 	t.Helper()
 	for attempt := 1; ; attempt++ {
-		got, err := tryTake(t, b, vhost, queue, limit)
-		var said *amqp091.Error
+		deliveries, err := tryGetMessages(t, b, vhost, queue, limit)
+		var amqpErr *amqp091.Error
 		switch {
 		case err == nil:
-			return got
-		case len(got) > 0, attempt == takeAttempts, !errors.As(err, &said), said.Code != amqp091.InternalError:
+			return deliveries
+		case len(deliveries) > 0, attempt == getAttempts, !errors.As(err, &amqpErr), amqpErr.Code != amqp091.InternalError:
 			t.Fatalf("getting from queue %q: %v", queue, err)
 		}
 	}
 }
 
-func tryTake(t testing.TB, b *Broker, vhost, queue string, limit int) (got []amqp091.Delivery, err error) {
+func tryGetMessages(
+	t testing.TB, b *Broker, vhost, queue string, limit int,
+) (deliveries []amqp091.Delivery, err error) {
 	t.Helper()
 	withChannel(t, b, vhost, func(ch *amqp091.Channel) {
-		for len(got) != limit {
+		for len(deliveries) != limit {
 			d, ok, getErr := ch.Get(queue, false)
 			if getErr != nil {
 				err = getErr
@@ -136,14 +138,14 @@ func tryTake(t testing.TB, b *Broker, vhost, queue string, limit int) (got []amq
 			if err := d.Ack(false); err != nil {
 				t.Fatalf("acknowledging a message of queue %q: %v", queue, err)
 			}
-			got = append(got, d)
+			deliveries = append(deliveries, d)
 		}
 		// An ack has no reply, but the broker processes everything sent on a channel before it confirms the close.
 		if err := ch.Close(); err != nil {
 			t.Fatalf("acknowledging the messages of queue %q: %v", queue, err)
 		}
 	})
-	return got, err
+	return deliveries, err
 }
 
 // Depth returns how many messages are ready in a queue, exactly: it asks by a passive declare, which neither
@@ -152,12 +154,12 @@ func Depth(t testing.TB, b *Broker, vhost, queue string) int {
 	t.Helper()
 	depth := 0
 	withChannel(t, b, vhost, func(ch *amqp091.Channel) {
-		depth = inspect(t, ch, queue)
+		depth = readyCount(t, ch, queue)
 	})
 	return depth
 }
 
-func inspect(t testing.TB, ch *amqp091.Channel, queue string) int {
+func readyCount(t testing.TB, ch *amqp091.Channel, queue string) int {
 	t.Helper()
 	q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
 	if err != nil {
@@ -172,7 +174,7 @@ func WaitDepth(t testing.TB, b *Broker, vhost, queue string, want int) {
 	t.Helper()
 	withChannel(t, b, vhost, func(ch *amqp091.Channel) {
 		WaitFor(t, func() (bool, string) {
-			depth := inspect(t, ch, queue)
+			depth := readyCount(t, ch, queue)
 			return depth == want, fmt.Sprintf("queue %q has %d messages ready, want %d", queue, depth, want)
 		})
 	})

@@ -95,9 +95,10 @@ func (n *node) configure() error {
 			return err
 		}
 	}
-	here := strings.NewReplacer("{dir}", n.src.seen(n.dir), "{secure_ip}", hostOf(secure), "{secure_port}", portOf(secure))
+	placeholders := strings.NewReplacer("{dir}", n.src.dirInsideNode(n.dir), "{secure_ip}", hostOf(secure),
+		"{secure_port}", portOf(secure))
 	return errors.Join(
-		n.dir.write("rabbitmq.conf", here.Replace(strings.Join(lines, "\n"))+"\n", 0o644),
+		n.dir.write("rabbitmq.conf", placeholders.Replace(strings.Join(lines, "\n"))+"\n", 0o644),
 		n.dir.write("enabled_plugins", "["+strings.Join(plugins, ",")+"].\n", 0o644),
 		n.dir.write("env.conf", "", 0o644),
 		n.dir.write(".erlang.cookie", n.cookie, 0o400),
@@ -112,22 +113,22 @@ func (n *node) boot(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 
-	var mark int64 // where this start's part of the log begins
+	var logOffset int64 // where this start's part of the log begins
 	if info, err := os.Stat(n.dir.file(consoleLog)); err == nil {
-		mark = info.Size()
+		logOffset = info.Size()
 	}
 	if err := n.bootEpmd(ctx); err != nil {
-		return n.explain(err, mark)
+		return n.annotateStartError(err, logOffset)
 	}
 	cmd, err := n.src.serverCommand(n)
 	if err != nil {
 		return err
 	}
-	if n.server, err = startProcess(cmd, n.src.tied(), n.dir.file(consoleLog), n.opts.Log); err != nil {
+	if n.server, err = startProcess(cmd, n.src.diesWithParent(), n.dir.file(consoleLog), n.opts.Log); err != nil {
 		return err
 	}
 	if err := n.awaitReady(ctx); err != nil {
-		return errors.Join(n.explain(err, mark), n.kill())
+		return errors.Join(n.annotateStartError(err, logOffset), n.kill())
 	}
 	return nil
 }
@@ -136,7 +137,7 @@ func (n *node) boot(ctx context.Context) error {
 // Otherwise the node would start epmd as a daemon and leave it behind.
 func (n *node) bootEpmd(ctx context.Context) error {
 	cmd := n.src.epmdCommand(n)
-	if cmd == nil || (n.epmd != nil && !n.epmd.exited()) {
+	if cmd == nil || (n.epmd != nil && !n.epmd.hasExited()) {
 		return nil
 	}
 	var err error
@@ -146,12 +147,12 @@ func (n *node) bootEpmd(ctx context.Context) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for {
-		if askEpmd(ctx, n.ports.epmd) {
+		if isEpmdListening(ctx, n.ports.epmd) {
 			return nil
 		}
 		select {
 		case <-n.epmd.done:
-			return fmt.Errorf("%w: epmd ended: %w", errPortTaken, exitError(n.epmd))
+			return fmt.Errorf("%w: epmd ended: %w", errPortInUse, exitError(n.epmd))
 		case <-ctx.Done():
 			return fmt.Errorf("epmd does not listen on port %d: %w", n.ports.epmd, ctx.Err())
 		case <-ticker.C:
@@ -159,9 +160,9 @@ func (n *node) bootEpmd(ctx context.Context) error {
 	}
 }
 
-// askEpmd tells whether an epmd answers on the port. The request (its length, and n for names) and the first
+// isEpmdListening tells whether an epmd answers on the port. The request (its length, and n for names) and the first
 // four bytes of the answer (the port itself) are part of Erlang's distribution protocol.
-func askEpmd(ctx context.Context, port int) bool {
+func isEpmdListening(ctx context.Context, port int) bool {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
@@ -202,13 +203,13 @@ func (n *node) awaitReady(ctx context.Context) error {
 		case <-n.server.done:
 			return fmt.Errorf("the node ended before it was ready: %w", exitError(n.server))
 		case <-epmdDone:
-			return fmt.Errorf("%w: epmd ended: %w", errPortTaken, exitError(n.epmd))
+			return fmt.Errorf("%w: epmd ended: %w", errPortInUse, exitError(n.epmd))
 		case <-ctx.Done():
-			last := fmt.Sprintf("status %d", status)
+			lastResult := fmt.Sprintf("status %d", status)
 			if err != nil {
-				last = err.Error()
+				lastResult = err.Error()
 			}
-			return fmt.Errorf("the node was not ready in time (last answer of %s: %s): %w", url, last, ctx.Err())
+			return fmt.Errorf("the node was not ready in time (last answer of %s: %s): %w", url, lastResult, ctx.Err())
 		case <-ticker.C:
 		}
 	}
@@ -221,9 +222,9 @@ func exitError(p *process) error {
 	return errors.New("exit status 0")
 }
 
-// explain adds the end of the log to the error of a failed start, and wraps errPortTaken if a port was in use. mark is
-// the log offset at which this start began.
-func (n *node) explain(err error, mark int64) error {
+// annotateStartError adds the end of the log to the error of a failed start, and wraps errPortInUse if a port was in
+// use. logOffset is the log offset at which this start began.
+func (n *node) annotateStartError(err error, logOffset int64) error {
 	if errors.Is(err, context.Canceled) {
 		return err // the node did nothing wrong
 	}
@@ -231,10 +232,12 @@ func (n *node) explain(err error, mark int64) error {
 	if readErr != nil {
 		return errors.Join(err, readErr)
 	}
-	text = text[min(mark, int64(len(text))):]
-	for _, sign := range []string{"eaddrinuse", "dist_port_already_used", "address already in use", "port is already allocated"} {
-		if bytes.Contains(text, []byte(sign)) && !errors.Is(err, errPortTaken) {
-			err = fmt.Errorf("%w: %w", errPortTaken, err)
+	text = text[min(logOffset, int64(len(text))):]
+	for _, symptom := range []string{
+		"eaddrinuse", "dist_port_already_used", "address already in use", "port is already allocated",
+	} {
+		if bytes.Contains(text, []byte(symptom)) && !errors.Is(err, errPortInUse) {
+			err = fmt.Errorf("%w: %w", errPortInUse, err)
 		}
 	}
 	return fmt.Errorf("%w\n--- end of the node's log ---\n%s", err, lastBytes(text, tailBytes))
@@ -253,7 +256,7 @@ func lastBytes(text []byte, n int) []byte { return text[max(0, len(text)-n):] }
 
 // stop stops the server, if it runs, and keeps its data and epmd.
 func (n *node) stop() error {
-	if n.server == nil || n.server.exited() {
+	if n.server == nil || n.server.hasExited() {
 		return nil
 	}
 	return n.src.stopServer(n)
@@ -261,7 +264,7 @@ func (n *node) stop() error {
 
 // kill ends the server at once.
 func (n *node) kill() error {
-	if n.server == nil || n.server.exited() {
+	if n.server == nil || n.server.hasExited() {
 		return nil
 	}
 	return n.src.killServer(n)

@@ -15,7 +15,7 @@ import (
 func TestTakenPortsAreTold(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
-	needBroker(t)
+	skipWithoutBroker(t)
 	src, isNative := mustFindSource(t).(native)
 	if !isNative {
 		t.Skip("Docker takes the ports itself")
@@ -47,8 +47,8 @@ func TestTakenPortsAreTold(t *testing.T) {
 			if err := n.configure(); err != nil {
 				t.Fatal(err)
 			}
-			if err := n.boot(context.WithoutCancel(t.Context())); !errors.Is(err, errPortTaken) {
-				t.Errorf("got %v, want %v", err, errPortTaken)
+			if err := n.boot(context.WithoutCancel(t.Context())); !errors.Is(err, errPortInUse) {
+				t.Errorf("got %v, want %v", err, errPortInUse)
 			}
 		})
 	}

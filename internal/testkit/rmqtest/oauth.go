@@ -20,7 +20,7 @@ const (
 	issuerKeyFile  = "issuer.pem"
 )
 
-// Issuer signs OAuth 2 access tokens, which a node that was started with its options accepts.
+// Issuer signs OAuth 2 access tokens. A node accepts them if it was started with [Issuer.Options].
 type Issuer struct {
 	t   testing.TB
 	key *rsa.PrivateKey
@@ -59,23 +59,25 @@ func (i *Issuer) Options() Options {
 // Token signs a token for user with these scopes, such as "configure:*/*" or "tag:management".
 func (i *Issuer) Token(user string, expires time.Time, scopes ...string) string {
 	i.t.Helper()
-	full := make([]string, len(scopes))
+	prefixedScopes := make([]string, len(scopes))
 	for n, scope := range scopes {
-		full[n] = resourceServer + "." + scope
+		prefixedScopes[n] = resourceServer + "." + scope
 	}
-	part := func(v any) string {
+	encodePart := func(v any) string {
 		text, err := json.Marshal(v)
 		if err != nil {
 			i.t.Fatal(err)
 		}
 		return base64.RawURLEncoding.EncodeToString(text)
 	}
-	signed := part(map[string]any{"alg": "RS256", "typ": "JWT", "kid": issuerKey}) + "." +
-		part(map[string]any{"sub": user, "aud": []string{resourceServer}, "exp": expires.Unix(), "scope": full})
-	sum := sha256.Sum256([]byte(signed))
+	signingInput := encodePart(map[string]any{"alg": "RS256", "typ": "JWT", "kid": issuerKey}) + "." +
+		encodePart(map[string]any{
+			"sub": user, "aud": []string{resourceServer}, "exp": expires.Unix(), "scope": prefixedScopes,
+		})
+	sum := sha256.Sum256([]byte(signingInput))
 	signature, err := rsa.SignPKCS1v15(rand.Reader, i.key, crypto.SHA256, sum[:])
 	if err != nil {
 		i.t.Fatal(err)
 	}
-	return signed + "." + base64.RawURLEncoding.EncodeToString(signature)
+	return signingInput + "." + base64.RawURLEncoding.EncodeToString(signature)
 }

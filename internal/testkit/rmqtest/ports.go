@@ -14,13 +14,13 @@ type ports struct {
 	secure int
 }
 
-// errPortTaken says that a port which was free when it was picked was in use when the node wanted it.
-var errPortTaken = errors.New("another process took one of the node's ports in between")
+// errPortInUse says that a port which was free when it was picked was in use when the node tried to bind it.
+var errPortInUse = errors.New("another process took one of the node's ports in between")
 
 func pickPorts() (ports, error) {
-	picked, err := testproc.Ports(5)
+	free, err := testproc.Ports(5)
 	if err != nil {
 		return ports{}, fmt.Errorf("picking ports for a RabbitMQ node: %w", err)
 	}
-	return ports{amqp: picked[0], management: picked[1], distribution: picked[2], epmd: picked[3], secure: picked[4]}, nil
+	return ports{amqp: free[0], management: free[1], distribution: free[2], epmd: free[3], secure: free[4]}, nil
 }

@@ -21,52 +21,53 @@ import (
 type process struct {
 	cmd  *exec.Cmd
 	done chan struct{} // closed when the child was waited for
-	err  error         // of Wait; valid after done
+	err  error         // the result of Wait; valid once done is closed
 }
 
-// startProcess starts cmd in its own process group, so that Ctrl-C in the terminal does not reach the broker. If tied
-// is set, the child dies with this process. Its output is appended to logFile, and copied to extra unless that is nil.
-func startProcess(cmd *exec.Cmd, tied bool, logFile string, extra io.Writer) (*process, error) {
+// startProcess starts cmd in its own process group, so that Ctrl-C in the terminal does not reach the broker. If
+// diesWithParent is set, the child dies with this process. Its output is appended to logFile, and copied to extraOutput
+// unless that is nil.
+func startProcess(cmd *exec.Cmd, diesWithParent bool, logFile string, extraOutput io.Writer) (*process, error) {
 	output, err := os.OpenFile(logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("opening the log of %s: %w", cmd.Path, err)
 	}
 	cmd.Stdout = output
-	if extra != nil {
-		cmd.Stdout = io.MultiWriter(output, extra)
+	if extraOutput != nil {
+		cmd.Stdout = io.MultiWriter(output, extraOutput)
 	}
 	cmd.Stderr = cmd.Stdout
 	// Linux shares the CPU between sessions first. In the tests' session a node competes with each of their processes,
 	// and takes minutes to start.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if tied {
+	if diesWithParent {
 		dieWithParent(cmd.SysProcAttr)
 	}
 	// A grandchild may keep the output pipe open after the node exits, and must not block Wait.
 	cmd.WaitDelay = 5 * time.Second
 
 	p := &process{cmd: cmd, done: make(chan struct{})}
-	started := make(chan error, 1)
+	startErr := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		defer output.Close()
 		err := cmd.Start()
-		started <- err
+		startErr <- err
 		if err != nil {
 			return
 		}
 		p.err = cmd.Wait()
 		close(p.done)
 	}()
-	if err := <-started; err != nil {
+	if err := <-startErr; err != nil {
 		return nil, fmt.Errorf("running %s: %w", cmd.Path, err)
 	}
 	return p, nil
 }
 
-// exited tells whether the child has ended.
-func (p *process) exited() bool {
+// hasExited tells whether the child has ended.
+func (p *process) hasExited() bool {
 	select {
 	case <-p.done:
 		return true

@@ -38,7 +38,7 @@ func TestProcessDiesWithItsParent(t *testing.T) {
 func TestNodeDiesWithItsParent(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
-	needBroker(t)
+	skipWithoutBroker(t)
 	helper, line := startHelper(t, "broker")
 	var server, epmd int
 	var dir string
@@ -56,7 +56,7 @@ func TestNodeDiesWithItsParent(t *testing.T) {
 	if mounts, err := os.ReadFile("/proc/self/mounts"); err != nil || bytes.Contains(mounts, []byte(dir)) {
 		t.Errorf("a mount of %s is left, or mounts cannot be read: %v", dir, err)
 	}
-	sweep(t.Context(), filepath.Dir(dir))
+	removeOrphanDirs(t.Context(), filepath.Dir(dir))
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the next start does not remove the dead node's directory: %v", err)
 	}
@@ -79,7 +79,7 @@ func TestProcessStop(t *testing.T) {
 			if err := p.stop(100 * time.Millisecond); err != nil {
 				t.Fatal(err)
 			}
-			if !p.exited() || alive(p.cmd.Process.Pid) {
+			if !p.hasExited() || alive(p.cmd.Process.Pid) {
 				t.Error("it runs after stop")
 			}
 			if err := errors.Join(p.stop(time.Millisecond), p.kill()); err != nil {

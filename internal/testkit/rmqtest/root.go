@@ -18,18 +18,18 @@ import (
 //go:embed scripts/build-root.sh
 var buildRootScript string
 
-// suites maps each RabbitMQ series to the Debian release that ships it. An unreleased suite may move to a newer series,
-// which ensureRoot detects.
-var suites = map[string]string{
+// debianSuites maps each RabbitMQ series to the Debian release that ships it. An unreleased suite may move to a newer
+// series, which ensureRoot detects.
+var debianSuites = map[string]string{
 	"3.10": "bookworm",
 	"4.0":  "trixie",
 	"4.3":  "forky",
 }
 
-// ensureRoot returns a directory tree with this series of RabbitMQ in it. It is built on first use, by one
-// process at a time, and appears under its name when it is complete.
+// ensureRoot returns a directory tree, for use as a chroot, with this series of RabbitMQ in it. It is built on first
+// use, by one process at a time, and appears under its name when it is complete.
 func ensureRoot(ctx context.Context, series string, progress io.Writer) (string, error) {
-	suite, ok := suites[series]
+	suite, ok := debianSuites[series]
 	if !ok {
 		return "", fmt.Errorf("this machine has neither that series installed nor a Docker engine, and no Debian "+
 			"release that this package knows has it (they have %s): start a Docker engine", knownSeries())
@@ -43,7 +43,7 @@ func ensureRoot(ctx context.Context, series string, progress io.Writer) (string,
 	}
 	root := rootOf(cache, series)
 	base := filepath.Dir(root)
-	if complete(root) {
+	if isRootComplete(root) {
 		return root, nil
 	}
 	if err := os.MkdirAll(base, 0o755); err != nil {
@@ -54,7 +54,7 @@ func ensureRoot(ctx context.Context, series string, progress io.Writer) (string,
 		return "", err
 	}
 	defer unlock()
-	if complete(root) { // another process built it while this one waited
+	if isRootComplete(root) { // another process built it while this one waited
 		return root, nil
 	}
 	if err := buildRoot(ctx, suite, series, root, progress); err != nil {
@@ -63,14 +63,14 @@ func ensureRoot(ctx context.Context, series string, progress io.Writer) (string,
 	return root, nil
 }
 
-// rootOf is where the tree of a series is, in the user's cache directory.
+// rootOf returns the path of a series' tree in the user's cache directory.
 func rootOf(cache, series string) string { return filepath.Join(cache, "redeliver", "brokers", series) }
 
 // stampName is the file in a tree that holds the script which built it.
 const stampName = ".built-by"
 
-// complete tells whether there is a tree that this version of the script built.
-func complete(root string) bool {
+// isRootComplete tells whether there is a tree that this version of the script built.
+func isRootComplete(root string) bool {
 	stamp, err := os.ReadFile(filepath.Join(root, stampName))
 	return err == nil && string(stamp) == buildRootScript
 }
@@ -83,30 +83,30 @@ func buildRoot(ctx context.Context, suite, series, root string, progress io.Writ
 			return fmt.Errorf("debootstrap is needed: %w", err)
 		}
 	}
-	building := root + ".building"
-	if err := os.RemoveAll(building); err != nil {
+	buildDir := root + ".building"
+	if err := os.RemoveAll(buildDir); err != nil {
 		return fmt.Errorf("removing what an earlier build left: %w", err)
 	}
 	fmt.Fprintf(progress, "building %s from Debian %s (once; a minute or two)\n", root, suite)
-	line := []string{"/usr/bin/unshare", "--mount", "/bin/sh", "-c", buildRootScript, "build-root", suite, building}
-	err := runScript(ctx, progress, line)
+	argv := []string{"/usr/bin/unshare", "--mount", "/bin/sh", "-c", buildRootScript, "build-root", suite, buildDir}
+	err := runScript(ctx, progress, argv)
 	if err == nil {
-		if got := serverVersionIn(building); !inSeries(got, series) {
+		if got := serverVersionIn(buildDir); !inSeries(got, series) {
 			err = fmt.Errorf("the Debian suite %s has RabbitMQ %q now, not %s: start a Docker engine to test with %s, "+
 				"or change the series in internal/testkit/rmqtest/root.go", suite, got, series, series)
 		}
 	}
 	if err == nil {
-		err = os.WriteFile(filepath.Join(building, stampName), []byte(buildRootScript), 0o644)
+		err = os.WriteFile(filepath.Join(buildDir, stampName), []byte(buildRootScript), 0o644)
 	}
 	if err == nil {
 		err = os.RemoveAll(root) // a tree from another version of the script
 	}
 	if err == nil {
-		err = os.Rename(building, root)
+		err = os.Rename(buildDir, root)
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("building %s from Debian %s: %w", root, suite, err), os.RemoveAll(building))
+		return errors.Join(fmt.Errorf("building %s from Debian %s: %w", root, suite, err), os.RemoveAll(buildDir))
 	}
 	return nil
 }
@@ -138,10 +138,10 @@ func lockFile(ctx context.Context, name string) (unlock func(), err error) {
 	}
 }
 
-// knownSeries lists the keys of suites for messages.
+// knownSeries lists the keys of debianSuites for error messages.
 func knownSeries() string {
-	names := make([]string, 0, len(suites))
-	for name := range suites {
+	names := make([]string, 0, len(debianSuites))
+	for name := range debianSuites {
 		names = append(names, name)
 	}
 	slices.Sort(names)

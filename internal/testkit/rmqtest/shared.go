@@ -15,12 +15,12 @@ const (
 	EnvAMQPURL = "REDELIVER_TEST_AMQP_URL"
 	// EnvManagementURL is the address of its management API, with the same credentials.
 	EnvManagementURL = "REDELIVER_TEST_MANAGEMENT_URL"
-	// EnvVersion is the series that Dedicated starts, such as "4.3": the shared broker's.
+	// EnvVersion is the series that Dedicated starts, such as "4.3". It is the shared broker's series.
 	EnvVersion = "REDELIVER_TEST_BROKER_VERSION"
 )
 
-// needBroker skips the test under -short, or if the environment names no broker.
-func needBroker(t testing.TB) {
+// skipWithoutBroker skips the test under -short, or if the environment names no broker.
+func skipWithoutBroker(t testing.TB) {
 	t.Helper()
 	if testing.Short() || os.Getenv(EnvAMQPURL) == "" || os.Getenv(EnvManagementURL) == "" {
 		t.Skip("no broker: run make test")
@@ -31,8 +31,8 @@ func needBroker(t testing.TB) {
 // concurrently: call [VHost] for isolation, and use [Dedicated] for anything that would affect other tests.
 func Shared(t testing.TB) *Broker {
 	t.Helper()
-	needBroker(t)
-	b, err := external(os.Getenv(EnvAMQPURL), os.Getenv(EnvManagementURL))
+	skipWithoutBroker(t)
+	b, err := brokerFromURLs(os.Getenv(EnvAMQPURL), os.Getenv(EnvManagementURL))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,8 +42,8 @@ func Shared(t testing.TB) *Broker {
 	return b
 }
 
-// external describes a broker by its two URLs.
-func external(amqpURL, managementURL string) (*Broker, error) {
+// brokerFromURLs returns the Broker for a node that another process started.
+func brokerFromURLs(amqpURL, managementURL string) (*Broker, error) {
 	amqp, err := parseBrokerURL(EnvAMQPURL, amqpURL, "amqp")
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func parseBrokerURL(name, raw, scheme string) (*url.URL, error) {
 // opts.Version defaults to the shared broker's series, so that one run tests one version.
 func Dedicated(t testing.TB, opts Options) *Broker {
 	t.Helper()
-	needBroker(t)
+	skipWithoutBroker(t)
 	if opts.Version == "" {
 		opts.Version = os.Getenv(EnvVersion)
 	}
@@ -92,7 +92,7 @@ func AtLeast(t testing.TB, series string) *Broker {
 	if b := Shared(t); HasVersion(b, series) {
 		return b
 	}
-	if !atHand(t.Context(), series) {
+	if !isAvailableLocally(t.Context(), series) {
 		t.Skipf("no RabbitMQ %s on this machine: make test-matrix gets one and runs this", series)
 	}
 	return Dedicated(t, Options{Version: series})
@@ -112,23 +112,23 @@ func stopAtEnd(t testing.TB, b *Broker) {
 	})
 }
 
-// Request does one request to the broker's management API as the administrator, with a JSON body unless
-// that is nil. The path begins with "/api/" and is sent as it is, so that names in it have to be
-// percent-encoded. Any status is an answer; only a broken connection fails the test.
-func Request(t testing.TB, b *Broker, method, path string, body any) (status int, answer []byte) {
+// Request does one request to the broker's management API as the administrator, with a JSON body unless that is nil.
+// The path begins with "/api/" and is sent as it is, so that names in it have to be percent-encoded. Request returns
+// any HTTP status; only a broken connection fails the test.
+func Request(t testing.TB, b *Broker, method, path string, body any) (status int, response []byte) {
 	t.Helper()
-	// Not cancelled: this is for clean-ups too, which run after the test's context has ended.
-	status, answer, err := b.request(context.WithoutCancel(t.Context()), method, path, body)
+	// The request ignores cancellation, because cleanups also call it, and they run after the test's context has ended.
+	status, response, err := b.request(context.WithoutCancel(t.Context()), method, path, body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return status, answer
+	return status, response
 }
 
 // mustRequest is Request for a test's preparations, which have to succeed.
 func mustRequest(t testing.TB, b *Broker, method, path string, body any) {
 	t.Helper()
-	if status, answer := Request(t, b, method, path, body); status >= http.StatusMultipleChoices {
-		t.Fatalf("%s %s: status %d: %s", method, path, status, answer)
+	if status, response := Request(t, b, method, path, body); status >= http.StatusMultipleChoices {
+		t.Fatalf("%s %s: status %d: %s", method, path, status, response)
 	}
 }

@@ -16,38 +16,39 @@ import (
 type source interface {
 	// String names the source in messages.
 	String() string
-	// listeners returns what the node itself listens on, as host:port: for AMQP, for management, and for TLS.
+	// listeners returns the addresses that the node itself listens on, as host:port: for AMQP, for management, and for
+	// TLS.
 	listeners(p ports) (amqp, management, secure string)
-	// seen is the node's directory as the node itself sees it.
-	seen(dir *workDir) string
+	// dirInsideNode returns the node's directory as the node itself sees it.
+	dirInsideNode(dir *workDir) string
 	// epmdCommand returns the command that runs the node's epmd, or nil when the source brings its own.
 	epmdCommand(n *node) *exec.Cmd
 	// serverCommand returns the command that runs the node in the foreground.
 	serverCommand(n *node) (*exec.Cmd, error)
 	// controlCommand returns the command that runs rabbitmqctl on a running node.
 	controlCommand(n *node, args ...string) (*exec.Cmd, error)
-	// tied reports whether the kernel should kill the server command when this process ends.
-	tied() bool
+	// diesWithParent reports whether the kernel should kill the server command when this process ends.
+	diesWithParent() bool
 	// stopServer stops a running node and waits for it; killServer kills it. Data stays.
 	stopServer(n *node) error
 	killServer(n *node) error
-	// clean removes what the node left outside its directory.
+	// clean removes the data that the node left outside its directory.
 	clean(n *node) error
 }
 
 // findSource chooses the source for opts, and installs or builds the server if opts asks for that. It prefers the
 // installed server, which starts fastest and needs no privileges.
 func findSource(ctx context.Context, opts Options) (source, error) {
-	installed := installedVersion()
-	if installed != "" && (opts.Version == "" || inSeries(installed, opts.Version)) {
-		return native{version: installed}, nil
+	localVersion := installedVersion()
+	if localVersion != "" && (opts.Version == "" || inSeries(localVersion, opts.Version)) {
+		return native{version: localVersion}, nil
 	}
 	if opts.Version != "" {
 		if err := checkSeries(opts.Version); err != nil {
 			return nil, err
 		}
 	}
-	if dockerRuns(ctx) {
+	if isDockerRunning(ctx) {
 		return newDocker(ctx, opts.Version, opts.Progress)
 	}
 	if opts.Version != "" {
@@ -63,10 +64,11 @@ func findSource(ctx context.Context, opts Options) (source, error) {
 	if err := aptInstall(ctx, opts.Progress, "rabbitmq-server"); err != nil {
 		return nil, fmt.Errorf("there is neither a RabbitMQ server nor a Docker engine: %w", err)
 	}
-	if installed = installedVersion(); installed == "" {
+	localVersion = installedVersion()
+	if localVersion == "" {
 		return nil, fmt.Errorf("apt-get installed rabbitmq-server, but there is no %s", serverProgram)
 	}
-	return native{version: installed}, nil
+	return native{version: localVersion}, nil
 }
 
 var errNoServer = errors.New("there is no RabbitMQ to start: install the Debian package rabbitmq-server " +
@@ -88,21 +90,21 @@ func serverVersionIn(root string) string {
 	return strings.TrimPrefix(filepath.Base(matches[len(matches)-1]), "rabbitmq_server-")
 }
 
-// dockerRuns tells whether a Docker engine answers.
-func dockerRuns(ctx context.Context) bool {
+// isDockerRunning tells whether a Docker engine answers.
+func isDockerRunning(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	return exec.CommandContext(ctx, "docker", "info").Run() == nil
 }
 
-// atHand tells whether a node of a series can be started without anything being built or downloaded.
-func atHand(ctx context.Context, series string) bool {
+// isAvailableLocally tells whether a node of a series can be started without anything being built or downloaded.
+func isAvailableLocally(ctx context.Context, series string) bool {
 	if inSeries(installedVersion(), series) {
 		return true
 	}
-	if dockerRuns(ctx) {
+	if isDockerRunning(ctx) {
 		return hasImage(ctx, imageOf(series))
 	}
 	cache, err := os.UserCacheDir()
-	return err == nil && os.Geteuid() == 0 && complete(rootOf(cache, series))
+	return err == nil && os.Geteuid() == 0 && isRootComplete(rootOf(cache, series))
 }

@@ -65,7 +65,7 @@ func TestURLs(t *testing.T) {
 
 func TestExternal(t *testing.T) {
 	t.Parallel()
-	b, err := external("amqp://a:b@127.0.0.1:1/%2F", "http://c:d@127.0.0.1:2/")
+	b, err := brokerFromURLs("amqp://a:b@127.0.0.1:1/%2F", "http://c:d@127.0.0.1:2/")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func TestExternal(t *testing.T) {
 		t.Errorf("Stop on a broker that is not ours: %v", err)
 	}
 	for name, err := range map[string]error{"Kill": b.Kill(), "Halt": b.Halt(), "Restart": b.Restart(t.Context())} {
-		if !errors.Is(err, errNotOurs) {
+		if !errors.Is(err, errNotOwned) {
 			t.Errorf("%s on a broker that is not ours: %v", name, err)
 		}
 	}
@@ -89,7 +89,7 @@ func TestExternal(t *testing.T) {
 		{"amqp://h:1", "http://a:b@h:2"},
 		{"amqp://a:b@h:1", "http://%zz"},
 	} {
-		if _, err := external(urls[0], urls[1]); err == nil || !strings.Contains(err.Error(), "REDELIVER_TEST_") {
+		if _, err := brokerFromURLs(urls[0], urls[1]); err == nil || !strings.Contains(err.Error(), "REDELIVER_TEST_") {
 			t.Errorf("external(%q): %v, want an error that names the variable", urls, err)
 		}
 	}
@@ -123,8 +123,8 @@ func TestWorkDirSweep(t *testing.T) {
 		}
 	}()
 
-	sweep(t.Context(), parent)
-	sweep(t.Context(), filepath.Dir(live.path))
+	removeOrphanDirs(t.Context(), parent)
+	removeOrphanDirs(t.Context(), filepath.Dir(live.path))
 	for path, want := range map[string]bool{dead: false, foreign: true, fresh: true, live.path: true} {
 		if _, err := os.Stat(path); (err == nil) != want {
 			t.Errorf("%s: there is %v, want %v", path, err == nil, want)

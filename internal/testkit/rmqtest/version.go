@@ -15,11 +15,11 @@ func HasVersion(b *Broker, want string) bool {
 	return have.Core().GreaterThanOrEqual(version.Must(version.NewVersion(want)))
 }
 
-var seriesForm = regexp.MustCompile(`^\d+(\.\d+){0,2}$`)
+var seriesPattern = regexp.MustCompile(`^\d+(\.\d+){0,2}$`)
 
 // checkSeries validates a series, because it becomes part of a directory name and an image name.
 func checkSeries(s string) error {
-	if !seriesForm.MatchString(s) {
+	if !seriesPattern.MatchString(s) {
 		return fmt.Errorf("%q is not a RabbitMQ series: want one like \"4.3\"", s)
 	}
 	return nil

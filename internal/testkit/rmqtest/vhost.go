@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// cleanupTimeout bounds the removal of what a test made, after its own context has ended.
+// cleanupTimeout bounds the removal of a test's vhost or user, after the test's own context has ended.
 const cleanupTimeout = time.Minute
 
 // VHost creates a uniquely named vhost in which the administrator has all permissions, and deletes it when the test
@@ -23,38 +23,38 @@ func VHost(t testing.TB, b *Broker) string {
 	path := "/api/vhosts/" + url.PathEscape(name)
 	// A busy broker may answer 500 and "timed out while waiting for the vhost to initialise", and is then asked again.
 	WaitFor(t, func() (bool, string) {
-		status, answer := Request(t, b, http.MethodPut, path, struct{}{})
+		status, body := Request(t, b, http.MethodPut, path, struct{}{})
 		if status >= http.StatusBadRequest && status < http.StatusInternalServerError {
-			t.Fatalf("creating vhost %q: status %d: %s", name, status, answer)
+			t.Fatalf("creating vhost %q: status %d: %s", name, status, body)
 		}
-		return status < http.StatusMultipleChoices, fmt.Sprintf("creating vhost %q: status %d: %s", name, status, answer)
+		return status < http.StatusMultipleChoices, fmt.Sprintf("creating vhost %q: status %d: %s", name, status, body)
 	})
 	deleteAtEnd(t, b, path)
-	permit(t, b, name, b.Username(), ".*", ".*", ".*")
-	awaitEverywhere(t, b, path)
+	setPermissions(t, b, name, b.Username(), ".*", ".*", ".*")
+	awaitVHostOnAllNodes(t, b, path)
 	return name
 }
 
-// awaitEverywhere waits until a vhost runs on every node of a cluster, and starts it on nodes that missed it. A node
-// misses a vhost that is created while it boots (seen on 3.10: connections are refused because "vhost is down").
-func awaitEverywhere(t testing.TB, b *Broker, path string) {
+// awaitVHostOnAllNodes waits until a vhost runs on every node of a cluster, and starts it on nodes that missed it. A
+// node misses a vhost that is created while it boots (seen on 3.10: connections are refused because "vhost is down").
+func awaitVHostOnAllNodes(t testing.TB, b *Broker, path string) {
 	t.Helper()
 	WaitFor(t, func() (bool, string) {
-		status, answer := Request(t, b, http.MethodGet, path, nil)
+		status, body := Request(t, b, http.MethodGet, path, nil)
 		var vhost struct {
 			Nodes map[string]string `json:"cluster_state"`
 		}
-		if err := json.Unmarshal(answer, &vhost); err != nil || status != http.StatusOK {
-			return false, fmt.Sprintf("reading %s: status %d: %s", path, status, answer)
+		if err := json.Unmarshal(body, &vhost); err != nil || status != http.StatusOK {
+			return false, fmt.Sprintf("reading %s: status %d: %s", path, status, body)
 		}
-		running := len(vhost.Nodes) > 0
+		runsEverywhere := len(vhost.Nodes) > 0
 		for node, state := range vhost.Nodes {
 			if state != "running" {
-				running = false
+				runsEverywhere = false
 				Request(t, b, http.MethodPost, path+"/start/"+url.PathEscape(node), struct{}{})
 			}
 		}
-		return running, fmt.Sprintf("where %s runs: %v", path, vhost.Nodes)
+		return runsEverywhere, fmt.Sprintf("where %s runs: %v", path, vhost.Nodes)
 	})
 }
 
@@ -66,11 +66,11 @@ func User(t testing.TB, b *Broker, vhost, configure, write, read string, tags ..
 	path := "/api/users/" + url.PathEscape(user)
 	mustRequest(t, b, http.MethodPut, path, map[string]string{"password": password, "tags": strings.Join(tags, ",")})
 	deleteAtEnd(t, b, path)
-	permit(t, b, vhost, user, configure, write, read)
+	setPermissions(t, b, vhost, user, configure, write, read)
 	return user, password
 }
 
-func permit(t testing.TB, b *Broker, vhost, user, configure, write, read string) {
+func setPermissions(t testing.TB, b *Broker, vhost, user, configure, write, read string) {
 	t.Helper()
 	path := "/api/permissions/" + url.PathEscape(vhost) + "/" + url.PathEscape(user)
 	mustRequest(t, b, http.MethodPut, path, map[string]string{"configure": configure, "write": write, "read": read})
@@ -86,19 +86,19 @@ func deleteAtEnd(t testing.TB, b *Broker, path string) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
-		status, answer, err := b.request(ctx, http.MethodDelete, path, nil)
+		status, body, err := b.request(ctx, http.MethodDelete, path, nil)
 		switch {
 		case err != nil:
 			t.Logf("deleting %s: %v", path, err)
 		case status >= http.StatusMultipleChoices && status != http.StatusNotFound:
-			t.Errorf("deleting %s: status %d: %s", path, status, answer)
+			t.Errorf("deleting %s: status %d: %s", path, status, body)
 		}
 	})
 }
 
 // uniqueName makes a name that is readable in a listing and needs no escaping.
 func uniqueName(prefix string) string {
-	readable := strings.Map(func(r rune) rune {
+	safePrefix := strings.Map(func(r rune) rune {
 		switch {
 		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', r == '-', r == '_':
 			return r
@@ -106,5 +106,5 @@ func uniqueName(prefix string) string {
 			return '-'
 		}
 	}, prefix)
-	return readable[:min(len(readable), 60)] + "-" + strings.ToLower(rand.Text()[:10])
+	return safePrefix[:min(len(safePrefix), 60)] + "-" + strings.ToLower(rand.Text()[:10])
 }

@@ -35,7 +35,7 @@ const (
 	exitNoBroker = 69
 	// exitSignal is added to the number of the signal that ended the command, as shells do.
 	exitSignal = 128
-	// parentInterval is how often the parent is looked for.
+	// parentInterval is how often withbroker checks that its parent process is alive.
 	parentInterval = time.Second
 )
 
@@ -46,13 +46,13 @@ type stringList []string
 func (l *stringList) String() string     { return strings.Join(*l, ",") }
 func (l *stringList) Set(s string) error { *l = append(*l, s); return nil }
 
-func run(args []string, messages io.Writer) int {
+func run(args []string, stderr io.Writer) int {
 	flags := flag.NewFlagSet("withbroker", flag.ContinueOnError)
 	version := flags.String("version", "", "the RabbitMQ `series` to run, such as 4.3 (default: the installed one)")
 	logName := flags.String("log", "", "write the node's log to this `file`")
-	plugins := stringList{"rabbitmq_consistent_hash_exchange"} // sequenced topics are spread over shards by it
+	plugins := stringList{"rabbitmq_consistent_hash_exchange"} // it spreads sequenced topics over their shards
 	flags.Var(&plugins, "plugin", "enable a `plugin` besides rabbitmq_management and rabbitmq_consistent_hash_exchange; may be repeated")
-	flags.SetOutput(messages)
+	flags.SetOutput(stderr)
 	flags.Usage = func() {
 		fmt.Fprintln(flags.Output(), "usage: withbroker [flags] -- COMMAND [ARG]...")
 		flags.PrintDefaults()
@@ -65,21 +65,21 @@ func run(args []string, messages io.Writer) int {
 		return exitUsage
 	}
 
-	opts := rmqtest.Options{Version: *version, Plugins: plugins, Progress: messages, Install: true}
+	opts := rmqtest.Options{Version: *version, Plugins: plugins, Progress: stderr, Install: true}
 	if *logName != "" {
 		log, err := os.Create(*logName)
 		if err != nil {
-			fmt.Fprintln(messages, "withbroker: opening the log:", err)
+			fmt.Fprintln(stderr, "withbroker: opening the log:", err)
 			return exitNoBroker
 		}
 		defer log.Close()
 		opts.Log = log
 	}
-	return withBroker(opts, flags.Args(), messages)
+	return withBroker(opts, flags.Args(), stderr)
 }
 
 // withBroker starts a node, runs the command line and stops the node.
-func withBroker(opts rmqtest.Options, line []string, messages io.Writer) (code int) {
+func withBroker(opts rmqtest.Options, argv []string, stderr io.Writer) (code int) {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
 	defer signal.Stop(signals)
@@ -90,17 +90,17 @@ func withBroker(opts rmqtest.Options, line []string, messages io.Writer) (code i
 	defer cancel()
 	b, err := startUnlessSignalled(ctx, cancel, signals, opts)
 	if err != nil {
-		fmt.Fprintln(messages, "withbroker:", err)
+		fmt.Fprintln(stderr, "withbroker:", err)
 		return exitNoBroker
 	}
 	defer func() {
 		if err := b.Stop(); err != nil {
-			fmt.Fprintln(messages, "withbroker: stopping the node:", err)
+			fmt.Fprintln(stderr, "withbroker: stopping the node:", err)
 			code = max(code, 1)
 		}
 	}()
-	fmt.Fprintf(messages, "withbroker: RabbitMQ %s, management at %s\n", b.Version(), b.ManagementURL())
-	return runCommand(line, environment(b), signals, messages)
+	fmt.Fprintf(stderr, "withbroker: RabbitMQ %s, management at %s\n", b.Version(), b.ManagementURL())
+	return runCommand(argv, environment(b), signals, stderr)
 }
 
 // startUnlessSignalled starts the node and gives up when a signal arrives meanwhile.
@@ -109,17 +109,17 @@ func startUnlessSignalled(ctx context.Context, cancel func(), signals <-chan os.
 		b   *rmqtest.Broker
 		err error
 	}
-	started := make(chan result, 1)
+	results := make(chan result, 1)
 	go func() {
 		b, err := rmqtest.Start(ctx, opts)
-		started <- result{b, err}
+		results <- result{b, err}
 	}()
 	select {
-	case r := <-started:
+	case r := <-results:
 		return r.b, r.err
 	case sig := <-signals:
 		cancel()
-		r := <-started
+		r := <-results
 		if r.b != nil {
 			r.err = errors.Join(r.err, r.b.Stop())
 		}
@@ -128,13 +128,13 @@ func startUnlessSignalled(ctx context.Context, cancel func(), signals <-chan os.
 }
 
 // runCommand runs the command line and returns its exit status.
-func runCommand(line, env []string, signals <-chan os.Signal, messages io.Writer) int {
-	cmd := exec.Command(line[0], line[1:]...)
+func runCommand(argv, env []string, signals <-chan os.Signal, stderr io.Writer) int {
+	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {
-		fmt.Fprintln(messages, "withbroker: running the command:", err)
+		fmt.Fprintln(stderr, "withbroker: running the command:", err)
 		return exitNoBroker
 	}
 	done := make(chan error, 1)
@@ -142,33 +142,34 @@ func runCommand(line, env []string, signals <-chan os.Signal, messages io.Writer
 	for {
 		select {
 		case sig := <-signals:
-			// The group, as a terminal would: go test, say, passes nothing on.
+			// Signal the whole process group, as a terminal would, because commands such as go test do not forward
+			// signals.
 			if err := syscall.Kill(-cmd.Process.Pid, sig.(syscall.Signal)); err != nil {
-				fmt.Fprintf(messages, "withbroker: passing %v on: %v\n", sig, err)
+				fmt.Fprintf(stderr, "withbroker: passing %v on: %v\n", sig, err)
 			}
 		case err := <-done:
-			return status(err, messages)
+			return exitStatus(err, stderr)
 		}
 	}
 }
 
-// status turns the result of a command into an exit status.
-func status(err error, messages io.Writer) int {
-	var exit *exec.ExitError
+// exitStatus turns the result of a command into an exit status.
+func exitStatus(err error, stderr io.Writer) int {
+	var exitErr *exec.ExitError
 	switch {
 	case err == nil:
 		return 0
-	case !errors.As(err, &exit):
-		fmt.Fprintln(messages, "withbroker: waiting for the command:", err)
+	case !errors.As(err, &exitErr):
+		fmt.Fprintln(stderr, "withbroker: waiting for the command:", err)
 		return 1
-	case exit.Exited():
-		return exit.ExitCode()
+	case exitErr.Exited():
+		return exitErr.ExitCode()
 	default:
-		return exitSignal + int(exit.Sys().(syscall.WaitStatus).Signal())
+		return exitSignal + int(exitErr.Sys().(syscall.WaitStatus).Signal())
 	}
 }
 
-// environment announces the node: to this module's tests, to the provider, and to the demo.
+// environment returns the variables that describe the node to this module's tests, to the provider, and to the demo.
 func environment(b *rmqtest.Broker) []string {
 	amqp := b.AMQPURL("/")
 	management := strings.Replace(b.ManagementURL(), "http://", "http://"+b.Username()+":"+b.Password()+"@", 1)
@@ -187,13 +188,13 @@ func environment(b *rmqtest.Broker) []string {
 func watchParent(signals chan<- os.Signal) (stop func()) {
 	parent := os.Getppid()
 	ticker := time.NewTicker(parentInterval)
-	end, ended := make(chan struct{}), make(chan struct{})
+	quit, done := make(chan struct{}), make(chan struct{})
 	go func() {
-		defer close(ended)
+		defer close(done)
 		defer ticker.Stop()
 		for {
 			select {
-			case <-end:
+			case <-quit:
 				return
 			case <-ticker.C:
 				if os.Getppid() != parent {
@@ -203,5 +204,5 @@ func watchParent(signals chan<- os.Signal) (stop func()) {
 			}
 		}
 	}()
-	return func() { close(end); <-ended }
+	return func() { close(quit); <-done }
 }
