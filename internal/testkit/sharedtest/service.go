@@ -21,7 +21,7 @@ const Topics = 20
 
 // Service is a process with a consumer and a publisher for each topic.
 type Service struct {
-	// URL is the broker's, through the proxy.
+	// URL reaches the broker through the proxy.
 	URL string
 	// Settings are the defaults, without a log.
 	Settings redeliver.Config
@@ -30,8 +30,8 @@ type Service struct {
 	t     *testing.T
 	proxy *tcpproxy.Proxy
 	mu    sync.Mutex
-	// awaited are the ids of the messages that no handler has had.
-	awaited map[string]bool
+	// pendingIDs are the ids of the messages that no handler has received yet.
+	pendingIDs map[string]bool
 }
 
 // Consumer is a consumer of any broker.
@@ -50,7 +50,7 @@ type Topic struct {
 // New starts the proxy to a broker.
 func New(t *testing.T, brokerURL string) *Service {
 	t.Helper()
-	s := &Service{t: t, awaited: map[string]bool{}}
+	s := &Service{t: t, pendingIDs: map[string]bool{}}
 	s.Settings.Logger = slog.New(slog.DiscardHandler)
 	u, err := url.Parse(brokerURL)
 	s.must(err)
@@ -59,7 +59,7 @@ func New(t *testing.T, brokerURL string) *Service {
 	return s
 }
 
-func (s *Service) locked(do func()) {
+func (s *Service) withLock(do func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	do()
@@ -74,15 +74,15 @@ func (s *Service) must(err error) {
 
 // Handle acks a message.
 func (s *Service) Handle(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-	s.locked(func() { delete(s.awaited, m.ID) })
+	s.withLock(func() { delete(s.pendingIDs, m.ID) })
 	return redeliver.Ack()
 }
 
-// Add runs a topic until the test ends. errs are those of opening it.
+// Add runs a topic until the test ends. errs are the errors from opening its consumer and publisher.
 func (s *Service) Add(c Consumer, p redeliver.Publisher, errs ...error) {
 	s.t.Helper()
 	s.must(errors.Join(errs...))
-	go func() { _ = c.Run(context.Background()) }() // Close returns the same
+	go func() { _ = c.Run(context.Background()) }() // Close returns the same error
 	s.t.Cleanup(func() { _, _ = c.Close(), p.Close() })
 	s.Topics = append(s.Topics, Topic{c, p})
 }
@@ -90,36 +90,37 @@ func (s *Service) Add(c Consumer, p redeliver.Publisher, errs ...error) {
 // Flow publishes n messages to each topic, and waits until all are handled.
 func (s *Service) Flow(topics []Topic, n int) {
 	s.t.Helper()
-	var publishing sync.WaitGroup
+	var publishers sync.WaitGroup
 	errs := make([]error, len(topics))
 	for i, topic := range topics {
 		batch := make([]redeliver.Outgoing, n)
 		for j := range batch {
 			batch[j].ID = rand.Text()
-			s.locked(func() { s.awaited[batch[j].ID] = true })
+			s.withLock(func() { s.pendingIDs[batch[j].ID] = true })
 		}
-		publishing.Go(func() { errs[i] = topic.Publisher.Publish(s.t.Context(), batch...) })
+		publishers.Go(func() { errs[i] = topic.Publisher.Publish(s.t.Context(), batch...) })
 	}
-	publishing.Wait()
+	publishers.Wait()
 	s.must(errors.Join(errs...))
-	s.atMost(0, "messages are not handled", func() int { return len(s.awaited) })
+	s.awaitAtMost(0, "messages are not handled", func() int { return len(s.pendingIDs) })
 }
 
-func (s *Service) atMost(limit int, what string, count func() int) (n int) {
+func (s *Service) awaitAtMost(limit int, description string, count func() int) (n int) {
 	s.t.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
-		if s.locked(func() { n = count() }); n <= limit {
+		s.withLock(func() { n = count() })
+		if n <= limit {
 			return n
 		} else if time.Now().After(deadline) {
-			s.t.Fatalf("%d %s, want at most %d", n, what, limit)
+			s.t.Fatalf("%d %s, want at most %d", n, description, limit)
 		}
 	}
 }
 
-// WantConnections waits until at most so many connections are open.
+// WantConnections waits until at most limit connections are open.
 func (s *Service) WantConnections(limit int) {
 	s.t.Helper()
-	s.t.Log(s.atMost(limit, "connections are open", s.proxy.Open), "connections are open")
+	s.t.Log(s.awaitAtMost(limit, "connections are open", s.proxy.Open), "connections are open")
 }
 
 // WantUndisturbed checks that topics work, and have never lost a subscription.
@@ -133,19 +134,19 @@ func (s *Service) WantUndisturbed(topics []Topic) {
 	}
 }
 
-// Check closes the first topic, pauses the second, and has harm break the third. The others must not notice. They
-// must then outlast two lost connections, and leave none open.
-func (s *Service) Check(connections int, harm func(topic string)) {
+// Check closes the first topic, pauses the second, and calls breakTopic for the third. The other topics must be
+// unaffected. They must then survive two losses of all connections, and leave no connection open once they are closed.
+func (s *Service) Check(connections int, breakTopic func(topic string)) {
 	s.t.Helper()
 	s.Flow(s.Topics, 20)
 	s.WantConnections(connections)
-	closed, paused, broken, others := s.Topics[0], s.Topics[1], s.Topics[2], s.Topics[3:]
-	s.must(errors.Join(closed.Close(), closed.Publisher.Close()))
-	paused.Pause()
-	s.must(paused.Publisher.Publish(s.t.Context(), make([]redeliver.Outgoing, 500)...))
-	harm(Name(2))
-	s.atMost(0, "broken topic has not noticed", func() int {
-		if broken.Stats().SessionsLost > 0 {
+	closedTopic, pausedTopic, brokenTopic, others := s.Topics[0], s.Topics[1], s.Topics[2], s.Topics[3:]
+	s.must(errors.Join(closedTopic.Close(), closedTopic.Publisher.Close()))
+	pausedTopic.Pause()
+	s.must(pausedTopic.Publisher.Publish(s.t.Context(), make([]redeliver.Outgoing, 500)...))
+	breakTopic(Name(2))
+	s.awaitAtMost(0, "broken topic has not noticed", func() int {
+		if brokenTopic.Stats().SessionsLost > 0 {
 			return 0
 		}
 		return 1
@@ -162,5 +163,5 @@ func (s *Service) Check(connections int, harm func(topic string)) {
 	s.WantConnections(0)
 }
 
-// Name is that of a service's topic.
+// Name returns the name of a service's topic with index i.
 func Name(i int) string { return fmt.Sprint("topic", i) }
