@@ -9,7 +9,7 @@ type Rule string
 const (
 	// RedriveAllowed: a queue that a redrive-allow policy does not name cannot redrive.
 	RedriveAllowed Rule = "redrive-allow policy is enforced"
-	// QueuePolicyEnforced: a queue policy that denies an action denies it.
+	// QueuePolicyEnforced: a queue policy that denies an action makes that action fail.
 	QueuePolicyEnforced Rule = "queue policy is enforced"
 	// TotalVisibility: a message stays invisible for 12 hours at most.
 	TotalVisibility Rule = "12 hours of invisibility in total"
@@ -23,7 +23,7 @@ const (
 	LongPollReturns Rule = "a long poll returns with what there is"
 	// Depths: the approximate counts match the queue's contents.
 	Depths Rule = "approximate counts"
-	// SystemAttributeNames: ReceiveMessage knows MessageSystemAttributeNames.
+	// SystemAttributeNames: ReceiveMessage supports MessageSystemAttributeNames.
 	SystemAttributeNames Rule = "MessageSystemAttributeNames"
 	// RedriveValidated: a redrive policy is refused if its target is missing or of the other queue type.
 	RedriveValidated Rule = "redrive policy is validated"
@@ -43,7 +43,7 @@ const (
 type Deviation struct {
 	Emulator Name
 	Rule     Rule
-	// AWS is what Amazon SQS does, and Instead what the emulator does.
+	// AWS describes the behaviour of Amazon SQS, and Instead describes the emulator's.
 	AWS, Instead string
 }
 
@@ -74,47 +74,48 @@ func (s *Service) SkipDeviation(t testing.TB, rule Rule) {
 // too many messages: no emulator refuses a receive at 120,000 messages in flight.
 func Deviations() []Deviation {
 	const (
-		allow     = "a queue can redrive only into a queue whose redrive-allow policy names it"
-		policies  = "what a queue's policy denies is denied"
-		twelve    = "a message stays invisible for 12 hours at most, counted from its receive"
-		attempts  = "a receive that is repeated under its ReceiveRequestAttemptId within five minutes returns the same messages"
-		redrives  = "a redrive policy has to name a queue that is there, of the same type, and 1 to 1,000 receives"
-		tasks     = "StartMessageMoveTask moves the messages of a dead-letter queue"
-		source    = "a message that was redriven has the attribute DeadLetterQueueSourceArn"
-		unchecked = "every policy is taken, and nothing comes of it"
+		redriveAllowRule = "a queue can redrive only into a queue whose redrive-allow policy names it"
+		queuePolicyRule  = "what a queue's policy denies is denied"
+		visibilityRule   = "a message stays invisible for 12 hours at most, counted from its receive"
+		attemptIDRule    = "a receive that is repeated under its ReceiveRequestAttemptId within five minutes " +
+			"returns the same messages"
+		redriveRule   = "a redrive policy has to name a queue that is there, of the same type, and 1 to 1,000 receives"
+		moveTaskRule  = "StartMessageMoveTask moves the messages of a dead-letter queue"
+		sourceARNRule = "a message that was redriven has the attribute DeadLetterQueueSourceArn"
+		policyIgnored = "every policy is taken, and nothing comes of it"
 	)
 	return []Deviation{
-		{LocalAWSSQS, RedriveAllowed, allow, unchecked},
-		{LocalAWSSQS, QueuePolicyEnforced, policies, unchecked},
-		{LocalAWSSQS, TotalVisibility, twelve, "it can be hidden for 12 hours from any time on"},
-		{LocalAWSSQS, ReceiveAttempt, attempts, "it returns nothing while those are in flight"},
+		{LocalAWSSQS, RedriveAllowed, redriveAllowRule, policyIgnored},
+		{LocalAWSSQS, QueuePolicyEnforced, queuePolicyRule, policyIgnored},
+		{LocalAWSSQS, TotalVisibility, visibilityRule, "it can be hidden for 12 hours from any time on"},
+		{LocalAWSSQS, ReceiveAttempt, attemptIDRule, "it returns nothing while those are in flight"},
 		{LocalAWSSQS, GroupBlocks, "nothing of a message group is received while a message of it is in flight", "its successors are"},
 		{LocalAWSSQS, CountsOnce, "the receive count grows by one with each receive", "setting the visibility to 0 counts too"},
 		{LocalAWSSQS, LongPollReturns, "a long poll returns when there is a message", "one for several messages waits its whole time, unless there are as many"},
 		{LocalAWSSQS, Depths, "a message is among those that are visible, in flight or delayed", "one in flight is among the visible too"},
 		{LocalAWSSQS, SystemAttributeNames, "system attributes are asked for by MessageSystemAttributeNames", "it knows AttributeNames only"},
 
-		{FauxQS, RedriveAllowed, allow, unchecked},
-		{FauxQS, QueuePolicyEnforced, policies, unchecked},
-		{FauxQS, TotalVisibility, twelve, "it can be hidden for 12 hours from any time on"},
-		{FauxQS, ReceiveAttempt, attempts, "it returns nothing while those are in flight"},
-		{FauxQS, RedriveValidated, redrives, "every policy is taken"},
-		{FauxQS, MoveTasks, tasks, "it knows no such action"},
-		{FauxQS, DeadLetterSource, source, "it has none"},
+		{FauxQS, RedriveAllowed, redriveAllowRule, policyIgnored},
+		{FauxQS, QueuePolicyEnforced, queuePolicyRule, policyIgnored},
+		{FauxQS, TotalVisibility, visibilityRule, "it can be hidden for 12 hours from any time on"},
+		{FauxQS, ReceiveAttempt, attemptIDRule, "it returns nothing while those are in flight"},
+		{FauxQS, RedriveValidated, redriveRule, "every policy is taken"},
+		{FauxQS, MoveTasks, moveTaskRule, "it knows no such action"},
+		{FauxQS, DeadLetterSource, sourceARNRule, "it has none"},
 		{FauxQS, EntryFails, "an entry of a batch with a handle that is none fails by itself", "it succeeds"},
 
-		{MotoServer, RedriveAllowed, allow, "it drops the policy"},
-		{MotoServer, QueuePolicyEnforced, policies, unchecked},
-		{MotoServer, ReceiveAttempt, attempts, "it returns nothing while those are in flight"},
-		{MotoServer, RedriveValidated, redrives, "a queue of the other type is taken"},
-		{MotoServer, MoveTasks, tasks, "it answers with status 500"},
-		{MotoServer, DeadLetterSource, source, "it has none"},
+		{MotoServer, RedriveAllowed, redriveAllowRule, "it drops the policy"},
+		{MotoServer, QueuePolicyEnforced, queuePolicyRule, policyIgnored},
+		{MotoServer, ReceiveAttempt, attemptIDRule, "it returns nothing while those are in flight"},
+		{MotoServer, RedriveValidated, redriveRule, "a queue of the other type is taken"},
+		{MotoServer, MoveTasks, moveTaskRule, "it answers with status 500"},
+		{MotoServer, DeadLetterSource, sourceARNRule, "it has none"},
 
-		{ElasticMQServer, RedriveAllowed, allow, unchecked},
-		{ElasticMQServer, QueuePolicyEnforced, policies, unchecked},
-		{ElasticMQServer, TotalVisibility, twelve, "it can be hidden for 12 hours from any time on"},
-		{ElasticMQServer, RedriveValidated, redrives, "a queue of the other type is taken"},
+		{ElasticMQServer, RedriveAllowed, redriveAllowRule, policyIgnored},
+		{ElasticMQServer, QueuePolicyEnforced, queuePolicyRule, policyIgnored},
+		{ElasticMQServer, TotalVisibility, visibilityRule, "it can be hidden for 12 hours from any time on"},
+		{ElasticMQServer, RedriveValidated, redriveRule, "a queue of the other type is taken"},
 		{ElasticMQServer, BatchErrors, "a batch without entries is refused", "it succeeds"},
-		{ElasticMQServer, DeadLetterSource, source, "its ARN has the region elasticmq, whatever the request has"},
+		{ElasticMQServer, DeadLetterSource, sourceARNRule, "its ARN has the region elasticmq, whatever the request has"},
 	}
 }

@@ -20,7 +20,7 @@ const (
 	ElasticMQServer Name = "elasticmq"
 )
 
-// emulator is how an emulator is run.
+// emulator describes how to run an emulator.
 type emulator struct {
 	name Name
 	// account is the AWS account id of its queues.
@@ -34,14 +34,17 @@ type emulator struct {
 // emulators returns every supported emulator.
 func emulators() []*emulator {
 	return []*emulator{
-		{name: LocalAWSSQS, account: "000000000000", script: "local.mjs", apiOptions: []func(*middleware.Stack) error{askTheOldWay}},
+		{
+			name: LocalAWSSQS, account: "000000000000", script: "local.mjs",
+			apiOptions: []func(*middleware.Stack) error{addLegacyAttributeNames},
+		},
 		{name: FauxQS, account: "000000000000", script: "faux.mjs"},
 		{name: MotoServer, account: "123456789012", script: "serve.py"},
 		{name: ElasticMQServer, account: "000000000000", script: "Serve.java"},
 	}
 }
 
-func find(name Name) (*emulator, error) {
+func findEmulator(name Name) (*emulator, error) {
 	for _, e := range emulators() {
 		if e.name == name {
 			return e, nil
@@ -50,15 +53,15 @@ func find(name Name) (*emulator, error) {
 	return nil, fmt.Errorf("there is no emulator %q", name)
 }
 
-// askTheOldWay also requests system attributes through the deprecated AttributeNames, the only such parameter that
-// local-aws-sqs supports.
-func askTheOldWay(stack *middleware.Stack) error {
+// addLegacyAttributeNames also requests system attributes through the deprecated AttributeNames, the only such
+// parameter that local-aws-sqs supports.
+func addLegacyAttributeNames(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("askTheOldWay",
 		func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
 			if receive, ok := in.Parameters.(*sqs.ReceiveMessageInput); ok {
-				asked := *receive
-				asked.AttributeNames = []types.QueueAttributeName{types.QueueAttributeNameAll} //nolint:staticcheck // deprecated, and that is the point
-				in.Parameters = &asked
+				request := *receive
+				request.AttributeNames = []types.QueueAttributeName{types.QueueAttributeNameAll} //nolint:staticcheck // deliberate
+				in.Parameters = &request
 			}
 			return next.HandleInitialize(ctx, in)
 		}), middleware.Before)

@@ -15,7 +15,7 @@ const stampFile = "node_modules/.installed"
 
 // Install installs the emulators if they are missing. Only one process installs at a time.
 func Install(ctx context.Context) error {
-	if installed() == nil {
+	if checkInstalled() == nil {
 		return nil
 	}
 	dir, err := npmDir()
@@ -29,8 +29,8 @@ func Install(ctx context.Context) error {
 	return nil
 }
 
-// installed returns an error if the npm packages are missing or outdated.
-func installed() error {
+// checkInstalled returns an error if the npm packages are missing or outdated.
+func checkInstalled() error {
 	dir, err := npmDir()
 	if err != nil {
 		return err
@@ -56,11 +56,11 @@ func npmDir() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for at := dir; ; at = filepath.Dir(at) {
-		if npm := filepath.Join(at, "internal/testkit/sqstest", "npm"); exists(filepath.Join(npm, "package.json")) {
+	for ancestor := dir; ; ancestor = filepath.Dir(ancestor) {
+		if npm := filepath.Join(ancestor, "internal/testkit/sqstest", "npm"); exists(filepath.Join(npm, "package.json")) {
 			return npm, nil
 		}
-		if at == filepath.Dir(at) {
+		if ancestor == filepath.Dir(ancestor) {
 			return "", fmt.Errorf("looking for the SQS emulators: no internal/testkit/sqstest/npm above %s", dir)
 		}
 	}

@@ -21,8 +21,8 @@ const (
 	startTimeout = 3 * time.Minute
 	// stopTimeout is how long an emulator may take to end by itself.
 	stopTimeout = 10 * time.Second
-	// ready starts the line that an emulator prints once it is serving. The port follows.
-	ready = "ready "
+	// readyPrefix starts the line that an emulator prints once it is serving. The port follows.
+	readyPrefix = "ready "
 )
 
 // process is an emulator's process. It exits when its standard input closes: in stop, or when this process ends for any
@@ -30,9 +30,9 @@ const (
 type process struct {
 	cmd   *exec.Cmd
 	stdin io.Closer
-	log   *tail
+	log   *tailBuffer
 	done  chan struct{} // closed when the process was waited for
-	err   error         // of Wait; valid after done
+	err   error         // the result of Wait; valid once done is closed
 }
 
 var errEnded = errors.New("its process has ended")
@@ -49,11 +49,11 @@ func startProcess(ctx context.Context, dir string, command []string) (*process, 
 	if err != nil {
 		return nil, "", err
 	}
-	p := &process{cmd: cmd, stdin: stdin, log: &tail{}, done: make(chan struct{})}
-	serves := make(chan string, 1)
+	p := &process{cmd: cmd, stdin: stdin, log: &tailBuffer{}, done: make(chan struct{})}
+	readyPort := make(chan string, 1)
 	out, in := io.Pipe()
 	cmd.Stdout, cmd.Stderr = in, p.log
-	go p.read(out, serves)
+	go p.readOutput(out, readyPort)
 	if err := cmd.Start(); err != nil {
 		_ = in.Close()
 		return nil, "", err
@@ -64,7 +64,7 @@ func startProcess(ctx context.Context, dir string, command []string) (*process, 
 		close(p.done)
 	}()
 	select {
-	case port := <-serves:
+	case port := <-readyPort:
 		return p, "http://127.0.0.1:" + port, nil
 	case <-p.done:
 		err = fmt.Errorf("it ended at once: %w", errors.Join(errEnded, p.err))
@@ -74,12 +74,12 @@ func startProcess(ctx context.Context, dir string, command []string) (*process, 
 	return nil, "", fmt.Errorf("%s: %w\n%s", cmd, err, p.log)
 }
 
-// read sends the port of the ready line to serves, and copies all other output to the log.
-func (p *process) read(out io.Reader, serves chan<- string) {
+// readOutput sends the port of the ready line to readyPort, and copies all other output to the log.
+func (p *process) readOutput(out io.Reader, readyPort chan<- string) {
 	lines := bufio.NewScanner(out)
 	for lines.Scan() {
-		if port, ok := strings.CutPrefix(lines.Text(), ready); ok {
-			serves <- port
+		if port, ok := strings.CutPrefix(lines.Text(), readyPrefix); ok {
+			readyPort <- port
 			break
 		}
 		_, _ = io.WriteString(p.log, lines.Text()+"\n")
@@ -115,17 +115,17 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// tail keeps the end of what is written to it.
-type tail struct {
+// tailBuffer keeps the last bytes that were written to it.
+type tailBuffer struct {
 	mu   sync.Mutex
 	text []byte
 }
 
-// tailBytes is how much a tail keeps.
+// tailBytes is the capacity of a tailBuffer.
 const tailBytes = 8 << 10
 
 // Write implements io.Writer.
-func (t *tail) Write(p []byte) (int, error) {
+func (t *tailBuffer) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.text = append(t.text, p...)
@@ -136,7 +136,7 @@ func (t *tail) Write(p []byte) (int, error) {
 }
 
 // String returns the retained text.
-func (t *tail) String() string {
+func (t *tailBuffer) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return string(t.text)

@@ -20,7 +20,7 @@ const (
 	secretKey = "test"
 )
 
-// Service is an emulator that runs.
+// Service is a running emulator.
 type Service struct {
 	emulator *emulator
 	process  *process
@@ -29,7 +29,7 @@ type Service struct {
 
 // Start starts an emulator, which must be installed: see [Install]. The caller must stop it.
 func Start(ctx context.Context, name Name) (*Service, error) {
-	e, err := find(name)
+	e, err := findEmulator(name)
 	if err != nil {
 		return nil, err
 	}
@@ -56,10 +56,10 @@ func Start(ctx context.Context, name Name) (*Service, error) {
 // Stop ends the emulator and waits for it.
 func (s *Service) Stop() error { return s.process.stop() }
 
-// shared are the emulators of this test binary: they live as long as it does.
+// sharedServices are the emulators of this test binary: they live as long as it does.
 //
 //nolint:gochecknoglobals // one process for all tests of a binary
-var shared = map[Name]func() (*Service, error){
+var sharedServices = map[Name]func() (*Service, error){
 	LocalAWSSQS:     sync.OnceValues(func() (*Service, error) { return startShared(LocalAWSSQS) }),
 	FauxQS:          sync.OnceValues(func() (*Service, error) { return startShared(FauxQS) }),
 	MotoServer:      sync.OnceValues(func() (*Service, error) { return Start(context.Background(), MotoServer) }),
@@ -77,13 +77,13 @@ func startShared(name Name) (*Service, error) {
 // Local returns local-aws-sqs, for tests of the control plane.
 func Local(t testing.TB) *Service {
 	t.Helper()
-	return use(t, LocalAWSSQS)
+	return sharedService(t, LocalAWSSQS)
 }
 
 // Faux returns fauxqs, for tests of the data plane.
 func Faux(t testing.TB) *Service {
 	t.Helper()
-	return use(t, FauxQS)
+	return sharedService(t, FauxQS)
 }
 
 // envMoto is the variable that holds moto's location, as printed by scripts/moto.sh.
@@ -95,7 +95,7 @@ func Moto(t testing.TB) *Service {
 	if os.Getenv(envMoto) == "" {
 		t.Skip("moto is not installed: run make test-full")
 	}
-	return use(t, MotoServer)
+	return sharedService(t, MotoServer)
 }
 
 // envElasticMQ is the directory that scripts/elasticmq.sh prints.
@@ -107,20 +107,20 @@ func ElasticMQ(t testing.TB) *Service {
 	if os.Getenv(envElasticMQ) == "" {
 		t.Skip("ElasticMQ is not installed: run make test-full")
 	}
-	return use(t, ElasticMQServer)
+	return sharedService(t, ElasticMQServer)
 }
 
-func use(t testing.TB, name Name) *Service {
+func sharedService(t testing.TB, name Name) *Service {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("no emulator: run make test")
 	}
 	if os.Getenv("TF_ACC") == "" {
-		if err := installed(); err != nil {
+		if err := checkInstalled(); err != nil {
 			t.Skipf("%s is not installed (%v): run make test", name, err)
 		}
 	}
-	s, err := shared[name]()
+	s, err := sharedServices[name]()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,22 +7,22 @@ import (
 
 // abandonedPoll is a long poll whose client has gone. It still receives messages, which then stay in flight.
 type abandonedPoll struct {
-	in    *receiving
-	until time.Time
+	request  *receiveRequest
+	deadline time.Time
 }
 
-// serveAbandoned lets the abandoned polls receive. It uses a timer, because synctest takes a goroutine that outlasts
-// its test for a deadlock. s.mu is held.
+// serveAbandoned lets the abandoned polls receive. It uses a timer, because synctest reports a goroutine that outlasts
+// its test as a deadlock. s.mu is held.
 func (s *Service) serveAbandoned() {
 	now := time.Now()
 	next := now.Add(maxWait)
 	s.abandoned = slices.DeleteFunc(s.abandoned, func(p abandonedPoll) bool {
-		q, err := s.find(p.in.QueueURL)
-		if err != nil || !now.Before(p.until) {
+		q, err := s.find(p.request.QueueURL)
+		if err != nil || !now.Before(p.deadline) {
 			return true
 		}
-		got, _ := s.pick(q, p.in, now)
-		next = q.next(now, next)
+		got, _ := s.receiveAvailable(q, p.request, now)
+		next = q.nextVisibleAt(now, next)
 		return len(got) > 0
 	})
 	if s.abandonedTimer != nil {

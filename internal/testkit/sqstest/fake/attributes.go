@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// defaults are the attributes of a queue that was created without any.
-func defaults(fifo bool) map[string]string {
+// defaultAttributes are the attributes of a queue that was created without any.
+func defaultAttributes(fifo bool) map[string]string {
 	all := map[string]string{
 		"DelaySeconds": "0", "MaximumMessageSize": strconv.Itoa(maxBytes), "MessageRetentionPeriod": "345600",
 		"ReceiveMessageWaitTimeSeconds": "0", "SqsManagedSseEnabled": "true", "VisibilityTimeout": "30",
@@ -19,16 +19,16 @@ func defaults(fifo bool) map[string]string {
 	return all
 }
 
-// set changes all of the attributes, or none. An empty value removes an attribute.
-func (q *queue) set(attributes map[string]string) *Error {
+// applyAttributes changes all of the attributes, or none. An empty value removes an attribute.
+func (q *queue) applyAttributes(attributes map[string]string) *Error {
 	for _, name := range slices.Sorted(maps.Keys(attributes)) {
 		if err := q.checkAttribute(name, attributes[name]); err != nil {
 			return err
 		}
 	}
-	hasKey, managed := attributes["KmsMasterKeyId"] != "", attributes["SqsManagedSseEnabled"] == "true"
-	if hasKey && managed {
-		return named("InvalidAttributeName", "You can use one type of server-side encryption (SSE) at one time. "+
+	hasKey, usesManagedSSE := attributes["KmsMasterKeyId"] != "", attributes["SqsManagedSseEnabled"] == "true"
+	if hasKey && usesManagedSSE {
+		return errorWithCode("InvalidAttributeName", "You can use one type of server-side encryption (SSE) at one time. "+
 			"You can either enable KMS SSE or SQS SSE.")
 	}
 	maps.Copy(q.attributes, attributes)
@@ -36,7 +36,7 @@ func (q *queue) set(attributes map[string]string) *Error {
 	if hasKey {
 		q.attributes["SqsManagedSseEnabled"] = "false"
 	}
-	if managed || q.attributes["KmsMasterKeyId"] == "" {
+	if usesManagedSSE || q.attributes["KmsMasterKeyId"] == "" {
 		delete(q.attributes, "KmsMasterKeyId")
 		delete(q.attributes, "KmsDataKeyReusePeriodSeconds")
 	}
@@ -46,12 +46,12 @@ func (q *queue) set(attributes map[string]string) *Error {
 func (q *queue) checkAttribute(name, value string) *Error {
 	optional := []string{"Policy", "RedrivePolicy", "RedriveAllowPolicy", "KmsMasterKeyId", "KmsDataKeyReusePeriodSeconds"}
 	switch {
-	case !q.fifo() && (name == "DeduplicationScope" || name == "FifoThroughputLimit"):
-		return named("InvalidAttributeName", "You can specify the "+name+" only when FifoQueue is set to true.")
-	case defaults(q.fifo())[name] == "" && !slices.Contains(optional, name):
-		return named("InvalidAttributeName", "Unknown Attribute "+name+".")
+	case !q.isFIFO() && (name == "DeduplicationScope" || name == "FifoThroughputLimit"):
+		return errorWithCode("InvalidAttributeName", "You can specify the "+name+" only when FifoQueue is set to true.")
+	case defaultAttributes(q.isFIFO())[name] == "" && !slices.Contains(optional, name):
+		return errorWithCode("InvalidAttributeName", "Unknown Attribute "+name+".")
 	case name == "FifoQueue" && value != "true":
-		return named("InvalidAttributeValue",
+		return errorWithCode("InvalidAttributeValue",
 			"Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.")
 	}
 	return nil

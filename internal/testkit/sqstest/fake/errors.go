@@ -41,24 +41,25 @@ func AccessDenied(action, arn string) *Error {
 	}
 }
 
-// invalid returns the error for an invalid parameter.
-func invalid(format string, args ...any) *Error {
+// invalidParameter returns the error for an invalid parameter.
+func invalidParameter(format string, args ...any) *Error {
 	return &Error{Shape: "com.amazon.coral.service#InvalidParameterValueException", Query: "InvalidParameterValue", Message: fmt.Sprintf(format, args...)}
 }
 
-func missing(parameter string) *Error {
+func missingParameter(parameter string) *Error {
 	return &Error{
 		Shape: "com.amazon.coral.service#MissingRequiredParameterException", Query: "MissingParameter",
 		Message: "The request must contain the parameter " + parameter + ".",
 	}
 }
 
-func modelled(shape, query, message string) *Error {
+// errorWithLegacyCode returns an error whose legacy code is query with the prefix "AWS.SimpleQueueService.".
+func errorWithLegacyCode(shape, query, message string) *Error {
 	return &Error{Shape: "com.amazonaws.sqs#" + shape, Query: "AWS.SimpleQueueService." + query, Message: message}
 }
 
-// named is an error that has the same code in both protocols.
-func named(code, message string) *Error {
+// errorWithCode returns an error that has the same code in both protocols.
+func errorWithCode(code, message string) *Error {
 	return &Error{Shape: "com.amazonaws.sqs#" + code, Query: code, Message: message}
 }
 
@@ -68,7 +69,7 @@ func (e *Error) withStatus(status int) *Error {
 }
 
 func notFound(message string) *Error {
-	return named("ResourceNotFoundException", message).withStatus(http.StatusNotFound)
+	return errorWithCode("ResourceNotFoundException", message).withStatus(http.StatusNotFound)
 }
 
 func noResource(parameter string) *Error {
@@ -76,12 +77,12 @@ func noResource(parameter string) *Error {
 }
 
 func noQueue() *Error {
-	return modelled("QueueDoesNotExist", "NonExistentQueue", "The specified queue does not exist.")
+	return errorWithLegacyCode("QueueDoesNotExist", "NonExistentQueue", "The specified queue does not exist.")
 }
 
 func malformedHandle(handle string) *Error {
 	reason := fmt.Sprintf("The input receipt handle %q is not a valid receipt handle.", handle)
-	return named("ReceiptHandleIsInvalid", reason)
+	return errorWithCode("ReceiptHandleIsInvalid", reason)
 }
 
 // write sends the error as an HTTP response.
@@ -98,8 +99,8 @@ func (e *Error) write(w http.ResponseWriter) {
 	_ = json.NewEncoder(w).Encode(map[string]string{"__type": e.Shape, "message": e.Message})
 }
 
-// entry is an error of one entry of a batch.
-func (e *Error) entry(id string) entryError {
+// asEntryError converts the error to the result of one entry of a batch.
+func (e *Error) asEntryError(id string) entryError {
 	return entryError{ID: id, Code: e.Query, Message: e.Message, SenderFault: e.Status < http.StatusInternalServerError}
 }
 

@@ -31,7 +31,7 @@ func (s *Service) listQueues(c *call) (any, *Error) {
 	return out, nil
 }
 
-// changeTags is TagQueue and UntagQueue.
+// changeTags implements TagQueue and UntagQueue.
 func (s *Service) changeTags(c *call) (any, *Error) {
 	var in struct {
 		Tags    map[string]string

@@ -10,23 +10,24 @@ import (
 // defaultRate is how many messages a task moves per second if the request sets no rate.
 const defaultRate = 500
 
-// cancelTakes is how long a cancelled task goes on. A recorded task moved six more messages, at one a second.
-const cancelTakes = 6 * time.Second
+// cancelDelay is how long a cancelled task keeps running. In a recording of AWS, a cancelled task moved six more
+// messages, at one a second.
+const cancelDelay = 6 * time.Second
 
 // task is a message-move task. It is guarded by the service's lock.
 type task struct {
-	handle              string
-	source, destination string
-	rate                int
-	status              string
-	reason              string
-	moved, toMove       int64
-	started, cancelled  time.Time
+	handle                 string
+	source, destination    string
+	rate                   int
+	status                 string
+	reason                 string
+	movedCount, totalCount int64
+	startedAt, cancelledAt time.Time
 }
 
 const (
-	running    = "RUNNING"
-	cancelling = "CANCELLING"
+	statusRunning    = "RUNNING"
+	statusCancelling = "CANCELLING"
 )
 
 func (s *Service) startMove(c *call) (any, *Error) {
@@ -42,35 +43,35 @@ func (s *Service) startMove(c *call) (any, *Error) {
 		return nil, noResource("SourceArn")
 	}
 	if !s.isDeadLetterQueue(in.SourceArn) {
-		return nil, invalid("Source queue must be configured as a Dead Letter Queue.")
+		return nil, invalidParameter("Source queue must be configured as a Dead Letter Queue.")
 	}
 	if _, err := s.find(in.DestinationArn); err != nil && in.DestinationArn != "" {
 		return nil, noResource("DestinationArn")
 	}
 	for _, t := range s.tasks {
-		if t.source == in.SourceArn && (t.status == running || t.status == cancelling) {
-			return nil, invalid("There is already a task running. " +
+		if t.source == in.SourceArn && (t.status == statusRunning || t.status == statusCancelling) {
+			return nil, invalidParameter("There is already a task running. " +
 				"Only one active task is allowed for a source queue arn at a given time.")
 		}
 	}
-	id, _ := s.name()
+	id, _ := s.nextID()
 	t := &task{
 		handle: id + "@" + in.SourceArn, source: in.SourceArn, destination: in.DestinationArn,
 		rate:   in.MaxNumberOfMessagesPerSecond,
-		status: running, toMove: int64(len(source.messages)), started: time.Now(),
+		status: statusRunning, totalCount: int64(len(source.messages)), startedAt: time.Now(),
 	}
 	s.tasks = append([]*task{t}, s.tasks...)
-	go s.run(t)
+	go s.runTask(t)
 	return map[string]string{"TaskHandle": t.handle}, nil
 }
 
 func (s *Service) isDeadLetterQueue(arn string) bool { return len(s.sourcesOf(arn)) > 0 }
 
-// sourcesOf are the URLs of the queues that dead-letter to this one. s.mu is held.
+// sourcesOf are the URLs of the queues that dead-letter to the queue with this ARN. s.mu is held.
 func (s *Service) sourcesOf(arn string) []string {
 	urls := []string{}
 	for _, q := range s.queues {
-		if target, _, ok := q.redrive(); ok && target == arn {
+		if target, _, ok := q.redrivePolicy(); ok && target == arn {
 			urls = append(urls, q.url)
 		}
 	}
@@ -86,19 +87,19 @@ func (s *Service) listSources(c *call) (any, *Error) {
 	return map[string]any{"queueUrls": s.sourcesOf(QueueARN(q.name))}, nil
 }
 
-// run moves messages, some each second, until none is left. No goroutine waits in
-// between: a task may outlast its test, and synctest takes that for a deadlock.
-func (s *Service) run(t *task) {
-	if s.move(t) {
-		time.AfterFunc(time.Second, func() { s.run(t) })
+// runTask moves messages, some each second, until none is left. No goroutine waits in between: a task may outlast its
+// test, and synctest reports a waiting goroutine as a deadlock.
+func (s *Service) runTask(t *task) {
+	if s.moveBatch(t) {
+		time.AfterFunc(time.Second, func() { s.runTask(t) })
 	}
 }
 
-// move moves messages, and says whether there are more.
-func (s *Service) move(t *task) bool {
+// moveBatch moves one second's worth of messages, and reports whether the task must continue.
+func (s *Service) moveBatch(t *task) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t.status == cancelling && time.Since(t.cancelled) >= cancelTakes {
+	if t.status == statusCancelling && time.Since(t.cancelledAt) >= cancelDelay {
 		t.status = "CANCELLED"
 		return false
 	}
@@ -107,12 +108,12 @@ func (s *Service) move(t *task) bool {
 		t.status, t.reason = "FAILED", "AWS.SimpleQueueService.NonExistentQueue"
 		return false
 	}
-	left := cmp.Or(t.rate, s.script.taskRate, defaultRate)
+	quota := cmp.Or(t.rate, s.script.taskRate, defaultRate)
 	for _, m := range slices.Clone(source.messages) {
-		if m.visible.After(time.Now()) {
+		if m.visibleAt.After(time.Now()) {
 			continue
 		}
-		if left == 0 {
+		if quota == 0 {
 			return true
 		}
 		destination := t.destination
@@ -128,11 +129,14 @@ func (s *Service) move(t *task) bool {
 			return false
 		}
 		source.remove(m)
-		again := &message{body: m.body, attributes: m.attributes, trace: m.trace, group: m.group, dedup: m.dedup, sent: time.Now(), visible: time.Now()}
-		again.id, again.sequence = s.name()
-		q.messages = append(q.messages, again)
-		left--
-		t.moved++
+		newMessage := &message{
+			body: m.body, attributes: m.attributes, trace: m.trace, group: m.group, dedupID: m.dedupID, sentAt: time.Now(),
+			visibleAt: time.Now(),
+		}
+		newMessage.id, newMessage.sequence = s.nextID()
+		q.messages = append(q.messages, newMessage)
+		quota--
+		t.movedCount++
 		s.notify()
 	}
 	t.status = "COMPLETED"
@@ -152,22 +156,22 @@ func (s *Service) listMoves(c *call) (any, *Error) {
 		if t.source != in.SourceArn || len(list) == in.MaxResults {
 			continue
 		}
-		shown := map[string]any{
-			"Status": t.status, "SourceArn": t.source, "StartedTimestamp": t.started.UnixMilli(),
-			"ApproximateNumberOfMessagesMoved": t.moved, "ApproximateNumberOfMessagesToMove": t.toMove,
+		result := map[string]any{
+			"Status": t.status, "SourceArn": t.source, "StartedTimestamp": t.startedAt.UnixMilli(),
+			"ApproximateNumberOfMessagesMoved": t.movedCount, "ApproximateNumberOfMessagesToMove": t.totalCount,
 		}
 		if t.rate > 0 {
-			shown["MaxNumberOfMessagesPerSecond"] = t.rate
+			result["MaxNumberOfMessagesPerSecond"] = t.rate
 		}
 		for name, value := range map[string]string{"DestinationArn": t.destination, "FailureReason": t.reason} {
 			if value != "" {
-				shown[name] = value
+				result[name] = value
 			}
 		}
-		if t.status == running { // a finished task has no handle
-			shown["TaskHandle"] = t.handle
+		if t.status == statusRunning { // a finished task has no handle
+			result["TaskHandle"] = t.handle
 		}
-		list = append(list, shown)
+		list = append(list, result)
 	}
 	return map[string]any{"Results": list}, nil
 }
@@ -179,15 +183,15 @@ func (s *Service) cancelMove(c *call) (any, *Error) {
 	}
 	_, source, ok := strings.Cut(in.TaskHandle, "@")
 	if !ok {
-		return nil, invalid("Value for parameter TaskHandle is invalid.")
+		return nil, invalidParameter("Value for parameter TaskHandle is invalid.")
 	}
 	if _, err := s.find(source); err != nil {
 		return nil, noResource("SourceArn")
 	}
 	for _, t := range s.tasks {
-		if t.handle == in.TaskHandle && t.status == running {
-			t.status, t.cancelled = cancelling, time.Now()
-			return map[string]int64{"ApproximateNumberOfMessagesMoved": t.moved}, nil
+		if t.handle == in.TaskHandle && t.status == statusRunning {
+			t.status, t.cancelledAt = statusCancelling, time.Now()
+			return map[string]int64{"ApproximateNumberOfMessagesMoved": t.movedCount}, nil
 		}
 	}
 	return nil, notFound("Task does not exist.")

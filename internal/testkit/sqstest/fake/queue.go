@@ -15,29 +15,30 @@ import (
 const (
 	defaultVisibility = 30 * time.Second
 	defaultRetention  = 4 * 24 * time.Hour
-	// mostInvisible is how long a message may be invisible after its receive.
-	mostInvisible = 12 * time.Hour
-	// remembered is how long a FIFO queue remembers deduplication ids and receive attempts.
-	remembered = 5 * time.Minute
+	// maxInvisibility is how long a message may be invisible after its receive.
+	maxInvisibility = 12 * time.Hour
+	// dedupWindow is how long a FIFO queue remembers deduplication ids and receive attempts.
+	dedupWindow = 5 * time.Minute
 )
 
-// queue is a queue. It is guarded by the service's lock.
+// queue is the state of one SQS queue. It is guarded by the service's lock.
 type queue struct {
-	name            string
-	url             string
-	attributes      map[string]string
-	tags            map[string]string
-	created, purged time.Time
-	// dedupByGroup is the scope at creation. In the recordings, a later change had no effect.
+	name                string
+	url                 string
+	attributes          map[string]string
+	tags                map[string]string
+	createdAt, purgedAt time.Time
+	// dedupByGroup is true if DeduplicationScope was messageGroup at creation. In recordings of AWS, a later change had
+	// no effect.
 	dedupByGroup bool
 	// messages are in the order in which they came.
 	messages []*message
-	// sent holds message ids by deduplication id, and attempts holds receives by attempt id.
-	sent     map[string]duplicate
-	attempts map[string]attempt
+	// sendsByDedupID holds message ids by deduplication id, and attempts holds receives by attempt id.
+	sendsByDedupID map[string]sendRecord
+	attempts       map[string]attempt
 }
 
-type duplicate struct {
+type sendRecord struct {
 	id, sequence string
 	at           time.Time
 }
@@ -48,36 +49,36 @@ type message struct {
 	attributes map[string]json.RawMessage // as the publisher sent them
 	trace      string                     // AWSTraceHeader
 	group      string
-	dedup      string
+	dedupID    string
 	sequence   string
 	// source is the queue that redrove it: DeadLetterQueueSourceArn.
-	source string
-	sent   time.Time
-	first  time.Time
-	count  int
-	// received is the time of the last receive, and visible is the earliest time of the next.
-	received, visible time.Time
+	source          string
+	sentAt          time.Time
+	firstReceivedAt time.Time
+	receiveCount    int
+	// receivedAt is the time of the last receive, and visibleAt is the earliest time of the next.
+	receivedAt, visibleAt time.Time
 }
 
-// inFlight reports whether the message was received and is still invisible.
-func (m *message) inFlight(now time.Time) bool { return m.count > 0 && m.visible.After(now) }
+// inFlightLimit reports whether the message was received and is still invisible.
+func (m *message) inFlight(now time.Time) bool { return m.receiveCount > 0 && m.visibleAt.After(now) }
 
-// handle is the handle of its last receive.
-func (m *message) handle() string { return m.id + "#" + strconv.Itoa(m.count) }
+// handle returns the receipt handle of the message's last receive.
+func (m *message) handle() string { return m.id + "#" + strconv.Itoa(m.receiveCount) }
 
-func (q *queue) fifo() bool { return q.attributes["FifoQueue"] == "true" }
+func (q *queue) isFIFO() bool { return q.attributes["FifoQueue"] == "true" }
 
-func (q *queue) seconds(attribute string, otherwise time.Duration) time.Duration {
+func (q *queue) seconds(attribute string, fallback time.Duration) time.Duration {
 	n, err := strconv.Atoi(q.attributes[attribute])
 	if err != nil {
-		return otherwise
+		return fallback
 	}
 	return time.Duration(n) * time.Second
 }
 
-// redrive returns the target and the maxReceiveCount of the redrive policy. ok is false if the queue has no such
+// redrivePolicy returns the target and the maxReceiveCount of the redrive policy. ok is false if the queue has no such
 // policy.
-func (q *queue) redrive() (arn string, most int, ok bool) {
+func (q *queue) redrivePolicy() (arn string, maxReceives int, ok bool) {
 	var policy struct {
 		Target string      `json:"deadLetterTargetArn"`
 		Most   json.Number `json:"maxReceiveCount"`
@@ -85,8 +86,8 @@ func (q *queue) redrive() (arn string, most int, ok bool) {
 	if err := json.Unmarshal([]byte(q.attributes["RedrivePolicy"]), &policy); err != nil {
 		return "", 0, false
 	}
-	most, err := strconv.Atoi(policy.Most.String())
-	return policy.Target, most, err == nil && policy.Target != ""
+	maxReceives, err := strconv.Atoi(policy.Most.String())
+	return policy.Target, maxReceives, err == nil && policy.Target != ""
 }
 
 // remove takes a message out.
@@ -97,7 +98,7 @@ func (q *queue) remove(m *message) {
 // expire drops the messages that are older than the retention.
 func (q *queue) expire(now time.Time) {
 	oldest := now.Add(-q.seconds("MessageRetentionPeriod", defaultRetention))
-	q.messages = slices.DeleteFunc(q.messages, func(m *message) bool { return m.sent.Before(oldest) })
+	q.messages = slices.DeleteFunc(q.messages, func(m *message) bool { return m.sentAt.Before(oldest) })
 }
 
 // Message is a snapshot of a queued message, for tests to inspect.
@@ -123,7 +124,7 @@ func (s *Service) Messages(name string) []Message {
 	q.expire(time.Now())
 	list := make([]Message, len(q.messages))
 	for i, m := range q.messages {
-		list[i] = Message{m.id, m.body, m.group, m.count, m.visible, m.source, m.attributes}
+		list[i] = Message{m.id, m.body, m.group, m.receiveCount, m.visibleAt, m.source, m.attributes}
 	}
 	return list
 }
@@ -136,27 +137,27 @@ func (s *Service) createQueue(c *call) (any, *Error) {
 	if err := c.read(&in); err != nil {
 		return nil, err
 	}
-	fifo := in.Attributes["FifoQueue"] == "true"
-	if !validQueueName.MatchString(in.QueueName) || fifo != strings.HasSuffix(in.QueueName, ".fifo") {
-		return nil, invalid("Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length")
+	isFIFO := in.Attributes["FifoQueue"] == "true"
+	if !validQueueName.MatchString(in.QueueName) || isFIFO != strings.HasSuffix(in.QueueName, ".fifo") {
+		return nil, invalidParameter("Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length")
 	}
-	if time.Since(s.deleted[in.QueueName]) < time.Minute {
-		return nil, modelled("QueueDeletedRecently", "QueueDeletedRecently",
+	if time.Since(s.deletedAt[in.QueueName]) < time.Minute {
+		return nil, errorWithLegacyCode("QueueDeletedRecently", "QueueDeletedRecently",
 			"You must wait 60 seconds after deleting a queue before you can create another with the same name.")
 	}
-	asked := &queue{
-		name: in.QueueName, url: c.host + "/" + Account + "/" + in.QueueName, created: time.Now(),
-		attributes: defaults(fifo), dedupByGroup: in.Attributes["DeduplicationScope"] == "messageGroup",
-		tags: make(map[string]string), sent: make(map[string]duplicate), attempts: make(map[string]attempt),
+	newQueue := &queue{
+		name: in.QueueName, url: c.host + "/" + Account + "/" + in.QueueName, createdAt: time.Now(),
+		attributes: defaultAttributes(isFIFO), dedupByGroup: in.Attributes["DeduplicationScope"] == "messageGroup",
+		tags: make(map[string]string), sendsByDedupID: make(map[string]sendRecord), attempts: make(map[string]attempt),
 	}
-	maps.Copy(asked.tags, in.Tags)
-	if err := asked.set(in.Attributes); err != nil {
+	maps.Copy(newQueue.tags, in.Tags)
+	if err := newQueue.applyAttributes(in.Attributes); err != nil {
 		return nil, err
 	}
-	q := cmp.Or(s.queues[in.QueueName], asked)
+	q := cmp.Or(s.queues[in.QueueName], newQueue)
 	s.queues[in.QueueName] = q
 	for _, name := range slices.Sorted(maps.Keys(in.Attributes)) {
-		if q.attributes[name] != asked.attributes[name] {
+		if q.attributes[name] != newQueue.attributes[name] {
 			return nil, &Error{
 				Shape: "com.amazonaws.sqs#QueueNameExists", Query: "QueueAlreadyExists",
 				Message: "A queue already exists with the same name and a different value for attribute " + name,
@@ -166,21 +167,21 @@ func (s *Service) createQueue(c *call) (any, *Error) {
 	return map[string]string{"QueueUrl": q.url}, nil
 }
 
-// onQueue is the QueueUrl parameter that most requests have.
-type onQueue struct {
+// queueParameter is the QueueUrl parameter that most requests have.
+type queueParameter struct {
 	QueueURL string `json:"QueueUrl"`
 }
 
 // findQueue reads a request and finds its queue. s.mu is held.
 func (s *Service) findQueue(c *call, into any) (*queue, *Error) {
-	var on onQueue
-	if err := c.read(&on); err != nil {
+	var parameter queueParameter
+	if err := c.read(&parameter); err != nil {
 		return nil, err
 	}
 	if err := c.read(into); err != nil {
 		return nil, err
 	}
-	return s.find(on.QueueURL)
+	return s.find(parameter.QueueURL)
 }
 
 func (s *Service) deleteQueue(c *call) (any, *Error) {
@@ -189,7 +190,7 @@ func (s *Service) deleteQueue(c *call) (any, *Error) {
 		return nil, err
 	}
 	delete(s.queues, q.name)
-	s.deleted[q.name] = time.Now()
+	s.deletedAt[q.name] = time.Now()
 	s.notify()
 	return nil, nil
 }
@@ -199,11 +200,11 @@ func (s *Service) purge(c *call) (any, *Error) {
 	if err != nil {
 		return nil, err
 	}
-	if time.Since(q.purged) < time.Minute {
-		return nil, modelled("PurgeQueueInProgress", "PurgeQueueInProgress",
+	if time.Since(q.purgedAt) < time.Minute {
+		return nil, errorWithLegacyCode("PurgeQueueInProgress", "PurgeQueueInProgress",
 			"Only one PurgeQueue operation on "+q.name+" is allowed every 60 seconds.").withStatus(http.StatusForbidden)
 	}
-	q.messages, q.purged = nil, time.Now()
+	q.messages, q.purgedAt = nil, time.Now()
 	return nil, nil
 }
 
@@ -226,7 +227,7 @@ func (s *Service) setAttributes(c *call) (any, *Error) {
 		return nil, err
 	}
 	s.notify()
-	return nil, q.set(in.Attributes)
+	return nil, q.applyAttributes(in.Attributes)
 }
 
 func (s *Service) getAttributes(c *call) (any, *Error) {
@@ -237,21 +238,21 @@ func (s *Service) getAttributes(c *call) (any, *Error) {
 	}
 	now := time.Now()
 	q.expire(now)
-	var ready, away, delayed int
+	var ready, inFlight, delayed int
 	for _, m := range q.messages {
 		switch {
 		case m.inFlight(now):
-			away++
-		case m.visible.After(now):
+			inFlight++
+		case m.visibleAt.After(now):
 			delayed++
 		default:
 			ready++
 		}
 	}
 	all := map[string]string{
-		"QueueArn": QueueARN(q.name), "CreatedTimestamp": strconv.FormatInt(q.created.Unix(), 10),
+		"QueueArn": QueueARN(q.name), "CreatedTimestamp": strconv.FormatInt(q.createdAt.Unix(), 10),
 		"ApproximateNumberOfMessages":           strconv.Itoa(ready),
-		"ApproximateNumberOfMessagesNotVisible": strconv.Itoa(away),
+		"ApproximateNumberOfMessagesNotVisible": strconv.Itoa(inFlight),
 		"ApproximateNumberOfMessagesDelayed":    strconv.Itoa(delayed),
 	}
 	maps.Copy(all, q.attributes)

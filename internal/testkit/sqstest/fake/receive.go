@@ -12,9 +12,9 @@ import (
 // maxWait bounds a long poll.
 const maxWait = 20 * time.Second
 
-// receiving are the parameters of ReceiveMessage.
-type receiving struct {
-	onQueue
+// receiveRequest holds the parameters of ReceiveMessage.
+type receiveRequest struct {
+	queueParameter
 	MaxNumberOfMessages         int
 	VisibilityTimeout           *int
 	WaitTimeSeconds             *int
@@ -24,8 +24,8 @@ type receiving struct {
 	ReceiveRequestAttemptID     string `json:"ReceiveRequestAttemptId"`
 }
 
-// received is a message as it is received.
-type received struct {
+// receivedMessage is a message in the response of ReceiveMessage.
+type receivedMessage struct {
 	MessageID         string `json:"MessageId"`
 	ReceiptHandle     string
 	Body              string
@@ -42,25 +42,27 @@ type attempt struct {
 }
 
 func (s *Service) receive(c *call) (any, *Error) {
-	in := receiving{MaxNumberOfMessages: 1}
+	in := receiveRequest{MaxNumberOfMessages: 1}
 	q, err := s.findQueue(c, &in)
 	if err != nil {
 		return nil, err
 	}
 	if in.MaxNumberOfMessages < 1 || in.MaxNumberOfMessages > 10 {
-		return nil, invalid("Value %d for parameter MaxNumberOfMessages is invalid. Reason: Must be between 1 and 10, if provided.", in.MaxNumberOfMessages)
+		return nil, invalidParameter(
+			"Value %d for parameter MaxNumberOfMessages is invalid. Reason: Must be between 1 and 10, if provided.",
+			in.MaxNumberOfMessages)
 	}
 	wait := q.seconds("ReceiveMessageWaitTimeSeconds", 0)
 	if in.WaitTimeSeconds != nil {
 		wait = time.Duration(*in.WaitTimeSeconds) * time.Second
 	}
 	if wait < 0 || wait > maxWait {
-		return nil, invalid("Value %d for parameter WaitTimeSeconds is invalid. Reason: Must be >= 0 and <= 20, "+
+		return nil, invalidParameter("Value %d for parameter WaitTimeSeconds is invalid. Reason: Must be >= 0 and <= 20, "+
 			"if provided.", wait/time.Second)
 	}
-	until := time.Now().Add(wait)
+	deadline := time.Now().Add(wait)
 	if s.receivesNothing() {
-		s.wait(c, until)
+		s.wait(c, deadline)
 		return nil, nil
 	}
 	for {
@@ -70,32 +72,32 @@ func (s *Service) receive(c *call) (any, *Error) {
 		}
 		s.serveAbandoned() // older polls receive first
 		now := time.Now()
-		got, full := s.pick(q, &in, now)
+		messages, isAtLimit := s.receiveAvailable(q, &in, now)
 		switch {
-		case len(got) > 0:
-			s.script.handled[c.action] += len(got)
-			return map[string]any{"Messages": s.show(q, got, &in)}, nil
-		case full && wait == 0:
+		case len(messages) > 0:
+			s.script.entryCounts[c.action] += len(messages)
+			return map[string]any{"Messages": s.toResponse(q, messages, &in)}, nil
+		case isAtLimit && wait == 0:
 			return nil, OverLimit()
-		case !now.Before(until):
+		case !now.Before(deadline):
 			return nil, nil
-		case c.abandoned():
-			s.abandoned = append(s.abandoned, abandonedPoll{&in, until})
+		case c.isAbandoned():
+			s.abandoned = append(s.abandoned, abandonedPoll{&in, deadline})
 			return nil, nil
 		}
-		s.wait(c, q.next(now, until))
+		s.wait(c, q.nextVisibleAt(now, deadline))
 	}
 }
 
-// abandoned reports whether the client has cancelled the request.
-func (c *call) abandoned() bool { return c.ctx.Err() != nil }
+// isAbandoned reports whether the client has cancelled the request.
+func (c *call) isAbandoned() bool { return c.ctx.Err() != nil }
 
 // wait releases s.mu until a queue changes, the deadline passes or the request is cancelled. The caller holds s.mu.
-func (s *Service) wait(c *call, until time.Time) {
+func (s *Service) wait(c *call, deadline time.Time) {
 	changed := s.changed
 	s.mu.Unlock()
 	defer s.mu.Lock()
-	timer := time.NewTimer(time.Until(until))
+	timer := time.NewTimer(time.Until(deadline))
 	defer timer.Stop()
 	select {
 	case <-changed:
@@ -104,64 +106,65 @@ func (s *Service) wait(c *call, until time.Time) {
 	}
 }
 
-// next returns the time at which the next message becomes visible, or limit if that is earlier.
-func (q *queue) next(now, limit time.Time) time.Time {
+// nextVisibleAt returns the time at which the next message becomes visible, or limit if that is earlier.
+func (q *queue) nextVisibleAt(now, limit time.Time) time.Time {
 	for _, m := range q.messages {
-		if m.visible.After(now) && m.visible.Before(limit) {
-			limit = m.visible
+		if m.visibleAt.After(now) && m.visibleAt.Before(limit) {
+			limit = m.visibleAt
 		}
 	}
 	return limit
 }
 
-// pick receives the available messages. full reports that the in-flight limit is reached. s.mu is held.
-func (s *Service) pick(q *queue, in *receiving, now time.Time) (got []*message, full bool) {
+// receiveAvailable receives the available messages. isAtLimit reports that the in-flight limit is reached. s.mu is
+// held.
+func (s *Service) receiveAvailable(q *queue, in *receiveRequest, now time.Time) (messages []*message, isAtLimit bool) {
 	q.expire(now)
 	timeout := q.seconds("VisibilityTimeout", defaultVisibility)
 	if in.VisibilityTimeout != nil {
 		timeout = time.Duration(*in.VisibilityTimeout) * time.Second
 	}
-	if again := q.repeated(in.ReceiveRequestAttemptID, now); again != nil {
-		for _, m := range again {
-			m.visible = now.Add(timeout)
+	if earlierMessages := q.messagesOfAttempt(in.ReceiveRequestAttemptID, now); earlierMessages != nil {
+		for _, m := range earlierMessages {
+			m.visibleAt = now.Add(timeout)
 		}
-		return again, false
+		return earlierMessages, false
 	}
-	away, blocked := 0, make(map[string]bool)
+	inFlight, blockedGroups := 0, make(map[string]bool)
 	for _, m := range q.messages {
 		if m.inFlight(now) {
-			away++
+			inFlight++
 		}
 	}
-	for _, m := range q.inTurn() {
+	for _, m := range q.deliveryOrder() {
 		switch {
-		case len(got) == in.MaxNumberOfMessages:
-			return q.remember(in, got, now), false
-		case q.fifo() && blocked[m.group]:
+		case len(messages) == in.MaxNumberOfMessages:
+			return q.recordAttempt(in, messages, now), false
+		case q.isFIFO() && blockedGroups[m.group]:
 			continue
-		case m.visible.After(now): // in flight, or delayed: its successors wait
-			blocked[m.group] = true
+		case m.visibleAt.After(now): // in flight, or delayed: its successors wait
+			blockedGroups[m.group] = true
 			continue
 		case s.redrive(q, m):
 			continue
-		case !q.fifo() && away >= s.inFlight:
-			return got, true
+		case !q.isFIFO() && inFlight >= s.inFlightLimit:
+			return messages, true
 		}
-		away++
-		m.count++
-		m.received, m.visible = now, now.Add(timeout)
-		if m.count == 1 {
-			m.first = now
+		inFlight++
+		m.receiveCount++
+		m.receivedAt, m.visibleAt = now, now.Add(timeout)
+		if m.receiveCount == 1 {
+			m.firstReceivedAt = now
 		}
-		got = append(got, m)
+		messages = append(messages, m)
 	}
-	return q.remember(in, got, now), false
+	return q.recordAttempt(in, messages, now), false
 }
 
-// inTurn returns the messages in the order of a receive. A FIFO queue delivers a whole group before the next, and
-// begins with the group whose first message has been visible longest.
-func (q *queue) inTurn() []*message {
-	if !q.fifo() {
+// deliveryOrder returns the messages in the order of a receive. A FIFO queue delivers a whole group before the next,
+// and begins with the group whose first message has been visible longest.
+func (q *queue) deliveryOrder() []*message {
+	if !q.isFIFO() {
 		return slices.Clone(q.messages)
 	}
 	var groups [][]*message
@@ -175,58 +178,59 @@ func (q *queue) inTurn() []*message {
 		groups[i] = append(groups[i], m)
 	}
 	slices.SortStableFunc(groups, func(a, b []*message) int {
-		return cmp.Or(a[0].visible.Compare(b[0].visible), cmp.Compare(a[0].count, b[0].count))
+		return cmp.Or(a[0].visibleAt.Compare(b[0].visibleAt), cmp.Compare(a[0].receiveCount, b[0].receiveCount))
 	})
 	return slices.Concat(groups...)
 }
 
 // asksFor reports whether a receive selects a message attribute.
-func (in *receiving) asksFor(name string) bool {
-	return slices.ContainsFunc(in.MessageAttributeNames, func(asked string) bool {
-		prefix, wild := strings.CutSuffix(asked, ".*")
-		return asked == "All" || asked == "*" || asked == name || wild && strings.HasPrefix(name, prefix)
+func (in *receiveRequest) asksFor(name string) bool {
+	return slices.ContainsFunc(in.MessageAttributeNames, func(pattern string) bool {
+		prefix, isWildcard := strings.CutSuffix(pattern, ".*")
+		return pattern == "All" || pattern == "*" || pattern == name || isWildcard && strings.HasPrefix(name, prefix)
 	})
 }
 
-// redrive moves a message that was received too often. s.mu is held.
+// redrive moves a message that was received too often to the dead-letter queue, and reports whether it did. s.mu is
+// held.
 func (s *Service) redrive(q *queue, m *message) bool {
-	arn, most, ok := q.redrive()
-	if !ok || m.count < most {
+	arn, maxReceives, ok := q.redrivePolicy()
+	if !ok || m.receiveCount < maxReceives {
 		return false
 	}
-	dead, err := s.find(arn)
+	deadLetterQueue, err := s.find(arn)
 	if err != nil {
 		return false
 	}
 	q.remove(m)
 	m.source = QueueARN(q.name)
-	m.visible = time.Now()
-	if dead.fifo() {
-		m.sent = time.Now() // a standard queue keeps the time at which it was sent first
+	m.visibleAt = time.Now()
+	if deadLetterQueue.isFIFO() {
+		m.sentAt = time.Now() // a standard queue keeps the time at which it was sent first
 	}
-	dead.messages = append(dead.messages, m)
+	deadLetterQueue.messages = append(deadLetterQueue.messages, m)
 	s.notify()
 	return true
 }
 
-// remember stores the result of a receive under its attempt id.
-func (q *queue) remember(in *receiving, got []*message, now time.Time) []*message {
-	if !q.fifo() || in.ReceiveRequestAttemptID == "" || len(got) == 0 {
-		return got
+// recordAttempt stores the result of a receive under its attempt id.
+func (q *queue) recordAttempt(in *receiveRequest, messages []*message, now time.Time) []*message {
+	if !q.isFIFO() || in.ReceiveRequestAttemptID == "" || len(messages) == 0 {
+		return messages
 	}
-	a := attempt{at: now, messages: got}
-	for _, m := range got {
+	a := attempt{at: now, messages: messages}
+	for _, m := range messages {
 		a.handles = append(a.handles, m.handle())
 	}
 	q.attempts[in.ReceiveRequestAttemptID] = a
-	return got
+	return messages
 }
 
-// repeated returns the messages of an earlier receive with this attempt id, if all are still in flight from that
-// receive.
-func (q *queue) repeated(id string, now time.Time) []*message {
+// messagesOfAttempt returns the messages of an earlier receive with this attempt id, if all are still in flight from
+// that receive.
+func (q *queue) messagesOfAttempt(id string, now time.Time) []*message {
 	a, ok := q.attempts[id]
-	if !ok || now.Sub(a.at) >= remembered {
+	if !ok || now.Sub(a.at) >= dedupWindow {
 		return nil
 	}
 	for i, m := range a.messages {
@@ -237,26 +241,26 @@ func (q *queue) repeated(id string, now time.Time) []*message {
 	return a.messages
 }
 
-// show converts messages to the response of ReceiveMessage.
-func (s *Service) show(q *queue, got []*message, in *receiving) []received {
-	asked := append(slices.Clone(in.MessageSystemAttributeNames), in.AttributeNames...)
-	list := make([]received, len(got))
-	for i, m := range got {
+// toResponse converts messages to the response of ReceiveMessage.
+func (s *Service) toResponse(q *queue, messages []*message, in *receiveRequest) []receivedMessage {
+	requestedNames := append(slices.Clone(in.MessageSystemAttributeNames), in.AttributeNames...)
+	list := make([]receivedMessage, len(messages))
+	for i, m := range messages {
 		all := map[string]string{
-			"ApproximateReceiveCount": strconv.Itoa(m.count), "SenderId": "AIDATEST",
-			"SentTimestamp":                    strconv.FormatInt(m.sent.UnixMilli(), 10),
-			"ApproximateFirstReceiveTimestamp": strconv.FormatInt(m.first.UnixMilli(), 10),
+			"ApproximateReceiveCount": strconv.Itoa(m.receiveCount), "SenderId": "AIDATEST",
+			"SentTimestamp":                    strconv.FormatInt(m.sentAt.UnixMilli(), 10),
+			"ApproximateFirstReceiveTimestamp": strconv.FormatInt(m.firstReceivedAt.UnixMilli(), 10),
 			"MessageGroupId":                   m.group, "AWSTraceHeader": m.trace, "DeadLetterQueueSourceArn": m.source,
 		}
-		if q.fifo() {
-			all["MessageDeduplicationId"], all["SequenceNumber"] = m.dedup, m.sequence
+		if q.isFIFO() {
+			all["MessageDeduplicationId"], all["SequenceNumber"] = m.dedupID, m.sequence
 		}
 		for name, value := range all {
-			if value == "" || !slices.Contains(asked, "All") && !slices.Contains(asked, name) {
+			if value == "" || !slices.Contains(requestedNames, "All") && !slices.Contains(requestedNames, name) {
 				delete(all, name)
 			}
 		}
-		list[i] = received{m.id, m.handle(), m.body, sum(m.body), all, nil}
+		list[i] = receivedMessage{m.id, m.handle(), m.body, md5Hex(m.body), all, nil}
 		for name, value := range m.attributes {
 			if in.asksFor(name) {
 				if list[i].MessageAttributes == nil {

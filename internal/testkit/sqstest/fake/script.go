@@ -10,21 +10,22 @@ var ErrLost = errors.New("connection reset by peer")
 
 // script holds the injected failures and the request counts. It is guarded by the service's lock.
 type script struct {
-	failures []failure
-	lost     map[string]int
-	entries  map[string]func(body string) *Error
-	requests map[string]int
-	handled  map[string]int
-	// full counts the receives that still work, and empty counts the following receives that return nothing.
-	full, empty int
-	taskRate    int
+	failures        []failure
+	responsesToDrop map[string]int
+	entryFailures   map[string]func(body string) *Error
+	requests        map[string]int
+	entryCounts     map[string]int
+	// normalReceives counts the receives that still work, and emptyReceives counts the following receives that return
+	// nothing.
+	normalReceives, emptyReceives int
+	taskRate                      int
 }
 
 // failure makes the next requests for an action fail.
 type failure struct {
-	action string
-	left   int // negative is for ever
-	err    *Error
+	action    string
+	remaining int // negative means no limit
+	err       *Error
 }
 
 // Fail rejects the next requests for an action, such as "ReceiveMessage", with err. times is the number of requests, or
@@ -35,24 +36,25 @@ func (s *Service) Fail(action string, times int, err *Error) {
 	s.script.failures = append(s.script.failures, failure{action, times, err})
 }
 
-// ReceiveNothing schedules empty receives. full is the number of receives that work first, and empty is the number that
-// then return no messages.
-func (s *Service) ReceiveNothing(full, empty int) {
+// ReceiveNothing schedules empty receives. normalReceives is the number of receives that work first, and emptyReceives
+// is the number that then return no messages.
+func (s *Service) ReceiveNothing(normalReceives, emptyReceives int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.script.full, s.script.empty = full, empty
+	s.script.normalReceives, s.script.emptyReceives = normalReceives, emptyReceives
 }
 
-// receivesNothing counts a receive, and reports whether it is one of the empty ones. s.mu is held.
+// receivesNothing counts a receive, and reports whether it must return no messages. s.mu is held.
 func (s *Service) receivesNothing() bool {
-	if s.script.full--; s.script.full >= 0 {
+	s.script.normalReceives--
+	if s.script.normalReceives >= 0 {
 		return false
 	}
-	s.script.empty--
-	return s.script.empty >= 0
+	s.script.emptyReceives--
+	return s.script.emptyReceives >= 0
 }
 
-// SlowTasks sets how many messages a second a move task without a rate moves.
+// SlowTasks sets the default rate of move tasks, in messages per second.
 func (s *Service) SlowTasks(rate int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,17 +65,17 @@ func (s *Service) SlowTasks(rate int) {
 func (s *Service) Mend() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.script.failures, s.script.lost, s.script.entries = nil, nil, nil
+	s.script.failures, s.script.responsesToDrop, s.script.entryFailures = nil, nil, nil
 }
 
 // Lose carries out the next requests for an action, but drops their responses: see [ErrLost].
 func (s *Service) Lose(action string, times int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.script.lost == nil {
-		s.script.lost = make(map[string]int)
+	if s.script.responsesToDrop == nil {
+		s.script.responsesToDrop = make(map[string]int)
 	}
-	s.script.lost[action] += times
+	s.script.responsesToDrop[action] += times
 }
 
 // FailEntries makes entries of batches fail. fail gets the body of each entry's message, or "" if there is no message,
@@ -81,10 +83,10 @@ func (s *Service) Lose(action string, times int) {
 func (s *Service) FailEntries(action string, fail func(body string) *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.script.entries == nil {
-		s.script.entries = make(map[string]func(string) *Error)
+	if s.script.entryFailures == nil {
+		s.script.entryFailures = make(map[string]func(string) *Error)
 	}
-	s.script.entries[action] = fail
+	s.script.entryFailures[action] = fail
 }
 
 // Requests returns the number of requests by action, including failed requests.
@@ -99,35 +101,35 @@ func (s *Service) Requests() map[string]int {
 func (s *Service) Entries() map[string]int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return maps.Clone(s.script.handled)
+	return maps.Clone(s.script.entryCounts)
 }
 
-// begin counts a request, and says whether it fails. s.mu is held.
-func (s *Service) begin(action string) *Error {
+// beginRequest counts a request, and returns its injected error, if any. s.mu is held.
+func (s *Service) beginRequest(action string) *Error {
 	s.script.requests[action]++
 	for i := range s.script.failures {
 		f := &s.script.failures[i]
-		if f.action != action || f.left == 0 {
+		if f.action != action || f.remaining == 0 {
 			continue
 		}
-		f.left--
+		f.remaining--
 		return f.err
 	}
 	return nil
 }
 
-// isLost says whether an answer is lost. s.mu is held.
-func (s *Service) isLost(action string) bool {
-	if s.script.lost[action] == 0 {
+// shouldDropResponse reports whether to drop this response, and counts the drop. s.mu is held.
+func (s *Service) shouldDropResponse(action string) bool {
+	if s.script.responsesToDrop[action] == 0 {
 		return false
 	}
-	s.script.lost[action]--
+	s.script.responsesToDrop[action]--
 	return true
 }
 
-// entryFails says whether an entry fails. s.mu is held.
-func (s *Service) entryFails(action, body string) *Error {
-	if fail := s.script.entries[action]; fail != nil {
+// injectedEntryError returns the injected error of a batch entry, if any. s.mu is held.
+func (s *Service) injectedEntryError(action, body string) *Error {
+	if fail := s.script.entryFailures[action]; fail != nil {
 		return fail(body)
 	}
 	return nil

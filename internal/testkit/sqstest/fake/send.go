@@ -12,8 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
-// sending is one message to send: a whole request or an entry of a batch.
-type sending struct {
+// sendRequest is one message to send: a whole request or an entry of a batch.
+type sendRequest struct {
 	ID                      string `json:"Id"`
 	MessageBody             string
 	DelaySeconds            *int
@@ -23,8 +23,8 @@ type sending struct {
 	MessageDeduplicationID  *string `json:"MessageDeduplicationId"`
 }
 
-// sent is the response for an accepted message.
-type sent struct {
+// sendResult is the response for an accepted message.
+type sendResult struct {
 	ID               string `json:"Id,omitempty"`
 	MessageID        string `json:"MessageId"`
 	MD5OfMessageBody string
@@ -32,17 +32,17 @@ type sent struct {
 }
 
 func (s *Service) send(c *call) (any, *Error) {
-	var in sending
+	var in sendRequest
 	q, err := s.findQueue(c, &in)
 	if err != nil {
 		return nil, err
 	}
-	s.script.handled[c.action]++
-	return s.take(q, in)
+	s.script.entryCounts[c.action]++
+	return s.enqueue(q, in)
 }
 
 func (s *Service) sendBatch(c *call) (any, *Error) {
-	var in struct{ Entries []sending }
+	var in struct{ Entries []sendRequest }
 	q, err := s.findQueue(c, &in)
 	if err != nil {
 		return nil, err
@@ -50,20 +50,20 @@ func (s *Service) sendBatch(c *call) (any, *Error) {
 	size := 0
 	for _, e := range in.Entries {
 		if err := q.checkFIFO(e); err != nil {
-			return nil, invalid("%s", err.Message)
+			return nil, invalidParameter("%s", err.Message)
 		}
 		size += e.size()
 	}
 	if size > maxBytes {
-		return nil, modelled("BatchRequestTooLong", "BatchRequestTooLong",
+		return nil, errorWithLegacyCode("BatchRequestTooLong", "BatchRequestTooLong",
 			fmt.Sprintf("Batch requests cannot be longer than %d bytes. You have sent %d bytes.", maxBytes, size))
 	}
-	return batch(s, c, in.Entries, func(e sending) (string, string) { return e.ID, e.MessageBody },
-		func(e sending) (any, *Error) { return s.take(q, e) })
+	return runBatch(s, c, in.Entries, func(e sendRequest) (string, string) { return e.ID, e.MessageBody },
+		func(e sendRequest) (any, *Error) { return s.enqueue(q, e) })
 }
 
-// take puts a message into a queue. s.mu is held.
-func (s *Service) take(q *queue, in sending) (any, *Error) {
+// enqueue puts a message into a queue. s.mu is held.
+func (s *Service) enqueue(q *queue, in sendRequest) (any, *Error) {
 	if err := cmp.Or(q.checkFIFO(in), checkToken("MessageGroupId", in.MessageGroupID),
 		checkToken("MessageDeduplicationId", in.MessageDeduplicationID), q.checkMessage(in)); err != nil {
 		return nil, err
@@ -71,44 +71,45 @@ func (s *Service) take(q *queue, in sending) (any, *Error) {
 	now := time.Now()
 	m := &message{
 		body: in.MessageBody, attributes: in.MessageAttributes, trace: in.MessageSystemAttributes["AWSTraceHeader"].StringValue,
-		group: aws.ToString(in.MessageGroupID), sent: now, visible: now.Add(q.seconds("DelaySeconds", 0)),
+		group: aws.ToString(in.MessageGroupID), sentAt: now, visibleAt: now.Add(q.seconds("DelaySeconds", 0)),
 	}
-	m.id, m.sequence = s.name()
-	answer := sent{ID: in.ID, MessageID: m.id, MD5OfMessageBody: sum(m.body)}
-	if !q.fifo() {
+	m.id, m.sequence = s.nextID()
+	result := sendResult{ID: in.ID, MessageID: m.id, MD5OfMessageBody: md5Hex(m.body)}
+	if !q.isFIFO() {
 		if in.DelaySeconds != nil {
-			m.visible = now.Add(time.Duration(*in.DelaySeconds) * time.Second)
+			m.visibleAt = now.Add(time.Duration(*in.DelaySeconds) * time.Second)
 		}
 		q.messages = append(q.messages, m)
 		s.notify()
-		return answer, nil
+		return result, nil
 	}
-	if m.dedup = aws.ToString(in.MessageDeduplicationID); m.dedup == "" {
+	m.dedupID = aws.ToString(in.MessageDeduplicationID)
+	if m.dedupID == "" {
 		hash := sha256.Sum256([]byte(m.body))
-		m.dedup = hex.EncodeToString(hash[:])
+		m.dedupID = hex.EncodeToString(hash[:])
 	}
-	key := m.dedup
+	key := m.dedupID
 	if q.dedupByGroup {
 		key += " " + m.group
 	}
-	if before, ok := q.sent[key]; ok && now.Sub(before.at) < remembered {
-		answer.MessageID, answer.SequenceNumber = before.id, before.sequence
-		return answer, nil
+	if earlierSend, ok := q.sendsByDedupID[key]; ok && now.Sub(earlierSend.at) < dedupWindow {
+		result.MessageID, result.SequenceNumber = earlierSend.id, earlierSend.sequence
+		return result, nil
 	}
-	q.sent[key] = duplicate{m.id, m.sequence, now}
-	answer.SequenceNumber = m.sequence
+	q.sendsByDedupID[key] = sendRecord{m.id, m.sequence, now}
+	result.SequenceNumber = m.sequence
 	q.messages = append(q.messages, m)
 	s.notify()
-	return answer, nil
+	return result, nil
 }
 
-// name makes an id and a sequence number. s.mu is held.
-func (s *Service) name() (id, sequence string) {
-	s.number++
-	return fmt.Sprintf("00000000-0000-4000-8000-%012x", s.number), fmt.Sprintf("%020d", s.number)
+// nextID makes an id and a sequence number. s.mu is held.
+func (s *Service) nextID() (id, sequence string) {
+	s.lastID++
+	return fmt.Sprintf("00000000-0000-4000-8000-%012x", s.lastID), fmt.Sprintf("%020d", s.lastID)
 }
 
-func sum(body string) string {
+func md5Hex(body string) string {
 	hash := md5.Sum([]byte(body)) // the protocol requires MD5, and the SDK checks it
 	return hex.EncodeToString(hash[:])
 }

@@ -33,41 +33,41 @@ const (
 
 // Service is the test double. It is an http.Handler, and also the transport of the in-process client.
 type Service struct {
-	mu     sync.Mutex
-	queues map[string]*queue
-	script script
-	tasks  []*task
-	rights *rights // nil allows everything
-	// inFlight is how many messages of a standard queue may be in flight.
-	inFlight int
-	// number is the counter for unique ids.
-	number uint64
+	mu          sync.Mutex
+	queues      map[string]*queue
+	script      script
+	tasks       []*task
+	permissions *permissions // nil allows everything
+	// inFlightLimit is how many messages of a standard queue may be in flight.
+	inFlightLimit int
+	// lastID is the counter for unique ids.
+	lastID uint64
 	// changed is closed and replaced when a message may have become available.
 	changed chan struct{}
-	// deleted is when each queue name was last deleted.
-	deleted map[string]time.Time
+	// deletedAt is when each queue name was last deleted.
+	deletedAt map[string]time.Time
 
 	abandoned      []abandonedPoll
 	abandonedTimer *time.Timer
 }
 
-// mostInFlight is the limit of a standard queue.
-const mostInFlight = 120_000
+// defaultInFlightLimit is the maximum number of in-flight messages in a standard queue.
+const defaultInFlightLimit = 120_000
 
 // New makes a service without queues.
 func New() *Service {
 	return &Service{
-		queues: make(map[string]*queue), inFlight: mostInFlight, changed: make(chan struct{}),
-		deleted: make(map[string]time.Time),
-		script:  script{requests: make(map[string]int), handled: make(map[string]int)},
+		queues: make(map[string]*queue), inFlightLimit: defaultInFlightLimit, changed: make(chan struct{}),
+		deletedAt: make(map[string]time.Time),
+		script:    script{requests: make(map[string]int), entryCounts: make(map[string]int)},
 	}
 }
 
 // LimitInFlight sets how many messages of a standard queue may be in flight. The default is 120,000.
-func (s *Service) LimitInFlight(most int) {
+func (s *Service) LimitInFlight(limit int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.inFlight = most
+	s.inFlightLimit = limit
 }
 
 // Config is a configuration of the AWS SDK that reaches the service without a network. The SDK does not retry.
@@ -98,25 +98,25 @@ func QueueARN(name string) string { return "arn:aws:sqs:" + Region + ":" + Accou
 
 // Do serves a request of the in-process client.
 func (s *Service) Do(r *http.Request) (*http.Response, error) {
-	answer := httptest.NewRecorder()
-	if lost := s.serve(answer, r); lost {
+	response := httptest.NewRecorder()
+	if isLost := s.serve(response, r); isLost {
 		return nil, ErrLost
 	}
 	if err := r.Context().Err(); err != nil {
 		return nil, err
 	}
-	return answer.Result(), nil
+	return response.Result(), nil
 }
 
 // ServeHTTP implements http.Handler.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	answer := httptest.NewRecorder()
-	if lost := s.serve(answer, r); lost {
+	response := httptest.NewRecorder()
+	if isLost := s.serve(response, r); isLost {
 		panic(http.ErrAbortHandler)
 	}
-	maps.Copy(w.Header(), answer.Header())
-	w.WriteHeader(answer.Code)
-	_, _ = w.Write(answer.Body.Bytes())
+	maps.Copy(w.Header(), response.Header())
+	w.WriteHeader(response.Code)
+	_, _ = w.Write(response.Body.Bytes())
 }
 
 // call is one request.
@@ -136,7 +136,7 @@ func (c *call) read(into any) *Error {
 }
 
 // action carries out a request. s.mu is held.
-type action func(s *Service, c *call) (answer any, err *Error)
+type action func(s *Service, c *call) (response any, err *Error)
 
 func actions() map[string]action {
 	return map[string]action{
@@ -154,7 +154,7 @@ func actions() map[string]action {
 }
 
 // serve answers a request. It returns true if the response is to be dropped.
-func (s *Service) serve(w http.ResponseWriter, r *http.Request) (lost bool) {
+func (s *Service) serve(w http.ResponseWriter, r *http.Request) (isLost bool) {
 	var body bytes.Buffer
 	if r.Body != nil {
 		_, _ = io.Copy(&body, r.Body)
@@ -164,26 +164,26 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) (lost bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer s.serveAbandoned()
-	err := s.begin(c.action)
+	err := s.beginRequest(c.action)
 	if err == nil {
-		err = s.refuse(c)
+		err = s.authorize(c)
 	}
-	var answer any
+	var response any
 	if do, ok := actions()[c.action]; err == nil && ok {
-		answer, err = do(s, c)
+		response, err = do(s, c)
 	} else if !ok {
-		err = modelled("UnsupportedOperation", "UnsupportedOperation", "the fake does not know "+c.action)
+		err = errorWithLegacyCode("UnsupportedOperation", "UnsupportedOperation", "the fake does not know "+c.action)
 	}
 	w.Header().Set("Content-Type", "application/x-amz-json-1.0")
 	if err != nil {
 		err.write(w)
 		return false
 	}
-	if answer == nil {
-		answer = struct{}{}
+	if response == nil {
+		response = struct{}{}
 	}
-	_ = json.NewEncoder(w).Encode(answer)
-	return s.isLost(c.action)
+	_ = json.NewEncoder(w).Encode(response)
+	return s.shouldDropResponse(c.action)
 }
 
 // notify wakes the waiting long polls. s.mu is held.
@@ -192,7 +192,7 @@ func (s *Service) notify() {
 	s.changed = make(chan struct{})
 }
 
-// find is the queue that a URL or an ARN names. s.mu is held.
+// find returns the queue that a URL or an ARN names. s.mu is held.
 func (s *Service) find(reference string) (*queue, *Error) {
 	name := reference[strings.LastIndexAny(reference, "/:")+1:]
 	if q := s.queues[name]; q != nil {

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// settling is one message to settle: a whole request or an entry of a batch.
-type settling struct {
+// settleRequest identifies one message to delete, or whose visibility to change. It is a whole request or an entry of a
+// batch.
+type settleRequest struct {
 	ID                string `json:"Id"`
 	ReceiptHandle     string
 	VisibilityTimeout *int
@@ -21,72 +22,76 @@ func (s *Service) deleteBatch(c *call) (any, *Error) { return s.settleBatch(c, s
 
 func (s *Service) changeBatch(c *call) (any, *Error) { return s.settleBatch(c, s.changeVisibility) }
 
-func (s *Service) settleOne(c *call, settle func(*queue, settling) *Error) (any, *Error) {
-	var in settling
+func (s *Service) settleOne(c *call, settle func(*queue, settleRequest) *Error) (any, *Error) {
+	var in settleRequest
 	q, err := s.findQueue(c, &in)
 	if err != nil {
 		return nil, err
 	}
-	s.script.handled[c.action]++
+	s.script.entryCounts[c.action]++
 	return nil, settle(q, in)
 }
 
-func (s *Service) settleBatch(c *call, settle func(*queue, settling) *Error) (any, *Error) {
-	var in struct{ Entries []settling }
+func (s *Service) settleBatch(c *call, settle func(*queue, settleRequest) *Error) (any, *Error) {
+	var in struct{ Entries []settleRequest }
 	q, err := s.findQueue(c, &in)
 	if err != nil {
 		return nil, err
 	}
-	about := func(e settling) (string, string) {
+	describe := func(e settleRequest) (string, string) {
 		if m := q.byHandle(e.ReceiptHandle); m != nil {
 			return e.ID, m.body
 		}
 		return e.ID, ""
 	}
-	return batch(s, c, in.Entries, about, func(e settling) (any, *Error) {
+	return runBatch(s, c, in.Entries, describe, func(e settleRequest) (any, *Error) {
 		return map[string]string{"Id": e.ID}, settle(q, e)
 	})
 }
 
-// batch carries out the entries of a batch one by one. s.mu is held.
-func batch[E any](s *Service, c *call, entries []E, about func(E) (id, body string), do func(E) (any, *Error)) (any, *Error) {
+// runBatch carries out the entries of a batch one by one. s.mu is held.
+func runBatch[E any](
+	s *Service, c *call, entries []E, describe func(E) (id, body string), do func(E) (any, *Error),
+) (any, *Error) {
 	switch {
 	case len(entries) == 0:
-		return nil, modelled("EmptyBatchRequest", "EmptyBatchRequest", "There should be at least one entry in the request.")
+		return nil, errorWithLegacyCode("EmptyBatchRequest", "EmptyBatchRequest",
+			"There should be at least one entry in the request.")
 	case len(entries) > 10:
-		return nil, modelled("TooManyEntriesInBatchRequest", "TooManyEntriesInBatchRequest", "Maximum number of entries per request are 10. You have sent "+strconv.Itoa(len(entries))+".")
+		return nil, errorWithLegacyCode("TooManyEntriesInBatchRequest", "TooManyEntriesInBatchRequest",
+			"Maximum number of entries per request are 10. You have sent "+strconv.Itoa(len(entries))+".")
 	}
-	s.script.handled[c.action] += len(entries)
+	s.script.entryCounts[c.action] += len(entries)
 	ids := make(map[string]bool)
 	for _, e := range entries {
-		id, _ := about(e)
+		id, _ := describe(e)
 		if !validEntryID.MatchString(id) {
-			return nil, modelled("InvalidBatchEntryId", "InvalidBatchEntryId", "A batch entry id can only contain "+
+			return nil, errorWithLegacyCode("InvalidBatchEntryId", "InvalidBatchEntryId", "A batch entry id can only contain "+
 				"alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.")
 		}
 		if ids[id] {
-			return nil, modelled("BatchEntryIdsNotDistinct", "BatchEntryIdsNotDistinct", "Id "+id+" repeated.")
+			return nil, errorWithLegacyCode("BatchEntryIdsNotDistinct", "BatchEntryIdsNotDistinct", "Id "+id+" repeated.")
 		}
 		ids[id] = true
 	}
-	answer := struct {
+	response := struct {
 		Successful []any        `json:",omitempty"`
 		Failed     []entryError `json:",omitempty"`
 	}{}
 	for _, e := range entries {
-		id, body := about(e)
-		err := s.entryFails(c.action, body)
-		var done any
+		id, body := describe(e)
+		err := s.injectedEntryError(c.action, body)
+		var result any
 		if err == nil {
-			done, err = do(e)
+			result, err = do(e)
 		}
 		if err != nil {
-			answer.Failed = append(answer.Failed, err.entry(id))
+			response.Failed = append(response.Failed, err.asEntryError(id))
 		} else {
-			answer.Successful = append(answer.Successful, done)
+			response.Successful = append(response.Successful, result)
 		}
 	}
-	return answer, nil
+	return response, nil
 }
 
 // byHandle returns the message of a receipt handle, even an outdated handle, or nil if the message is gone.
@@ -100,8 +105,8 @@ func (q *queue) byHandle(handle string) *message {
 	return nil
 }
 
-// settled returns the message that a handle settles, or nil if the message is gone or was received again.
-func (q *queue) settled(handle string) (*message, *Error) {
+// messageToSettle returns the message that a handle settles, or nil if the message is gone or was received again.
+func (q *queue) messageToSettle(handle string) (*message, *Error) {
 	if !strings.Contains(handle, "#") {
 		return nil, malformedHandle(handle)
 	}
@@ -110,46 +115,50 @@ func (q *queue) settled(handle string) (*message, *Error) {
 	if m == nil {
 		return nil, nil
 	}
-	if current := m.handle() == handle; q.fifo() && (!current || !m.inFlight(time.Now())) {
-		return nil, invalid("Value %s for parameter ReceiptHandle is invalid. Reason: The receipt handle has expired.", handle)
-	} else if !current {
+	if isCurrent := m.handle() == handle; q.isFIFO() && (!isCurrent || !m.inFlight(time.Now())) {
+		return nil, invalidParameter(
+			"Value %s for parameter ReceiptHandle is invalid. Reason: The receipt handle has expired.", handle)
+	} else if !isCurrent {
 		return nil, nil
 	}
 	return m, nil
 }
 
 // deleteMessage deletes a message. On a standard queue an expired handle still works, and deleting twice succeeds.
-func (s *Service) deleteMessage(q *queue, in settling) *Error {
-	m, err := q.settled(in.ReceiptHandle)
+func (s *Service) deleteMessage(q *queue, in settleRequest) *Error {
+	m, err := q.messageToSettle(in.ReceiptHandle)
 	if err != nil || m == nil {
 		return err
 	}
 	q.remove(m)
-	s.notify() // the next one of its group can be received
+	s.notify() // the next message of its group can be received
 	return nil
 }
 
 // changeVisibility sets a message's visibility timeout, which must end within 12 hours of its receive.
-func (s *Service) changeVisibility(q *queue, in settling) *Error {
+func (s *Service) changeVisibility(q *queue, in settleRequest) *Error {
 	if in.VisibilityTimeout == nil {
-		return missing("VisibilityTimeout")
+		return missingParameter("VisibilityTimeout")
 	}
 	timeout := time.Duration(*in.VisibilityTimeout) * time.Second
-	if timeout < 0 || timeout > mostInvisible {
-		return invalid("Value %d for parameter VisibilityTimeout is invalid. Reason: Must be between 0 and 43200.", *in.VisibilityTimeout)
+	if timeout < 0 || timeout > maxInvisibility {
+		return invalidParameter("Value %d for parameter VisibilityTimeout is invalid. Reason: Must be between 0 and 43200.",
+			*in.VisibilityTimeout)
 	}
-	m, err := q.settled(in.ReceiptHandle)
+	m, err := q.messageToSettle(in.ReceiptHandle)
 	if err != nil {
 		return err
 	}
 	if m == nil {
-		return invalid("Value %s for parameter ReceiptHandle is invalid. Reason: Message does not exist or is not available for visibility timeout change.", in.ReceiptHandle)
+		return invalidParameter("Value %s for parameter ReceiptHandle is invalid. "+
+			"Reason: Message does not exist or is not available for visibility timeout change.", in.ReceiptHandle)
 	}
 	now := time.Now()
-	if now.Add(timeout).After(m.received.Add(mostInvisible)) {
-		return invalid("Value %d for parameter VisibilityTimeout is invalid. Reason: Total VisibilityTimeout for the message is beyond the limit [43200 seconds].", *in.VisibilityTimeout)
+	if now.Add(timeout).After(m.receivedAt.Add(maxInvisibility)) {
+		return invalidParameter("Value %d for parameter VisibilityTimeout is invalid. "+
+			"Reason: Total VisibilityTimeout for the message is beyond the limit [43200 seconds].", *in.VisibilityTimeout)
 	}
-	m.visible = now.Add(timeout)
+	m.visibleAt = now.Add(timeout)
 	s.notify()
 	return nil
 }

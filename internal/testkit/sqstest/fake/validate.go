@@ -29,7 +29,7 @@ func attributeOf(raw json.RawMessage) (a attribute) {
 	return a
 }
 
-func (in sending) size() int {
+func (in sendRequest) size() int {
 	n := len(in.MessageBody)
 	for name, raw := range in.MessageAttributes {
 		a := attributeOf(raw)
@@ -38,46 +38,50 @@ func (in sending) size() int {
 	return n
 }
 
-// checkFIFO finds the faults of a message that fail its whole batch.
-func (q *queue) checkFIFO(in sending) *Error {
+// checkFIFO checks the parameters that a FIFO queue requires. An error fails the message's whole batch.
+func (q *queue) checkFIFO(in sendRequest) *Error {
 	switch {
-	case !q.fifo():
+	case !q.isFIFO():
 	case in.MessageGroupID == nil:
-		return missing("MessageGroupId")
+		return missingParameter("MessageGroupId")
 	case in.MessageDeduplicationID == nil && q.attributes["ContentBasedDeduplication"] != "true":
-		return invalid("The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId " +
+		return invalidParameter("The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId " +
 			"provided explicitly")
 	}
 	return nil
 }
 
-// checkMessage finds the faults that fail one message.
-func (q *queue) checkMessage(in sending) *Error {
-	most, _ := strconv.Atoi(q.attributes["MaximumMessageSize"])
+// checkMessage validates a message. An error fails only this entry of a batch.
+func (q *queue) checkMessage(in sendRequest) *Error {
+	maxSize, _ := strconv.Atoi(q.attributes["MaximumMessageSize"])
 	switch {
 	case in.MessageBody == "":
-		return missing("MessageBody")
-	case in.size() > most && in.ID != "":
-		return invalid("One or more parameters cannot be validated. Reason: Message must be shorter than %d bytes.", most)
-	case in.size() > most:
-		return invalid("One or more parameters are invalid. Reason: Message must be shorter than %d bytes.", most)
+		return missingParameter("MessageBody")
+	case in.size() > maxSize && in.ID != "":
+		return invalidParameter(
+			"One or more parameters cannot be validated. Reason: Message must be shorter than %d bytes.", maxSize)
+	case in.size() > maxSize:
+		return invalidParameter("One or more parameters are invalid. Reason: Message must be shorter than %d bytes.", maxSize)
 	case illegalText.MatchString(in.MessageBody):
-		return named("InvalidMessageContents", "Invalid characters found.")
+		return errorWithCode("InvalidMessageContents", "Invalid characters found.")
 	case len(in.MessageAttributes) > 10:
-		return invalid("Number of message attributes [%d] exceeds the allowed maximum [10].", len(in.MessageAttributes))
-	case in.MessageDeduplicationID != nil && !q.fifo():
-		return invalid("The request include parameter MessageDeduplicationId that is not valid for this queue type.")
-	case in.DelaySeconds != nil && *in.DelaySeconds != 0 && q.fifo():
-		return invalid("Value %d for parameter DelaySeconds is invalid. Reason: The request include parameter that is "+
-			"not valid for this queue type.", *in.DelaySeconds)
+		return invalidParameter("Number of message attributes [%d] exceeds the allowed maximum [10].",
+			len(in.MessageAttributes))
+	case in.MessageDeduplicationID != nil && !q.isFIFO():
+		return invalidParameter("The request include parameter MessageDeduplicationId that is not valid for this queue type.")
+	case in.DelaySeconds != nil && *in.DelaySeconds != 0 && q.isFIFO():
+		return invalidParameter(
+			"Value %d for parameter DelaySeconds is invalid. Reason: The request include parameter that is "+
+				"not valid for this queue type.", *in.DelaySeconds)
 	}
 	for name, raw := range in.MessageAttributes {
 		switch a := attributeOf(raw); {
 		case len(name) > 256, !validName.MatchString(name), reservedName.MatchString(name),
 			!validType.MatchString(a.DataType), illegalText.MatchString(a.StringValue):
-			return invalid("Message (user) attribute '%s' has an invalid name, type or value.", name)
+			return invalidParameter("Message (user) attribute '%s' has an invalid name, type or value.", name)
 		case a.StringValue == "" && len(a.BinaryValue) == 0:
-			return invalid("Message (user) attribute '%s' must contain a non-empty value of type '%s'.", name, a.DataType)
+			return invalidParameter("Message (user) attribute '%s' must contain a non-empty value of type '%s'.",
+				name, a.DataType)
 		}
 	}
 	return nil
@@ -87,6 +91,7 @@ func checkToken(parameter string, value *string) *Error {
 	if value == nil || validToken.MatchString(*value) {
 		return nil
 	}
-	return invalid("Value %s for parameter %s is invalid. Reason: %[2]s can only include alphanumeric and punctuation "+
-		"characters. 1 to 128 in length.", *value, parameter)
+	return invalidParameter(
+		"Value %s for parameter %s is invalid. Reason: %[2]s can only include alphanumeric and punctuation "+
+			"characters. 1 to 128 in length.", *value, parameter)
 }
