@@ -15,18 +15,18 @@ type Relay func(client, server net.Conn)
 
 // Proxy forwards connections to a target address.
 type Proxy struct {
-	listener       net.Listener
-	relay          Relay
-	accepted, open atomic.Int32
+	listener                 net.Listener
+	relay                    Relay
+	acceptedCount, openCount atomic.Int32
 
 	mu     sync.Mutex
 	target string
 	// gate stalls the connections that were accepted while it was current.
 	gate *gate
-	// lifetime ends the connections that are open now, when cut is called.
-	lifetime context.Context //nolint:containedctx // connections outlive any call
-	cut      context.CancelFunc
-	isClosed bool
+	// connCtx is the context of the open connections. cancelConns cancels it, which closes them.
+	connCtx     context.Context //nolint:containedctx // connections outlive any call
+	cancelConns context.CancelFunc
+	isClosed    bool
 }
 
 // New starts a proxy, and closes it when the test ends. A nil relay copies all bytes.
@@ -47,12 +47,12 @@ func Listen(ctx context.Context, target string, relay Relay) (*Proxy, error) {
 		return nil, err
 	}
 	p := &Proxy{listener: listener, relay: relay, target: target, gate: new(gate)}
-	p.lifetime, p.cut = context.WithCancel(context.Background())
+	p.connCtx, p.cancelConns = context.WithCancel(context.Background())
 	go func() {
 		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			p.accepted.Add(1)
+			p.acceptedCount.Add(1)
 			p.mu.Lock()
-			go p.serve(p.lifetime, client, p.target, p.gate)
+			go p.serve(p.connCtx, client, p.target, p.gate)
 			p.mu.Unlock()
 		}
 	}()
@@ -66,8 +66,8 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, target string, g *ga
 		return
 	}
 	defer server.Close()
-	p.open.Add(1)
-	defer p.open.Add(-1)
+	p.openCount.Add(1)
+	defer p.openCount.Add(-1)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if p.relay != nil {
@@ -93,10 +93,10 @@ func (p *Proxy) Rewrite(text string) string {
 }
 
 // Accepted returns the number of connections so far.
-func (p *Proxy) Accepted() int { return int(p.accepted.Load()) }
+func (p *Proxy) Accepted() int { return int(p.acceptedCount.Load()) }
 
 // Open returns the number of connections that are being forwarded.
-func (p *Proxy) Open() int { return int(p.open.Load()) }
+func (p *Proxy) Open() int { return int(p.openCount.Load()) }
 
 // SetTarget redirects new connections. If target is empty, the proxy closes them at once.
 func (p *Proxy) SetTarget(target string) {
@@ -109,9 +109,9 @@ func (p *Proxy) SetTarget(target string) {
 func (p *Proxy) Cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cut()
+	p.cancelConns()
 	if !p.isClosed {
-		p.lifetime, p.cut = context.WithCancel(context.Background())
+		p.connCtx, p.cancelConns = context.WithCancel(context.Background())
 	}
 }
 
@@ -121,5 +121,5 @@ func (p *Proxy) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.isClosed = true
-	p.cut()
+	p.cancelConns()
 }
