@@ -18,8 +18,8 @@ const (
 	lastPort = 32767
 	// defaultDistributionPort lies in our range and belongs to a RabbitMQ service, running or not.
 	defaultDistributionPort = 25672
-	// reservation is how long a picked port is not picked again. A long search would otherwise use up the range.
-	reservation = 10 * time.Minute
+	// reservationTime is how long a picked port stays reserved. Without a limit, a long test run would use up the range.
+	reservationTime = 10 * time.Minute
 )
 
 // Ports picks n free ports on 127.0.0.1 below the range from which the kernel takes local ports of outgoing
@@ -30,17 +30,17 @@ func Ports(n int) ([]int, error) {
 	if low, ok := ephemeralLow(); ok && low > firstPort+1000 {
 		last = low - 1
 	}
-	var picked []int
-	for tries := 0; len(picked) < n; tries++ {
+	var ports []int
+	for tries := 0; len(ports) < n; tries++ {
 		if tries == 1000 {
 			return nil, fmt.Errorf("found no free ports on 127.0.0.1 between %d and %d", firstPort, last)
 		}
 		port := firstPort + rand.IntN(last-firstPort+1)
 		if port != defaultDistributionPort && reserve(port) {
-			picked = append(picked, port)
+			ports = append(ports, port)
 		}
 	}
-	return picked, nil
+	return ports, nil
 }
 
 // reserve reports whether a TCP port is free, and binds the UDP port with its number as a lock. No other test process
@@ -51,7 +51,7 @@ func reserve(port int) bool {
 	if err != nil {
 		return false
 	}
-	time.AfterFunc(reservation, func() { _ = lock.Close() })
+	time.AfterFunc(reservationTime, func() { _ = lock.Close() })
 	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp4", address)
 	return err == nil && l.Close() == nil
 }

@@ -12,35 +12,38 @@ import (
 	"time"
 )
 
-// patience bounds every wait. Only a failing test waits this long.
-const patience = 90 * time.Second
+// waitTimeout bounds every wait. Only a failing test waits this long.
+const waitTimeout = 90 * time.Second
 
 // Process is a running server.
 type Process struct {
-	cmd   *exec.Cmd
-	log   string
-	ended chan struct{}
+	cmd     *exec.Cmd
+	logPath string
+	done    chan struct{}
 }
 
-// Start runs a program and appends its output to the file log. On Linux it dies with this process.
-func Start(log, program string, args ...string) (*Process, error) {
-	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+// Start runs a program and appends its output to the file logPath. On Linux it dies with this process.
+func Start(logPath, program string, args ...string) (*Process, error) {
+	out, err := os.OpenFile(logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	defer out.Close()
-	p := &Process{cmd: exec.CommandContext(context.Background(), program, args...), log: log, ended: make(chan struct{})}
+	p := &Process{
+		cmd: exec.CommandContext(context.Background(), program, args...), logPath: logPath, done: make(chan struct{}),
+	}
 	p.cmd.Stdout, p.cmd.Stderr, p.cmd.SysProcAttr = out, out, dieWithParent()
-	started := make(chan error)
+	startErr := make(chan error)
 	go func() {
-		defer close(p.ended)
+		defer close(p.done)
 		runtime.LockOSThread() // the child dies with this thread
 		err := p.cmd.Start()
-		if started <- err; err == nil {
+		startErr <- err
+		if err == nil {
 			_ = p.cmd.Wait()
 		}
 	}()
-	return p, <-started
+	return p, <-startErr
 }
 
 // Signal sends a signal to the process.
@@ -50,21 +53,21 @@ func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
 func (p *Process) Stop(s os.Signal) {
 	_ = p.Signal(s)
 	select {
-	case <-p.ended:
-	case <-time.After(patience):
+	case <-p.done:
+	case <-time.After(waitTimeout):
 		p.Stop(os.Kill)
 	}
 }
 
-// Log returns what the process has printed.
+// Log returns the process's output so far.
 func (p *Process) Log() string {
-	text, _ := os.ReadFile(p.log)
+	text, _ := os.ReadFile(p.logPath)
 	return string(text)
 }
 
 // Await polls until ready returns nil. It fails with the end of the log if the process ends or takes too long.
 func (p *Process) Await(ctx context.Context, ready func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for {
 		err := ready()
@@ -74,7 +77,7 @@ func (p *Process) Await(ctx context.Context, ready func() error) error {
 		select {
 		case <-time.After(10 * time.Millisecond):
 			continue
-		case <-p.ended:
+		case <-p.done:
 		case <-ctx.Done():
 		}
 		log := p.Log()
@@ -92,7 +95,7 @@ func (p *Process) AwaitLog(ctx context.Context, text string, times int) error {
 	})
 }
 
-// Script runs one of the repository's scripts and returns what it prints. Its progress goes to standard error.
+// Script runs one of the repository's scripts and returns its standard output. Its progress goes to standard error.
 func Script(ctx context.Context, name string, args ...string) (string, error) {
 	gomod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
 	if err != nil {
