@@ -21,8 +21,8 @@ import (
 const (
 	// EnvFull is the variable that selects the full tier if it is "1".
 	EnvFull = "REDELIVER_TEST_FULL"
-	// envLeftOut names a directory that gets one file for each test that [Full] skips.
-	envLeftOut = "REDELIVER_TEST_LEFT_OUT"
+	// envSkippedDir names a directory that gets one file for each test that [Full] skips.
+	envSkippedDir = "REDELIVER_TEST_LEFT_OUT"
 	// EnvSeed is the variable that sets the random seed. To repeat a run, use the seed in its log.
 	EnvSeed = "REDELIVER_TEST_SEED"
 )
@@ -34,9 +34,9 @@ func IsFull() bool { return os.Getenv(EnvFull) == "1" }
 func Full(t testing.TB) {
 	t.Helper()
 	if !IsFull() {
-		if dir := os.Getenv(envLeftOut); dir != "" {
-			if mark, err := os.CreateTemp(dir, ""); err == nil {
-				_ = mark.Close()
+		if dir := os.Getenv(envSkippedDir); dir != "" {
+			if marker, err := os.CreateTemp(dir, ""); err == nil {
+				_ = marker.Close()
 			}
 		}
 		t.Skip("long test: set " + EnvFull + "=1 to run it")
@@ -66,11 +66,11 @@ func Sample[T any](t testing.TB, n int, all []T) []T {
 	if IsFull() || n >= len(all) {
 		return all
 	}
-	picked := Rand(t).Perm(len(all))[:n]
-	slices.Sort(picked)
+	indexes := Rand(t).Perm(len(all))[:n]
+	slices.Sort(indexes)
 	sample := make([]T, n)
-	for i, at := range picked {
-		sample[i] = all[at]
+	for i, index := range indexes {
+		sample[i] = all[index]
 	}
 	return sample
 }
@@ -91,7 +91,7 @@ func Rand(t testing.TB) *rand.Rand {
 	t.Helper()
 	seed, err := strconv.ParseUint(os.Getenv(EnvSeed), 10, 64)
 	if err != nil {
-		seed = ownSeed()
+		seed = defaultSeed()
 	}
 	return RandWithSeed(t, seed)
 }
@@ -105,8 +105,8 @@ func RandWithSeed(t testing.TB, seed uint64) *rand.Rand {
 	return rand.New(&lockedSource{source: rand.NewPCG(seed, name.Sum64())})
 }
 
-// ownSeed is the test binary's seed if EnvSeed is not set.
-var ownSeed = sync.OnceValue(rand.Uint64)
+// defaultSeed is the test binary's seed if EnvSeed is not set.
+var defaultSeed = sync.OnceValue(rand.Uint64)
 
 type lockedSource struct {
 	mu     sync.Mutex
