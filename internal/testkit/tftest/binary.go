@@ -19,8 +19,8 @@ const module = "github.com/redeliver/terraform-provider-redeliver"
 var binDir string
 
 var (
-	providerBinary = binary(module, "REDELIVER_SEARCH_PROVIDER")
-	commandBinary  = binary(module+"/cmd/redeliver", "REDELIVER_SEARCH_COMMAND")
+	providerBinary = lazyBinary(module, "REDELIVER_SEARCH_PROVIDER")
+	commandBinary  = lazyBinary(module+"/cmd/redeliver", "REDELIVER_SEARCH_COMMAND")
 )
 
 // ProviderBinary returns the path of the provider. It builds the provider unless REDELIVER_SEARCH_PROVIDER names one.
@@ -35,15 +35,15 @@ func CommandBinary(t *testing.T) string {
 	return commandBinary(t)
 }
 
-// binary returns a function that puts a main package's program into binDir on its first call.
-func binary(pkg, variable string) func(*testing.T) string {
+// lazyBinary returns a function that puts a main package's program into binDir on its first call.
+func lazyBinary(pkg, variable string) func(*testing.T) string {
 	install := sync.OnceValues(func() (string, error) {
 		file := filepath.Join(binDir, path.Base(pkg))
-		if existing := os.Getenv(variable); existing != "" {
-			if _, err := os.Stat(existing); err != nil || !filepath.IsAbs(existing) {
-				return "", fmt.Errorf("%s: %s is not the absolute path of a program", variable, existing)
+		if prebuiltPath := os.Getenv(variable); prebuiltPath != "" {
+			if _, err := os.Stat(prebuiltPath); err != nil || !filepath.IsAbs(prebuiltPath) {
+				return "", fmt.Errorf("%s: %s is not the absolute path of a program", variable, prebuiltPath)
 			}
-			return file, os.Symlink(existing, file)
+			return file, os.Symlink(prebuiltPath, file)
 		}
 		build := exec.CommandContext(context.Background(), "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", file, pkg)
 		if out, err := build.CombinedOutput(); err != nil {

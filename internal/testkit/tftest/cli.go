@@ -13,8 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
-// CLI is a directory in which the real Terraform runs: plugin-testing shows no warnings and no text of a plan.
-// The test serves the provider, which takes half the CPU time of a separate process.
+// CLI is a directory in which the real Terraform runs. Tests need it because terraform-plugin-testing exposes neither
+// warnings nor the text of a plan. The test serves the provider, which takes half the CPU time of a separate process.
 type CLI struct {
 	Dir string
 	// Env is Terraform's environment. The provider reads its own variables from it.
@@ -24,8 +24,8 @@ type CLI struct {
 	bin string
 	// providerEnv reads the variables of a provider that the test serves.
 	providerEnv func(string) string
-	// ownProcess is set by Setenv.
-	ownProcess bool
+	// usesProviderBinary is set by Setenv.
+	usesProviderBinary bool
 }
 
 // NewCLI makes a directory with this configuration. It skips the test if Terraform is not installed.
@@ -52,31 +52,32 @@ func NewCLI(t *testing.T, config string) *CLI {
 	return c
 }
 
-// Setenv sets variables that a provider has to be a process of its own for: those of AWS, of proxies and of logs.
+// Setenv adds environment variables, and makes the provider run as a separate process. The variables of AWS, proxies
+// and logging need that, because they are read from the process's environment.
 func (c *CLI) Setenv(variables ...string) {
 	c.t.Helper()
 	c.Env = append(c.Env, variables...)
-	if c.ownProcess {
+	if c.usesProviderBinary {
 		return
 	}
 	c.Env = append(c.Env, useProviderBinary(c.t, c.Dir))
-	c.ownProcess = true
+	c.usesProviderBinary = true
 }
 
-// command makes a command that has a provider until the test calls end.
-func (c *CLI) command(args ...string) (cmd *exec.Cmd, end func()) {
+// command returns a Terraform command. Its provider is available until the test calls stop.
+func (c *CLI) command(args ...string) (cmd *exec.Cmd, stop func()) {
 	c.t.Helper()
 	cmd = exec.CommandContext(c.t.Context(), c.bin, args...)
 	cmd.Dir, cmd.Env = c.Dir, c.Env
-	if c.ownProcess {
+	if c.usesProviderBinary {
 		return cmd, func() {}
 	}
-	attached, end := attach(c.t, c.providerEnv)
-	cmd.Env = append(slices.Clone(c.Env), attached)
-	return cmd, end
+	reattachVariable, stop := attach(c.t, c.providerEnv)
+	cmd.Env = append(slices.Clone(c.Env), reattachVariable)
+	return cmd, stop
 }
 
-// Getenv reads the command line's environment.
+// Getenv returns a variable of Terraform's environment.
 func (c *CLI) Getenv(name string) string {
 	for _, variable := range slices.Backward(c.Env) {
 		if value, ok := strings.CutPrefix(variable, name+"="); ok {
@@ -100,26 +101,26 @@ func (c *CLI) Write(name, content string) {
 	}
 }
 
-// Try runs a command and returns what it printed.
+// Try runs a command and returns its output.
 func (c *CLI) Try(args ...string) (string, error) {
 	c.t.Helper()
-	cmd, end := c.command(args...)
-	defer end()
+	cmd, stop := c.command(args...)
+	defer stop()
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
 
-// Interrupt runs a command, presses Ctrl-C as soon as a condition holds, and returns what the command printed.
-func (c *CLI) Interrupt(when func() bool, args ...string) string {
+// Interrupt runs a command, presses Ctrl-C as soon as a condition holds, and returns the command's output.
+func (c *CLI) Interrupt(condition func() bool, args ...string) string {
 	c.t.Helper()
 	var out bytes.Buffer
-	cmd, end := c.command(args...)
-	defer end()
+	cmd, stop := c.command(args...)
+	defer stop()
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
 	}
-	rmqtest.WaitFor(c.t, func() (bool, string) { return when(), "not yet" })
+	rmqtest.WaitFor(c.t, func() (bool, string) { return condition(), "not yet" })
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		c.t.Fatal(err)
 	}
@@ -150,55 +151,55 @@ func (c *CLI) MustNot(args ...string) string {
 }
 
 // Apply runs an apply that must succeed.
-func (c *CLI) Apply(more ...string) string {
+func (c *CLI) Apply(extraArgs ...string) string {
 	c.t.Helper()
-	return c.Must(append([]string{"apply", "-no-color", "-input=false", "-auto-approve"}, more...)...)
+	return c.Must(append([]string{"apply", "-no-color", "-input=false", "-auto-approve"}, extraArgs...)...)
 }
 
 // ApplyFails runs an apply that must fail.
-func (c *CLI) ApplyFails(more ...string) string {
+func (c *CLI) ApplyFails(extraArgs ...string) string {
 	c.t.Helper()
-	return c.MustNot(append([]string{"apply", "-no-color", "-input=false", "-auto-approve"}, more...)...)
+	return c.MustNot(append([]string{"apply", "-no-color", "-input=false", "-auto-approve"}, extraArgs...)...)
 }
 
 // Plan runs a plan that must succeed.
-func (c *CLI) Plan(more ...string) string {
+func (c *CLI) Plan(extraArgs ...string) string {
 	c.t.Helper()
-	return c.Must(append([]string{"plan", "-no-color", "-input=false"}, more...)...)
+	return c.Must(append([]string{"plan", "-no-color", "-input=false"}, extraArgs...)...)
 }
 
 // PlanFails runs a plan that must fail.
-func (c *CLI) PlanFails(more ...string) string {
+func (c *CLI) PlanFails(extraArgs ...string) string {
 	c.t.Helper()
-	return c.MustNot(append([]string{"plan", "-no-color", "-input=false"}, more...)...)
+	return c.MustNot(append([]string{"plan", "-no-color", "-input=false"}, extraArgs...)...)
 }
 
-// Resource is a resource as the command line knows it.
+// Resource is a resource in Terraform's state.
 type Resource struct {
 	Address string
 	Tainted bool
 	Values  map[string]any
 }
 
-// State is what the command line knows now, by address.
+// State returns the root module's resources in the current state, by address.
 func (c *CLI) State() map[string]Resource {
 	c.t.Helper()
-	cmd, end := c.command("show", "-json")
-	defer end()
+	cmd, stop := c.command("show", "-json")
+	defer stop()
 	out, err := cmd.Output()
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	var shown struct {
+	var output struct {
 		Values struct {
 			Root struct{ Resources []Resource } `json:"root_module"`
 		}
 	}
-	if err := json.Unmarshal(out, &shown); err != nil {
+	if err := json.Unmarshal(out, &output); err != nil {
 		c.t.Fatal(err)
 	}
 	state := map[string]Resource{}
-	for _, r := range shown.Values.Root.Resources {
+	for _, r := range output.Values.Root.Resources {
 		state[r.Address] = r
 	}
 	return state
@@ -224,10 +225,10 @@ func (c *CLI) Read(name string) string {
 	return string(text)
 }
 
-// envNewerTerraform names a terraform of 1.14 or later, where the one that the other tests drive is older.
+// envNewerTerraform is the variable with the path of Terraform 1.14 or later. Set it if the default Terraform is older.
 const envNewerTerraform = "REDELIVER_TEST_NEWER_TERRAFORM"
 
-// Newer has the command line be one that knows queries and actions, or skips the test.
+// Newer switches to a Terraform that supports queries and actions, or skips the test.
 func (c *CLI) Newer() *CLI {
 	c.t.Helper()
 	if bin := os.Getenv(envNewerTerraform); bin != "" {

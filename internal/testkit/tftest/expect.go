@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Says matches a text that has every one of the texts in it, in this order, however the CLI broke its lines.
+// Says returns a pattern that matches output with all of the texts in this order, however Terraform wrapped its lines.
 func Says(texts ...string) *regexp.Regexp {
 	parts := make([]string, len(texts))
 	for i, text := range texts {
@@ -25,7 +25,7 @@ func Says(texts ...string) *regexp.Regexp {
 func Expect(t *testing.T, text string, texts ...string) {
 	t.Helper()
 	if !Says(texts...).MatchString(text) {
-		t.Errorf("expected %q, in this order, in:\n%s", texts, shortened(text))
+		t.Errorf("expected %q, in this order, in:\n%s", texts, lastPart(text))
 	}
 }
 
@@ -34,21 +34,21 @@ func ExpectNot(t *testing.T, text string, texts ...string) {
 	t.Helper()
 	for _, unwanted := range texts {
 		if Says(unwanted).MatchString(text) {
-			t.Errorf("did not expect %q in:\n%s", unwanted, shortened(text))
+			t.Errorf("did not expect %q in:\n%s", unwanted, lastPart(text))
 		}
 	}
 }
 
-// shortened keeps the end of a long text, where a command says what came of it.
-func shortened(text string) string {
-	const keep = 12_000
-	if len(text) <= keep {
+// lastPart keeps the end of a long text, where a command prints its result.
+func lastPart(text string) string {
+	const maxLength = 12_000
+	if len(text) <= maxLength {
 		return text
 	}
-	return "[...]" + text[len(text)-keep:]
+	return "[...]" + text[len(text)-maxLength:]
 }
 
-// ForbiddenServer is a server that nobody may call.
+// ForbiddenServer starts a server that fails the test on any request.
 func ForbiddenServer(t *testing.T) *httptest.Server {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s %s %s", r.Method, r.Host, r.URL) }))

@@ -10,13 +10,13 @@ import (
 // ServicePassword is the password of the user "payments-service" of the examples.
 const ServicePassword = "first-s3cret"
 
-var beforeWriteOnly = regexp.MustCompile(`^\w+ v1\.(8|9|10)\.`)
+var versionWithoutWriteOnly = regexp.MustCompile(`^\w+ v1\.(8|9|10)\.`)
 
-// WithOwnAccess renames the vhost "payments" and its user in a configuration. It sets the password,
-// and deletes both when the test ends.
+// WithOwnAccess renames the vhost "payments" and its user in a configuration. It sets the password, and deletes the
+// vhost and the user when the test ends.
 func (c *CLI) WithOwnAccess(broker *rmqtest.Broker, vhost, config string) string {
 	c.t.Helper()
-	if strings.Contains(config, "password_wo") && beforeWriteOnly.MatchString(c.Must("version")) {
+	if strings.Contains(config, "password_wo") && versionWithoutWriteOnly.MatchString(c.Must("version")) {
 		c.t.Skip("write-only attributes need Terraform or OpenTofu 1.11")
 	}
 	c.t.Cleanup(func() {
@@ -24,6 +24,6 @@ func (c *CLI) WithOwnAccess(broker *rmqtest.Broker, vhost, config string) string
 		rmqtest.Request(c.t, broker, "DELETE", "/api/users/"+vhost+"-service", nil)
 	})
 	c.Env = append(c.Env, "TF_VAR_service_password="+ServicePassword)
-	const label = `"payments" {` // of a resource, which keeps its address
+	const label = `"payments" {` // a resource's label is not renamed, so its address stays the same
 	return strings.NewReplacer(label, label, `"payments`, `"`+vhost).Replace(config)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
 )
 
-// Protocol is the provider's server, called in this process as a command line would call it: for what the installed
-// command line is too old to ask.
+// Protocol calls the provider's server in this process, as Terraform would. It tests features that the installed
+// Terraform is too old to support.
 type Protocol struct {
 	T       *testing.T
 	Server  tfprotov6.ProviderServer
@@ -25,11 +25,13 @@ type Protocol struct {
 // Configure configures the provider.
 func (p *Protocol) Configure(config map[string]any) {
 	p.T.Helper()
-	configured, err := p.Server.ConfigureProvider(p.T.Context(), &tfprotov6.ConfigureProviderRequest{Config: p.Value(p.Schemas.Provider.ValueType(), config)})
+	response, err := p.Server.ConfigureProvider(p.T.Context(), &tfprotov6.ConfigureProviderRequest{
+		Config: p.Value(p.Schemas.Provider.ValueType(), config),
+	})
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	p.NoErrors(configured.Diagnostics)
+	p.NoErrors(response.Diagnostics)
 }
 
 // NewProtocol serves a provider that is not configured.
@@ -65,7 +67,7 @@ func (p *Protocol) NoErrors(diagnostics []*tfprotov6.Diagnostic) {
 	}
 }
 
-// Fails expects an error that says all of the texts.
+// Fails expects an error that contains all of the texts.
 func (p *Protocol) Fails(diagnostics []*tfprotov6.Diagnostic, texts ...string) {
 	p.T.Helper()
 	for _, d := range diagnostics {
@@ -77,90 +79,90 @@ func (p *Protocol) Fails(diagnostics []*tfprotov6.Diagnostic, texts ...string) {
 	p.T.Fatalf("no error, want %q", texts)
 }
 
-// Value encodes given as a value of the type; attributes that are left out are null.
-func (p *Protocol) Value(of tftypes.Type, given any) *tfprotov6.DynamicValue {
+// Value encodes input as a value of the type; attributes that are left out are null.
+func (p *Protocol) Value(valueType tftypes.Type, input any) *tfprotov6.DynamicValue {
 	p.T.Helper()
-	encoded, err := tfprotov6.NewDynamicValue(of, p.typed(of, given))
+	encoded, err := tfprotov6.NewDynamicValue(valueType, p.toTerraform(valueType, input))
 	if err != nil {
 		p.T.Fatal(err)
 	}
 	return &encoded
 }
 
-func (p *Protocol) typed(of tftypes.Type, given any) tftypes.Value {
+func (p *Protocol) toTerraform(valueType tftypes.Type, input any) tftypes.Value {
 	p.T.Helper()
-	if given == nil {
-		return tftypes.NewValue(of, nil)
+	if input == nil {
+		return tftypes.NewValue(valueType, nil)
 	}
-	switch kind := of.(type) {
+	switch kind := valueType.(type) {
 	case tftypes.Object:
 		fields := map[string]tftypes.Value{}
 		for name, field := range kind.AttributeTypes {
-			fields[name] = p.typed(field, given.(map[string]any)[name])
+			fields[name] = p.toTerraform(field, input.(map[string]any)[name])
 		}
-		return tftypes.NewValue(of, fields)
+		return tftypes.NewValue(valueType, fields)
 	case tftypes.List:
 		var elements []tftypes.Value
-		for _, element := range given.([]any) {
-			elements = append(elements, p.typed(kind.ElementType, element))
+		for _, element := range input.([]any) {
+			elements = append(elements, p.toTerraform(kind.ElementType, element))
 		}
-		return tftypes.NewValue(of, elements)
+		return tftypes.NewValue(valueType, elements)
 	default:
-		return tftypes.NewValue(of, given)
+		return tftypes.NewValue(valueType, input)
 	}
 }
 
-// Decoded is a value as plain maps, lists and texts.
-func (p *Protocol) Decoded(of tftypes.Type, value *tfprotov6.DynamicValue) any {
+// Decoded returns a value as Go maps, slices and scalars.
+func (p *Protocol) Decoded(valueType tftypes.Type, value *tfprotov6.DynamicValue) any {
 	p.T.Helper()
-	typed, err := value.Unmarshal(of)
+	tfValue, err := value.Unmarshal(valueType)
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	return p.plain(typed)
+	return p.toGo(tfValue)
 }
 
-func (p *Protocol) plain(value tftypes.Value) any {
+func (p *Protocol) toGo(value tftypes.Value) any {
 	p.T.Helper()
 	if value.IsNull() || !value.IsKnown() {
 		return nil
 	}
-	var into any
+	var result any
 	var err error
 	switch kind := value.Type(); {
 	case kind.Is(tftypes.String):
 		var text string
 		err = value.As(&text)
-		into = text
+		result = text
 	case kind.Is(tftypes.Bool):
 		var flag bool
 		err = value.As(&flag)
-		into = flag
+		result = flag
 	case kind.Is(tftypes.Number):
 		var number big.Float
 		err = value.As(&number)
 		n, _ := number.Float64()
-		into = n
+		result = n
 	case kind.Is(tftypes.Object{}), kind.Is(tftypes.Map{}):
 		fields, plain := map[string]tftypes.Value{}, map[string]any{}
 		err = value.As(&fields)
 		for name, field := range fields {
-			plain[name] = p.plain(field)
+			plain[name] = p.toGo(field)
 		}
-		into = plain
+		result = plain
 	default:
 		var elements []tftypes.Value
 		err = value.As(&elements)
 		plain := make([]any, len(elements))
 		for i, element := range elements {
-			plain[i] = p.plain(element)
+			plain[i] = p.toGo(element)
 		}
-		into = plain
+		result = plain
 	}
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	return into
+	return result
 }
 
 // ResourceType is the type of a resource's state.
@@ -173,7 +175,7 @@ func (p *Protocol) ResourceType(name string) tftypes.Type {
 	return schema.ValueType()
 }
 
-// Identity is an identity as plain texts.
+// Identity returns a resource identity as a Go map.
 func (p *Protocol) Identity(name string, data *tfprotov6.ResourceIdentityData) map[string]any {
 	p.T.Helper()
 	if data == nil {
@@ -183,39 +185,44 @@ func (p *Protocol) Identity(name string, data *tfprotov6.ResourceIdentityData) m
 	return fields
 }
 
-// Imported is what an import and the read that follows it give.
+// Imported is the result of importing and then reading a resource.
 type Imported struct {
 	State, Identity map[string]any
 	Raw             *tfprotov6.DynamicValue
 	RawIdentity     *tfprotov6.ResourceIdentityData
 }
 
-// ImportResource imports by an id or, where that is empty, by an identity, and reads.
+// ImportResource imports a resource by id, or by identity if id is empty. It then reads the resource.
 func (p *Protocol) ImportResource(name, id string, identity map[string]any) Imported {
 	p.T.Helper()
 	req := &tfprotov6.ImportResourceStateRequest{TypeName: name, ID: id}
 	if id == "" {
 		req.Identity = &tfprotov6.ResourceIdentityData{IdentityData: p.Value(p.Identities[name], identity)}
 	}
-	got, err := p.Server.ImportResourceState(p.T.Context(), req)
+	response, err := p.Server.ImportResourceState(p.T.Context(), req)
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	p.NoErrors(got.Diagnostics)
-	one := got.ImportedResources[0]
-	return p.Read(name, one.State, one.Identity, one.Private)
+	p.NoErrors(response.Diagnostics)
+	resource := response.ImportedResources[0]
+	return p.Read(name, resource.State, resource.Identity, resource.Private)
 }
 
 // Read refreshes a resource.
 func (p *Protocol) Read(name string, state *tfprotov6.DynamicValue, identity *tfprotov6.ResourceIdentityData, private []byte) Imported {
 	p.T.Helper()
-	got, err := p.Server.ReadResource(p.T.Context(), &tfprotov6.ReadResourceRequest{TypeName: name, CurrentState: state, CurrentIdentity: identity, Private: private})
+	response, err := p.Server.ReadResource(p.T.Context(), &tfprotov6.ReadResourceRequest{
+		TypeName: name, CurrentState: state, CurrentIdentity: identity, Private: private,
+	})
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	p.NoErrors(got.Diagnostics)
-	fields, _ := p.Decoded(p.ResourceType(name), got.NewState).(map[string]any)
-	return Imported{State: fields, Identity: p.Identity(name, got.NewIdentity), Raw: got.NewState, RawIdentity: got.NewIdentity}
+	p.NoErrors(response.Diagnostics)
+	fields, _ := p.Decoded(p.ResourceType(name), response.NewState).(map[string]any)
+	return Imported{
+		State: fields, Identity: p.Identity(name, response.NewIdentity), Raw: response.NewState,
+		RawIdentity: response.NewIdentity,
+	}
 }
 
 // PlainJSON is the state and the identity as JSON.

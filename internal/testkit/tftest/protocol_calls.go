@@ -11,15 +11,19 @@ type Listed struct {
 	State    map[string]any
 }
 
-// List asks as terraform query does.
-func (p *Protocol) List(name string, config map[string]any, limit int64, include bool) ([]Listed, []*tfprotov6.Diagnostic) {
+// List lists resources as "terraform query" does.
+func (p *Protocol) List(
+	name string, config map[string]any, limit int64, includeResource bool,
+) ([]Listed, []*tfprotov6.Diagnostic) {
 	p.T.Helper()
 	server, ok := p.Server.(tfprotov6.ListResourceServer)
 	if !ok {
 		p.T.Fatal("the server has no lists")
 	}
-	of := p.Schemas.ListResourceSchemas[name].ValueType()
-	stream, err := server.ListResource(p.T.Context(), &tfprotov6.ListResourceRequest{TypeName: name, Config: p.Value(of, config), Limit: limit, IncludeResource: include})
+	configType := p.Schemas.ListResourceSchemas[name].ValueType()
+	stream, err := server.ListResource(p.T.Context(), &tfprotov6.ListResourceRequest{
+		TypeName: name, Config: p.Value(configType, config), Limit: limit, IncludeResource: includeResource,
+	})
 	if err != nil {
 		p.T.Fatal(err)
 	}
@@ -30,16 +34,16 @@ func (p *Protocol) List(name string, config map[string]any, limit int64, include
 		if result.Identity == nil {
 			continue
 		}
-		one := Listed{Name: result.DisplayName, Identity: p.Identity(name, result.Identity)}
+		item := Listed{Name: result.DisplayName, Identity: p.Identity(name, result.Identity)}
 		if result.Resource != nil {
-			one.State, _ = p.Decoded(p.ResourceType(name), result.Resource).(map[string]any)
+			item.State, _ = p.Decoded(p.ResourceType(name), result.Resource).(map[string]any)
 		}
-		out = append(out, one)
+		out = append(out, item)
 	}
 	return out, diagnostics
 }
 
-// Invoke carries an action out as terraform apply does, and returns what it told on the way.
+// Invoke runs an action as "terraform apply" does, and returns its progress messages and diagnostics.
 func (p *Protocol) Invoke(name string, config map[string]any) (progress []string, diagnostics []*tfprotov6.Diagnostic) {
 	p.T.Helper()
 	server, ok := p.Server.(tfprotov6.ActionServer)
@@ -47,16 +51,17 @@ func (p *Protocol) Invoke(name string, config map[string]any) (progress []string
 		p.T.Fatal("the server has no actions")
 	}
 	value := p.Value(p.Schemas.ActionSchemas[name].Schema.ValueType(), config)
-	valid, err := server.ValidateActionConfig(p.T.Context(), &tfprotov6.ValidateActionConfigRequest{ActionType: name, Config: value})
+	validation, err := server.ValidateActionConfig(p.T.Context(),
+		&tfprotov6.ValidateActionConfigRequest{ActionType: name, Config: value})
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	p.NoErrors(valid.Diagnostics)
-	planned, err := server.PlanAction(p.T.Context(), &tfprotov6.PlanActionRequest{ActionType: name, Config: value})
+	p.NoErrors(validation.Diagnostics)
+	plan, err := server.PlanAction(p.T.Context(), &tfprotov6.PlanActionRequest{ActionType: name, Config: value})
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	p.NoErrors(planned.Diagnostics)
+	p.NoErrors(plan.Diagnostics)
 	stream, err := server.InvokeAction(p.T.Context(), &tfprotov6.InvokeActionRequest{ActionType: name, Config: value})
 	if err != nil {
 		p.T.Fatal(err)
@@ -75,19 +80,21 @@ func (p *Protocol) Invoke(name string, config map[string]any) (progress []string
 // Data reads a data source through the protocol.
 func (p *Protocol) Data(name string, config map[string]any) (map[string]any, []*tfprotov6.Diagnostic) {
 	p.T.Helper()
-	of := p.Schemas.DataSourceSchemas[name].ValueType()
-	got, err := p.Server.ReadDataSource(p.T.Context(), &tfprotov6.ReadDataSourceRequest{TypeName: name, Config: p.Value(of, config)})
+	configType := p.Schemas.DataSourceSchemas[name].ValueType()
+	response, err := p.Server.ReadDataSource(p.T.Context(), &tfprotov6.ReadDataSourceRequest{
+		TypeName: name, Config: p.Value(configType, config),
+	})
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	if got.State == nil {
-		return nil, got.Diagnostics
+	if response.State == nil {
+		return nil, response.Diagnostics
 	}
-	fields, _ := p.Decoded(of, got.State).(map[string]any)
-	return fields, got.Diagnostics
+	fields, _ := p.Decoded(configType, response.State).(map[string]any)
+	return fields, response.Diagnostics
 }
 
-// MustData is Data without errors.
+// MustData is like Data, but ends the test on an error.
 func (p *Protocol) MustData(name string, config map[string]any) map[string]any {
 	p.T.Helper()
 	fields, diagnostics := p.Data(name, config)

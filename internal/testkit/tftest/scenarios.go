@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// Respell applies a configuration, then again with other spellings of the same durations.
+// Respell applies a configuration, then again with other spellings of the same durations. The manifest must not change.
+// spellings holds pairs of old and new text.
 func Respell(t *testing.T, config, topic string, spellings ...string) {
 	t.Helper()
 	c := NewCLI(t, config)
@@ -23,7 +24,8 @@ func Respell(t *testing.T, config, topic string, spellings ...string) {
 	Expect(t, c.Plan(), "No changes")
 }
 
-// ReplacesByAdoption replaces every resource by one that is created first, and so adopts what its predecessor is to destroy.
+// ReplacesByAdoption replaces every resource with create_before_destroy. Each replacement thus adopts the broker
+// objects of the resource that is destroyed next. The following plan must be empty.
 func ReplacesByAdoption(t *testing.T, config string) {
 	t.Helper()
 	resources := regexp.MustCompile(`(?m)^resource .*\{$`)
@@ -37,7 +39,8 @@ func ReplacesByAdoption(t *testing.T, config string) {
 	c.Plan("-detailed-exitcode")
 }
 
-// ImportsWhatItFinds queries lists with one configuration, and imports by the identities and resources that terraform writes.
+// ImportsWhatItFinds runs "terraform query" for the resource types, each with the same list configuration. It applies
+// the generated configuration, and checks that this imports want resources and changes nothing.
 func (c *CLI) ImportsWhatItFinds(want int, config string, resources ...string) {
 	c.t.Helper()
 	var lists strings.Builder

@@ -11,11 +11,13 @@ import (
 
 // Factories serve the provider to plugin-testing in this process. The provider sees only these variables.
 func Factories(env map[string]string) map[string]func() (tfprotov6.ProviderServer, error) {
-	served := provider.NewWithEnv("test", func(name string) string { return env[name] })
-	return map[string]func() (tfprotov6.ProviderServer, error){"redeliver": providerserver.NewProtocol6WithError(served)}
+	testProvider := provider.NewWithEnv("test", func(name string) string { return env[name] })
+	return map[string]func() (tfprotov6.ProviderServer, error){
+		"redeliver": providerserver.NewProtocol6WithError(testProvider),
+	}
 }
 
-// Unchanged is a step in which the same configuration plans nothing.
+// Unchanged returns a test step that expects an empty plan for config.
 func Unchanged(config string) resource.TestStep {
 	return resource.TestStep{
 		Config:           config,

@@ -14,8 +14,8 @@ import (
 
 var brokerVariable = regexp.MustCompile(`^REDELIVER_(KAFKA|NATS|RABBITMQ|REDIS)_`)
 
-// Main keeps the developer's brokers away from the provider, which runs in this process, and turns its logs off.
-// It runs the tests and returns their exit code.
+// Main unsets the developer's broker variables, because the provider runs in this process, and turns the provider's
+// logs off. It runs the tests and returns their exit code.
 func Main(m *testing.M) int {
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); brokerVariable.MatchString(name) {
@@ -83,16 +83,16 @@ func (w *Workspace) Configure(resources ...string) *Workspace {
 }
 
 // Run runs a command with a provider that this process serves.
-func (w *Workspace) Run(succeeds bool, command string, args ...string) Output {
+func (w *Workspace) Run(wantSuccess bool, command string, args ...string) Output {
 	w.t.Helper()
 	out, err := w.cli.Try(slices.Concat([]string{command, "-no-color"}, args)...)
-	if (err == nil) != succeeds {
-		w.t.Fatalf("%s %v: %v, want success = %v\n%s", command, args, err, succeeds, out)
+	if (err == nil) != wantSuccess {
+		w.t.Fatalf("%s %v: %v, want success = %v\n%s", command, args, err, wantSuccess, out)
 	}
 	return Output{w.t, out}
 }
 
-// Apply must succeed.
+// Apply runs an apply that must succeed.
 func (w *Workspace) Apply(args ...string) Output {
 	w.t.Helper()
 	return w.Run(true, "apply", append([]string{"-auto-approve"}, args...)...)
@@ -110,7 +110,7 @@ func (w *Workspace) PlanIsEmpty() Output {
 	return w.Run(true, "plan", "-detailed-exitcode")
 }
 
-// Output is what a command printed. Terraform wraps lines, so all white space compares as equal.
+// Output is the text that a command printed. Terraform wraps lines, so all white space compares as equal.
 type Output struct {
 	t    *testing.T
 	text string
@@ -123,7 +123,7 @@ func (o Output) contains(text string) bool {
 	return strings.Contains(strings.Join(strings.Fields(o.text), " "), text)
 }
 
-// Says expects all texts.
+// Says checks that the output contains all of the texts.
 func (o Output) Says(texts ...string) Output {
 	o.t.Helper()
 	if missing := slices.DeleteFunc(texts, o.contains); len(missing) > 0 {
@@ -132,7 +132,7 @@ func (o Output) Says(texts ...string) Output {
 	return o
 }
 
-// Omits expects none of the texts.
+// Omits checks that the output contains none of the texts.
 func (o Output) Omits(texts ...string) Output {
 	o.t.Helper()
 	if i := slices.IndexFunc(texts, o.contains); i >= 0 {
