@@ -20,13 +20,13 @@ var OddNames = []string{
 	"x-dlq-x", "x-hold-5s-x", "x-hold-s", "x-hold-5", "\u2028", "\ufffd", "a\x7fb", strings.Repeat("x", 200),
 }
 
-// Refused fails the test unless err's text contains every string in essentials.
-func Refused(t *testing.T, err error, essentials ...string) {
+// Refused fails the test unless err's text contains every string in wantParts.
+func Refused(t *testing.T, err error, wantParts ...string) {
 	t.Helper()
 	if err == nil {
-		t.Fatalf("accepted; want a refusal that says %q", essentials)
+		t.Fatalf("accepted; want a refusal that says %q", wantParts)
 	}
-	for _, part := range essentials {
+	for _, part := range wantParts {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("refusal %q does not say %q", err, part)
 		}
@@ -75,19 +75,19 @@ func Golden(t *testing.T, path string, text []byte) {
 
 // firstDifference is the number of the first line in which two texts differ.
 func firstDifference(a, b []byte) int {
-	al, bl := bytes.Split(a, []byte("\n")), bytes.Split(b, []byte("\n"))
-	for i := range min(len(al), len(bl)) {
-		if !bytes.Equal(al[i], bl[i]) {
+	aLines, bLines := bytes.Split(a, []byte("\n")), bytes.Split(b, []byte("\n"))
+	for i := range min(len(aLines), len(bLines)) {
+		if !bytes.Equal(aLines[i], bLines[i]) {
 			return i + 1
 		}
 	}
-	return min(len(al), len(bl)) + 1
+	return min(len(aLines), len(bLines)) + 1
 }
 
 // PlainMermaid fails the test if a line of the diagram is outside the allowed subset of Mermaid.
-func PlainMermaid(t *testing.T, picture string) {
+func PlainMermaid(t *testing.T, diagram string) {
 	t.Helper()
-	for line := range strings.Lines(picture) {
+	for line := range strings.Lines(diagram) {
 		if !mermaidLine.MatchString(strings.TrimSuffix(line, "\n")) {
 			t.Errorf("line %q is not plain Mermaid", line)
 		}
@@ -96,12 +96,12 @@ func PlainMermaid(t *testing.T, picture string) {
 
 // mermaidLine matches the allowed lines of a diagram. Labels must not contain delimiters or other Mermaid syntax.
 var mermaidLine = regexp.MustCompile(`^(flowchart LR|` +
-	`  n\d+(\["` + label + `"\]|\{\{"` + label + `"\}\}|\(\["` + label + `"\]\))|` +
-	`  n\d+ -->(\|"` + label + `"\|)? n\d+|` +
+	`  n\d+(\["` + labelPattern + `"\]|\{\{"` + labelPattern + `"\}\}|\(\["` + labelPattern + `"\]\))|` +
+	`  n\d+ -->(\|"` + labelPattern + `"\|)? n\d+|` +
 	`  classDef [a-z]+ [a-z0-9:,#-]+|` +
 	`  class n\d+(,n\d+)* [a-z]+)$`)
 
-const label = `([^"\[\]{}()<>#;&|\x60\\:%\x00-\x1f]|#\d+;|<br/>)*`
+const labelPattern = `([^"\[\]{}()<>#;&|\x60\\:%\x00-\x1f]|#\d+;|<br/>)*`
 
 // FixedPoint decodes text, and fails the test unless the value and its encoding survive another round trip unchanged.
 func FixedPoint[M interface{ Encode() []byte }](t *testing.T, text []byte, decode func([]byte) (M, error)) (M, error) {
@@ -111,12 +111,12 @@ func FixedPoint[M interface{ Encode() []byte }](t *testing.T, text []byte, decod
 		return m, err
 	}
 	encoded := m.Encode()
-	again, err := decode(encoded)
+	roundTripped, err := decode(encoded)
 	if err != nil {
 		t.Fatalf("the encoding of %q does not decode: %v", text, err)
 	}
-	if !reflect.DeepEqual(again, m) || !bytes.Equal(again.Encode(), encoded) {
-		t.Fatalf("%q has no fixed point:\n%s\n%s", text, encoded, again.Encode())
+	if !reflect.DeepEqual(roundTripped, m) || !bytes.Equal(roundTripped.Encode(), encoded) {
+		t.Fatalf("%q has no fixed point:\n%s\n%s", text, encoded, roundTripped.Encode())
 	}
 	return m, nil
 }
