@@ -24,10 +24,10 @@ import (
 
 func main() {
 	program := flag.String("redeliver", "bin/redeliver", "the `program` to measure")
-	largest := flag.Int("messages", 100_000, "the largest queue; a quarter and a half of it are measured too")
+	maxMessages := flag.Int("messages", 100_000, "the largest queue; a quarter and a half of it are measured too")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, *program, *largest)
+	err := run(ctx, *program, *maxMessages)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench-dlq:", err)
@@ -35,7 +35,7 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, program string, largest int) (err error) {
+func run(ctx context.Context, program string, maxMessages int) (err error) {
 	dir, err := os.MkdirTemp("", "redeliver-bench-")
 	if err != nil {
 		return err
@@ -48,7 +48,7 @@ func run(ctx context.Context, program string, largest int) (err error) {
 	}
 	defer func() { err = errors.Join(err, q.close()) }()
 	fmt.Printf("RabbitMQ %s\n\n| command | messages | time | CPU time | peak RSS | load average |\n| --- | --- | --- | --- | --- | --- |\n", q.conn.Properties["version"])
-	for _, n := range []int{largest / 4, largest / 2, largest} {
+	for _, n := range []int{maxMessages / 4, maxMessages / 2, maxMessages} {
 		for _, args := range [][]string{{"summary", manifest}, {"export", manifest, file}} {
 			if err := q.fill(ctx, n); err != nil {
 				return err
@@ -64,7 +64,7 @@ func run(ctx context.Context, program string, largest int) (err error) {
 			return err
 		}
 	}
-	return q.fill(ctx, largest) // no message was lost
+	return q.fill(ctx, maxMessages) // no message was lost
 }
 
 // measure runs the command, which must scan n messages, and prints a row.
@@ -72,9 +72,9 @@ func measure(ctx context.Context, program string, args []string, n int) error {
 	cmd := exec.CommandContext(ctx, program, append([]string{"dlq", "--output", "json"}, args...)...)
 	cmd.Stderr = os.Stderr
 	cmd.Env = append(os.Environ(), "AMQP_URL="+os.Getenv(rmqtest.EnvAMQPURL), "REDELIVER_RABBITMQ_AMQP_ENDPOINTS=")
-	begun := time.Now()
+	start := time.Now()
 	out, err := cmd.Output()
-	took := time.Since(begun)
+	elapsed := time.Since(start)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,8 @@ func measure(ctx context.Context, program string, args []string, n int) error {
 		return errors.Join(err, fmt.Errorf("it scanned %d", result.Scanned))
 	}
 	state := cmd.ProcessState
-	fmt.Printf("| `%s` | %d | %.1f s | %.1f s | %.0f MiB | %s |\n", args[0], n, took.Seconds(), (state.UserTime() + state.SystemTime()).Seconds(),
+	fmt.Printf("| `%s` | %d | %.1f s | %.1f s | %.0f MiB | %s |\n",
+		args[0], n, elapsed.Seconds(), (state.UserTime() + state.SystemTime()).Seconds(),
 		float64(state.SysUsage().(*syscall.Rusage).Maxrss)/1024, results.LoadAverage())
 	return nil
 }

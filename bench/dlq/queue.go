@@ -25,9 +25,9 @@ const (
 
 // queue is the dead-letter queue of a topic, with the default arguments.
 type queue struct {
-	conn      *amqp091.Connection
-	ch        *amqp091.Channel
-	published int
+	conn           *amqp091.Connection
+	ch             *amqp091.Channel
+	publishedCount int
 }
 
 // openQueue declares the queue, and writes its topic's manifest to a file.
@@ -61,23 +61,24 @@ func openQueue(manifest string) (*queue, error) {
 func (q *queue) fill(ctx context.Context, n int) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
-	for ; q.published < n && ctx.Err() == nil; q.published++ {
-		if err := q.ch.PublishWithContext(ctx, "", queueName, false, false, message(q.published)); err != nil {
+	for ; q.publishedCount < n && ctx.Err() == nil; q.publishedCount++ {
+		if err := q.ch.PublishWithContext(ctx, "", queueName, false, false, message(q.publishedCount)); err != nil {
 			return err
 		}
 	}
 	for {
-		live, err := q.ch.QueueDeclarePassive(queueName, true, false, false, false, nil)
-		if err != nil || live.Messages == n {
+		state, err := q.ch.QueueDeclarePassive(queueName, true, false, false, false, nil)
+		if err != nil || state.Messages == n {
 			return err
 		}
 		if err := sleep.For(ctx, 100*time.Millisecond); err != nil {
-			return fmt.Errorf("the queue has %d messages, want %d: %w", live.Messages, n, err)
+			return fmt.Errorf("the queue has %d messages, want %d: %w", state.Messages, n, err)
 		}
 	}
 }
 
-// message has a body of 1 KiB. Every error differs, and the messages form 20 groups.
+// message returns dead letter number i, which has a body of 1 KiB. Every error differs, and the messages form 20
+// groups.
 func message(i int) amqp091.Publishing {
 	return amqp091.Publishing{
 		MessageId: fmt.Sprint("m-", i), ContentType: "application/json", DeliveryMode: amqp091.Persistent, Timestamp: time.Now(),
