@@ -21,11 +21,13 @@ type backlog struct {
 	cluster *kafkatest.Cluster
 	topic   string
 	records int
-	// work is how long a handler sleeps.
-	work time.Duration
+	// handlerTime is how long a handler sleeps.
+	handlerTime time.Duration
 }
 
-func fill(ctx context.Context, cluster *kafkatest.Cluster, topic string, partitions, records int) (backlog, error) {
+func newBacklog(
+	ctx context.Context, cluster *kafkatest.Cluster, topic string, partitions, records int,
+) (backlog, error) {
 	b := backlog{cluster: cluster, topic: topic, records: records}
 	if err := cluster.AddTopic(ctx, topic, int32(partitions), nil); err != nil {
 		return b, err
@@ -36,14 +38,14 @@ func fill(ctx context.Context, cluster *kafkatest.Cluster, topic string, partiti
 		return b, err
 	}
 	defer client.Close()
-	produced := kgo.AbortingFirstErrPromise(client)
+	firstErr := kgo.AbortingFirstErrPromise(client)
 	for i := range records {
 		body := make([]byte, bodySize)
 		binary.BigEndian.PutUint64(body, uint64(i))
 		// Every partition gets its share of the failing records.
-		client.Produce(ctx, &kgo.Record{Value: body, Partition: int32(i / failingEvery % partitions)}, produced.Promise())
+		client.Produce(ctx, &kgo.Record{Value: body, Partition: int32(i / failingEvery % partitions)}, firstErr.Promise())
 	}
-	return b, produced.Err()
+	return b, firstErr.Err()
 }
 
 func numberOf(body []byte) uint64 { return binary.BigEndian.Uint64(body) }

@@ -10,9 +10,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// bare polls at most so many records, or with 0 all that are fetched. It hands them to as many workers as the library
-// has, and commits when they are handled. Like the library's, its time includes leaving the group.
-func (b backlog) bare(most int) loop {
+// bareLoop returns a baseline loop that uses franz-go directly. Each poll takes up to maxRecords records, or all
+// fetched records if that is 0. It hands them to as many workers as the library has, and commits when they are handled.
+// Like the library's, its time includes leaving the group.
+func (b backlog) bareLoop(maxRecords int) loop {
 	return func(ctx context.Context) (float64, error) {
 		group := newGroup()
 		client, err := b.cluster.Dial(ctx, kgo.ConsumerGroup(group), kgo.ConsumeTopics(b.topic), kgo.DisableAutoCommit())
@@ -20,35 +21,35 @@ func (b backlog) bare(most int) loop {
 			return 0, err
 		}
 		defer client.Close()
-		var handling sync.WaitGroup
+		var inFlight sync.WaitGroup
 		records := make(chan *kgo.Record, redeliver.DefaultMaxHeld)
 		defer close(records)
 		for range redeliver.DefaultWorkers {
 			go func() {
 				for range records {
-					time.Sleep(b.work)
-					handling.Done()
+					time.Sleep(b.handlerTime)
+					inFlight.Done()
 				}
 			}()
 		}
-		var begun time.Time
-		for left := b.records; left > 0; {
-			fetches := client.PollRecords(ctx, most)
+		var start time.Time
+		for remaining := b.records; remaining > 0; {
+			fetches := client.PollRecords(ctx, maxRecords)
 			if err := fetches.Err(); err != nil {
 				return 0, err
 			}
-			if left == b.records {
-				begun = time.Now()
+			if remaining == b.records {
+				start = time.Now()
 			}
-			left -= fetches.NumRecords()
-			handling.Add(fetches.NumRecords())
+			remaining -= fetches.NumRecords()
+			inFlight.Add(fetches.NumRecords())
 			fetches.EachRecord(func(r *kgo.Record) { records <- r })
-			handling.Wait()
+			inFlight.Wait()
 			if err := client.CommitUncommittedOffsets(ctx); err != nil {
 				return 0, err
 			}
 		}
 		client.Close()
-		return float64(b.records) / time.Since(begun).Seconds(), b.checkCommitted(ctx, group)
+		return float64(b.records) / time.Since(start).Seconds(), b.checkCommitted(ctx, group)
 	}
 }

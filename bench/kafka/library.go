@@ -18,17 +18,18 @@ import (
 const (
 	// One of failingEvery records always fails.
 	failingEvery = 20
-	// patience ends a run that is stuck.
-	patience = 5 * time.Minute
+	// runTimeout ends a run that is stuck.
+	runTimeout = 5 * time.Minute
 )
 
 var errFailed = errors.New("this record always fails")
 
-// timing is a run of the consumer.
+// timing holds the timestamps of one run of the consumer.
 type timing struct {
 	group string
-	// first and last are when those counted records were handled, and end is when the consumer had stopped.
-	first, last, end time.Time
+	// firstAck and lastAck are when the handler acked the first and the last record, and end is when the consumer had
+	// stopped.
+	firstAck, lastAck, end time.Time
 }
 
 // consume runs the consumer with its defaults and a new group, until it has acked n records. A failed record is retried
@@ -49,19 +50,19 @@ func (b backlog) consume(ctx context.Context, s topology.Strategy, n int, fail f
 	if err != nil {
 		return t, err
 	}
-	running, stop := context.WithTimeout(ctx, patience)
+	runCtx, stop := context.WithTimeout(ctx, runTimeout)
 	defer stop()
 	var acked atomic.Int64
 	handler := func(_ context.Context, msg *redeliver.Message) redeliver.Outcome {
-		time.Sleep(b.work)
+		time.Sleep(b.handlerTime)
 		if outcome, failed := fail(msg.Body); failed {
 			return outcome
 		}
 		switch acked.Add(1) {
 		case 1:
-			t.first = time.Now()
+			t.firstAck = time.Now()
 		case int64(n):
-			t.last = time.Now()
+			t.lastAck = time.Now()
 			stop()
 		}
 		return redeliver.Ack()
@@ -71,27 +72,29 @@ func (b backlog) consume(ctx context.Context, s topology.Strategy, n int, fail f
 		Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
 	})
 	if err == nil {
-		err = c.Run(running)
+		err = c.Run(runCtx)
 	}
-	if t.end = time.Now(); err == nil && acked.Load() < int64(n) {
-		err = fmt.Errorf("only %d of %d records were acked: %w", acked.Load(), n, running.Err())
+	t.end = time.Now()
+	if err == nil && acked.Load() < int64(n) {
+		err = fmt.Errorf("only %d of %d records were acked: %w", acked.Load(), n, runCtx.Err())
 	}
 	return t, err
 }
 
-// library acks every record. Its time includes the shutdown, which commits.
-func (b backlog) library(ctx context.Context) (float64, error) {
+// libraryLoop acks every record with our consumer, and returns the records per second. Its time includes the shutdown,
+// which commits.
+func (b backlog) libraryLoop(ctx context.Context) (float64, error) {
 	t, err := b.consume(ctx, topology.InPlace, b.records, func([]byte) (redeliver.Outcome, bool) {
 		return redeliver.Ack(), false
 	})
 	if err != nil {
 		return 0, err
 	}
-	return float64(b.records) / t.end.Sub(t.first).Seconds(), b.checkCommitted(ctx, t.group)
+	return float64(b.records) / t.end.Sub(t.firstAck).Seconds(), b.checkCommitted(ctx, t.group)
 }
 
-// healthy counts only the records that succeed, until the last of them is handled.
-func (b backlog) healthy(s topology.Strategy, someFail bool) loop {
+// healthyRateLoop returns a loop that counts only the records that succeed, until the last of them is handled.
+func (b backlog) healthyRateLoop(s topology.Strategy, someFail bool) loop {
 	n := b.records
 	if someFail {
 		n -= b.records / failingEvery
@@ -100,6 +103,6 @@ func (b backlog) healthy(s topology.Strategy, someFail bool) loop {
 		t, err := b.consume(ctx, s, n, func(body []byte) (redeliver.Outcome, bool) {
 			return redeliver.Retry(errFailed), someFail && (numberOf(body)+1)%failingEvery == 0
 		})
-		return float64(n) / t.last.Sub(t.first).Seconds(), err
+		return float64(n) / t.lastAck.Sub(t.firstAck).Seconds(), err
 	}
 }

@@ -1,6 +1,6 @@
-// Command kafka measures the consumer on a private Kafka node: beside bare franz-go loops, with one record in twenty
-// always failing, and behind one record that waits. Each run reads the same backlog with a new group. Its time starts
-// at the first record, so joining the group does not count.
+// Command kafka measures the consumer on a private Kafka node: compared with plain franz-go loops, with one record in
+// twenty always failing, and while an earlier record waits for a retry. Each run reads the same backlog with a new
+// group. Its time starts at the first record, so joining the group does not count.
 package main
 
 import (
@@ -18,19 +18,19 @@ import (
 )
 
 type options struct {
-	output                              string
-	messages, partitions, passing, runs int
-	work, limit                         time.Duration
+	output                                    string
+	messages, partitions, memoryRecords, runs int
+	handlerTime, timeLimit                    time.Duration
 }
 
 func main() {
 	var o options
 	flag.IntVar(&o.messages, "messages", 200_000, "records in each run")
 	flag.IntVar(&o.partitions, "partitions", 6, "partitions of their topic")
-	flag.IntVar(&o.passing, "passing", 1_000_000, "records that pass the one that waits")
+	flag.IntVar(&o.memoryRecords, "passing", 1_000_000, "records that pass the one that waits")
 	flag.IntVar(&o.runs, "runs", 9, "runs of each case")
-	flag.DurationVar(&o.work, "work", 0, "time that a handler sleeps for each record")
-	flag.DurationVar(&o.limit, "limit", 90*time.Second, "start no further round after this time")
+	flag.DurationVar(&o.handlerTime, "work", 0, "time that a handler sleeps for each record")
+	flag.DurationVar(&o.timeLimit, "limit", 90*time.Second, "start no further round after this time")
 	flag.StringVar(&o.output, "o", "", "write the figures to this JSON file")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -43,7 +43,7 @@ func main() {
 }
 
 func run(ctx context.Context, o options) error {
-	if min(o.messages, o.passing) < failingEvery || o.partitions < 1 || o.runs < 1 {
+	if min(o.messages, o.memoryRecords) < failingEvery || o.partitions < 1 || o.runs < 1 {
 		return fmt.Errorf("use positive numbers, and at least %d records; see -help", failingEvery)
 	}
 	cluster, err := kafkatest.Start(ctx, kafkatest.Options{Benchmark: true})
@@ -51,23 +51,23 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	defer cluster.Close()
-	figures, err := throughput(ctx, cluster, o)
+	figures, err := measureThroughput(ctx, cluster, o)
 	if err != nil {
 		return err
 	}
-	show(figures...)
-	heap, err := memory(ctx, cluster, o.passing)
+	printFigures(figures...)
+	heap, err := measureMemory(ctx, cluster, o.memoryRecords)
 	if err != nil {
 		return err
 	}
-	show(heap...)
+	printFigures(heap...)
 	if o.output == "" {
 		return nil
 	}
 	return results.Write(o.output, append(figures, heap...))
 }
 
-func show(figures ...results.Figure) {
+func printFigures(figures ...results.Figure) {
 	for _, f := range figures {
 		fmt.Printf("%-62s %8.0f / %8.0f %s = %.2f\n", f.Name, f.Value, f.Baseline, f.Unit, f.Ratio)
 	}
@@ -82,23 +82,28 @@ type comparison struct {
 	ours, baseline loop
 }
 
-func throughput(ctx context.Context, cluster *kafkatest.Cluster, o options) ([]results.Figure, error) {
-	b, err := fill(ctx, cluster, "backlog", o.partitions, o.messages)
+func measureThroughput(ctx context.Context, cluster *kafkatest.Cluster, o options) ([]results.Figure, error) {
+	b, err := newBacklog(ctx, cluster, "backlog", o.partitions, o.messages)
 	if err != nil {
 		return nil, err
 	}
-	b.work = o.work
+	b.handlerTime = o.handlerTime
 	const inPlace, republish = topology.InPlace, topology.Republish
 	comparisons := []comparison{
-		{"library / bare, commit after each fetch", b.library, b.bare(0)},
-		{"library / bare, commit after 500 records", b.library, b.bare(500)},
-		{"healthy records, in_place: 5 % failing / none", b.healthy(inPlace, true), b.healthy(inPlace, false)},
-		{"healthy records, republish: 5 % failing / none", b.healthy(republish, true), b.healthy(republish, false)},
+		{"library / bare, commit after each fetch", b.libraryLoop, b.bareLoop(0)},
+		{"library / bare, commit after 500 records", b.libraryLoop, b.bareLoop(500)},
+		{
+			"healthy records, in_place: 5 % failing / none", b.healthyRateLoop(inPlace, true), b.healthyRateLoop(inPlace, false),
+		},
+		{
+			"healthy records, republish: 5 % failing / none", b.healthyRateLoop(republish, true),
+			b.healthyRateLoop(republish, false),
+		},
 	}
-	if _, err := b.bare(0)(ctx); err != nil { // warms the broker up
+	if _, err := b.bareLoop(0)(ctx); err != nil { // warms the broker up
 		return nil, err
 	}
-	rates, deadline := make([][2][]float64, len(comparisons)), time.Now().Add(o.limit)
+	rates, deadline := make([][2][]float64, len(comparisons)), time.Now().Add(o.timeLimit)
 	for round := 0; round < o.runs && (round == 0 || time.Now().Before(deadline)); round++ {
 		for i, c := range comparisons {
 			for _, side := range []int{round % 2, 1 - round%2} {
@@ -111,7 +116,7 @@ func throughput(ctx context.Context, cluster *kafkatest.Cluster, o options) ([]r
 		}
 	}
 	fmt.Printf("kafka: medians of %d runs of %d records, %s of work each; load average %s\n",
-		len(rates[0][0]), o.messages, o.work, results.LoadAverage())
+		len(rates[0][0]), o.messages, o.handlerTime, results.LoadAverage())
 	figures := make([]results.Figure, len(comparisons))
 	for i, c := range comparisons {
 		figures[i] = results.Compare(c.name, rates[i][0], rates[i][1])

@@ -16,28 +16,30 @@ import (
 // samples is how often a run measures its heap.
 const samples = 20
 
-// memory measures the live heap while records pass the first one of their partition, which waits for an hour. The heap
-// is bounded if it is no larger than without that wait, and no larger at the end than at the start.
-func memory(ctx context.Context, cluster *kafkatest.Cluster, passing int) ([]results.Figure, error) {
-	b, err := fill(ctx, cluster, "passing", 1, 1+passing)
+// measureMemory measures the live heap while a partition's first record waits an hour for its retry, and the later
+// records are handled. The heap is bounded if it is no larger than without that wait, and no larger at the end than at
+// the start.
+func measureMemory(ctx context.Context, cluster *kafkatest.Cluster, records int) ([]results.Figure, error) {
+	b, err := newBacklog(ctx, cluster, "passing", 1, 1+records)
 	if err != nil {
 		return nil, err
 	}
-	plain, err := b.heap(ctx, false)
+	withoutWait, err := b.heap(ctx, false)
 	if err != nil {
 		return nil, err
 	}
-	behind, err := b.heap(ctx, true)
+	withWait, err := b.heap(ctx, true)
 	if err != nil {
 		return nil, err
 	}
-	peaks := func(name string, values, baselines []float64) results.Figure {
+	comparePeaks := func(name string, values, baselines []float64) results.Figure {
 		value, baseline := slices.Max(values), slices.Max(baselines)
 		return results.Figure{Name: name, Unit: "KiB", Value: value, Baseline: baseline, Ratio: value / baseline}
 	}
 	return []results.Figure{
-		peaks(fmt.Sprintf("peak heap, %d records: one waiting / none", passing), behind, plain),
-		peaks("peak heap behind the waiting record: second half / first half", behind[samples/2:], behind[:samples/2]),
+		comparePeaks(fmt.Sprintf("peak heap, %d records: one waiting / none", records), withWait, withoutWait),
+		comparePeaks("peak heap behind the waiting record: second half / first half", withWait[samples/2:],
+			withWait[:samples/2]),
 	}, nil
 }
 
