@@ -37,7 +37,8 @@ func TestSmoke(t *testing.T) {
 	dir := t.TempDir()
 	o := options{
 		provider: filepath.Join(dir, "terraform-provider-redeliver"), terraform: os.Getenv("TF_ACC_TERRAFORM_PATH"),
-		topics: 5, parallelism: 10, alone: true, retryDelay: 5 * time.Second, output: filepath.Join(dir, "provider.json"),
+		topics: 5, parallelism: 10, withoutAMQP: true, retryDelay: 5 * time.Second,
+		output: filepath.Join(dir, "provider.json"),
 	}
 	if o.terraform == "" {
 		o.terraform = "terraform"

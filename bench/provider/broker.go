@@ -22,16 +22,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
-// vhostPrefix starts the names of the vhosts that are made and deleted again.
+// vhostPrefix starts the names of the vhosts that the benchmark creates and deletes.
 const vhostPrefix = "bench-provider-"
 
 // broker is the management API that everything is measured on.
 type broker struct {
-	url      *url.URL // without credentials
-	user     *url.Userinfo
-	amqp     string
-	version  string
-	requests http.Client
+	url     *url.URL // without credentials
+	user    *url.Userinfo
+	amqp    string
+	version string
+	client  http.Client
 }
 
 func openBroker() (*broker, error) {
@@ -45,16 +45,16 @@ func openBroker() (*broker, error) {
 	}
 	b := &broker{
 		url: &url.URL{Scheme: management.Scheme, Host: management.Host}, user: management.User, amqp: amqp.Scheme + "://" + amqp.Host,
-		requests: http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 100}},
+		client: http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 100}},
 	}
 	var overview struct {
 		Version string `json:"rabbitmq_version"`
 	}
-	answer, err := b.send(context.Background(), request{method: http.MethodGet, path: "/api/overview"})
+	body, err := b.send(context.Background(), request{method: http.MethodGet, path: "/api/overview"})
 	if err != nil {
 		return nil, err
 	}
-	if err := json.Unmarshal(answer, &overview); err != nil {
+	if err := json.Unmarshal(body, &overview); err != nil {
 		return nil, fmt.Errorf("reading what the broker says about itself: %w", err)
 	}
 	b.version = overview.Version
@@ -68,10 +68,10 @@ type request struct {
 	body   []byte
 }
 
-// writes reports whether a request changes the broker. The only POST to a queue is a basic.get, which reads.
-func (r request) writes() bool {
-	peeks := r.method == http.MethodPost && strings.HasPrefix(r.path, "/api/queues/")
-	return r.method != http.MethodGet && !peeks
+// isWrite reports whether a request changes the broker. The only POST to a queue is a basic.get, which reads.
+func (r request) isWrite() bool {
+	isBasicGet := r.method == http.MethodPost && strings.HasPrefix(r.path, "/api/queues/")
+	return r.method != http.MethodGet && !isBasicGet
 }
 
 // send sends a request and returns the response body.
@@ -83,24 +83,24 @@ func (b *broker) send(ctx context.Context, r request) ([]byte, error) {
 	password, _ := b.user.Password()
 	req.SetBasicAuth(b.user.Username(), password)
 	req.Header.Set("Content-Type", "application/json")
-	resp, err := b.requests.Do(req)
+	resp, err := b.client.Do(req)
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
+	body, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode >= http.StatusBadRequest && resp.StatusCode != http.StatusNotFound {
-		err = fmt.Errorf("%s %s: %s: %.200s", r.method, r.path, resp.Status, answer)
+		err = fmt.Errorf("%s %s: %s: %.200s", r.method, r.path, resp.Status, body)
 	}
-	return answer, err
+	return body, err
 }
 
 // makeVHost makes a vhost that the user may do everything in.
 func (b *broker) makeVHost(ctx context.Context, name string) error {
-	full := []byte(`{"configure":".*","write":".*","read":".*"}`)
+	allPermissions := []byte(`{"configure":".*","write":".*","read":".*"}`)
 	for _, r := range []request{
 		{http.MethodPut, "/api/vhosts/" + name, []byte("{}")},
-		{http.MethodPut, "/api/permissions/" + name + "/" + url.PathEscape(b.user.Username()), full},
+		{http.MethodPut, "/api/permissions/" + name + "/" + url.PathEscape(b.user.Username()), allPermissions},
 	} {
 		if _, err := b.send(ctx, r); err != nil {
 			return fmt.Errorf("making vhost %q: %w", name, err)
@@ -111,9 +111,11 @@ func (b *broker) makeVHost(ctx context.Context, name string) error {
 
 // deleteVHost deletes a vhost, even if ctx is cancelled.
 func (b *broker) deleteVHost(ctx context.Context, name string) error {
-	patient := *b
-	patient.requests.Timeout = 10 * time.Minute // the broker answers after it has deleted every queue
-	_, err := patient.send(context.WithoutCancel(ctx), request{method: http.MethodDelete, path: "/api/vhosts/" + name})
+	withLongTimeout := *b
+	withLongTimeout.client.Timeout = 10 * time.Minute // the broker answers after it has deleted every queue
+	_, err := withLongTimeout.send(context.WithoutCancel(ctx), request{
+		method: http.MethodDelete, path: "/api/vhosts/" + name,
+	})
 	return err
 }
 
@@ -122,8 +124,8 @@ type proxy struct {
 	server *http.Server
 	url    *url.URL
 
-	mu   sync.Mutex
-	seen []request
+	mu       sync.Mutex
+	requests []request
 }
 
 func (b *broker) openProxy(ctx context.Context) (*proxy, error) {
@@ -143,29 +145,29 @@ func (b *broker) openProxy(ctx context.Context) (*proxy, error) {
 			return
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		p.note(request{r.Method, r.URL.RequestURI(), body})
+		p.record(request{r.Method, r.URL.RequestURI(), body})
 		forward.ServeHTTP(w, r)
 	})}
 	go func() { _ = p.server.Serve(listener) }()
 	return p, nil
 }
 
-func (p *proxy) note(r request) {
+func (p *proxy) record(r request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.seen = append(p.seen, r)
+	p.requests = append(p.requests, r)
 }
 
-// take returns the requests since it was called last.
-func (p *proxy) take() []request {
+// takeRequests returns the requests since it was called last.
+func (p *proxy) takeRequests() []request {
 	if p == nil {
 		return nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	seen := p.seen
-	p.seen = nil
-	return seen
+	requests := p.requests
+	p.requests = nil
+	return requests
 }
 
 func (p *proxy) close() { _ = p.server.Close() }
@@ -173,29 +175,38 @@ func (p *proxy) close() { _ = p.server.Close() }
 // bareTimes are the durations of the provider's requests when they are resent without Terraform.
 type bareTimes struct{ writes, reads, deletes time.Duration }
 
-// behind returns a copy of the broker that sends its requests through p.
-func (b *broker) behind(p *proxy) *broker {
-	return &broker{url: p.url, user: b.user, amqp: b.amqp, version: b.version, requests: http.Client{Timeout: b.requests.Timeout, Transport: b.requests.Transport}}
+// viaProxy returns a copy of the broker that sends its requests through p.
+func (b *broker) viaProxy(p *proxy) *broker {
+	return &broker{
+		url: p.url, user: b.user, amqp: b.amqp, version: b.version,
+		client: http.Client{Timeout: b.client.Timeout, Transport: b.client.Transport},
+	}
 }
 
 // replay resends the apply's writes and the no-change plan's reads to another vhost, and times them.
-func replay(ctx context.Context, b *broker, senders int, of *measured, vhost string) (times bareTimes, err error) {
-	if times.writes, err = b.sendWrites(ctx, senders, of.vhost, vhost, of.apply, "exchanges", "queues", "bindings", "policies"); err == nil {
-		times.reads, err = b.sendAll(ctx, senders, of.vhost, vhost, of.plan.requests, "")
+func replay(
+	ctx context.Context, b *broker, senders int, source *measurement, vhost string,
+) (times bareTimes, err error) {
+	times.writes, err = b.sendWrites(ctx, senders, source.vhost, vhost, source.apply,
+		"exchanges", "queues", "bindings", "policies")
+	if err == nil {
+		times.reads, err = b.sendAll(ctx, senders, source.vhost, vhost, source.plan.requests, "")
 	}
 	return times, err
 }
 
 // sendWrites resends a phase's writes, one kind of object at a time, so that a concurrent request cannot overtake a
 // request that it depends on.
-func (b *broker) sendWrites(ctx context.Context, senders int, from, to string, of phase, kinds ...string) (sum time.Duration, _ error) {
-	writes := slices.DeleteFunc(slices.Clone(of.requests), func(r request) bool { return !r.writes() })
+func (b *broker) sendWrites(
+	ctx context.Context, senders int, from, to string, source phase, kinds ...string,
+) (sum time.Duration, _ error) {
+	writes := slices.DeleteFunc(slices.Clone(source.requests), func(r request) bool { return !r.isWrite() })
 	for _, kind := range kinds {
-		took, err := b.sendAll(ctx, senders, from, to, writes, "/api/"+kind+"/")
+		elapsed, err := b.sendAll(ctx, senders, from, to, writes, "/api/"+kind+"/")
 		if err != nil {
 			return 0, err
 		}
-		sum += took
+		sum += elapsed
 	}
 	return sum, nil
 }
@@ -204,7 +215,7 @@ func (b *broker) sendWrites(ctx context.Context, senders int, from, to string, o
 func (b *broker) sendAll(ctx context.Context, senders int, from, to string, requests []request, prefix string) (time.Duration, error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(senders)
-	begun := time.Now()
+	start := time.Now()
 	for _, r := range requests {
 		if !strings.HasPrefix(r.path, prefix) {
 			continue
@@ -216,5 +227,5 @@ func (b *broker) sendAll(ctx context.Context, senders int, from, to string, requ
 		})
 	}
 	err := group.Wait()
-	return time.Since(begun), err
+	return time.Since(start), err
 }

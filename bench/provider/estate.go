@@ -24,9 +24,9 @@ const (
 	resourcesPerTopic = 4
 )
 
-// configuration describes the estate with one module instance per topic, as large configurations do. With for_each on
-// the resources themselves, Terraform (1.11) evaluates all instances of a resource for every reference to it, which
-// takes minutes here.
+// configuration describes the estate, which is the set of all measured topics, with one module instance per topic, as
+// large configurations do. With for_each on the resources themselves, Terraform (1.11) evaluates all instances of a
+// resource for every reference to it, which takes minutes here.
 const configuration = `
 terraform {
   required_providers {
@@ -80,32 +80,32 @@ resource "redeliver_rabbitmq_topic" "this" {
 }
 `
 
-// measured holds the cost of applying, planning and destroying an estate.
-type measured struct {
+// measurement holds the cost of applying, planning and destroying an estate.
+type measurement struct {
 	vhost                string
 	apply, plan, destroy phase
-	// destroyAlone is a destroy for which no AMQP endpoint is configured.
-	destroyAlone phase
-	memory       int64 // the most that one process of the provider had resident, in bytes
+	// destroyWithoutAMQP is a destroy for which no AMQP endpoint is configured.
+	destroyWithoutAMQP phase
+	peakMemory         int64 // the largest resident memory of a provider process, in bytes
 }
 
 // phase is one run of terraform.
 type phase struct {
-	took, cpu time.Duration // cpu is that of terraform and its providers
-	requests  []request
+	elapsed, cpu time.Duration // cpu is the CPU time of terraform and its providers
+	requests     []request
 }
 
 // envAMQP is where the provider reads its AMQP endpoints.
 const envAMQP = "REDELIVER_RABBITMQ_AMQP_ENDPOINTS"
 
-// kinds lists how many requests of each kind there were.
-func (p phase) kinds() string {
+// requestSummary lists how many requests of each kind there were.
+func (p phase) requestSummary() string {
 	counts := map[string]int{}
 	for _, r := range p.requests {
 		path, _, _ := strings.Cut(r.path, "?")
 		parts := strings.Split(strings.TrimPrefix(path, "/api/"), "/")
 		kind := r.method + " " + parts[0]
-		if len(parts) > 2 { // below a vhost: what follows the object's name tells bindings from the object itself
+		if len(parts) > 2 { // the segments after an object's name distinguish its bindings from the object
 			kind += "/VHOST/NAME"
 			for _, part := range parts[3:] {
 				if part == "bindings" || part == "source" || part == "destination" {
@@ -122,53 +122,56 @@ func (p phase) kinds() string {
 	return text.String()
 }
 
-// measure applies the estate, plans it again and destroys it, with program as the provider. If through is nil, program
-// is the idle provider: it uses no broker, the destroy is skipped, and states names the state file of an earlier
-// measurement.
-func measure(ctx context.Context, o options, messages io.Writer, b *broker, dir, program, states string, through *proxy) (_ *measured, err error) {
-	m := &measured{vhost: vhostPrefix + filepath.Base(dir)}
-	t, err := newTerraform(o, b, dir, program, m.vhost, through)
+// measure applies the estate, plans it again and destroys it, with program as the provider. If recorder is nil, program
+// is the idle provider, which does nothing: it uses no broker, the destroy is skipped, and stateFile names the state
+// file of an earlier measurement.
+func measure(
+	ctx context.Context, o options, progress io.Writer, b *broker, dir, program, stateFile string, recorder *proxy,
+) (_ *measurement, err error) {
+	m := &measurement{vhost: vhostPrefix + filepath.Base(dir)}
+	t, err := newTerraform(o, b, dir, program, m.vhost, recorder)
 	if err != nil {
 		return nil, err
 	}
-	if through != nil {
+	if recorder != nil {
 		if err := b.makeVHost(ctx, m.vhost); err != nil {
 			return nil, err
 		}
 		defer func() { err = errors.Join(err, b.deleteVHost(ctx, m.vhost)) }()
 	} else {
-		t.env = append(t.env, envStates+"="+states)
+		t.env = append(t.env, envStates+"="+stateFile)
 	}
 	var ignored phase
 	for _, p := range []struct {
-		into *phase
-		args []string
+		result *phase
+		args   []string
 	}{
 		{&ignored, []string{"get"}}, // for the module
 		{&m.apply, []string{"apply", "-auto-approve"}},
 		{&m.plan, []string{"plan", "-detailed-exitcode"}}, // a change is an error
 		{&m.destroy, []string{"destroy", "-auto-approve"}},
 		{&ignored, []string{"apply", "-auto-approve"}},
-		{&m.destroyAlone, []string{"destroy", "-auto-approve"}},
+		{&m.destroyWithoutAMQP, []string{"destroy", "-auto-approve"}},
 	} {
 		switch {
-		case m.plan.took > 0 && (o.keep || through == nil), // no goal needs the idle destroy, the slowest step
-			m.destroy.took > 0 && !o.alone:
+		case m.plan.elapsed > 0 && (o.skipDestroy || recorder == nil), // no goal needs the idle destroy, the slowest step
+			m.destroy.elapsed > 0 && !o.withoutAMQP:
 			continue
-		case p.into == &m.destroyAlone:
+		case p.result == &m.destroyWithoutAMQP:
 			t.env = append(t.env, envAMQP+"=")
 		}
-		if *p.into, err = t.run(ctx, p.args...); err != nil {
+		if *p.result, err = t.run(ctx, p.args...); err != nil {
 			return nil, err
 		}
-		fmt.Fprintf(messages, "bench-provider: %s: %.1f s (%.1f s of CPU), %d requests%s\n", p.args[0], p.into.took.Seconds(), p.into.cpu.Seconds(), len(p.into.requests), p.into.kinds())
-		if p.into == &m.apply && through != nil {
-			if err := copyFile(states, t.statePath()); err != nil {
+		fmt.Fprintf(progress, "bench-provider: %s: %.1f s (%.1f s of CPU), %d requests%s\n",
+			p.args[0], p.result.elapsed.Seconds(), p.result.cpu.Seconds(), len(p.result.requests), p.result.requestSummary())
+		if p.result == &m.apply && recorder != nil {
+			if err := copyFile(stateFile, t.statePath()); err != nil {
 				return nil, err
 			}
 		}
 	}
-	m.memory = t.memory
+	m.peakMemory = t.peakMemory
 	return m, nil
 }
 
@@ -185,15 +188,18 @@ type terraform struct {
 	program, dir, plugin string
 	parallelism          int
 	env                  []string
-	through              *proxy
-	memory               int64
+	recorder             *proxy
+	peakMemory           int64
 }
 
-func newTerraform(o options, b *broker, dir, program, vhost string, through *proxy) (*terraform, error) {
-	t := &terraform{program: o.terraform, dir: dir, plugin: filepath.Join(dir, "plugins", "terraform-provider-redeliver"), parallelism: o.parallelism, through: through}
+func newTerraform(o options, b *broker, dir, program, vhost string, recorder *proxy) (*terraform, error) {
+	t := &terraform{
+		program: o.terraform, dir: dir, plugin: filepath.Join(dir, "plugins", "terraform-provider-redeliver"),
+		parallelism: o.parallelism, recorder: recorder,
+	}
 	topic := filepath.Join(dir, "topic")
-	for _, made := range []string{filepath.Dir(t.plugin), topic} {
-		if err := os.MkdirAll(made, 0o755); err != nil {
+	for _, subdir := range []string{filepath.Dir(t.plugin), topic} {
+		if err := os.MkdirAll(subdir, 0o755); err != nil {
 			return nil, fmt.Errorf("making a directory to work in: %w", err)
 		}
 	}
@@ -212,14 +218,14 @@ func newTerraform(o options, b *broker, dir, program, vhost string, through *pro
 	password, _ := b.user.Password()
 	t.env = append(os.Environ(), "TF_CLI_CONFIG_FILE="+rc, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1",
 		"REDELIVER_RABBITMQ_USERNAME="+b.user.Username(), "REDELIVER_RABBITMQ_PASSWORD="+password, envAMQP+"="+b.amqp)
-	if through != nil {
-		t.env = append(t.env, "REDELIVER_RABBITMQ_ENDPOINTS="+through.url.String())
+	if recorder != nil {
+		t.env = append(t.env, "REDELIVER_RABBITMQ_ENDPOINTS="+recorder.url.String())
 	}
 	return t, nil
 }
 
 func (t *terraform) run(ctx context.Context, args ...string) (phase, error) {
-	t.through.take()
+	t.recorder.takeRequests()
 	args = append(args, "-no-color")
 	if args[0] != "get" {
 		args = append(args, "-input=false", "-compact-warnings", "-parallelism="+strconv.Itoa(t.parallelism))
@@ -229,19 +235,19 @@ func (t *terraform) run(ctx context.Context, args ...string) (phase, error) {
 	cmd.Dir, cmd.Env = t.dir, t.env
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
-	ended, watched := make(chan struct{}), make(chan struct{})
+	stop, watcherDone := make(chan struct{}), make(chan struct{})
 	go func() {
-		defer close(watched)
-		t.watchMemory(ended)
+		defer close(watcherDone)
+		t.watchMemory(stop)
 	}()
-	begun := time.Now()
+	start := time.Now()
 	err := cmd.Run()
-	p := phase{took: time.Since(begun), requests: t.through.take()}
-	if used := cmd.ProcessState; used != nil {
-		p.cpu = used.UserTime() + used.SystemTime()
+	p := phase{elapsed: time.Since(start), requests: t.recorder.takeRequests()}
+	if state := cmd.ProcessState; state != nil {
+		p.cpu = state.UserTime() + state.SystemTime()
 	}
-	close(ended)
-	<-watched
+	close(stop)
+	<-watcherDone
 	if err != nil {
 		text := out.String()
 		err = fmt.Errorf("%s %s: %w\n%s", t.program, args[0], err, text[max(0, len(text)-2000):])
@@ -250,23 +256,23 @@ func (t *terraform) run(ctx context.Context, args ...string) (phase, error) {
 }
 
 // watchMemory notes the largest resident memory of the provider's processes, which terraform starts and ends.
-func (t *terraform) watchMemory(ended <-chan struct{}) {
+func (t *terraform) watchMemory(stop <-chan struct{}) {
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
 	for {
 		select {
-		case <-ended:
+		case <-stop:
 			return
 		case <-ticker.C:
-			t.memory = max(t.memory, residentMemory(t.plugin))
+			t.peakMemory = max(t.peakMemory, residentMemory(t.plugin))
 		}
 	}
 }
 
 // residentMemory is the largest high-water mark of the processes that run this program, in bytes.
-func residentMemory(program string) (most int64) {
-	lines, _ := filepath.Glob("/proc/[0-9]*/cmdline")
-	for _, path := range lines {
+func residentMemory(program string) (peak int64) {
+	cmdlineFiles, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+	for _, path := range cmdlineFiles {
 		line, err := os.ReadFile(path)
 		if err != nil || !strings.HasPrefix(string(line), program+"\x00") && string(line) != program {
 			continue
@@ -278,8 +284,8 @@ func residentMemory(program string) (most int64) {
 		_, after, _ := strings.Cut(string(status), "VmHWM:")
 		if fields := strings.Fields(after); len(fields) > 0 {
 			kib, _ := strconv.ParseInt(fields[0], 10, 64)
-			most = max(most, kib<<10)
+			peak = max(peak, kib<<10)
 		}
 	}
-	return most
+	return peak
 }

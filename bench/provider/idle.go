@@ -22,11 +22,11 @@ func isPlugin() bool { return os.Getenv("TF_PLUGIN_MAGIC_COOKIE") != "" }
 
 // serveIdle serves a provider that does nothing.
 func serveIdle() error {
-	inner, err := provider.NewServer("idle")
+	realServer, err := provider.NewServer("idle")
 	if err != nil {
 		return err
 	}
-	schema, err := inner.GetProviderSchema(context.Background(), &tfprotov6.GetProviderSchemaRequest{})
+	schema, err := realServer.GetProviderSchema(context.Background(), &tfprotov6.GetProviderSchemaRequest{})
 	if err != nil {
 		return fmt.Errorf("reading the schemas: %w", err)
 	}
@@ -34,19 +34,21 @@ func serveIdle() error {
 	if err != nil {
 		return err
 	}
-	return tf6server.Serve(provider.Address, func() tfprotov6.ProviderServer { return idle{inner, schema.ResourceSchemas, states} })
+	return tf6server.Serve(provider.Address, func() tfprotov6.ProviderServer {
+		return idleProvider{realServer, schema.ResourceSchemas, states}
+	})
 }
 
-// idle is a provider that has the real provider's schemas and does nothing. Plan and apply return the state that the
-// real provider wrote for the same resource type and name, because Terraform's own time depends largely on the size of
-// the state.
-type idle struct {
+// idleProvider is a provider that has the real provider's schemas and does nothing. Plan and apply return the state
+// that the real provider wrote for the same resource type and name, because Terraform's own time depends largely on the
+// size of the state.
+type idleProvider struct {
 	tfprotov6.ProviderServer
 	schemas map[string]*tfprotov6.Schema
 	states  map[resourceKey]json.RawMessage
 }
 
-// resourceKey names a resource of the estate: by its type, and the topic that it is or belongs to.
+// resourceKey identifies a resource by its type and its topic's name.
 type resourceKey struct{ kind, topic string }
 
 // readStates reads the resources' attributes from the real provider's state file.
@@ -79,25 +81,34 @@ func readStates(path string) (map[resourceKey]json.RawMessage, error) {
 	return out, nil
 }
 
-func (idle) ConfigureProvider(context.Context, *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
+func (idleProvider) ConfigureProvider(
+	context.Context, *tfprotov6.ConfigureProviderRequest,
+) (*tfprotov6.ConfigureProviderResponse, error) {
 	return &tfprotov6.ConfigureProviderResponse{}, nil
 }
 
-func (idle) ValidateResourceConfig(context.Context, *tfprotov6.ValidateResourceConfigRequest) (*tfprotov6.ValidateResourceConfigResponse, error) {
+func (idleProvider) ValidateResourceConfig(
+	context.Context, *tfprotov6.ValidateResourceConfigRequest,
+) (*tfprotov6.ValidateResourceConfigResponse, error) {
 	return &tfprotov6.ValidateResourceConfigResponse{}, nil
 }
 
-func (idle) ReadResource(_ context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
+func (idleProvider) ReadResource(
+	_ context.Context, req *tfprotov6.ReadResourceRequest,
+) (*tfprotov6.ReadResourceResponse, error) {
 	return &tfprotov6.ReadResourceResponse{NewState: req.CurrentState, Private: req.Private, NewIdentity: req.CurrentIdentity}, nil
 }
 
-func (p idle) PlanResourceChange(_ context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
-	planned, err := p.left(req.TypeName, req.ProposedNewState)
+func (p idleProvider) PlanResourceChange(
+	_ context.Context, req *tfprotov6.PlanResourceChangeRequest,
+) (*tfprotov6.PlanResourceChangeResponse, error) {
+	planned, err := p.recordedState(req.TypeName, req.ProposedNewState)
 	return &tfprotov6.PlanResourceChangeResponse{PlannedState: planned, PlannedPrivate: req.PriorPrivate, PlannedIdentity: req.PriorIdentity}, err
 }
 
-// left returns the state that the real provider wrote for a resource, or null if the resource is being destroyed.
-func (p idle) left(kind string, proposed *tfprotov6.DynamicValue) (*tfprotov6.DynamicValue, error) {
+// recordedState returns the state that the real provider wrote for a resource, or null if the resource is being
+// destroyed.
+func (p idleProvider) recordedState(kind string, proposed *tfprotov6.DynamicValue) (*tfprotov6.DynamicValue, error) {
 	value, err := proposed.Unmarshal(p.schemas[kind].ValueType())
 	if err != nil || value.IsNull() {
 		return proposed, err
@@ -106,8 +117,8 @@ func (p idle) left(kind string, proposed *tfprotov6.DynamicValue) (*tfprotov6.Dy
 	if err := value.As(&attributes); err != nil {
 		return nil, err
 	}
-	name, isTopic := attributes["topic"]
-	if !isTopic {
+	name, hasTopic := attributes["topic"]
+	if !hasTopic {
 		name = attributes["name"]
 	}
 	var topic string
@@ -121,6 +132,8 @@ func (p idle) left(kind string, proposed *tfprotov6.DynamicValue) (*tfprotov6.Dy
 	return &tfprotov6.DynamicValue{JSON: state}, nil
 }
 
-func (idle) ApplyResourceChange(_ context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
+func (idleProvider) ApplyResourceChange(
+	_ context.Context, req *tfprotov6.ApplyResourceChangeRequest,
+) (*tfprotov6.ApplyResourceChangeResponse, error) {
 	return &tfprotov6.ApplyResourceChangeResponse{NewState: req.PlannedState, Private: req.PlannedPrivate, NewIdentity: req.PlannedIdentity}, nil
 }

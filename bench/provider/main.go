@@ -1,5 +1,6 @@
-// Command provider measures what a large estate costs: a real terraform applies, plans and destroys thousands of queues
-// with the provider, and the same requests are then sent bare, in the same run, to the same broker.
+// Command provider measures the cost of a large configuration: a real terraform applies, plans and destroys thousands
+// of queues with the provider, and the same requests are then sent bare (without Terraform), in the same run, to the
+// same broker.
 //
 //	make bench-provider
 //	make bench-provider BENCHFLAGS='-plan-only -topics 1000'
@@ -35,10 +36,10 @@ const exitUsage = 64
 type options struct {
 	provider, terraform, output string
 	topics, parallelism         int
-	// keep skips the destroy. Deleting the vhost then removes the estate.
-	keep bool
-	// alone measures another destroy, without AMQP endpoints.
-	alone bool
+	// skipDestroy skips the destroy. Deleting the vhost then removes the queues.
+	skipDestroy bool
+	// withoutAMQP measures another destroy, without AMQP endpoints.
+	withoutAMQP bool
 	// planOnly measures only the plan without changes.
 	planOnly bool
 	// pauseOnly measures only the consumers' pause during a migration.
@@ -61,8 +62,8 @@ func main() {
 	flags.StringVar(&o.terraform, "terraform", "terraform", "the `program` that applies, terraform or tofu")
 	flags.IntVar(&o.topics, "topics", 50, "how many topics, each with three tiers, a dead-letter queue and a parked queue")
 	flags.IntVar(&o.parallelism, "parallelism", 10, "how many walkers terraform has, and how many senders the bare run")
-	flags.BoolVar(&o.keep, "no-destroy", false, "measure no destroy, the longest of the three")
-	flags.BoolVar(&o.alone, "without-amqp", false, "apply once more, and measure a destroy without amqp_endpoints")
+	flags.BoolVar(&o.skipDestroy, "no-destroy", false, "measure no destroy, the longest of the three")
+	flags.BoolVar(&o.withoutAMQP, "without-amqp", false, "apply once more, and measure a destroy without amqp_endpoints")
 	flags.BoolVar(&o.planOnly, "plan-only", false, "measure only a plan without changes; bare requests create the topics")
 	flags.BoolVar(&o.pauseOnly, "pause-only", false, "measure only the consumers' pause during a migration")
 	flags.DurationVar(&o.retryDelay, "retry-delay", 2*time.Minute, "how long one message waits during the migration")
@@ -87,8 +88,8 @@ func main() {
 	}
 }
 
-// run measures everything, prints the table to out, saves the results and writes progress to messages.
-func run(ctx context.Context, o options, out, messages io.Writer) (err error) {
+// run measures everything, prints the table to out, saves the results and reports each step to progress.
+func run(ctx context.Context, o options, out, progress io.Writer) (err error) {
 	b, err := openBroker()
 	if err != nil {
 		return err
@@ -101,20 +102,21 @@ func run(ctx context.Context, o options, out, messages io.Writer) (err error) {
 	if o.provider, err = filepath.Abs(o.provider); err != nil {
 		return fmt.Errorf("finding the provider: %w", err)
 	}
-	own, err := os.Executable()
+	idleProgram, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("finding this program, which is the idle provider too: %w", err)
 	}
 
-	states := filepath.Join(dir, "states.json")
-	fmt.Fprintf(messages, "bench-provider: RabbitMQ %s, load average %s; with the provider\n", b.version, results.LoadAverage())
+	stateFile := filepath.Join(dir, "states.json")
+	fmt.Fprintf(progress, "bench-provider: RabbitMQ %s, load average %s; with the provider\n",
+		b.version, results.LoadAverage())
 	proxy, err := b.openProxy(ctx)
 	if err != nil {
 		return err
 	}
 	defer proxy.close()
 	if o.planOnly {
-		return comparePlans(ctx, o, out, messages, b, dir, own, proxy)
+		return comparePlans(ctx, o, out, progress, b, dir, idleProgram, proxy)
 	}
 	pause, err := measurePause(ctx, o, b, filepath.Join(dir, "pause"), proxy)
 	if err != nil {
@@ -123,11 +125,11 @@ func run(ctx context.Context, o options, out, messages io.Writer) (err error) {
 	if o.pauseOnly {
 		return writeFigures(o, out, pause, nil)
 	}
-	real, err := measure(ctx, o, messages, b, filepath.Join(dir, "real"), o.provider, states, proxy)
+	withProvider, err := measure(ctx, o, progress, b, filepath.Join(dir, "real"), o.provider, stateFile, proxy)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(messages, "bench-provider: load average %s; the same requests, bare\n", results.LoadAverage())
+	fmt.Fprintf(progress, "bench-provider: load average %s; the same requests, bare\n", results.LoadAverage())
 	vhost := vhostPrefix + "bare"
 	if err := b.makeVHost(ctx, vhost); err != nil {
 		return err
@@ -135,17 +137,20 @@ func run(ctx context.Context, o options, out, messages io.Writer) (err error) {
 	// Keep the queues until the end. Idle quorum queues use some CPU, and Terraform must run under the same load with
 	// the idle provider as with the real provider.
 	defer func() { err = errors.Join(err, b.deleteVHost(ctx, vhost)) }()
-	bare, err := replay(ctx, b.behind(proxy), o.parallelism, real, vhost)
+	bare, err := replay(ctx, b.viaProxy(proxy), o.parallelism, withProvider, vhost)
 	if err != nil {
 		return fmt.Errorf("sending the same requests bare: %w", err)
 	}
-	fmt.Fprintf(messages, "bench-provider: writes %.1f s, reads %.1f s; load average %s; terraform alone\n", bare.writes.Seconds(), bare.reads.Seconds(), results.LoadAverage())
-	idle, err := measure(ctx, o, messages, b, filepath.Join(dir, "idle"), own, states, nil)
+	fmt.Fprintf(progress, "bench-provider: writes %.1f s, reads %.1f s; load average %s; terraform alone\n",
+		bare.writes.Seconds(), bare.reads.Seconds(), results.LoadAverage())
+	idle, err := measure(ctx, o, progress, b, filepath.Join(dir, "idle"), idleProgram, stateFile, nil)
 	if err != nil {
 		return fmt.Errorf("with a provider that does nothing: %w", err)
 	}
-	if bare.deletes, err = b.behind(proxy).sendWrites(ctx, o.parallelism, real.vhost, vhost, real.destroy, "bindings", "queues", "exchanges", "policies"); err != nil {
+	bare.deletes, err = b.viaProxy(proxy).sendWrites(ctx, o.parallelism, withProvider.vhost, vhost,
+		withProvider.destroy, "bindings", "queues", "exchanges", "policies")
+	if err != nil {
 		return fmt.Errorf("sending the same deletes bare: %w", err)
 	}
-	return report(o, out, b, real, idle, bare, pause)
+	return report(o, out, b, withProvider, idle, bare, pause)
 }

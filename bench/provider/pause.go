@@ -21,7 +21,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-// liveTopic is the README's topic with only one delay, so that the first retry is the long one.
+// liveTopic is the README's topic with only one delay, so that the first retry already has the long delay.
 const liveTopic = `
 terraform {
   required_providers {
@@ -64,14 +64,14 @@ const (
 
 // measurePause adds a length limit to a busy topic while one message waits for its retry.
 func measurePause(
-	ctx context.Context, o options, b *broker, dir string, through *proxy,
+	ctx context.Context, o options, b *broker, dir string, recorder *proxy,
 ) (_ []results.Figure, err error) {
 	vhost := vhostPrefix + "pause"
 	if err := b.makeVHost(ctx, vhost); err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, b.deleteVHost(ctx, vhost)) }()
-	t, err := newTerraform(o, b, dir, o.provider, vhost, through)
+	t, err := newTerraform(o, b, dir, o.provider, vhost, recorder)
 	if err != nil {
 		return nil, err
 	}
@@ -85,16 +85,17 @@ func measurePause(
 	}
 	address.User = b.user
 	var apply phase
-	load := &traffic{published: map[string]time.Time{}}
-	err = load.during(ctx, address.String(), manifest, func(ctx context.Context) (err error) {
+	load := &traffic{publishedAt: map[string]time.Time{}}
+	err = load.runDuring(ctx, address.String(), manifest, func(ctx context.Context) (err error) {
 		apply, err = t.run(ctx, "apply", "-auto-approve", "-var=arguments={ x-max-length = 100000 }")
 		return err
 	})
 	delay := o.retryDelay.Seconds()
 	return []results.Figure{
-		figure("migration_pause", load.gap.Seconds(), "s without a healthy message; baseline: the retry's delay", delay),
-		figure("migration_latency", load.latency.Seconds(), "s from publish to handler; baseline: the retry's delay", delay),
-		figure("migration_wall", apply.took.Seconds(), "s; baseline: the retry's delay", delay),
+		figure("migration_pause", load.maxGap.Seconds(), "s without a healthy message; baseline: the retry's delay", delay),
+		figure("migration_latency", load.maxLatency.Seconds(), "s from publish to handler; baseline: the retry's delay",
+			delay),
+		figure("migration_wall", apply.elapsed.Seconds(), "s; baseline: the retry's delay", delay),
 	}, err
 }
 
@@ -118,15 +119,15 @@ func (t *terraform) create(ctx context.Context, configuration []byte) (redeliver
 // traffic publishes and consumes healthy messages, and times the first handler call of each.
 type traffic struct {
 	mu sync.Mutex
-	// published has the messages that have not reached the handler, by id.
-	published map[string]time.Time
-	lastCall  time.Time
-	// gap is the longest time between two calls, and latency the longest from a publish to its call.
-	gap, latency time.Duration
+	// publishedAt has the publish times of the messages that have not reached the handler, by id.
+	publishedAt map[string]time.Time
+	lastCall    time.Time
+	// maxGap is the longest time between two calls, and maxLatency is the longest time from a publish to its call.
+	maxGap, maxLatency time.Duration
 }
 
-// during runs edit under traffic, just after one message has failed. Every healthy message must reach the handler.
-func (l *traffic) during(
+// runDuring runs edit under traffic, just after one message has failed. Every healthy message must reach the handler.
+func (l *traffic) runDuring(
 	ctx context.Context, address string, manifest redeliver.Manifest, edit func(context.Context) error,
 ) error {
 	cfg := rabbitmq.Config{URL: address, Manifest: manifest, Handler: redeliver.HandlerFunc(l.handle)}
@@ -141,23 +142,23 @@ func (l *traffic) during(
 		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	consuming, stop := context.WithCancel(ctx)
+	consumerCtx, stop := context.WithCancel(ctx)
 	defer stop()
-	edited := make(chan struct{})
-	group.Go(func() error { return consumer.Run(consuming) })
+	editDone := make(chan struct{})
+	group.Go(func() error { return consumer.Run(consumerCtx) })
 	group.Go(func() error {
 		defer stop()
-		if err := l.publish(ctx, publisher, edited); err != nil {
+		if err := l.publish(ctx, publisher, editDone); err != nil {
 			return err
 		}
 		return l.drain(ctx)
 	})
 	group.Go(func() error {
-		defer close(edited)
+		defer close(editDone)
 		if err := sleep.For(ctx, warmUp); err != nil {
 			return err
 		}
-		if err := publisher.Publish(ctx, order(failingID)); err != nil {
+		if err := publisher.Publish(ctx, orderMessage(failingID)); err != nil {
 			return err
 		}
 		return edit(ctx)
@@ -165,23 +166,23 @@ func (l *traffic) during(
 	return group.Wait()
 }
 
-func order(id string) redeliver.Outgoing {
+func orderMessage(id string) redeliver.Outgoing {
 	return redeliver.Outgoing{ID: id, RoutingKey: "order.placed", Body: []byte("{}")}
 }
 
-func (l *traffic) publish(ctx context.Context, publisher redeliver.Publisher, until <-chan struct{}) error {
+func (l *traffic) publish(ctx context.Context, publisher redeliver.Publisher, stop <-chan struct{}) error {
 	ticks := time.Tick(publishEvery)
 	for i := 0; ; i++ {
 		select {
-		case <-until:
+		case <-stop:
 			return nil
 		case <-ticks:
 		}
 		id := strconv.Itoa(i)
 		l.mu.Lock()
-		l.published[id] = time.Now()
+		l.publishedAt[id] = time.Now()
 		l.mu.Unlock()
-		if err := publisher.Publish(ctx, order(id)); err != nil {
+		if err := publisher.Publish(ctx, orderMessage(id)); err != nil {
 			return err
 		}
 	}
@@ -192,12 +193,12 @@ func (l *traffic) handle(_ context.Context, msg *redeliver.Message) redeliver.Ou
 		return redeliver.Retry(errors.New("not yet"))
 	}
 	l.mu.Lock()
-	if at, first := l.published[msg.ID]; first {
-		delete(l.published, msg.ID)
+	if at, isFirstCall := l.publishedAt[msg.ID]; isFirstCall {
+		delete(l.publishedAt, msg.ID)
 		if !l.lastCall.IsZero() {
-			l.gap = max(l.gap, time.Since(l.lastCall))
+			l.maxGap = max(l.maxGap, time.Since(l.lastCall))
 		}
-		l.latency, l.lastCall = max(l.latency, time.Since(at)), time.Now()
+		l.maxLatency, l.lastCall = max(l.maxLatency, time.Since(at)), time.Now()
 	}
 	l.mu.Unlock()
 	time.Sleep(handlerTime)
@@ -210,13 +211,13 @@ func (l *traffic) drain(ctx context.Context) error {
 	defer cancel()
 	for {
 		l.mu.Lock()
-		left := len(l.published)
+		remaining := len(l.publishedAt)
 		l.mu.Unlock()
-		if left == 0 {
+		if remaining == 0 {
 			return nil
 		}
 		if err := sleep.For(ctx, publishEvery); err != nil {
-			return fmt.Errorf("%d confirmed messages did not reach the handler: %w", left, err)
+			return fmt.Errorf("%d confirmed messages did not reach the handler: %w", remaining, err)
 		}
 	}
 }

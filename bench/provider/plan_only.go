@@ -20,30 +20,31 @@ const planRounds = 2
 // topicName is the name that [configuration] gives a topic.
 func topicName(i int) string { return fmt.Sprintf("topic-%04d", i) }
 
-// comparePlans measures only a plan without changes, with the provider and with the idle one.
+// comparePlans measures only a plan without changes, with the real provider and with the idle provider, which does
+// nothing.
 func comparePlans(
-	ctx context.Context, o options, out, messages io.Writer, b *broker, dir, own string, through *proxy,
+	ctx context.Context, o options, out, progress io.Writer, b *broker, dir, idleProgram string, recorder *proxy,
 ) (err error) {
 	vhost := vhostPrefix + "plan"
 	if err := b.makeVHost(ctx, vhost); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.deleteVHost(ctx, vhost)) }()
-	state, err := seed(ctx, o, b, filepath.Join(dir, "seed"), vhost, through)
+	state, err := seed(ctx, o, b, filepath.Join(dir, "seed"), vhost, recorder)
 	if err != nil {
 		return fmt.Errorf("creating the topics: %w", err)
 	}
-	real, err := newTerraform(o, b, filepath.Join(dir, "real"), o.provider, vhost, through)
+	withProvider, err := newTerraform(o, b, filepath.Join(dir, "real"), o.provider, vhost, recorder)
 	if err != nil {
 		return err
 	}
-	idle, err := newTerraform(o, b, filepath.Join(dir, "idle"), own, vhost, nil)
+	idle, err := newTerraform(o, b, filepath.Join(dir, "idle"), idleProgram, vhost, nil)
 	if err != nil {
 		return err
 	}
 	idle.env = append(idle.env, envStates+"="+idle.statePath())
-	both := []*terraform{real, idle}
-	for _, t := range both {
+	runners := []*terraform{withProvider, idle}
+	for _, t := range runners {
 		if err := os.WriteFile(t.statePath(), state, 0o600); err != nil {
 			return fmt.Errorf("writing the state: %w", err)
 		}
@@ -53,46 +54,48 @@ func comparePlans(
 	}
 	fastest := map[*terraform]phase{}
 	for round := range planRounds {
-		for _, t := range both {
+		for _, t := range runners {
 			p, err := t.run(ctx, "plan", "-detailed-exitcode") // a change is an error
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(messages, "bench-provider: plan, %s: %.1f s (%.1f s of CPU), load average %s\n",
-				filepath.Base(t.dir), p.took.Seconds(), p.cpu.Seconds(), results.LoadAverage())
-			if round == 0 || p.took < fastest[t].took {
+			fmt.Fprintf(progress, "bench-provider: plan, %s: %.1f s (%.1f s of CPU), load average %s\n",
+				filepath.Base(t.dir), p.elapsed.Seconds(), p.cpu.Seconds(), results.LoadAverage())
+			if round == 0 || p.elapsed < fastest[t].elapsed {
 				fastest[t] = p
 			}
 		}
 	}
-	took, alone := fastest[real].took.Seconds(), fastest[idle].took.Seconds()
+	realSeconds, idleSeconds := fastest[withProvider].elapsed.Seconds(), fastest[idle].elapsed.Seconds()
 	_, err = fmt.Fprintf(out, "\nRabbitMQ %s, %d topics: the plan takes %.1f s, %d requests and %d MiB.\n"+
-		"That is %.2f times terraform's own %.1f s (%s).\n", b.version, o.topics, took, len(fastest[real].requests),
-		real.memory>>20, took/alone, alone, verdict(took/alone, goalTimes, "%.1f"))
+		"That is %.2f times terraform's own %.1f s (%s).\n",
+		b.version, o.topics, realSeconds, len(fastest[withProvider].requests), withProvider.peakMemory>>20,
+		realSeconds/idleSeconds, idleSeconds, verdict(realSeconds/idleSeconds, goalRatio, "%.1f"))
 	return err
 }
 
 func (t *terraform) statePath() string { return filepath.Join(t.dir, "terraform.tfstate") }
 
-// seed applies the first topic and creates the others with copies of its requests. It returns the state of all.
-func seed(ctx context.Context, o options, b *broker, dir, vhost string, through *proxy) ([]byte, error) {
-	one := o
-	one.topics = 1
-	t, err := newTerraform(one, b, dir, o.provider, vhost, through)
+// seed applies the first topic and creates the others with copies of its requests. It returns the Terraform state of
+// all topics.
+func seed(ctx context.Context, o options, b *broker, dir, vhost string, recorder *proxy) ([]byte, error) {
+	oneTopic := o
+	oneTopic.topics = 1
+	t, err := newTerraform(oneTopic, b, dir, o.provider, vhost, recorder)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := t.run(ctx, "get"); err != nil {
 		return nil, err
 	}
-	applied, err := t.run(ctx, "apply", "-auto-approve")
+	firstApply, err := t.run(ctx, "apply", "-auto-approve")
 	if err != nil {
 		return nil, err
 	}
 	var copies phase
 	for i := 1; i < o.topics; i++ {
-		for _, r := range applied.requests {
-			r.path, r.body = string(renamed([]byte(r.path), i)), renamed(r.body, i)
+		for _, r := range firstApply.requests {
+			r.path, r.body = string(renameTopic([]byte(r.path), i)), renameTopic(r.body, i)
 			copies.requests = append(copies.requests, r)
 		}
 	}
@@ -107,8 +110,8 @@ func seed(ctx context.Context, o options, b *broker, dir, vhost string, through 
 	return replicateState(state, o.topics)
 }
 
-// renamed replaces the first topic's name with that of topic i.
-func renamed(text []byte, i int) []byte {
+// renameTopic replaces the first topic's name with that of topic i.
+func renameTopic(text []byte, i int) []byte {
 	return bytes.ReplaceAll(text, []byte(topicName(0)), []byte(topicName(i)))
 }
 
@@ -125,7 +128,7 @@ func replicateState(text []byte, topics int) ([]byte, error) {
 	var all []json.RawMessage
 	for i := range topics {
 		for _, resource := range first {
-			resource, err := withFingerprint(renamed(resource, i))
+			resource, err := withFingerprint(renameTopic(resource, i))
 			if err != nil {
 				return nil, err
 			}

@@ -10,34 +10,40 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 )
 
-// goalRequests limits the requests of a plan without changes, and goalMemory the provider's memory. goalTimes limits
+// goalRequests limits the requests of a plan without changes, and goalMemory the provider's memory. goalRatio limits
 // two ratios: an apply's time beyond Terraform's own to the bare time of its writes, and a destroy's time without AMQP
 // endpoints to its time with them.
 const (
 	goalRequests = 20
-	goalTimes    = 1.5
+	goalRatio    = 1.5
 	goalMemory   = 300 << 20
 )
 
 // report prints the figures and writes them.
-func report(o options, out io.Writer, b *broker, real, idle *measured, bare bareTimes, pause []results.Figure) error {
+func report(
+	o options, out io.Writer, b *broker, actual, idle *measurement, bare bareTimes, pause []results.Figure,
+) error {
 	resources := float64(o.topics * resourcesPerTopic)
-	own, writes := idle.apply.took.Seconds(), bare.writes.Seconds()
-	goalApply := own + goalTimes*writes
+	terraformTime, writes := idle.apply.elapsed.Seconds(), bare.writes.Seconds()
+	goalApply := terraformTime + goalRatio*writes
 	figures := []results.Figure{
-		figure("plan_requests", float64(len(real.plan.requests)), "requests; baseline: resources", resources),
-		figure("apply_wall", real.apply.took.Seconds(), "s; baseline: terraform's own time and the bare writes", own+writes),
-		figure("apply_wall_to_goal", real.apply.took.Seconds(), "s; baseline: the goal", goalApply),
-		figure("plan_wall", real.plan.took.Seconds(), "s; baseline: terraform's own time and the bare reads", idle.plan.took.Seconds()+bare.reads.Seconds()),
-		figure("destroy_wall", real.destroy.took.Seconds(), "s; baseline: the bare deletes", bare.deletes.Seconds()),
-		figure("destroy_requests", float64(len(real.destroy.requests)), "requests; baseline: resources", resources),
-		figure("destroy_without_amqp", real.destroyAlone.took.Seconds(), "s; baseline: with amqp_endpoints", real.destroy.took.Seconds()),
-		figure("peak_memory", float64(real.memory), "bytes; baseline: a provider that does nothing", float64(idle.memory)),
+		figure("plan_requests", float64(len(actual.plan.requests)), "requests; baseline: resources", resources),
+		figure("apply_wall", actual.apply.elapsed.Seconds(), "s; baseline: terraform's own time and the bare writes",
+			terraformTime+writes),
+		figure("apply_wall_to_goal", actual.apply.elapsed.Seconds(), "s; baseline: the goal", goalApply),
+		figure("plan_wall", actual.plan.elapsed.Seconds(), "s; baseline: terraform's own time and the bare reads",
+			idle.plan.elapsed.Seconds()+bare.reads.Seconds()),
+		figure("destroy_wall", actual.destroy.elapsed.Seconds(), "s; baseline: the bare deletes", bare.deletes.Seconds()),
+		figure("destroy_requests", float64(len(actual.destroy.requests)), "requests; baseline: resources", resources),
+		figure("destroy_without_amqp", actual.destroyWithoutAMQP.elapsed.Seconds(), "s; baseline: with amqp_endpoints",
+			actual.destroy.elapsed.Seconds()),
+		figure("peak_memory", float64(actual.peakMemory), "bytes; baseline: a provider that does nothing",
+			float64(idle.peakMemory)),
 	}
-	if o.keep {
+	if o.skipDestroy {
 		figures = slices.DeleteFunc(figures, func(f results.Figure) bool { return strings.HasPrefix(f.Name, "destroy_") })
 	}
-	if !o.alone {
+	if !o.withoutAMQP {
 		figures = slices.DeleteFunc(figures, func(f results.Figure) bool { return f.Name == "destroy_without_amqp" })
 	}
 	memory := figures[len(figures)-1].Value
@@ -46,14 +52,16 @@ func report(o options, out io.Writer, b *broker, real, idle *measured, bare bare
 		"apply_wall":    verdict(figures[1].Value, goalApply, "%.1f"),
 		"peak_memory":   verdict(memory, goalMemory, "%.0f"),
 		// The goal is in seconds, like the figure's value.
-		"destroy_without_amqp": verdict(real.destroyAlone.took.Seconds(), goalTimes*real.destroy.took.Seconds(), "%.1f"),
+		"destroy_without_amqp": verdict(actual.destroyWithoutAMQP.elapsed.Seconds(),
+			goalRatio*actual.destroy.elapsed.Seconds(), "%.1f"),
 	}
-	applied := map[bool]int{}
-	for _, r := range real.apply.requests {
-		applied[r.writes()]++
+	countByIsWrite := map[bool]int{}
+	for _, r := range actual.apply.requests {
+		countByIsWrite[r.isWrite()]++
 	}
 	fmt.Fprintf(out, "\nRabbitMQ %s: %d topics, %d resources, %d queues. The apply sent %d writes and %d reads; terraform's own time %.1f s, its writes bare %.1f s.\n\n",
-		b.version, o.topics, o.topics*resourcesPerTopic, o.topics*queuesPerTopic, applied[true], applied[false], own, writes)
+		b.version, o.topics, o.topics*resourcesPerTopic, o.topics*queuesPerTopic,
+		countByIsWrite[true], countByIsWrite[false], terraformTime, writes)
 	return writeFigures(o, out, append(figures, pause...), goals)
 }
 
@@ -78,9 +86,9 @@ func figure(name string, value float64, unit string, baseline float64) results.F
 	return f
 }
 
-func verdict(value, most float64, format string) string {
-	if value <= most {
-		return fmt.Sprintf("at most "+format+": reached", most)
+func verdict(value, limit float64, format string) string {
+	if value <= limit {
+		return fmt.Sprintf("at most "+format+": reached", limit)
 	}
-	return fmt.Sprintf("at most "+format+": MISSED", most)
+	return fmt.Sprintf("at most "+format+": MISSED", limit)
 }
