@@ -20,19 +20,19 @@ const (
 	sinkTime                             = 5 * time.Millisecond
 )
 
-// sink takes one batch at a time.
+// sink simulates a destination, such as a database, that accepts one batch at a time.
 type sink struct {
-	begun, ended time.Time
-	written      int
+	start, end time.Time
+	written    int
 }
 
-// write reports whether the backlog is done.
+// write simulates writing n messages, and reports whether the whole backlog is written.
 func (s *sink) write(n int) bool {
 	if s.written == 0 {
-		s.begun = time.Now()
+		s.start = time.Now()
 	}
 	time.Sleep(sinkTime)
-	s.written, s.ended = s.written+n, time.Now()
+	s.written, s.end = s.written+n, time.Now()
 	return s.written >= batchBacklog
 }
 
@@ -88,7 +88,7 @@ func (b broker) batchRate(ctx context.Context, topic string, loop batchLoop) (fl
 	if err = loop(ctx, m, &s); err == nil && s.written != batchBacklog {
 		err = fmt.Errorf("the sink got %d of %d messages", s.written, batchBacklog)
 	}
-	return batchBacklog / s.ended.Sub(s.begun).Seconds(), err
+	return batchBacklog / s.end.Sub(s.start).Seconds(), err
 }
 
 func (b broker) libraryBatches(ctx context.Context, m redeliver.Manifest, s *sink) error {
@@ -101,7 +101,7 @@ func (b broker) libraryBatches(ctx context.Context, m redeliver.Manifest, s *sin
 		}
 		return redeliver.AckAll(len(items)), nil
 	}
-	cfg := quiet
+	cfg := quietConfig
 	cfg.Batch.Size = batchSize
 	c, err := b.open(ctx, m, cfg, redeliver.TypedBatch(raw, write))
 	if err != nil {
@@ -110,7 +110,8 @@ func (b broker) libraryBatches(ctx context.Context, m redeliver.Manifest, s *sin
 	return c.Run(ctx)
 }
 
-// bareAMQP prefetches three batches, and sends one ack for each.
+// bareAMQP returns a baseline loop that uses amqp091-go directly. It prefetches three batches, and sends one ack for
+// each.
 func bareAMQP(url string) batchLoop {
 	return func(ctx context.Context, m redeliver.Manifest, s *sink) error {
 		conn, err := amqp091.Dial(url)
@@ -142,7 +143,7 @@ func bareAMQP(url string) batchLoop {
 	}
 }
 
-// bareKafka commits in the background.
+// bareKafka returns a baseline loop that uses franz-go directly, and commits in the background.
 func bareKafka(brokers []string) batchLoop {
 	return func(ctx context.Context, m redeliver.Manifest, s *sink) error {
 		client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumerGroup(m.Topic()), kgo.ConsumeTopics(m.Topic()))

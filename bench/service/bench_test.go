@@ -33,7 +33,7 @@ func TestSmoke(t *testing.T) {
 	if err := json.Unmarshal(text, &figures); err != nil {
 		t.Fatal(err)
 	}
-	if want := len(starters) * len(scenes); len(figures) != want {
+	if want := len(starters) * len(scenarios); len(figures) != want {
 		t.Errorf("got %d figures, want %d", len(figures), want)
 	}
 	for _, f := range figures {

@@ -43,13 +43,13 @@ var starters = map[string]func(context.Context, options) (broker, error){
 	"rabbitmq": startRabbitMQ, "sqs": startSQS, "nats": startNATS, "redis": startRedis, "kafka": startKafka,
 }
 
-var retry = topology.RetryPolicy{
+var retryPolicy = topology.RetryPolicy{
 	Strategy: topology.InPlace, MaxRetries: topology.DefaultMaxRetries, Delays: []time.Duration{2 * time.Second},
 	Jitter: topology.DefaultJitter,
 }
 
-// quiet is the default configuration without a log.
-var quiet = redeliver.Config{Logger: slog.New(slog.DiscardHandler)}
+// quietConfig is the default configuration without a log.
+var quietConfig = redeliver.Config{Logger: slog.New(slog.DiscardHandler)}
 
 func startRabbitMQ(ctx context.Context, o options) (broker, error) {
 	s, err := rmqtest.Start(ctx, rmqtest.Options{Version: o.rabbitMQ, DefaultStatistics: true})
@@ -61,7 +61,7 @@ func startRabbitMQ(ctx context.Context, o options) (broker, error) {
 		stop:        func() { _ = s.Stop() },
 		bareBatches: bareAMQP(url),
 		create: func(_ context.Context, topic string) (topology.Manifest, error) {
-			spec := rmqtopology.Spec{Retry: retry, DeadLetterQueue: topic + "-dlq"}
+			spec := rmqtopology.Spec{Retry: retryPolicy, DeadLetterQueue: topic + "-dlq"}
 			spec.Topic = topic
 			if err := declare(url, spec); err != nil {
 				return topology.Manifest{}, err
@@ -122,7 +122,7 @@ func startSQS(ctx context.Context, _ options) (broker, error) {
 	return broker{
 		stop: func() { _ = s.Stop() },
 		create: func(ctx context.Context, topic string) (topology.Manifest, error) {
-			spec := sqstopology.Spec{Retry: retry, DeadLetterQueue: topic + "-dlq", Endpoint: s.Endpoint()}
+			spec := sqstopology.Spec{Retry: retryPolicy, DeadLetterQueue: topic + "-dlq", Endpoint: s.Endpoint()}
 			spec.Topic, spec.Region, spec.Account = topic, s.Region(), s.Account()
 			if err := createQueues(ctx, awssqs.NewFromConfig(emulator), spec); err != nil {
 				return topology.Manifest{}, err
@@ -160,7 +160,7 @@ func startNATS(ctx context.Context, _ options) (broker, error) {
 	return broker{
 		stop: s.Close,
 		create: func(ctx context.Context, topic string) (topology.Manifest, error) {
-			spec := natstopology.Spec{Retry: retry, DeadLetterQueue: topic + "-dlq"}
+			spec := natstopology.Spec{Retry: retryPolicy, DeadLetterQueue: topic + "-dlq"}
 			spec.Topic = topic
 			return s.Apply(ctx, spec)
 		},
@@ -182,7 +182,7 @@ func startRedis(ctx context.Context, _ options) (broker, error) {
 	return broker{
 		stop: s.Close,
 		create: func(ctx context.Context, topic string) (topology.Manifest, error) {
-			spec := redistopology.Spec{Retry: retry, DeadLetterQueue: topic + "-dlq"}
+			spec := redistopology.Spec{Retry: retryPolicy, DeadLetterQueue: topic + "-dlq"}
 			spec.Topic = topic
 			return s.Apply(ctx, spec)
 		},
@@ -205,7 +205,7 @@ func startKafka(ctx context.Context, _ options) (broker, error) {
 		stop:        s.Close,
 		bareBatches: bareKafka(s.Config().Brokers),
 		create: func(ctx context.Context, topic string) (topology.Manifest, error) {
-			spec := kafkatopology.Spec{Retry: retry, DeadLetterQueue: topic + "-dlq"}
+			spec := kafkatopology.Spec{Retry: retryPolicy, DeadLetterQueue: topic + "-dlq"}
 			spec.Topic = topic
 			return s.Apply(ctx, spec)
 		},

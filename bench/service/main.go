@@ -1,6 +1,6 @@
-// Command service measures what a service with default settings feels on each broker: how late its retries are, how
+// Command service measures how a service with default settings behaves on each broker: how late its retries are, how
 // long a rolling deploy delays healthy messages, and how well new replicas share slow jobs. The brokers are private,
-// and Amazon SQS is an emulator. The scenes mostly sleep, so they all run at the same time, on separate topics.
+// and Amazon SQS is an emulator. The scenarios mostly sleep, so they all run at the same time, on separate topics.
 package main
 
 import (
@@ -24,7 +24,7 @@ import (
 
 type options struct {
 	brokers, rabbitMQ, output string
-	// second is how long a second of a scene lasts.
+	// second is the real duration of one second in a scenario.
 	second time.Duration
 }
 
@@ -62,7 +62,7 @@ func run(ctx context.Context, o options, out io.Writer) error {
 			return fmt.Errorf("starting %s: %w", name, err)
 		}
 		defer b.stop()
-		for _, scene := range scenes {
+		for _, scene := range scenarios {
 			s, err := newService(ctx, name, b, scene, o.second)
 			if err != nil {
 				return fmt.Errorf("creating a topic on %s: %w", name, err)
@@ -71,19 +71,19 @@ func run(ctx context.Context, o options, out io.Writer) error {
 			services = append(services, s)
 		}
 	}
-	measured, errs := make([]measurement, len(services)), make([]error, len(services))
-	var all sync.WaitGroup
+	measurements, errs := make([]measurement, len(services)), make([]error, len(services))
+	var wg sync.WaitGroup
 	for i, s := range services {
-		all.Go(func() { measured[i], errs[i] = s.play(ctx) })
+		wg.Go(func() { measurements[i], errs[i] = s.run(ctx) })
 	}
-	all.Wait()
+	wg.Wait()
 
 	var figures []results.Figure
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "load average %s\nfigure\tms\tbaseline\tratio\tpublished\tfinished\trepeated\t\n",
 		results.LoadAverage())
 	for i, s := range services {
-		m, name := measured[i], s.brokerName+": "+s.scene.figure
+		m, name := measurements[i], s.brokerName+": "+s.scenario.figure
 		if errs[i] != nil {
 			errs[i] = fmt.Errorf("%s: %w", name, errs[i])
 			continue
@@ -92,7 +92,7 @@ func run(ctx context.Context, o options, out io.Writer) error {
 		f.Ratio = f.Value / f.Baseline
 		figures = append(figures, f)
 		fmt.Fprintf(w, "%s\t%.0f\t%.0f\t%.2f\t%d\t%d\t%d\t%s\n",
-			name, f.Value, f.Baseline, f.Ratio, len(s.jobs), s.finished, s.repeated, m.detail)
+			name, f.Value, f.Baseline, f.Ratio, len(s.jobs), s.finishedJobs, s.duplicateAcks, m.detail)
 	}
 	if err := errors.Join(errors.Join(errs...), w.Flush()); err != nil || o.output == "" {
 		return err

@@ -17,10 +17,11 @@ const (
 	goalPause       = 2 * time.Second
 )
 
-type scene struct {
+type scenario struct {
 	topic, figure string
-	// play returns a function that is called after every message has finished.
-	play func(context.Context, *service) func() measurement
+	// run runs the scenario. It returns a function that computes the result, and is called after every message has
+	// finished.
+	run func(context.Context, *service) func() measurement
 }
 
 type measurement struct {
@@ -28,7 +29,7 @@ type measurement struct {
 	detail          string
 }
 
-var scenes = []scene{
+var scenarios = []scenario{
 	{"retries", "lateness of a retry, 99th percentile / goal", halfLoad},
 	{"deploy", "longest pause in a rolling deploy / goal", rollingDeploy},
 	{"jobs", "64 jobs on 4 replicas / ideal", scaleOut},
@@ -39,18 +40,18 @@ func halfLoad(ctx context.Context, s *service) func() measurement {
 	const work, failingEvery = 200 * time.Millisecond, 3
 	const callEvery = work / (redeliver.DefaultWorkers / 2)
 	s.start(ctx)
-	s.finish(ctx, newJob(ackAfter(work)))
+	s.publishAndAwait(ctx, newJob(ackAfter(work)))
 	stop := s.stream(ctx, callEvery*(failingEvery+1)/failingEvery, func(i int) *job {
 		if i%failingEvery == 0 {
 			return newJob(retryAfter(work, 2*s.second), ackAfter(work))
 		}
 		return newJob(ackAfter(work))
 	})
-	s.pass(ctx, 120)
+	s.sleepSeconds(ctx, 120)
 	jobs := stop()
 	return func() measurement {
-		late := sortedWaits(jobs, 1)
-		m := measurement{late[len(late)*99/100], goalLateness, describe(late, "retries")}
+		lateness := sortedWaits(jobs, 1)
+		m := measurement{lateness[len(lateness)*99/100], goalLateness, describe(lateness, "retries")}
 		if s.brokerName == "sqs" {
 			m.baseline = goalLatenessSQS
 		}
@@ -59,29 +60,30 @@ func halfLoad(ctx context.Context, s *service) func() measurement {
 }
 
 // rollingDeploy starts a new replica and then stops the old one, while 200 messages wait for a retry and a job of 30 s
-// waits for its third. Further replicas would hide a stall. The pause is the longest time from the publishing of a
-// healthy message to its handler. On Kafka it includes the rebalances.
+// waits for its third retry. Further replicas would hide a stall. The pause is the longest time from the publishing of
+// a healthy message to its handler. On Kafka it includes the rebalances.
 func rollingDeploy(ctx context.Context, s *service) func() measurement {
-	const every = 100 * time.Millisecond
-	quick, short, long := ackAfter(10*time.Millisecond), retryAfter(0, s.second), retryAfter(0, 20*s.second)
-	healthy := func(int) *job { return newJob(quick) }
+	const interval = 100 * time.Millisecond
+	quickAck, shortRetry, longRetry := ackAfter(10*time.Millisecond), retryAfter(0, s.second), retryAfter(0, 20*s.second)
+	newHealthyJob := func(int) *job { return newJob(quickAck) }
 	stopOld := s.start(ctx)
-	stop := s.stream(ctx, every, healthy)
-	s.pass(ctx, 10)
-	slow, waiting := newJob(short, short, long, ackAfter(30*s.second)), newJobs(200, long, quick)
-	s.publish(ctx, slow)
-	s.await(ctx, 1, slow)
-	for some := range slices.Chunk(waiting, 10) { // successes between the failures show that this is no outage
-		s.publish(ctx, append(some, newJob(quick))...)
+	stop := s.stream(ctx, interval, newHealthyJob)
+	s.sleepSeconds(ctx, 10)
+	slowJob := newJob(shortRetry, shortRetry, longRetry, ackAfter(30*s.second))
+	waitingJobs := newJobs(200, longRetry, quickAck)
+	s.publish(ctx, slowJob)
+	s.await(ctx, 1, slowJob)
+	for chunk := range slices.Chunk(waitingJobs, 10) { // successes between the failures show that this is no outage
+		s.publish(ctx, append(chunk, newJob(quickAck))...)
 	}
-	s.await(ctx, 1, waiting...)
+	s.await(ctx, 1, waitingJobs...)
 	stop()
 
-	stop = s.stream(ctx, every, healthy)
+	stop = s.stream(ctx, interval, newHealthyJob)
 	s.start(ctx)
-	s.pass(ctx, 5)
+	s.sleepSeconds(ctx, 5)
 	stopOld()
-	s.await(ctx, 0, append(waiting, slow)...)
+	s.await(ctx, 0, append(waitingJobs, slowJob)...)
 	jobs := stop()
 	return func() measurement {
 		waits := sortedWaits(jobs, 0)
@@ -94,36 +96,36 @@ func scaleOut(ctx context.Context, s *service) func() measurement {
 	const count, replicas = 64, 4
 	work := 10 * s.second
 	s.start(ctx)
-	s.finish(ctx, newJob(step{outcome: redeliver.Reject(errScripted)}))
-	s.pass(ctx, 1)
-	jobs, began := newJobs(count, ackAfter(work)), time.Now()
+	s.publishAndAwait(ctx, newJob(step{outcome: redeliver.Reject(errScripted)}))
+	s.sleepSeconds(ctx, 1)
+	jobs, start := newJobs(count, ackAfter(work)), time.Now()
 	s.publish(ctx, jobs...)
-	s.pass(ctx, 1)
-	var starting sync.WaitGroup
+	s.sleepSeconds(ctx, 1)
+	var starts sync.WaitGroup
 	for range replicas - 1 {
-		starting.Go(func() { s.start(ctx) })
+		starts.Go(func() { s.start(ctx) })
 	}
-	starting.Wait()
+	starts.Wait()
 	s.await(ctx, 0, jobs...)
-	took := time.Since(began)
+	elapsed := time.Since(start)
 	return func() measurement {
 		var shares [replicas]int
 		for _, j := range jobs {
 			shares[j.replica]++
 		}
-		return measurement{took, work * count / (replicas * redeliver.DefaultWorkers), fmt.Sprint("shares ", shares)}
+		return measurement{elapsed, work * count / (replicas * redeliver.DefaultWorkers), fmt.Sprint("shares ", shares)}
 	}
 }
 
-// sortedWaits returns the waits of the jobs' steps, from a step on.
-func sortedWaits(jobs []*job, from int) (waits []time.Duration) {
+// sortedWaits returns how late each of the jobs' handler calls began, from the call with index firstStep on.
+func sortedWaits(jobs []*job, firstStep int) (waits []time.Duration) {
 	for _, j := range jobs {
-		waits = append(waits, j.waits[from:]...)
+		waits = append(waits, j.waits[firstStep:]...)
 	}
 	slices.Sort(waits)
 	return waits
 }
 
-func describe(sorted []time.Duration, what string) string {
-	return fmt.Sprintf("median %d ms of %d %s", sorted[len(sorted)/2].Milliseconds(), len(sorted), what)
+func describe(sorted []time.Duration, noun string) string {
+	return fmt.Sprintf("median %d ms of %d %s", sorted[len(sorted)/2].Milliseconds(), len(sorted), noun)
 }
