@@ -12,22 +12,22 @@ import (
 
 // The kinds of requests.
 const (
-	receive    = "receive"
-	remove     = "delete"
-	visibility = "visibility" // releases a message, at once or after a delay
-	heartbeat  = "heartbeat"  // keeps a held message invisible
+	kindReceive    = "receive"
+	kindDelete     = "delete"
+	kindVisibility = "visibility" // releases a message, at once or after a delay
+	kindHeartbeat  = "heartbeat"  // keeps a held message invisible
 )
 
 // counter is the HTTP client of a consumer: it counts requests by kind.
 type counter struct {
 	client http.Client
-	// lease is the queue's visibility timeout, in seconds: what a heartbeat asks for.
+	// lease is the queue's visibility timeout, in seconds. A request that sets this timeout is a heartbeat.
 	lease int
 
 	mu     sync.Mutex
 	counts map[string]int
-	// settled is when a message was last deleted.
-	settled time.Time
+	// lastDelete is when a message was last deleted.
+	lastDelete time.Time
 }
 
 func newCounter(lease time.Duration) *counter {
@@ -39,8 +39,10 @@ func newCounter(lease time.Duration) *counter {
 // Do implements the AWS SDK's HTTPClient.
 func (c *counter) Do(r *http.Request) (*http.Response, error) {
 	_, action, _ := strings.Cut(r.Header.Get("X-Amz-Target"), ".")
-	kind := map[string]string{"ReceiveMessage": receive, "DeleteMessageBatch": remove, "ChangeMessageVisibilityBatch": visibility}[action]
-	if kind == visibility {
+	kind := map[string]string{
+		"ReceiveMessage": kindReceive, "DeleteMessageBatch": kindDelete, "ChangeMessageVisibilityBatch": kindVisibility,
+	}[action]
+	if kind == kindVisibility {
 		text, err := io.ReadAll(r.Body)
 		if err != nil {
 			return nil, err
@@ -53,13 +55,13 @@ func (c *counter) Do(r *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		if len(in.Entries) > 0 && in.Entries[0].VisibilityTimeout == c.lease {
-			kind = heartbeat
+			kind = kindHeartbeat
 		}
 	}
 	c.mu.Lock()
 	c.counts[kind]++
-	if kind == remove {
-		c.settled = time.Now()
+	if kind == kindDelete {
+		c.lastDelete = time.Now()
 	}
 	c.mu.Unlock()
 	return c.client.Do(r)

@@ -54,8 +54,8 @@ func run(ctx context.Context, messages int, output string, out io.Writer) (err e
 	var figures []results.Figure
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "run\tfigure\tvalue\tfloor\tunit\tgoal")
-	for _, s := range scenes(messages) {
-		counts, err := s.play(ctx, service)
+	for _, s := range scenarios(messages) {
+		counts, err := s.run(ctx, service)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}

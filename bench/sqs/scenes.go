@@ -29,13 +29,13 @@ import (
 const (
 	goalPerMessage = 0.25
 	goalIdle       = 12
-	// floorPart is one message's share of a request for 10 messages.
-	floorPart = 0.1
-	idleFor   = time.Minute
+	// batchShare is one message's share of a request for 10 messages.
+	batchShare   = 0.1
+	idleDuration = time.Minute
 )
 
-// scene is one run.
-type scene struct {
+// scenario describes one measured run of a consumer.
+type scenario struct {
 	name     string
 	messages int
 	fifo     bool
@@ -44,14 +44,14 @@ type scene struct {
 	handle   redeliver.HandlerFunc
 	// floors are the minimum requests per message, by kind of request; nil for the idle run.
 	floors map[string]float64
-	// goal is for all requests together; 0 is none.
+	// goal is the maximum number of requests of all kinds per message. 0 means no goal.
 	goal float64
 }
 
-func acks(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }
+func ackAtOnce(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }
 
-// takes returns a handler that acks after d.
-func takes(d time.Duration) redeliver.HandlerFunc {
+// ackAfter returns a handler that acks after d.
+func ackAfter(d time.Duration) redeliver.HandlerFunc {
 	return func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
 		if err := sleep.For(ctx, d); err != nil {
 			return redeliver.Retry(err)
@@ -67,26 +67,34 @@ func retriesOnce(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 	return redeliver.Ack()
 }
 
-func scenes(messages int) []scene {
-	plain := map[string]float64{receive: floorPart, remove: floorPart, visibility: 0, heartbeat: 0}
-	return []scene{
-		{name: "ack", messages: messages, workers: 8, handle: acks, floors: plain, goal: goalPerMessage},
-		{name: "ack_20ms", messages: messages / 5, workers: 32, handle: takes(20 * time.Millisecond), floors: plain, goal: goalPerMessage},
-		{name: "ack_fifo", messages: messages / 5, workers: 8, fifo: true, handle: acks, floors: plain}, // batches end with groups
+func scenarios(messages int) []scenario {
+	ackFloors := map[string]float64{kindReceive: batchShare, kindDelete: batchShare, kindVisibility: 0, kindHeartbeat: 0}
+	return []scenario{
+		{name: "ack", messages: messages, workers: 8, handle: ackAtOnce, floors: ackFloors, goal: goalPerMessage},
+		{
+			name: "ack_20ms", messages: messages / 5, workers: 32, handle: ackAfter(20 * time.Millisecond),
+			floors: ackFloors, goal: goalPerMessage,
+		},
+		// Batches end with groups.
+		{name: "ack_fifo", messages: messages / 5, workers: 8, fifo: true, handle: ackAtOnce, floors: ackFloors},
 		{
 			name: "retry_once", messages: messages / 5, workers: 8, handle: retriesOnce,
-			floors: map[string]float64{receive: 2 * floorPart, remove: floorPart, visibility: floorPart, heartbeat: 0},
+			floors: map[string]float64{
+				kindReceive: 2 * batchShare, kindDelete: batchShare, kindVisibility: batchShare, kindHeartbeat: 0,
+			},
 		},
 		{ // the handler takes 1.5 visibility timeouts, which needs two extensions
-			name: "slow", messages: 200, workers: 100, lease: 6 * time.Second, handle: takes(9 * time.Second),
-			floors: map[string]float64{receive: floorPart, remove: floorPart, visibility: 0, heartbeat: 2 * floorPart},
+			name: "slow", messages: 200, workers: 100, lease: 6 * time.Second, handle: ackAfter(9 * time.Second),
+			floors: map[string]float64{
+				kindReceive: batchShare, kindDelete: batchShare, kindVisibility: 0, kindHeartbeat: 2 * batchShare,
+			},
 		},
-		{name: "idle", workers: 8, handle: acks},
+		{name: "idle", workers: 8, handle: ackAtOnce},
 	}
 }
 
 // figures converts the counts to requests per message, or per minute for an idle consumer.
-func (s scene) figures(counts map[string]int) []results.Figure {
+func (s scenario) figures(counts map[string]int) []results.Figure {
 	figure := func(name string, value, floor float64, unit string) results.Figure {
 		f := results.Figure{Name: name, Value: value, Unit: unit, Baseline: floor}
 		if floor > 0 {
@@ -100,19 +108,19 @@ func (s scene) figures(counts map[string]int) []results.Figure {
 			n += count
 		}
 		const unit = "requests/minute; baseline: 5 s polls"
-		return []results.Figure{figure("requests", float64(n)/idleFor.Minutes(), goalIdle, unit)}
+		return []results.Figure{figure("requests", float64(n)/idleDuration.Minutes(), goalIdle, unit)}
 	}
 	const unit = "requests/message; baseline: the floor"
 	var list []results.Figure
-	all, floor := 0, 0.0
+	total, floor := 0, 0.0
 	for _, kind := range slices.Sorted(maps.Keys(s.floors)) {
 		list = append(list, figure(kind, float64(counts[kind])/float64(s.messages), s.floors[kind], unit))
-		all, floor = all+counts[kind], floor+s.floors[kind]
+		total, floor = total+counts[kind], floor+s.floors[kind]
 	}
-	return append(list, figure("requests", float64(all)/float64(s.messages), floor, unit))
+	return append(list, figure("requests", float64(total)/float64(s.messages), floor, unit))
 }
 
-func (s scene) verdict(f results.Figure) string {
+func (s scenario) verdict(f results.Figure) string {
 	goal := s.goal
 	if s.floors == nil {
 		goal = goalIdle
@@ -127,8 +135,8 @@ func (s scene) verdict(f results.Figure) string {
 	}
 }
 
-// play counts the requests of a consumer from its first message to its last, or for a fixed time if it is idle.
-func (s scene) play(ctx context.Context, service *sqstest.Service) (map[string]int, error) {
+// run counts the requests of a consumer from its first message to its last, or for a fixed time if it is idle.
+func (s scenario) run(ctx context.Context, service *sqstest.Service) (map[string]int, error) {
 	spec := sqstopology.Spec{
 		Identity:      sqstopology.Identity{Topic: "bench-" + strings.ReplaceAll(s.name, "_", "-"), Region: service.Region(), Account: service.Account(), FIFO: s.fifo},
 		QueueSettings: sqstopology.QueueSettings{VisibilityTimeout: s.lease},
@@ -161,25 +169,25 @@ func (s scene) play(ctx context.Context, service *sqstest.Service) (map[string]i
 	if err != nil {
 		return nil, err
 	}
-	ended := make(chan error, 1)
+	runErr := make(chan error, 1)
 	if s.floors == nil { // do not count the requests of Open
 		count.reset()
-		time.AfterFunc(idleFor, func() { close(done) })
+		time.AfterFunc(idleDuration, func() { close(done) })
 	}
-	go func() { ended <- c.Run(ctx) }()
+	go func() { runErr <- c.Run(ctx) }()
 	select {
 	case <-done:
 	case <-ctx.Done():
 	}
 	if s.floors == nil {
-		return count.read(), errors.Join(c.Close(), <-ended, ctx.Err())
+		return count.read(), errors.Join(c.Close(), <-runErr, ctx.Err())
 	}
-	err = errors.Join(c.Close(), <-ended, ctx.Err()) // Close sends the last deletes
+	err = errors.Join(c.Close(), <-runErr, ctx.Err()) // Close sends the last deletes
 	return count.read(), err
 }
 
 // provision makes the queue and fills it.
-func (s scene) provision(ctx context.Context, client *awssqs.Client, doc topology.Manifest) error {
+func (s scenario) provision(ctx context.Context, client *awssqs.Client, doc topology.Manifest) error {
 	if _, err := client.CreateQueue(ctx, &awssqs.CreateQueueInput{QueueName: &doc.WorkQueue.Name, Attributes: doc.WorkQueue.Attributes}); err != nil {
 		return err
 	}
