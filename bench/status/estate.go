@@ -48,14 +48,14 @@ func (e *estate) request(ctx context.Context, method, path, body string) error {
 }
 
 func (e *estate) create(ctx context.Context) error {
-	const everything = `{"configure":".*","write":".*","read":".*"}`
+	const allPermissions = `{"configure":".*","write":".*","read":".*"}`
 	return errors.Join(e.request(ctx, http.MethodPut, "vhosts/"+e.vhost, "{}"),
-		e.request(ctx, http.MethodPut, "permissions/"+e.vhost+"/"+e.management.User.Username(), everything))
+		e.request(ctx, http.MethodPut, "permissions/"+e.vhost+"/"+e.management.User.Username(), allPermissions))
 }
 
 func (e *estate) remove(ctx context.Context) error {
 	err := io.EOF
-	for try := 0; try < 10 && errors.Is(err, io.EOF); try++ { // the broker abandons a deletion that takes long
+	for attempt := 0; attempt < 10 && errors.Is(err, io.EOF); attempt++ { // the broker abandons a deletion that takes long
 		err = e.request(context.WithoutCancel(ctx), http.MethodDelete, "vhosts/"+e.vhost, "")
 	}
 	return errors.Join(err, os.RemoveAll(e.dir))

@@ -59,8 +59,8 @@ func run(ctx context.Context, program string, topics int) (err error) {
 			if err != nil {
 				return fmt.Errorf("%d topics from %s: %w", n, source.name, err)
 			}
-			fmt.Printf("| %d | %s | %d | %.0f MiB | %.4s s | %d ms | %.1f MB | %s |\n", n, source.name, m.requests, m.peak,
-				m.value("poll_duration_seconds"), m.took.Milliseconds(), float64(len(m.text))/1e6, results.LoadAverage())
+			fmt.Printf("| %d | %s | %d | %.0f MiB | %.4s s | %d ms | %.1f MB | %s |\n", n, source.name, m.requests, m.peakMiB,
+				m.value("poll_duration_seconds"), m.elapsed.Milliseconds(), float64(len(m.text))/1e6, results.LoadAverage())
 		}
 	}
 	return nil

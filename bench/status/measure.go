@@ -24,32 +24,34 @@ import (
 // polls is how many polls the peak memory covers.
 const polls = 6
 
-type measured struct {
+type measurement struct {
 	scrape
 	requests int64
-	// peak is in MiB.
-	peak float64
+	// peakMiB is the exporter's peak resident memory.
+	peakMiB float64
 }
 
 // measure counts the requests of a start, a poll and a drift check. A second process shows the memory of several polls.
-func measure(ctx context.Context, program string, e *estate, files []string) (measured, error) {
-	once, err := watch(ctx, program, e, files, "1h", 1)
+func measure(ctx context.Context, program string, e *estate, files []string) (measurement, error) {
+	singlePoll, err := watch(ctx, program, e, files, "1h", 1)
 	if err != nil {
-		return once, err
+		return singlePoll, err
 	}
 	m, err := watch(ctx, program, e, files, "2s", polls)
-	m.requests = once.requests
+	m.requests = singlePoll.requests
 	return m, err
 }
 
 var (
-	deadLetter = regexp.MustCompile(`\nredeliver_queue_messages\{.*"dead_letter"\} 1\b`)
-	noDrift    = regexp.MustCompile(`\nredeliver_topic_drifted_objects\{.*\} 0\b`)
+	deadLetterSample = regexp.MustCompile(`\nredeliver_queue_messages\{.*"dead_letter"\} 1\b`)
+	noDriftSample    = regexp.MustCompile(`\nredeliver_topic_drifted_objects\{.*\} 0\b`)
 )
 
 // watch scrapes the exporter every second, until n polls have shown each topic's dead letter and no drift.
-func watch(ctx context.Context, program string, e *estate, files []string, interval string, n int) (measured, error) {
-	var m measured
+func watch(
+	ctx context.Context, program string, e *estate, files []string, interval string, n int,
+) (measurement, error) {
+	var m measurement
 	var requests atomic.Int64
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		requests.Add(1)
@@ -73,31 +75,31 @@ func watch(ctx context.Context, program string, e *estate, files []string, inter
 		return m, err
 	}
 	go func() { _ = cmd.Wait(); cancel() }()
-	for seen := map[string]bool{}; len(seen) < n; {
+	for pollTimes := map[string]bool{}; len(pollTimes) < n; {
 		if err := sleep.For(ctx, time.Second); err != nil {
 			return m, fmt.Errorf("waiting for complete metrics: %w", err)
 		}
-		m.scrape = get(ctx, "http://"+address+"/metrics")
-		if m.count(deadLetter) == len(e.manifests) && m.count(noDrift) == len(files) {
-			seen[m.value("last_success_timestamp_seconds")] = true
+		m.scrape = fetchMetrics(ctx, "http://"+address+"/metrics")
+		if m.count(deadLetterSample) == len(e.manifests) && m.count(noDriftSample) == len(files) {
+			pollTimes[m.value("last_success_timestamp_seconds")] = true
 		}
 	}
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid))
 	if _, peak, _ := strings.Cut(string(status), "VmHWM:"); err == nil {
-		_, err = fmt.Sscan(peak, &m.peak)
+		_, err = fmt.Sscan(peak, &m.peakMiB)
 	}
-	m.requests, m.peak = requests.Load(), m.peak/1024
+	m.requests, m.peakMiB = requests.Load(), m.peakMiB/1024
 	return m, err
 }
 
 type scrape struct {
-	text string
-	took time.Duration
+	text    string
+	elapsed time.Duration
 }
 
-// get returns an empty scrape if the exporter does not answer.
-func get(ctx context.Context, url string) scrape {
-	began := time.Now()
+// fetchMetrics returns an empty scrape if the exporter does not answer.
+func fetchMetrics(ctx context.Context, url string) scrape {
+	start := time.Now()
 	r, _ := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
@@ -105,7 +107,7 @@ func get(ctx context.Context, url string) scrape {
 	}
 	defer response.Body.Close()
 	text, _ := io.ReadAll(response.Body)
-	return scrape{string(text), time.Since(began)}
+	return scrape{string(text), time.Since(start)}
 }
 
 func (s scrape) count(samples *regexp.Regexp) int { return len(samples.FindAllStringIndex(s.text, -1)) }
