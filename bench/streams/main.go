@@ -34,7 +34,8 @@ type server interface {
 	Close()
 }
 
-// topic is a topic on a server. A server fills loops with its bare loops.
+// topic is a topic on a server. loops starts with the server's bare loops, which are baselines that use the broker's
+// client directly.
 type topic struct {
 	manifest  topology.Manifest
 	publisher redeliver.Publisher
@@ -48,19 +49,19 @@ type loop func(ctx context.Context, n int) (time.Duration, error)
 var servers = map[string]func(context.Context) (server, error){"nats": startNATS, "redis": startRedis}
 
 type options struct {
-	broker, output          string
-	messages, waiting, runs int
-	limit                   time.Duration
-	sidecar                 bool
+	broker, output                 string
+	messages, waitingRetries, runs int
+	timeLimit                      time.Duration
+	sidecar                        bool
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.broker, "broker", "nats", fmt.Sprintf("one of %q", slices.Sorted(maps.Keys(servers))))
 	flag.IntVar(&o.messages, "messages", 30_000, "messages in each run")
-	flag.IntVar(&o.waiting, "waiting", 50_000, "retries that wait")
+	flag.IntVar(&o.waitingRetries, "waiting", 50_000, "retries that wait")
 	flag.IntVar(&o.runs, "runs", 9, "runs of each case")
-	flag.DurationVar(&o.limit, "limit", 90*time.Second, "start no further round after this time")
+	flag.DurationVar(&o.timeLimit, "limit", 90*time.Second, "start no further round after this time")
 	flag.StringVar(&o.output, "o", "", "write the figures to this JSON file")
 	flag.BoolVar(&o.sidecar, "sidecar", false, "measure redeliver consume instead, on NATS")
 	flag.Parse()
@@ -73,14 +74,14 @@ func main() {
 	}
 }
 
-const library = "library"
+const libraryName = "library"
 
 // rates are the messages per second of each loop, by its name and round.
 type rates map[string][]float64
 
 func run(ctx context.Context, o options) error {
 	start, known := servers[o.broker]
-	if !known || o.messages < 1 || o.waiting < 1 || o.runs < 1 {
+	if !known || o.messages < 1 || o.waitingRetries < 1 || o.runs < 1 {
 		return errors.New("name a known broker and positive numbers; see -help")
 	}
 	if o.sidecar {
@@ -91,18 +92,20 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	defer s.Close()
-	plain, burdened, err := measure(ctx, s, o)
+	plain, withRetries, err := measure(ctx, s, o)
 	if err != nil {
 		return err
 	}
 	var figures []results.Figure
 	for _, name := range slices.Sorted(maps.Keys(plain)) {
-		if name != library {
-			figures = append(figures, results.Compare("library / "+name, plain[library], plain[name]))
+		if name != libraryName {
+			figures = append(figures, results.Compare("library / "+name, plain[libraryName], plain[name]))
 		}
-		figures = append(figures, results.Compare(fmt.Sprintf("%s: %d waiting / none", name, o.waiting), burdened[name], plain[name]))
+		figures = append(figures,
+			results.Compare(fmt.Sprintf("%s: %d waiting / none", name, o.waitingRetries), withRetries[name], plain[name]))
 	}
-	fmt.Printf("%s: medians of %d runs of %d messages; load average %s\n", o.broker, len(plain[library]), o.messages, results.LoadAverage())
+	fmt.Printf("%s: medians of %d runs of %d messages; load average %s\n",
+		o.broker, len(plain[libraryName]), o.messages, results.LoadAverage())
 	return report(figures, o.output)
 }
 
@@ -117,32 +120,33 @@ func report(figures []results.Figure, output string) error {
 	return results.Write(output, figures)
 }
 
-// measure runs each loop on a plain topic and on one with waiting retries. The loops take turns.
-func measure(ctx context.Context, s server, o options) (plain, burdened rates, err error) {
-	deadline := time.Now().Add(o.limit)
+// measure runs each loop on a plain topic and on a topic with waiting retries. The loops take turns.
+func measure(ctx context.Context, s server, o options) (plain, withRetries rates, err error) {
+	deadline := time.Now().Add(o.timeLimit)
 	var topics [2]topic
 	for i, name := range []string{"plain", "burdened"} {
 		if topics[i], err = s.Topic(ctx, name); err != nil {
 			return nil, nil, err
 		}
-		topics[i].loops[library] = topics[i].library(redeliver.Ack())
+		topics[i].loops[libraryName] = topics[i].libraryLoop(redeliver.Ack())
 	}
 	// A retry without an error is no sign of an outage.
-	if _, err := topics[1].rate(ctx, topics[1].library(redeliver.RetryAfter(time.Hour, nil)), o.waiting); err != nil {
+	retryAll := topics[1].libraryLoop(redeliver.RetryAfter(time.Hour, nil))
+	if _, err := topics[1].rate(ctx, retryAll, o.waitingRetries); err != nil {
 		return nil, nil, err
 	}
-	names, all := slices.Sorted(maps.Keys(topics[0].loops)), [2]rates{{}, {}}
+	names, topicRates := slices.Sorted(maps.Keys(topics[0].loops)), [2]rates{{}, {}}
 	for round := 0; round < o.runs && (round == 0 || time.Now().Before(deadline)); round++ {
 		for i := range len(names) * len(topics) {
-			name, on := names[(round+i/len(topics))%len(names)], (round+i)%len(topics)
-			rate, err := topics[on].rate(ctx, topics[on].loops[name], o.messages)
+			name, topicIndex := names[(round+i/len(topics))%len(names)], (round+i)%len(topics)
+			rate, err := topics[topicIndex].rate(ctx, topics[topicIndex].loops[name], o.messages)
 			if err != nil {
 				return nil, nil, fmt.Errorf("%s: %w", name, err)
 			}
-			all[on][name] = append(all[on][name], rate)
+			topicRates[topicIndex][name] = append(topicRates[topicIndex][name], rate)
 		}
 	}
-	return all[0], all[1], nil
+	return topicRates[0], topicRates[1], nil
 }
 
 // rate publishes n messages, and returns how many a loop consumes per second.
@@ -150,14 +154,15 @@ func (t topic) rate(ctx context.Context, consume loop, n int) (float64, error) {
 	if err := t.publisher.Publish(ctx, slices.Repeat([]redeliver.Outgoing{{Body: make([]byte, bodySize)}}, n)...); err != nil {
 		return 0, err
 	}
-	took, err := consume(ctx, n)
-	return float64(n) / took.Seconds(), err
+	elapsed, err := consume(ctx, n)
+	return float64(n) / elapsed.Seconds(), err
 }
 
-// library is the consumer with its defaults. Its time includes the shutdown, which waits for the confirmations.
-func (t topic) library(outcome redeliver.Outcome) loop {
+// libraryLoop returns a loop that runs our consumer with its defaults. Its time includes the shutdown, which waits for
+// the confirmations.
+func (t topic) libraryLoop(outcome redeliver.Outcome) loop {
 	return func(ctx context.Context, n int) (time.Duration, error) {
-		running, stop := context.WithCancel(ctx)
+		runCtx, stop := context.WithCancel(ctx)
 		defer stop()
 		var handled atomic.Int64
 		c, err := t.open(ctx, redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
@@ -169,8 +174,8 @@ func (t topic) library(outcome redeliver.Outcome) loop {
 		if err != nil {
 			return 0, err
 		}
-		begun := time.Now()
-		err = c.Run(running)
-		return time.Since(begun), errors.Join(err, ctx.Err())
+		start := time.Now()
+		err = c.Run(runCtx)
+		return time.Since(start), errors.Join(err, ctx.Err())
 	}
 }

@@ -42,18 +42,18 @@ func (s natsServer) Topic(ctx context.Context, name string) (topic, error) {
 			return nats.Open(ctx, nats.Config{URL: s.URL(), Manifest: m, Consumer: cfg, Handler: handler})
 		},
 		loops: map[string]loop{
-			"bare, DoubleAck in workers":     s.bare(doc.WorkQueue.JetStream, doubleAck),
-			"bare, pipelined confirmed acks": s.bare(doc.WorkQueue.JetStream, pipelinedAck),
+			"bare, DoubleAck in workers":     s.bareLoop(doc.WorkQueue.JetStream, doubleAck),
+			"bare, pipelined confirmed acks": s.bareLoop(doc.WorkQueue.JetStream, pipelinedAck),
 		},
 	}, err
 }
 
 // acker returns a handler that acks each message and reports the confirmation. It ends with ctx.
-type acker func(ctx context.Context, conn *natsgo.Conn, confirmed func(error)) (jetstream.MessageHandler, error)
+type acker func(ctx context.Context, conn *natsgo.Conn, onConfirm func(error)) (jetstream.MessageHandler, error)
 
 // doubleAck uses the client's own confirmed ack.
-func doubleAck(ctx context.Context, _ *natsgo.Conn, confirmed func(error)) (jetstream.MessageHandler, error) {
-	return inWorkers(ctx, func(m jetstream.Msg) { confirmed(m.DoubleAck(ctx)) }), nil
+func doubleAck(ctx context.Context, _ *natsgo.Conn, onConfirm func(error)) (jetstream.MessageHandler, error) {
+	return inWorkers(ctx, func(m jetstream.Msg) { onConfirm(m.DoubleAck(ctx)) }), nil
 }
 
 // inWorkers returns a handler that passes each message to one of the workers. They end with ctx.
@@ -75,17 +75,17 @@ func inWorkers(ctx context.Context, handle jetstream.MessageHandler) jetstream.M
 }
 
 // pipelinedAck does the least work that confirms every ack: it has no workers and waits for no reply.
-func pipelinedAck(_ context.Context, conn *natsgo.Conn, confirmed func(error)) (jetstream.MessageHandler, error) {
+func pipelinedAck(_ context.Context, conn *natsgo.Conn, onConfirm func(error)) (jetstream.MessageHandler, error) {
 	inbox, ack := conn.NewInbox(), []byte("+ACK")
-	_, err := conn.Subscribe(inbox, func(*natsgo.Msg) { confirmed(nil) })
+	_, err := conn.Subscribe(inbox, func(*natsgo.Msg) { onConfirm(nil) })
 	return func(m jetstream.Msg) {
 		if err := conn.PublishRequest(m.Reply(), inbox, ack); err != nil {
-			confirmed(err)
+			onConfirm(err)
 		}
 	}, err
 }
 
-func (s natsServer) bare(q *topology.JetStreamQueue, acker acker) loop {
+func (s natsServer) bareLoop(q *topology.JetStreamQueue, acker acker) loop {
 	return func(ctx context.Context, n int) (time.Duration, error) {
 		conn, err := natsgo.Connect(s.URL())
 		if err != nil {
@@ -100,29 +100,30 @@ func (s natsServer) bare(q *topology.JetStreamQueue, acker acker) loop {
 		if err != nil {
 			return 0, err
 		}
-		ctx, end := context.WithCancelCause(ctx)
-		defer end(nil)
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
 		var acked atomic.Int64
 		handler, err := acker(ctx, conn, func(err error) {
 			if err != nil {
-				end(err)
+				cancel(err)
 			} else if acked.Add(1) == int64(n) {
-				end(errDone)
+				cancel(errDone)
 			}
 		})
 		if err != nil {
 			return 0, err
 		}
-		begun := time.Now()
-		consuming, err := durable.Consume(handler, jetstream.PullMaxMessages(prefetch))
+		start := time.Now()
+		subscription, err := durable.Consume(handler, jetstream.PullMaxMessages(prefetch))
 		if err != nil {
 			return 0, err
 		}
-		defer consuming.Stop()
-		if <-ctx.Done(); !errors.Is(context.Cause(ctx), errDone) {
+		defer subscription.Stop()
+		<-ctx.Done()
+		if !errors.Is(context.Cause(ctx), errDone) {
 			return 0, context.Cause(ctx)
 		}
-		return time.Since(begun), nil
+		return time.Since(start), nil
 	}
 }
 

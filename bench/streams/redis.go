@@ -43,9 +43,9 @@ func (s redisServer) Topic(ctx context.Context, name string) (topic, error) {
 			return redis.Open(ctx, redis.Config{URL: s.URL(), Manifest: m, Consumer: cfg, Handler: handler})
 		},
 		loops: map[string]loop{
-			"bare, XACK in workers":            s.bare(spec.Queue(), ackInWorkers),
-			"bare, one XACK per read":          s.bare(spec.Queue(), ackBatch),
-			"bare, one owner-checked ack/read": s.bare(spec.Queue(), ackOwnedBatch),
+			"bare, XACK in workers":            s.bareLoop(spec.Queue(), ackInWorkers),
+			"bare, one XACK per read":          s.bareLoop(spec.Queue(), ackBatch),
+			"bare, one owner-checked ack/read": s.bareLoop(spec.Queue(), ackOwnedBatch),
 		},
 	}, err
 }
@@ -77,31 +77,34 @@ func ackBatch(ctx context.Context, client *goredis.Client, q topology.RedisQueue
 	return client.XAck(ctx, q.Stream, q.Group, ids...).Err()
 }
 
-var ackOwned = goredis.NewScript(`
+var ackOwnedScript = goredis.NewScript(`
 local owned = {}
 for i, p in ipairs(redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[4], ARGV[5], ARGV[2])) do owned[i] = p[1] end
 return redis.call('XACK', KEYS[1], ARGV[1], unpack(owned))`)
 
 // ackOwnedBatch does the least work that gives the library's guarantee: it acks only entries that it still owns.
 func ackOwnedBatch(ctx context.Context, client *goredis.Client, q topology.RedisQueue, ids []string) error {
-	return ackOwned.Run(ctx, client, []string{q.Stream}, q.Group, bareConsumer, ids[0], ids[len(ids)-1], len(ids)).Err()
+	return ackOwnedScript.Run(ctx, client, []string{q.Stream}, q.Group, bareConsumer, ids[0], ids[len(ids)-1],
+		len(ids)).Err()
 }
 
-func (s redisServer) bare(q topology.RedisQueue, ack batchAcker) loop {
+func (s redisServer) bareLoop(q topology.RedisQueue, ack batchAcker) loop {
 	return func(ctx context.Context, n int) (time.Duration, error) {
 		client := s.Client()
 		defer client.Close()
 		if err := client.Ping(ctx).Err(); err != nil {
 			return 0, err
 		}
-		begun := time.Now()
+		start := time.Now()
 		for n > 0 {
-			read, err := client.XReadGroup(ctx, &goredis.XReadGroupArgs{Group: q.Group, Consumer: bareConsumer, Streams: []string{q.Stream, ">"}, Count: prefetch}).Result()
+			streams, err := client.XReadGroup(ctx, &goredis.XReadGroupArgs{
+				Group: q.Group, Consumer: bareConsumer, Streams: []string{q.Stream, ">"}, Count: prefetch,
+			}).Result()
 			if err != nil {
 				return 0, err
 			}
-			ids := make([]string, len(read[0].Messages))
-			for i, m := range read[0].Messages {
+			ids := make([]string, len(streams[0].Messages))
+			for i, m := range streams[0].Messages {
 				ids[i] = m.ID
 			}
 			if err := ack(ctx, client, q, ids); err != nil {
@@ -109,6 +112,6 @@ func (s redisServer) bare(q topology.RedisQueue, ack batchAcker) loop {
 			}
 			n -= len(ids)
 		}
-		return time.Since(begun), nil
+		return time.Since(start), nil
 	}
 }

@@ -23,11 +23,11 @@ import (
 
 // runSidecar compares "redeliver consume" with a bare loop that posts to the same application, on NATS.
 func runSidecar(ctx context.Context, o options) error {
-	started, err := natstest.Start(ctx, natstest.Options{})
+	node, err := natstest.Start(ctx, natstest.Options{})
 	if err != nil {
 		return err
 	}
-	s := natsServer{started}
+	s := natsServer{node}
 	defer s.Close()
 	t, err := s.Topic(ctx, "orders")
 	if err != nil {
@@ -38,7 +38,7 @@ func runSidecar(ctx context.Context, o options) error {
 		work time.Duration
 		echo bool
 	}{{0, true}, {0, false}, {time.Millisecond, false}, {10 * time.Millisecond, false}}
-	share := o.limit / time.Duration(len(applications))
+	timePerApp := o.timeLimit / time.Duration(len(applications))
 	for _, a := range applications {
 		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
@@ -48,28 +48,29 @@ func runSidecar(ctx context.Context, o options) error {
 			time.Sleep(a.work)
 		}))
 		defer app.Close()
-		loops := [2]loop{t.sidecar(app.URL), s.bare(t.manifest.WorkQueue.JetStream, post(app.URL))}
-		var all [2][]float64
-		for round, begun := 0, time.Now(); round < o.runs && time.Since(begun) < share; round++ {
+		loops := [2]loop{t.sidecar(app.URL), s.bareLoop(t.manifest.WorkQueue.JetStream, post(app.URL))}
+		var loopRates [2][]float64
+		for round, start := 0, time.Now(); round < o.runs && time.Since(start) < timePerApp; round++ {
 			for _, i := range []int{round % 2, 1 - round%2} {
 				rate, err := t.rate(ctx, loops[i], o.messages/max(1, int(a.work.Milliseconds())))
 				if err != nil {
 					return err
 				}
-				all[i] = append(all[i], rate)
+				loopRates[i] = append(loopRates[i], rate)
 			}
 		}
-		name := fmt.Sprintf("sidecar / bare, %s of work, echo %t, %d runs", a.work, a.echo, len(all[0]))
-		figures = append(figures, results.Compare(name, all[0], all[1]))
+		name := fmt.Sprintf("sidecar / bare, %s of work, echo %t, %d runs", a.work, a.echo, len(loopRates[0]))
+		figures = append(figures, results.Compare(name, loopRates[0], loopRates[1]))
 	}
 	fmt.Printf("sidecar: medians of runs of up to %d messages; load average %s\n", o.messages, results.LoadAverage())
 	return report(figures, o.output)
 }
 
-// sidecar has the command's defaults. Its time includes the shutdown, which waits for the confirmations.
+// sidecar returns a loop that runs "redeliver consume" with the command's defaults. Its time includes the shutdown,
+// which waits for the confirmations.
 func (t topic) sidecar(url string) loop {
 	return func(ctx context.Context, n int) (time.Duration, error) {
-		running, stop := context.WithCancel(ctx)
+		runCtx, stop := context.WithCancel(ctx)
 		defer stop()
 		var acked atomic.Int64
 		cfg := redeliver.Config{
@@ -88,15 +89,15 @@ func (t topic) sidecar(url string) loop {
 		if err != nil {
 			return 0, err
 		}
-		var begun time.Time
+		var start time.Time
 		open := func(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
 			c, err := t.open(ctx, cfg, h)
-			opened, _ := c.(sidecar.Consumer)
-			begun = time.Now()
-			return opened, err
+			consumer, _ := c.(sidecar.Consumer)
+			start = time.Now()
+			return consumer, err
 		}
-		err = s.Run(running, sidecar.Broker{Open: open, Login: func(context.Context) error { return nil }})
-		return time.Since(begun), errors.Join(err, ctx.Err())
+		err = s.Run(runCtx, sidecar.Broker{Open: open, Login: func(context.Context) error { return nil }})
+		return time.Since(start), errors.Join(err, ctx.Err())
 	}
 }
 
