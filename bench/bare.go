@@ -10,16 +10,17 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// errClosed is why a bare loop ends early.
+// errClosed is returned if the deliveries of a bare loop end early. A bare loop is a baseline that uses amqp091-go
+// directly.
 var errClosed = errors.New("the broker closed the channel or the connection")
 
-// bareFlush is how long ackMultiple waits before it acks an incomplete batch.
-const bareFlush = 2 * time.Millisecond
+// idleFlushInterval is how long ackMultiple waits before it acks an incomplete batch.
+const idleFlushInterval = 2 * time.Millisecond
 
 // consume subscribes a bare loop. Its connection is closed when ctx is done, and
 // with it the deliveries.
 func (t *topic) consume(ctx context.Context, prefetch int) (*amqp091.Channel, <-chan amqp091.Delivery, error) {
-	conn, err := t.place.dial("bare consumer")
+	conn, err := t.testbed.dial("bare consumer")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -38,10 +39,10 @@ func (t *topic) consume(ctx context.Context, prefetch int) (*amqp091.Channel, <-
 	return ch, deliveries, nil
 }
 
-// unlessDone is err, or nil when ctx is done: the loop was asked to end.
+// unlessDone returns err, or nil if ctx is done, because the loop was asked to end.
 func unlessDone(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
-		return nil //nolint:nilerr // it is what the end looks like
+		return nil //nolint:nilerr // cancellation closes the connection, so an error is expected
 	}
 	return err
 }
@@ -55,13 +56,13 @@ func ackMultiple(prefetch int) loop {
 		if err != nil {
 			return err
 		}
-		acks := batch{ch: ch, every: max(1, prefetch/4)}
-		idle := time.NewTicker(bareFlush)
-		defer idle.Stop()
+		acks := ackBatch{ch: ch, size: max(1, prefetch/4)}
+		ticker := time.NewTicker(idleFlushInterval)
+		defer ticker.Stop()
 		go func() {
 			for {
 				select {
-				case <-idle.C:
+				case <-ticker.C:
 					acks.flushIdle()
 				case <-ctx.Done():
 					return
@@ -69,7 +70,7 @@ func ackMultiple(prefetch int) loop {
 			}
 		}()
 		for d := range deliveries {
-			m.hit()
+			m.countDelivery()
 			if err := acks.add(d.DeliveryTag); err != nil {
 				return unlessDone(ctx, err)
 			}
@@ -78,100 +79,102 @@ func ackMultiple(prefetch int) loop {
 	}
 }
 
-// batch acknowledges deliveries that come in order, many at a time.
-type batch struct {
-	ch    *amqp091.Channel
-	every int
+// ackBatch acknowledges deliveries that come in order, many at a time.
+type ackBatch struct {
+	ch   *amqp091.Channel
+	size int
 
-	mu      sync.Mutex
-	last    uint64
-	pending int
-	looked  uint64 // the value of last at the previous flushIdle
+	mu            sync.Mutex
+	lastTag       uint64
+	pending       int
+	tagAtLastTick uint64 // the value of lastTag at the previous flushIdle
 }
 
-func (b *batch) add(tag uint64) error {
+func (b *ackBatch) add(tag uint64) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.last = tag
-	if b.pending++; b.pending < b.every {
+	b.lastTag = tag
+	b.pending++
+	if b.pending < b.size {
 		return nil
 	}
 	b.pending = 0
 	return b.ch.Ack(tag, true)
 }
 
-func (b *batch) flushIdle() {
+func (b *ackBatch) flushIdle() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.pending > 0 && b.last == b.looked {
+	if b.pending > 0 && b.lastTag == b.tagAtLastTick {
 		b.pending = 0
-		_ = b.ch.Ack(b.last, true) // the deliveries end if it fails
+		_ = b.ch.Ack(b.lastTag, true) // the deliveries end if it fails
 	}
-	b.looked = b.last
+	b.tagAtLastTick = b.lastTag
 }
 
-// ackEach is the loop that most applications have: some goroutines, each of
-// which acknowledges what it has handled.
+// ackEach is the loop that most applications have: some goroutines, each of which acknowledges the messages that it has
+// handled.
 func ackEach(prefetch int) loop {
 	return func(ctx context.Context, t *topic, m *meter) error {
 		_, deliveries, err := t.consume(ctx, prefetch)
 		if err != nil {
 			return err
 		}
-		ended := make(chan error, bareHandlers)
+		workerErrs := make(chan error, bareHandlers)
 		for range bareHandlers {
 			go func() {
 				for d := range deliveries {
-					m.hit()
+					m.countDelivery()
 					if err := d.Ack(false); err != nil {
-						ended <- err
+						workerErrs <- err
 						return
 					}
 				}
-				ended <- errClosed
+				workerErrs <- errClosed
 			}()
 		}
 		for range bareHandlers {
-			err = errors.Join(err, <-ended)
+			err = errors.Join(err, <-workerErrs)
 		}
 		return unlessDone(ctx, err)
 	}
 }
 
-// publishThenAck is the bare loop that retries: it publishes a copy into the
-// hold queue, and acknowledges when that was confirmed.
+// publishThenAck is the bare loop that retries: it publishes a copy into the hold queue, and acknowledges the original
+// when the copy is confirmed.
 func publishThenAck(prefetch int) loop {
-	every := uint64(prefetch / 4)
+	ackEvery := uint64(prefetch / 4)
 	return func(ctx context.Context, t *topic, m *meter) error {
 		ch, deliveries, err := t.consume(ctx, prefetch)
 		if err != nil {
 			return err
 		}
-		conn, err := t.place.dial("bare publisher")
+		conn, err := t.testbed.dial("bare publisher")
 		if err != nil {
 			return err
 		}
 		defer conn.Close()
-		out, err := conn.Channel()
+		publishCh, err := conn.Channel()
 		if err != nil {
 			return fmt.Errorf("opening a channel: %w", err)
 		}
-		pending, err := newConfirms(out, window)
+		pending, err := newConfirms(publishCh, publishWindow)
 		if err != nil {
 			return err
 		}
-		exchange, hold := t.doc.RetryExchange, t.doc.HoldQueues[0].Name
+		exchange, holdQueue := t.doc.RetryExchange, t.doc.HoldQueues[0].Name
 		for d := range deliveries {
-			m.hit()
-			c, err := out.PublishWithDeferredConfirm(exchange, hold, true, false, amqp091.Publishing{
-				Headers: likeHeaders(t.doc.Headers), DeliveryMode: d.DeliveryMode, Body: d.Body,
+			m.countDelivery()
+			c, err := publishCh.PublishWithDeferredConfirm(exchange, holdQueue, true, false, amqp091.Publishing{
+				Headers: retryHeaders(t.doc.Headers), DeliveryMode: d.DeliveryMode, Body: d.Body,
 			})
 			if err == nil {
 				err = pending.add(ctx, c)
 			}
 			// Delivery tags count from 1, so the confirm was for the delivery one window earlier.
-			if confirmed := d.DeliveryTag - window; err == nil && d.DeliveryTag > window && confirmed%every == 0 {
-				err = ch.Ack(confirmed, true)
+			confirmedTag := d.DeliveryTag - publishWindow
+			if err == nil && d.DeliveryTag > publishWindow && confirmedTag%ackEvery == 0 {
+				err = ch.Ack(confirmedTag, true)
 			}
 			if err != nil {
 				return unlessDone(ctx, err)
@@ -184,13 +187,13 @@ func publishThenAck(prefetch int) loop {
 // leaveSomeUnacked acks each message except every failingEvery-th. It opens another channel whenever unacked messages
 // fill most of the newest channel's prefetch, because RabbitMQ searches a channel's unacked messages for every ack.
 func leaveSomeUnacked(ctx context.Context, t *topic, m *meter) error {
-	const prefetch, crowded = 200, 128
-	conn, err := t.place.dial("bare consumer")
+	const prefetch, maxUnacked = 200, 128
+	conn, err := t.testbed.dial("bare consumer")
 	if err != nil {
 		return err
 	}
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	for another := make(chan struct{}, 1); ; {
+	for needChannel := make(chan struct{}, 1); ; {
 		ch, err := conn.Channel()
 		if err == nil {
 			err = ch.Qos(prefetch, 0, false)
@@ -204,15 +207,16 @@ func leaveSomeUnacked(ctx context.Context, t *topic, m *meter) error {
 		}
 		go func() {
 			for d := range deliveries {
-				if m.hit(); d.DeliveryTag%failingEvery != 0 {
+				m.countDelivery()
+				if d.DeliveryTag%failingEvery != 0 {
 					_ = d.Ack(false) // the deliveries end if it fails
-				} else if d.DeliveryTag == crowded*failingEvery {
-					another <- struct{}{}
+				} else if d.DeliveryTag == maxUnacked*failingEvery {
+					needChannel <- struct{}{}
 				}
 			}
 		}()
 		select {
-		case <-another:
+		case <-needChannel:
 		case <-ctx.Done():
 			return nil
 		}

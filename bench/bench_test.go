@@ -21,7 +21,7 @@ func TestSmoke(t *testing.T) {
 	testtier.Full(t)
 	b := rmqtest.Shared(t)
 	o := options{
-		url: b.AMQPURL(rmqtest.VHost(t, b)), messages: 200, held: 1000, runs: 1,
+		url: b.AMQPURL(rmqtest.VHost(t, b)), messages: 200, heldCount: 1000, runs: 1,
 		output: filepath.Join(t.TempDir(), "results.json"),
 	}
 	var table, messages strings.Builder
@@ -85,7 +85,7 @@ func TestFigures(t *testing.T) {
 	if r.value() != 90 || median(r.ratios()) != 0.9 || !strings.HasSuffix(r.verdict(), "MISSED") {
 		t.Errorf("value %g, ratios %v, %s", r.value(), r.ratios(), r.verdict())
 	}
-	r = row{figure: figure{excess: true, goal: 3}, ours: []float64{28, 30, 29}, bare: []float64{27, 27, 26}}
+	r = row{figure: figure{isDifference: true, goal: 3}, ours: []float64{28, 30, 29}, bare: []float64{27, 27, 26}}
 	if r.value() != 3 || !strings.HasSuffix(r.verdict(), "reached") {
 		t.Errorf("value %g, %s", r.value(), r.verdict())
 	}

@@ -14,11 +14,11 @@ import (
 
 const guardPrefetch = 1000
 
-// guardConfig configures the consumer with the duplicate guard, and the one without.
+// guardConfig configures the consumer with the duplicate guard, and the baseline consumer without it.
 var guardConfig = redeliver.Config{Workers: 8, Prefetch: guardPrefetch}
 
-// guarded is the consumer with a duplicate guard on a private Redis server. Every message is new.
-func guarded(cfg redeliver.Config) loop {
+// consumerWithGuard is the consumer with a duplicate guard on a private Redis server. Every message is new.
+func consumerWithGuard(cfg redeliver.Config) loop {
 	return func(ctx context.Context, t *topic, m *meter) error {
 		server, err := redistest.Start(ctx, redistest.Options{})
 		if err != nil {
@@ -40,7 +40,7 @@ func guarded(cfg redeliver.Config) loop {
 			return err
 		}
 		handler := guard(redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
-			m.hit()
+			m.countDelivery()
 			return redeliver.Ack()
 		}))
 		return t.consumeWith(ctx, cfg, handler.Handle, func(*rabbitmq.Consumer) {})

@@ -12,83 +12,85 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-// holder takes all deliveries of a topic's work queue, closes held once it has them, and keeps them until ctx is done.
-type holder func(ctx context.Context, t *topic, held chan<- struct{}) error
+// holder takes all deliveries of a topic's work queue, closes allHeld once it has them, and keeps them until ctx is
+// done.
+type holder func(ctx context.Context, t *topic, allHeld chan<- struct{}) error
 
-// holding measures what it costs to hold many deliveries at a time.
-func holding(h holder) runner {
-	return func(ctx context.Context, p *place) (s sample, err error) {
-		t, err := p.topic(inPlace)
+// holdRunner returns a runner that measures the memory and goroutines needed to hold many deliveries at a time.
+func holdRunner(h holder) runner {
+	return func(ctx context.Context, p *testbed) (s sample, err error) {
+		t, err := p.topic(retryInPlace)
 		if err != nil {
 			return sample{}, err
 		}
 		defer func() { err = errors.Join(err, t.remove()) }()
-		if err := t.fill(ctx, p.held); err != nil {
+		if err := t.fill(ctx, p.heldCount); err != nil {
 			return sample{}, err
 		}
 		ctx, cancel := context.WithTimeout(ctx, runTimeout)
 		defer cancel()
-		before := memory()
-		held, ended := make(chan struct{}), make(chan error, 1)
-		go func() { ended <- h(ctx, t, held) }()
+		baseline := memoryInUse()
+		allHeld, loopErr := make(chan struct{}), make(chan error, 1)
+		go func() { loopErr <- h(ctx, t, allHeld) }()
 		select {
-		case <-held:
-			s = sample{memory: float64(memory() - before), goroutines: float64(runtime.NumGoroutine())}
-		case err := <-ended:
+		case <-allHeld:
+			s = sample{memory: float64(memoryInUse() - baseline), goroutines: float64(runtime.NumGoroutine())}
+		case err := <-loopErr:
 			return sample{}, errors.Join(err, errors.New("the loop ended before it held everything"))
 		}
 		cancel()
-		return s, <-ended
+		return s, <-loopErr
 	}
 }
 
 // holdOurs holds the deliveries in our consumer, as messages that wait for an in-place retry.
-func holdOurs(ctx context.Context, t *topic, held chan<- struct{}) error {
-	n := t.place.held
+func holdOurs(ctx context.Context, t *topic, allHeld chan<- struct{}) error {
+	n := t.testbed.heldCount
 	cfg := redeliver.Config{Workers: heldWorkers, MaxHeld: n, Prefetch: n + heldWorkers}
 	fail := func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Retry(nil) }
 	return t.consumeWith(ctx, cfg, fail, func(c *rabbitmq.Consumer) {
 		go func() {
-			look := time.NewTicker(10 * time.Millisecond)
-			defer look.Stop()
+			ticker := time.NewTicker(10 * time.Millisecond)
+			defer ticker.Stop()
 			for c.Stats().Held < n {
 				select {
-				case <-look.C:
+				case <-ticker.C:
 				case <-ctx.Done():
 					return
 				}
 			}
-			close(held)
+			close(allHeld)
 		}()
 	})
 }
 
 // holdBare holds the deliveries in a slice.
-func holdBare(ctx context.Context, t *topic, held chan<- struct{}) error {
-	n := t.place.held
+func holdBare(ctx context.Context, t *topic, allHeld chan<- struct{}) error {
+	n := t.testbed.heldCount
 	_, deliveries, err := t.consume(ctx, n+heldWorkers)
 	if err != nil {
 		return err
 	}
 	list := make([]amqp091.Delivery, 0, n)
 	for d := range deliveries {
-		if list = append(list, d); len(list) == n {
-			close(held)
+		list = append(list, d)
+		if len(list) == n {
+			close(allHeld)
 		}
 	}
 	runtime.KeepAlive(list)
 	return unlessDone(ctx, errClosed)
 }
 
-// settleMemory collects garbage, so that a run does not pay for the one before.
-func settleMemory() {
+// collectGarbage collects garbage, so that a run does not pay for the previous run's garbage.
+func collectGarbage() {
 	runtime.GC()
 	runtime.GC() // sync.Pool contents survive one collection
 }
 
-// memory is what the process uses, in bytes: heap and stacks.
-func memory() int64 {
-	settleMemory()
+// memoryInUse returns the size of the live heap and the stacks, in bytes.
+func memoryInUse() int64 {
+	collectGarbage()
 	var mem runtime.MemStats
 	runtime.ReadMemStats(&mem)
 	return int64(mem.HeapAlloc + mem.StackInuse)

@@ -13,7 +13,7 @@
 // the time runs from the first delivery to the last. Then p more messages are published. Their arrival proves that
 // every earlier message was settled, and a duplicate would show in the count.
 //
-// See cases.go for what is compared with what.
+// See cases.go for the list of comparisons.
 package main
 
 import (
@@ -39,16 +39,16 @@ const exitUsage = 64
 type options struct {
 	url        string
 	messages   int            // timed in each run
-	held       int            // deliveries that are held at a time
+	heldCount  int            // deliveries that are held at a time
 	runs       int            // of each loop
-	only       *regexp.Regexp // the figures to measure; nil is all of them
+	filter     *regexp.Regexp // the figures to measure; nil is all of them
 	output     string         // the file for the results; "" is none
 	cpuProfile string
 	memProfile string
 }
 
 func main() {
-	o := options{held: heldDeliveries}
+	o := options{heldCount: heldDeliveries}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.StringVar(&o.url, "url", "", "the broker's AMQP `URL`, with the vhost to use (default: that of withbroker)")
 	flags.IntVar(&o.messages, "messages", 25_000, "how many messages a run settles")
@@ -57,7 +57,7 @@ func main() {
 	flags.StringVar(&o.cpuProfile, "cpuprofile", "", "write CPU profiles of the last run of each loop to files whose names begin with this `prefix`")
 	flags.StringVar(&o.memProfile, "memprofile", "", "write a profile of all allocations to this `file`")
 	flags.Func("only", "measure the figures whose name matches this `regexp`", func(s string) (err error) {
-		o.only, err = regexp.Compile(s)
+		o.filter, err = regexp.Compile(s)
 		return err
 	})
 	if err := flags.Parse(os.Args[1:]); err != nil {
@@ -86,43 +86,43 @@ func (o options) validate() error {
 	switch {
 	case o.url == "":
 		return fmt.Errorf("no broker: run it with bin/withbroker, or name one with -url or in %s", rmqtest.EnvAMQPURL)
-	case o.messages < 1 || o.held < 1 || o.runs < 1:
+	case o.messages < 1 || o.heldCount < 1 || o.runs < 1:
 		return errors.New("-messages and -runs are at least 1")
 	default:
 		return nil
 	}
 }
 
-// run measures, prints the table to out and writes progress to messages.
-func run(ctx context.Context, o options, out, messages io.Writer) error {
-	selected := selectCases(o.only)
-	if len(selected) == 0 {
-		return fmt.Errorf("no figure's name matches %q", o.only)
+// run measures, prints the table to out and reports each step to progress.
+func run(ctx context.Context, o options, out, progress io.Writer) error {
+	cases := selectCases(o.filter)
+	if len(cases) == 0 {
+		return fmt.Errorf("no figure's name matches %q", o.filter)
 	}
-	p, err := openPlace(o)
+	p, err := openTestbed(o)
 	if err != nil {
 		return err
 	}
 	defer p.close()
-	before := results.LoadAverage()
-	fmt.Fprintf(messages, "bench: RabbitMQ %s, load average %s; warming up\n", p.version, before)
+	loadBefore := results.LoadAverage()
+	fmt.Fprintf(progress, "bench: RabbitMQ %s, load average %s; warming up\n", p.version, loadBefore)
 	if err := warmUp(ctx, p); err != nil {
 		return err
 	}
 	var rows []row
-	for _, c := range selected {
-		measured, err := c.measure(ctx, p, messages)
+	for _, c := range cases {
+		caseRows, err := c.measure(ctx, p, progress)
 		if err != nil {
 			return err
 		}
-		rows = append(rows, measured...)
+		rows = append(rows, caseRows...)
 	}
 	if o.memProfile != "" {
 		if err := writeAllocs(o.memProfile); err != nil {
 			return err
 		}
 	}
-	if err := printTable(out, p, before, rows); err != nil {
+	if err := printTable(out, p, loadBefore, rows); err != nil {
 		return err
 	}
 	if o.output == "" {

@@ -18,9 +18,9 @@ import (
 )
 
 // runner does one run, on a topic of its own.
-type runner func(ctx context.Context, p *place) (sample, error)
+type runner func(ctx context.Context, p *testbed) (sample, error)
 
-// sample is what a run measured. Which fields it has depends on the runner.
+// sample holds the measurements of a run. Which fields are set depends on the runner.
 type sample struct {
 	rate       float64 // messages a second
 	allocs     float64 // allocations a message
@@ -34,58 +34,58 @@ const fewRuns = 5
 
 // measure runs the two runners in pairs. The order alternates, because the broker's leftover work from one run slows
 // down the next.
-func (c comparison) measure(ctx context.Context, p *place, messages io.Writer) ([]row, error) {
+func (c comparison) measure(ctx context.Context, p *testbed, progress io.Writer) ([]row, error) {
 	rows := make([]row, len(c.figures))
 	for i, f := range c.figures {
 		rows[i] = row{figure: f, load: results.LoadAverage()}
 	}
 	name := c.figures[0].name
 	runs := p.runs
-	if !slices.ContainsFunc(c.figures, func(f figure) bool { return f.goal > 0 && !f.excess }) {
+	if !slices.ContainsFunc(c.figures, func(f figure) bool { return f.goal > 0 && !f.isDifference }) {
 		runs = min(runs, fewRuns)
 	}
 	for n := range runs {
 		var ours, bare sample
 		turns := []struct {
-			who  string
-			run  runner
-			into *sample
+			label  string
+			run    runner
+			result *sample
 		}{{"ours", c.ours, &ours}, {"bare", c.bare, &bare}}
 		if n%2 == 1 {
 			slices.Reverse(turns)
 		}
 		for _, turn := range turns {
-			p.profile(n == runs-1, name, turn.who)
+			p.setProfilePath(n == runs-1, name, turn.label)
 			var err error
-			if *turn.into, err = turn.run(ctx, p); err != nil {
-				return nil, fmt.Errorf("measuring %s (%s): %w", name, turn.who, err)
+			if *turn.result, err = turn.run(ctx, p); err != nil {
+				return nil, fmt.Errorf("measuring %s (%s): %w", name, turn.label, err)
 			}
 		}
 		for i := range rows {
-			a, b := rows[i].of(ours), rows[i].of(bare)
+			a, b := rows[i].valueOf(ours), rows[i].valueOf(bare)
 			rows[i].ours, rows[i].bare = append(rows[i].ours, a), append(rows[i].bare, b)
-			fmt.Fprintf(messages, "bench: %s, %d of %d: ours %s, bare %s, ratio %.3f; load average %s\n",
-				rows[i].name, n+1, runs, number(a), number(b), a/b, results.LoadAverage())
+			fmt.Fprintf(progress, "bench: %s, %d of %d: ours %s, bare %s, ratio %.3f; load average %s\n",
+				rows[i].name, n+1, runs, formatNumber(a), formatNumber(b), a/b, results.LoadAverage())
 		}
 	}
 	return rows, nil
 }
 
-// profile sets the file for the next run's CPU profile, if a profile is wanted.
-func (p *place) profile(wanted bool, figure, loop string) {
-	p.profileTo = ""
-	if wanted && p.cpuProfile != "" {
-		p.profileTo = p.cpuProfile + "." + figure + "." + loop
+// setProfilePath sets the file for the next run's CPU profile, if a profile is wanted.
+func (p *testbed) setProfilePath(isWanted bool, figure, loop string) {
+	p.profilePath = ""
+	if isWanted && p.cpuProfile != "" {
+		p.profilePath = p.cpuProfile + "." + figure + "." + loop
 	}
 }
 
-// profiled calls do, and records a CPU profile if the run has a file for it.
-func (p *place) profiled(do func() error) (err error) {
-	settleMemory()
-	if p.profileTo == "" {
+// withProfile calls do, and records a CPU profile if the run has a file for it.
+func (p *testbed) withProfile(do func() error) (err error) {
+	collectGarbage()
+	if p.profilePath == "" {
 		return do()
 	}
-	f, err := os.Create(p.profileTo)
+	f, err := os.Create(p.profilePath)
 	if err != nil {
 		return fmt.Errorf("creating the CPU profile: %w", err)
 	}
@@ -104,20 +104,20 @@ type reading struct {
 	cpu     time.Duration
 }
 
-func read() reading {
+func readUsage() reading {
 	var mem runtime.MemStats
 	runtime.ReadMemStats(&mem)
-	var used syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used) // it fails for invalid arguments only
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails for invalid arguments only
 	return reading{
 		at: time.Now(), mallocs: mem.Mallocs,
-		cpu: time.Duration(used.Utime.Nano() + used.Stime.Nano()),
+		cpu: time.Duration(usage.Utime.Nano() + usage.Stime.Nano()),
 	}
 }
 
-// between computes a sample from two readings. The rate counts settled messages; allocations and CPU time are per
+// sampleBetween computes a sample from two readings. The rate counts settled messages; allocations and CPU time are per
 // handled message.
-func between(from, to reading, settled, handled int) sample {
+func sampleBetween(from, to reading, settled, handled int) sample {
 	return sample{
 		rate:   float64(settled) / to.at.Sub(from.at).Seconds(),
 		allocs: float64(to.mallocs-from.mallocs) / float64(handled),
@@ -127,31 +127,34 @@ func between(from, to reading, settled, handled int) sample {
 
 // meter counts and times the deliveries of a run.
 type meter struct {
-	count      atomic.Int64
-	timed, all int64 // the counts at which the timing and the run end
-	begin, end reading
-	// timedDone and allDone are closed when count reaches timed and all, respectively.
+	count                  atomic.Int64
+	timedCount, totalCount int64 // the counts at which the timing and the run end
+	begin, end             reading
+	// timedDone and allDone are closed when count reaches timedCount and totalCount, respectively.
 	timedDone, allDone chan struct{}
 }
 
-func newMeter(timed, all int) *meter {
-	return &meter{timed: int64(timed), all: int64(all), timedDone: make(chan struct{}), allDone: make(chan struct{})}
+func newMeter(timedCount, totalCount int) *meter {
+	return &meter{
+		timedCount: int64(timedCount), totalCount: int64(totalCount), timedDone: make(chan struct{}),
+		allDone: make(chan struct{}),
+	}
 }
 
-// hit counts a delivery. It is the only work that the handlers of both loops do.
-func (m *meter) hit() {
+// countDelivery counts a delivery. It is the only work that the handlers of both loops do.
+func (m *meter) countDelivery() {
 	switch m.count.Add(1) {
 	case 1:
-		m.begin = read()
-	case m.timed:
-		m.end = read()
+		m.begin = readUsage()
+	case m.timedCount:
+		m.end = readUsage()
 		close(m.timedDone)
-	case m.all:
+	case m.totalCount:
 		close(m.allDone)
 	}
 }
 
-// isBusy says whether a load average means that others were using the machine.
+// isBusy says whether a load average means that other processes were using the machine.
 func isBusy(load string) bool {
 	n, err := strconv.ParseFloat(load, 64)
 	return err == nil && n > 3

@@ -15,24 +15,24 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// place is the vhost in which the benchmark runs. Its connection declares and fills queues; the measured loops have
+// testbed is the vhost in which the benchmark runs. Its connection declares and fills queues; the measured loops have
 // their own connections.
-type place struct {
+type testbed struct {
 	options
 	vhost   string
 	version string // the broker's
 	conn    *amqp091.Connection
 	topics  int // how many topics were declared
 
-	profileTo string // the file for the next run's CPU profile; "" is none
+	profilePath string // the file for the next run's CPU profile; "" is none
 }
 
-func openPlace(o options) (*place, error) {
+func openTestbed(o options) (*testbed, error) {
 	u, err := url.Parse(o.url)
 	if err != nil {
 		return nil, errors.New("the broker's URL is not one") // the parse error may quote a password
 	}
-	p := &place{options: o, vhost: strings.TrimPrefix(u.Path, "/")}
+	p := &testbed{options: o, vhost: strings.TrimPrefix(u.Path, "/")}
 	if p.vhost == "" {
 		p.vhost = rmqtopology.DefaultVHost
 	}
@@ -43,10 +43,10 @@ func openPlace(o options) (*place, error) {
 	return p, nil
 }
 
-func (p *place) close() { _ = p.conn.Close() }
+func (p *testbed) close() { _ = p.conn.Close() }
 
 // dial opens a connection as a consumer of this module does.
-func (p *place) dial(purpose string) (*amqp091.Connection, error) {
+func (p *testbed) dial(purpose string) (*amqp091.Connection, error) {
 	properties := amqp091.NewConnectionProperties()
 	properties.SetClientConnectionName("bench " + purpose)
 	conn, err := amqp091.DialConfig(p.url, amqp091.Config{Vhost: p.vhost, Properties: properties})
@@ -58,15 +58,15 @@ func (p *place) dial(purpose string) (*amqp091.Connection, error) {
 
 // topic is the newly declared topology of one run.
 type topic struct {
-	place    *place
+	testbed  *testbed
 	ch       *amqp091.Channel
 	objects  rmqtopology.Objects
 	doc      topology.Manifest
 	manifest redeliver.Manifest
 }
 
-// topic declares what the provider would create for a topic with this schedule.
-func (p *place) topic(schedule func(*rmqtopology.Spec)) (*topic, error) {
+// topic declares the objects that the provider would create for a topic with this schedule.
+func (p *testbed) topic(schedule func(*rmqtopology.Spec)) (*topic, error) {
 	p.topics++
 	spec := rmqtopology.Spec{
 		Identity: rmqtopology.Identity{Topic: "bench-" + strconv.Itoa(p.topics), VHost: p.vhost},
@@ -74,7 +74,7 @@ func (p *place) topic(schedule func(*rmqtopology.Spec)) (*topic, error) {
 	}
 	spec.DeadLetterQueue = spec.DeadLetterQueueName()
 	schedule(&spec)
-	t := &topic{place: p}
+	t := &topic{testbed: p}
 	var err error
 	if t.objects, err = spec.Build(); err != nil {
 		return nil, err
@@ -131,8 +131,8 @@ func (t *topic) remove() error {
 	return nil
 }
 
-// mustHold fails unless at least n messages are ready in a queue.
-func (t *topic) mustHold(queue string, n int) error {
+// checkMinDepth fails unless at least n messages are ready in a queue.
+func (t *topic) checkMinDepth(queue string, n int) error {
 	q, err := t.ch.QueueDeclarePassive(queue, true, false, false, false, nil)
 	switch {
 	case err != nil:
@@ -144,9 +144,9 @@ func (t *topic) mustHold(queue string, n int) error {
 	}
 }
 
-// fill puts n messages into the work queue and returns when all are there.
+// fill puts n messages into the work queue and returns when all are confirmed.
 func (t *topic) fill(ctx context.Context, n int) error {
-	if err := publish(ctx, t.place.conn, "", t.doc.WorkQueue.Name, message(nil), n, fillWindow); err != nil {
+	if err := publish(ctx, t.testbed.conn, "", t.doc.WorkQueue.Name, message(nil), n, fillWindow); err != nil {
 		return fmt.Errorf("filling queue %q: %w", t.doc.WorkQueue.Name, err)
 	}
 	return nil

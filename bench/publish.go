@@ -26,9 +26,9 @@ func message(headers amqp091.Table) amqp091.Publishing {
 
 // confirms are a channel's publishings that are not confirmed yet, in order.
 type confirms struct {
-	ring     []*amqp091.DeferredConfirmation
-	next     int // the next slot to fill, which holds the oldest publishing
-	returned atomic.Int64
+	ring        []*amqp091.DeferredConfirmation
+	next        int // the next slot to fill, which holds the oldest publishing
+	returnCount atomic.Int64
 }
 
 func newConfirms(ch *amqp091.Channel, window int) (*confirms, error) {
@@ -39,7 +39,7 @@ func newConfirms(ch *amqp091.Channel, window int) (*confirms, error) {
 	returns := ch.NotifyReturn(make(chan amqp091.Return, 1))
 	go func() { // ends with the channel
 		for range returns {
-			c.returned.Add(1)
+			c.returnCount.Add(1)
 		}
 	}()
 	return c, nil
@@ -64,7 +64,7 @@ func (c *confirms) wait(ctx context.Context) error {
 		return fmt.Errorf("waiting for a confirm: %w", err)
 	case !acked:
 		return errors.New("a publishing was refused, or its channel closed")
-	case c.returned.Load() > 0:
+	case c.returnCount.Load() > 0:
 		return errors.New("a publishing was returned: no queue took it")
 	default:
 		return nil
@@ -105,15 +105,15 @@ func publish(ctx context.Context, conn *amqp091.Connection, exchange, key string
 	return pending.flush(ctx)
 }
 
-// likeHeaders returns the headers of a copy that waits for its first retry.
-func likeHeaders(h topology.Headers) amqp091.Table {
+// retryHeaders returns the headers of a copy that waits for its first retry.
+func retryHeaders(h topology.Headers) amqp091.Table {
 	return amqp091.Table{h.RetryCount: int64(1), h.FirstSeen: time.Now().UnixMilli(), h.Error: errBusy.Error()}
 }
 
-// publishing measures a bare loop that publishes along the route of a retry: through the topic's exchange into its hold
-// queue.
-func publishing(schedule func(*rmqtopology.Spec)) runner {
-	return func(ctx context.Context, p *place) (s sample, err error) {
+// holdPublishRunner returns a runner that measures a bare loop that publishes along the route of a retry: through the
+// topic's exchange into its hold queue.
+func holdPublishRunner(schedule func(*rmqtopology.Spec)) runner {
+	return func(ctx context.Context, p *testbed) (s sample, err error) {
 		t, err := p.topic(schedule)
 		if err != nil {
 			return sample{}, err
@@ -124,17 +124,17 @@ func publishing(schedule func(*rmqtopology.Spec)) runner {
 			return sample{}, err
 		}
 		defer conn.Close()
-		hold := t.doc.HoldQueues[0].Name
-		msg := message(likeHeaders(t.doc.Headers))
-		err = p.profiled(func() error {
-			begin := read()
-			err := publish(ctx, conn, t.doc.RetryExchange, hold, msg, p.messages, window)
-			s = between(begin, read(), p.messages, p.messages)
+		holdQueue := t.doc.HoldQueues[0].Name
+		msg := message(retryHeaders(t.doc.Headers))
+		err = p.withProfile(func() error {
+			begin := readUsage()
+			err := publish(ctx, conn, t.doc.RetryExchange, holdQueue, msg, p.messages, publishWindow)
+			s = sampleBetween(begin, readUsage(), p.messages, p.messages)
 			return err
 		})
 		if err != nil {
 			return sample{}, err
 		}
-		return s, t.mustHold(hold, p.messages)
+		return s, t.checkMinDepth(holdQueue, p.messages)
 	}
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-// publishingOurs measures the publisher. A single caller passes all messages to one call. Several callers publish one
-// message per call each, so as many messages are in flight as there are callers.
-func publishingOurs(callers int) runner {
-	return func(ctx context.Context, p *place) (s sample, err error) {
-		t, err := p.topic(inPlace)
+// publisherRunner returns a runner that measures our publisher. A single caller passes all messages to one call.
+// Several callers publish one message per call each, so as many messages are in flight as there are callers.
+func publisherRunner(callers int) runner {
+	return func(ctx context.Context, p *testbed) (s sample, err error) {
+		t, err := p.topic(retryInPlace)
 		if err != nil {
 			return sample{}, err
 		}
@@ -35,24 +35,24 @@ func publishingOurs(callers int) runner {
 			if callers == 1 {
 				return publisher.Publish(ctx, msgs...)
 			}
-			var running sync.WaitGroup
+			var wg sync.WaitGroup
 			errs := make([]error, callers)
 			for caller := range callers {
-				running.Go(func() {
+				wg.Go(func() {
 					for i := caller; i < len(msgs) && errs[caller] == nil; i += callers {
 						errs[caller] = publisher.Publish(ctx, msgs[i])
 					}
 				})
 			}
-			running.Wait()
+			wg.Wait()
 			return errors.Join(errs...)
 		})
 	}
 }
 
-// publishingBare measures a pipelined, confirmed loop. It repeats one message that is as large as the publisher's.
-func publishingBare(ctx context.Context, p *place) (s sample, err error) {
-	t, err := p.topic(inPlace)
+// runBarePublisher measures a pipelined, confirmed loop. It repeats one message that is as large as the publisher's.
+func runBarePublisher(ctx context.Context, p *testbed) (s sample, err error) {
+	t, err := p.topic(retryInPlace)
 	if err != nil {
 		return sample{}, err
 	}
@@ -64,20 +64,22 @@ func publishingBare(ctx context.Context, p *place) (s sample, err error) {
 	defer conn.Close()
 	msg := message(amqp091.Table{t.doc.Headers.FirstSeen: time.Now().UnixMilli()})
 	msg.MessageId, msg.Timestamp = rand.Text(), time.Now()
-	return t.timePublishing(func() error { return publish(ctx, conn, "", t.doc.WorkQueue.Name, msg, p.messages, window) })
+	return t.timePublishing(func() error {
+		return publish(ctx, conn, "", t.doc.WorkQueue.Name, msg, p.messages, publishWindow)
+	})
 }
 
 // timePublishing measures a function that fills the work queue, and checks that all messages are there.
 func (t *topic) timePublishing(fill func() error) (s sample, err error) {
-	n := t.place.messages
-	err = t.place.profiled(func() error {
-		begin := read()
+	n := t.testbed.messages
+	err = t.testbed.withProfile(func() error {
+		begin := readUsage()
 		err := fill()
-		s = between(begin, read(), n, n)
+		s = sampleBetween(begin, readUsage(), n, n)
 		return err
 	})
 	if err != nil {
 		return sample{}, err
 	}
-	return s, t.mustHold(t.doc.WorkQueue.Name, n)
+	return s, t.checkMinDepth(t.doc.WorkQueue.Name, n)
 }

@@ -11,15 +11,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 )
 
-// row is a figure with what each run measured; ours[i] and bare[i] are a pair.
+// row is a figure with its value in each run; ours[i] and bare[i] are a pair.
 type row struct {
 	figure
 	ours, bare []float64
 	load       string // the load average when the first run began
 }
 
-// pairs applies f to each pair of runs.
-func (r row) pairs(f func(ours, bare float64) float64) []float64 {
+// mapPairs applies f to each pair of runs.
+func (r row) mapPairs(f func(ours, bare float64) float64) []float64 {
 	list := make([]float64, len(r.ours))
 	for i := range list {
 		list[i] = f(r.ours[i], r.bare[i])
@@ -28,31 +28,31 @@ func (r row) pairs(f func(ours, bare float64) float64) []float64 {
 }
 
 func (r row) ratios() []float64 {
-	return r.pairs(func(ours, bare float64) float64 { return ours / bare })
+	return r.mapPairs(func(ours, bare float64) float64 { return ours / bare })
 }
 
-// value returns the median of our runs or, with excess, of their differences from the bare runs.
+// value returns the median of our runs or, with isDifference, of their differences from the bare runs.
 func (r row) value() float64 {
-	if r.excess {
-		return median(r.pairs(func(ours, bare float64) float64 { return ours - bare }))
+	if r.isDifference {
+		return median(r.mapPairs(func(ours, bare float64) float64 { return ours - bare }))
 	}
 	return median(r.ours)
 }
 
-// verdict compares with the goal.
+// verdict states the goal and whether it was reached, or returns "" if there is no goal.
 func (r row) verdict() string {
 	switch {
 	case r.goal == 0:
 		return ""
-	case r.excess:
-		return "at most " + number(r.goal) + ": " + reached(r.value() <= r.goal)
+	case r.isDifference:
+		return "at most " + formatNumber(r.goal) + ": " + goalStatus(r.value() <= r.goal)
 	default:
-		return "at least " + strconv.FormatFloat(r.goal, 'f', 2, 64) + ": " + reached(median(r.ratios()) >= r.goal)
+		return "at least " + strconv.FormatFloat(r.goal, 'f', 2, 64) + ": " + goalStatus(median(r.ratios()) >= r.goal)
 	}
 }
 
-func reached(yes bool) string {
-	if yes {
+func goalStatus(isReached bool) string {
+	if isReached {
 		return "reached"
 	}
 	return "MISSED"
@@ -67,8 +67,8 @@ func median(list []float64) float64 {
 	return (sorted[middle-1] + sorted[middle]) / 2
 }
 
-// number formats a figure with two decimals, or with none from a magnitude of 100.
-func number(f float64) string {
+// formatNumber formats a figure with two decimals, or with none from a magnitude of 100.
+func formatNumber(f float64) string {
 	if f >= 100 || f <= -100 {
 		return strconv.FormatFloat(f, 'f', 0, 64)
 	}
@@ -76,7 +76,7 @@ func number(f float64) string {
 }
 
 // printTable prints the figures for people.
-func printTable(out io.Writer, p *place, loadBefore string, rows []row) error {
+func printTable(out io.Writer, p *testbed, loadBefore string, rows []row) error {
 	fmt.Fprintf(out, "\nRabbitMQ %s, %s %s/%s, %d CPUs. Each run: %d messages of %d bytes, persistent, in a quorum queue. Medians of pairs of runs, by turns.\n",
 		p.version, runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), p.messages, bodySize)
 	fmt.Fprintf(out, "Load average before the benchmark: %s\n", loadBefore)
@@ -88,7 +88,8 @@ func printTable(out io.Writer, p *place, loadBefore string, rows []row) error {
 	fmt.Fprintln(w, "figure\tvalue\tbare\tunit\tratio\tpairs\tratios of the pairs\tload\tgoal")
 	for _, r := range rows {
 		ratios := r.ratios()
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%.3f\t%d\t%.3f to %.3f\t%s\t%s\n", r.name, number(r.value()), number(median(r.bare)), r.unit,
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%.3f\t%d\t%.3f to %.3f\t%s\t%s\n",
+			r.name, formatNumber(r.value()), formatNumber(median(r.bare)), r.unit,
 			median(ratios), len(ratios), slices.Min(ratios), slices.Max(ratios), r.load, r.verdict())
 	}
 	return w.Flush()

@@ -23,33 +23,33 @@ const warmUpPrefetch = 1000
 // errBusy is why the handlers of retried messages fail.
 var errBusy = errors.New("payments answers 503")
 
-// loop consumes a topic's work queue, hits the meter with every delivery and
-// settles it, until ctx is done. It returns nil then.
+// loop consumes a topic's work queue, counts every delivery in the meter and settles it, until ctx is done. It returns
+// nil then.
 type loop func(ctx context.Context, t *topic, m *meter) error
 
-// settling measures how fast a loop settles. The command's documentation says
-// how.
-func settling(schedule func(*rmqtopology.Spec), prefetch int, l loop) runner {
-	return func(ctx context.Context, p *place) (s sample, err error) {
+// settleRunner returns a runner that measures how fast a loop settles messages. It adds prefetch extra messages, so
+// that the last timed delivery proves that the broker has processed the measured settlements.
+func settleRunner(schedule func(*rmqtopology.Spec), prefetch int, l loop) runner {
+	return func(ctx context.Context, p *testbed) (s sample, err error) {
 		t, err := p.topic(schedule)
 		if err != nil {
 			return sample{}, err
 		}
 		defer func() { err = errors.Join(err, t.remove()) }()
-		timed := p.messages + prefetch
-		if err := t.fill(ctx, timed); err != nil {
+		timedCount := p.messages + prefetch
+		if err := t.fill(ctx, timedCount); err != nil {
 			return sample{}, err
 		}
-		m := newMeter(timed, timed+prefetch)
-		if err := p.profiled(func() error { return t.run(ctx, l, m, prefetch) }); err != nil {
+		m := newMeter(timedCount, timedCount+prefetch)
+		if err := p.withProfile(func() error { return t.run(ctx, l, m, prefetch) }); err != nil {
 			return sample{}, err
 		}
 		for _, q := range t.doc.HoldQueues {
-			if err := t.mustHold(q.Name, timed); err != nil {
+			if err := t.checkMinDepth(q.Name, timedCount); err != nil {
 				return sample{}, err
 			}
 		}
-		return between(m.begin, m.end, p.messages, timed), nil
+		return sampleBetween(m.begin, m.end, p.messages, timedCount), nil
 	}
 }
 
@@ -59,17 +59,17 @@ func (t *topic) run(ctx context.Context, l loop, m *meter, tail int) error {
 	defer cancel()
 	loopCtx, stop := context.WithCancel(ctx)
 	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- l(loopCtx, t, m) }()
+	loopErr := make(chan error, 1)
+	go func() { loopErr <- l(loopCtx, t, m) }()
 	wait := func(done <-chan struct{}) error {
 		select {
 		case <-done:
 			return nil
-		case err := <-ended:
-			ended <- nil
-			return fmt.Errorf("the loop ended after %d of %d deliveries: %w", m.count.Load(), m.all, err)
+		case err := <-loopErr:
+			loopErr <- nil
+			return fmt.Errorf("the loop ended after %d of %d deliveries: %w", m.count.Load(), m.totalCount, err)
 		case <-ctx.Done():
-			return fmt.Errorf("after %d of %d deliveries: %w", m.count.Load(), m.all, context.Cause(ctx))
+			return fmt.Errorf("after %d of %d deliveries: %w", m.count.Load(), m.totalCount, context.Cause(ctx))
 		}
 	}
 	err := wait(m.timedDone)
@@ -80,11 +80,11 @@ func (t *topic) run(ctx context.Context, l loop, m *meter, tail int) error {
 		err = wait(m.allDone)
 	}
 	stop()
-	if err := errors.Join(err, <-ended); err != nil {
+	if err := errors.Join(err, <-loopErr); err != nil {
 		return err
 	}
-	if n := m.count.Load(); n != m.all {
-		return fmt.Errorf("%d deliveries of %d messages: some came twice", n, m.all)
+	if n := m.count.Load(); n != m.totalCount {
+		return fmt.Errorf("%d deliveries of %d messages: some came twice", n, m.totalCount)
 	}
 	return nil
 }
@@ -107,21 +107,23 @@ func consumerOf(cfg redeliver.Config, outcome func(n uint64) redeliver.Outcome) 
 	var n atomic.Uint64
 	return func(ctx context.Context, t *topic, m *meter) error {
 		return t.consumeWith(ctx, cfg, func(context.Context, *redeliver.Message) redeliver.Outcome {
-			m.hit()
+			m.countDelivery()
 			return outcome(n.Add(1))
 		}, func(*rabbitmq.Consumer) {})
 	}
 }
 
-// consumeWith opens a consumer, passes it to opened, and runs it until ctx is done.
-func (t *topic) consumeWith(ctx context.Context, cfg redeliver.Config, handle redeliver.HandlerFunc, opened func(*rabbitmq.Consumer)) error {
+// consumeWith opens a consumer, passes it to onOpen, and runs it until ctx is done.
+func (t *topic) consumeWith(
+	ctx context.Context, cfg redeliver.Config, handle redeliver.HandlerFunc, onOpen func(*rabbitmq.Consumer),
+) error {
 	// Log only warnings and errors, so that logging does not distort the measurement.
 	cfg.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	c, err := rabbitmq.Open(ctx, rabbitmq.Config{URL: t.place.url, Manifest: t.manifest, Handler: handle, Consumer: cfg})
+	c, err := rabbitmq.Open(ctx, rabbitmq.Config{URL: t.testbed.url, Manifest: t.manifest, Handler: handle, Consumer: cfg})
 	if err != nil {
 		return err
 	}
-	opened(c)
+	onOpen(c)
 	if err := c.Run(ctx); err != nil {
 		return err
 	}
@@ -132,8 +134,8 @@ func (t *topic) consumeWith(ctx context.Context, cfg redeliver.Config, handle re
 }
 
 // warmUp does one unmeasured run, because the broker is slower the first time.
-func warmUp(ctx context.Context, p *place) error {
-	if _, err := settling(inPlace, warmUpPrefetch, ackMultiple(warmUpPrefetch))(ctx, p); err != nil {
+func warmUp(ctx context.Context, p *testbed) error {
+	if _, err := settleRunner(retryInPlace, warmUpPrefetch, ackMultiple(warmUpPrefetch))(ctx, p); err != nil {
 		return fmt.Errorf("warming up: %w", err)
 	}
 	return nil

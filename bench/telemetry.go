@@ -10,13 +10,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
 )
 
-// watched is our consumer with metrics and traces on, and every message sampled. The telemetry is discarded, because
-// the cost of exporting depends on the exporter.
-func watched(cfg redeliver.Config) loop {
+// consumerWithTelemetry is our consumer with metrics and traces on, and every message sampled. The telemetry is
+// discarded, because the cost of exporting depends on the exporter.
+func consumerWithTelemetry(cfg redeliver.Config) loop {
 	return func(ctx context.Context, t *topic, m *meter) error {
 		telemetry, err := redeliverotel.New(redeliverotel.Config{
-			MeterProvider:  sdkmetric.NewMeterProvider(sdkmetric.WithReader(sdkmetric.NewManualReader())),
-			TracerProvider: sdktrace.NewTracerProvider(sdktrace.WithSampler(sdktrace.AlwaysSample()), sdktrace.WithSpanProcessor(nowhere{})),
+			MeterProvider: sdkmetric.NewMeterProvider(sdkmetric.WithReader(sdkmetric.NewManualReader())),
+			TracerProvider: sdktrace.NewTracerProvider(sdktrace.WithSampler(sdktrace.AlwaysSample()),
+				sdktrace.WithSpanProcessor(discardProcessor{})),
 		})
 		if err != nil {
 			return err
@@ -27,12 +28,12 @@ func watched(cfg redeliver.Config) loop {
 	}
 }
 
-// nowhere is a span processor that discards spans.
-type nowhere struct{}
+// discardProcessor is a span processor that discards spans.
+type discardProcessor struct{}
 
-var _ sdktrace.SpanProcessor = nowhere{}
+var _ sdktrace.SpanProcessor = discardProcessor{}
 
-func (nowhere) OnStart(context.Context, sdktrace.ReadWriteSpan) {}
-func (nowhere) OnEnd(sdktrace.ReadOnlySpan)                     {}
-func (nowhere) Shutdown(context.Context) error                  { return nil }
-func (nowhere) ForceFlush(context.Context) error                { return nil }
+func (discardProcessor) OnStart(context.Context, sdktrace.ReadWriteSpan) {}
+func (discardProcessor) OnEnd(sdktrace.ReadOnlySpan)                     {}
+func (discardProcessor) Shutdown(context.Context) error                  { return nil }
+func (discardProcessor) ForceFlush(context.Context) error                { return nil }
