@@ -84,7 +84,7 @@ func (t topic) sidecar(url string) loop {
 		}
 		s, err := sidecar.New(sidecar.Config{
 			URL: url, Timeout: requestTimeout, OrderingHeader: redeliver.OrderingKeyHeader, Consumer: cfg,
-			Adapts: true,
+			AdaptsConcurrency: true,
 		}, t.manifest)
 		if err != nil {
 			return 0, err

@@ -33,7 +33,7 @@ func run(ctx context.Context) error {
 		}
 	}
 	return demo.Stream{
-		Example: "quickstart-kafka", Env: demo.Only("REDELIVER_KAFKA_", "BROKERS", cluster.Address()),
+		Example: "quickstart-kafka", Env: demo.EnvWithOnly("REDELIVER_KAFKA_", "BROKERS", cluster.Address()),
 		AddUser: func(ctx context.Context, _, acls string) (string, error) { return addUser(ctx, cluster, acls) },
 		Drift:   func(ctx context.Context) error { return causeDrift(ctx, cluster) },
 		OpenPublisher: func(ctx context.Context, user string, m redeliver.Manifest) (redeliver.Publisher, error) {

@@ -26,7 +26,7 @@ func run(ctx context.Context) error {
 	defer server.Close()
 	fmt.Println("JetStream at", server.Address())
 	return demo.Stream{
-		Example: "quickstart-nats", Env: demo.Only("REDELIVER_NATS_", "URL", server.URL()), AddUser: server.SetUser,
+		Example: "quickstart-nats", Env: demo.EnvWithOnly("REDELIVER_NATS_", "URL", server.URL()), AddUser: server.SetUser,
 		Drift: func(ctx context.Context) error { return causeDrift(ctx, server.URL()) },
 		OpenPublisher: func(ctx context.Context, url string, m redeliver.Manifest) (redeliver.Publisher, error) {
 			return nats.OpenPublisher(ctx, nats.Config{URL: url, Manifest: m})

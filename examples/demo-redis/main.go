@@ -23,7 +23,7 @@ func run(ctx context.Context) error {
 	defer server.Close()
 	fmt.Println("Redis at", server.Address())
 	return demo.Stream{
-		Example: "quickstart-redis", Env: demo.Only("REDELIVER_REDIS_", "URL", server.URL()), AddUser: server.SetUser,
+		Example: "quickstart-redis", Env: demo.EnvWithOnly("REDELIVER_REDIS_", "URL", server.URL()), AddUser: server.SetUser,
 		Drift: func(ctx context.Context) error { return causeDrift(ctx, server) },
 		OpenPublisher: func(ctx context.Context, url string, m redeliver.Manifest) (redeliver.Publisher, error) {
 			return redis.OpenPublisher(ctx, redis.Config{URL: url, Manifest: m})

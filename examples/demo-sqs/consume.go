@@ -73,7 +73,7 @@ func consume(ctx context.Context, service *sqstest.Service, manifest redeliver.M
 				if e.Message == nil {
 					return
 				}
-				demo.Tell(start, names[e.Message.ID], e)
+				demo.PrintEvent(start, names[e.Message.ID], e)
 				switch e.Kind {
 				case redeliver.EventAcked, redeliver.EventDeadLettered:
 					settlements <- struct{}{}
@@ -157,7 +157,7 @@ func awaitDepths(ctx context.Context, client *awssqs.Client, manifest redeliver.
 				messages += n
 			}
 			if messages == want.messages {
-				demo.TellDepth(want.name, messages)
+				demo.PrintDepth(want.name, messages)
 				break
 			}
 			select {

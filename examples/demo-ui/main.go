@@ -62,7 +62,7 @@ func run(ctx context.Context) (err error) {
 	}
 	group.Go(func() error {
 		code := command.Run(groupCtx, "demo", args, command.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
-		if code != command.ExitFine {
+		if code != command.ExitOK {
 			return fmt.Errorf("redeliver ui exited with code %d", code)
 		}
 		return nil

@@ -88,7 +88,7 @@ func consume(ctx context.Context, b *broker, consumerURL string, manifest redeli
 				if e.Message == nil {
 					return
 				}
-				demo.Tell(start, e.Message.ID, e)
+				demo.PrintEvent(start, e.Message.ID, e)
 				switch e.Kind {
 				case redeliver.EventAcked, redeliver.EventDeadLettered, redeliver.EventParked:
 					settlements <- struct{}{}
@@ -170,7 +170,7 @@ func awaitDepths(ctx context.Context, ch *amqp.Channel) error {
 				return err
 			}
 			if q.Messages == want.messages {
-				demo.TellDepth(want.queue, q.Messages)
+				demo.PrintDepth(want.queue, q.Messages)
 				break
 			}
 			select {

@@ -33,7 +33,7 @@ func changeDelays(ctx context.Context, b *broker, ws *demo.Workspace, consumerUR
 		URL: consumerURL, Manifest: followedManifest, Handler: redeliver.JSON(new(handler).handle),
 		Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e redeliver.Event) {
 			if e.Message != nil {
-				demo.Tell(start, e.Message.ID, e)
+				demo.PrintEvent(start, e.Message.ID, e)
 			}
 		}},
 	})

@@ -64,7 +64,7 @@ func (a *app) consumeCommand() *cobra.Command {
 			if !cmd.Flags().Changed("content-type") {
 				cfg.ContentType = ""
 			}
-			cfg.Adapts = !cmd.Flags().Changed("workers")
+			cfg.AdaptsConcurrency = !cmd.Flags().Changed("workers")
 			var err error
 			if cfg.Headers, err = headers.read(); err != nil {
 				return err

@@ -86,13 +86,13 @@ func isLocal(address string) bool {
 
 // devUpView is the result of "dev up" as JSON.
 type devUpView struct {
-	Created []ops.Created    `json:"created"`
-	Topics  []ops.VerifyView `json:"topics"`
+	Created []ops.CreatedObject `json:"created"`
+	Topics  []ops.VerifyView    `json:"topics"`
 }
 
 func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, wait time.Duration) error {
-	view := devUpView{Created: []ops.Created{}}
-	report := func(c ops.Created) {
+	view := devUpView{Created: []ops.CreatedObject{}}
+	report := func(c ops.CreatedObject) {
 		view.Created = append(view.Created, c)
 		if !a.json() {
 			a.printf("created %s %s\n", c.Kind, strings.TrimSpace(sanitize(c.Name)+"  "+a.styled(dim, sanitize(c.Note))))
@@ -120,7 +120,7 @@ func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, wait tim
 	}
 	for _, r := range reports {
 		view.Topics = append(view.Topics, ops.NewVerifyView(r))
-		if !r.InOrder() {
+		if !r.AllPresent() {
 			err = errFindings
 		}
 	}

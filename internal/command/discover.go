@@ -102,7 +102,7 @@ func (a *app) confirmName(ctx context.Context, arg string) error {
 			return err
 		}
 		question := fmt.Sprintf("%q is not a file. Use the queue or topic of that name in %s?",
-			arg, sanitize(a.scope.places[name.Place].Where))
+			arg, sanitize(a.scope.places[name.Place].Location))
 		if ok, err := a.confirm(ctx, question, ""); ok || err != nil {
 			return err
 		}

@@ -27,7 +27,7 @@ type exportView struct {
 	Lost     int      `json:"lost,omitempty"`
 	Notes    []string `json:"notes"`
 	Error    string   `json:"error,omitempty"`
-	ops.MisfitView
+	ops.EvalErrorsView
 }
 
 // topicAndFileArgs validates the arguments of export and import. stream is "input" or "output", for the error text.
@@ -66,7 +66,7 @@ matches nothing.
 			if err != nil {
 				return err
 			}
-			var result ops.Peeked
+			var result ops.PeekResult
 			write := func(to io.Writer) error {
 				return a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
 					result, err = ops.Export(ctx, topic, kind.role, o, to)
@@ -86,9 +86,9 @@ matches nothing.
 				VHost: m.VHost, Topic: m.Topic, Queue: q.Name, File: file, Complete: err == nil, Found: result.Found,
 				Scanned:  result.Scanned,
 				Exported: result.Matched, Missed: result.Missed, Lost: result.Lost,
-				Notes: append([]string{}, result.Notes...), Error: errorText(err), MisfitView: f.filters.Misfits(),
+				Notes: append([]string{}, result.Notes...), Error: errorText(err), EvalErrorsView: f.filters.EvalErrors(),
 			}, err)
-			if err == nil && f.filters.NamesNothing() { // so that a purge does not follow an empty backup
+			if err == nil && f.filters.MatchedNoID() { // so that a purge does not follow an empty backup
 				return errFindings
 			}
 			return err

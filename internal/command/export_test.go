@@ -187,7 +187,7 @@ func TestInterruptedExportAndImport(t *testing.T) {
 	})
 	_ = restore.Process.Signal(os.Interrupt)
 	if restore.Wait() != nil { // otherwise it finished first
-		line := decoded[ops.Imported](result{t: t, out: report.String()}).ResumeLine
+		line := decoded[ops.ImportResult](result{t: t, out: report.String()}).ResumeLine
 		b.run("parked", "import", "orders.json", "all.jsonl", "--from-line", fmt.Sprint(line)).exits(0)
 	}
 	if got := slices.Sorted(slices.Values(b.drained("orders-parked"))); !slices.Equal(got, numbered("m", n)) {

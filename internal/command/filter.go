@@ -67,13 +67,13 @@ func addFilterFlags(cmd *cobra.Command, f *ops.Filters) {
 
 // warnUnmatched warns of a --group or --key that selected nothing.
 func (a *app) warnUnmatched(f *ops.Filters) {
-	if f.NamesNothing() && !a.json() {
+	if f.MatchedNoID() && !a.json() {
 		a.logf("no message matches --group or --key: run summary to see the current groups")
 	}
 }
 
 // warnEvalErrors reports on how many messages the --where expression failed, because the expression may have a mistake.
-func (a *app) warnEvalErrors(v ops.MisfitView) {
+func (a *app) warnEvalErrors(v ops.EvalErrorsView) {
 	if v.Failed > 0 && !a.json() {
 		a.logf("--where could not be evaluated on %s, which %s as not matching; first error: %s",
 			ops.MessageCount(v.Failed), ops.Plural(v.Failed, "counts", "count"), sanitize(v.Error))

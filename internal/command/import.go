@@ -95,7 +95,7 @@ func (a *app) printConfig(f *importconfig.File, err error) error {
 	}
 	if a.json() {
 		f.Place["topics"], f.Place["config"], f.Place["notes"] = append([]string{}, f.Topics...), f.String(), append([]string{}, f.Notes...)
-		f.Place["queues"], f.Place["skipped"] = append([]string{}, f.Adopted...), append([]importconfig.Skipped{}, f.Skipped...)
+		f.Place["queues"], f.Place["skipped"] = append([]string{}, f.Adopted...), append([]importconfig.SkippedQueue{}, f.Skipped...)
 		if err := a.printJSON(f.Place); err != nil {
 			return err
 		}
@@ -120,10 +120,10 @@ func (a *app) printConfig(f *importconfig.File, err error) error {
 		}
 	}
 	if len(f.Topics) == 0 && len(f.Adopted) == 0 {
-		a.logf("redeliver: no topic was recognised in %s", f.Where)
+		a.logf("redeliver: no topic was recognised in %s", f.Location)
 		return errFindings
 	}
-	a.logf("%s in %s", countNoun(len(f.Topics), "topic"), f.Where)
+	a.logf("%s in %s", countNoun(len(f.Topics), "topic"), f.Location)
 	if total := len(f.Adopted) + len(f.Skipped); total > 0 {
 		a.logf("The configuration has %s of %s", ops.Count(len(f.Adopted)), countNoun(total, "queue"))
 	}

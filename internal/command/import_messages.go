@@ -17,7 +17,7 @@ type importView struct {
 	Topic  string `json:"topic"`
 	Target string `json:"target"`
 	DryRun bool   `json:"dry_run,omitempty"`
-	ops.Imported
+	ops.ImportResult
 	Error string `json:"error,omitempty"`
 }
 
@@ -71,17 +71,17 @@ Exit codes:
 				return err
 			}
 			defer importer.Close(ctx)
-			req := requestOf(cmd).On(m, q.Name)
+			req := requestOf(cmd).WithQueue(m, q.Name)
 			req.Options["file"] = args[1:]
 			result, err := log.Import(ctx, req, importer.Target(), o,
-				func(ctx context.Context, o ops.ImportOptions) (ops.Imported, error) {
+				func(ctx context.Context, o ops.ImportOptions) (ops.ImportResult, error) {
 					return a.importFile(ctx, importer, args[1], o)
 				})
 			if err != nil && result.ResumeLine == 0 && result.Published == 0 {
 				return fmt.Errorf("%s: %w; nothing was published", fileName(args[1]), err)
 			}
 			a.printImport(importView{
-				VHost: m.VHost, Topic: m.Topic, Target: importer.Target(), DryRun: o.DryRun, Imported: result,
+				VHost: m.VHost, Topic: m.Topic, Target: importer.Target(), DryRun: o.DryRun, ImportResult: result,
 				Error: errorText(err),
 			})
 			if err == nil && result.Lost > 0 {
@@ -120,7 +120,7 @@ func (a *app) printImport(v importView) {
 // importFile imports a file, or standard input for -. Input that can be read only once is copied while it is validated.
 func (a *app) importFile(
 	ctx context.Context, importer ops.Importer, name string, o ops.ImportOptions,
-) (result ops.Imported, err error) {
+) (result ops.ImportResult, err error) {
 	file := a.std.In
 	if name != "-" {
 		if file, err = ops.Await(ctx, func() (*os.File, error) { return os.Open(name) }); err != nil { // a named pipe waits for its writer

@@ -124,7 +124,7 @@ func TestImportConfigSQSOfAnAccount(t *testing.T) {
 	var said struct {
 		Region, Account string
 		Queues          []string
-		Skipped         []importconfig.Skipped
+		Skipped         []importconfig.SkippedQueue
 	}
 	err := json.Unmarshal([]byte(r.out), &said)
 	if err != nil || said.Region != b.service.Region() || said.Account != b.service.Account() || len(said.Queues) != 13 || len(said.Skipped) != 2 {

@@ -59,7 +59,7 @@ any loss, and the exit code is 1.
 			if err != nil {
 				return err
 			}
-			var peek ops.Peeked
+			var peek ops.PeekResult
 			err = a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
 				peek, err = topic.Peek(ctx, kind.role, o)
 				return err
@@ -70,17 +70,17 @@ any loss, and the exit code is 1.
 				}
 				return err
 			}
-			if err := a.printMessages(m, ops.NewPeekView(m, q.Name, peek, f.filters.Misfits(), full), peek, full); err != nil {
+			if err := a.printMessages(m, ops.NewPeekView(m, q.Name, peek, f.filters.EvalErrors(), full), peek, full); err != nil {
 				return err
 			}
-			if f.filters.Misfits().Failed+peek.Lost > 0 {
+			if f.filters.EvalErrors().Failed+peek.Lost > 0 {
 				return errFindings
 			}
 			return nil
 		},
 	}
 	cmd.Flags().IntVar(&f.o.Limit, "limit", defaultInspectLimit, "maximum number of messages to show; 0 shows all")
-	cmd.Flags().BoolVar(&full, "full", false, fmt.Sprintf("show whole bodies instead of the first %d bytes", ops.BodyShown))
+	cmd.Flags().BoolVar(&full, "full", false, fmt.Sprintf("show whole bodies instead of the first %d bytes", ops.BodyPreviewBytes))
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addOtherTopics(cmd, &f.o.OtherTopics)
 	addFilterFlags(cmd, &f.filters)
@@ -95,7 +95,7 @@ func addOtherTopics(cmd *cobra.Command, otherTopics *bool) {
 	cmd.Flags().BoolVar(otherTopics, "other-topics", false, "include messages from other topics that share this queue")
 }
 
-func (a *app) printMessages(m topology.Manifest, v ops.PeekView, peek ops.Peeked, full bool) error {
+func (a *app) printMessages(m topology.Manifest, v ops.PeekView, peek ops.PeekResult, full bool) error {
 	if a.json() {
 		return a.printJSON(v)
 	}
@@ -145,7 +145,7 @@ func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, ro
 			addRow(name, t.Format(time.RFC3339)+" ("+ageText(*t)+" ago)")
 		}
 	}
-	addTimeRow("failed at", v.SetAsideAt)
+	addTimeRow("failed at", v.FailedAt)
 	addTimeRow("first seen", v.FirstSeen)
 	addTimeRow("timestamp", v.Timestamp)
 	addRow("type", v.Type)
@@ -164,7 +164,7 @@ func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, ro
 	body := msg.Body
 	if d := msg.Decoded(); d != nil {
 		size := ops.Count(len(d.Body)) + " bytes"
-		if d.Cut {
+		if d.Truncated {
 			size = fmt.Sprintf("cut at %d MiB; export has the whole body", ops.DecodedLimit>>20)
 		}
 		body, bodyInfo = d.Body, fmt.Sprintf("%s, shown decoded from %s (%s)", bodyInfo, d.Encoding, size)
@@ -190,13 +190,13 @@ func bodyText(body []byte, full bool) string {
 	var isTruncated bool
 	switch {
 	case ops.Embeddable(body) && json.Indent(&indented, body, "", "  ") == nil:
-		text, isTruncated = ops.CutText(indented.String(), full)
+		text, isTruncated = ops.TruncateText(indented.String(), full)
 	case utf8.Valid(body):
-		text, isTruncated = ops.CutText(string(body), full)
+		text, isTruncated = ops.TruncateText(string(body), full)
 	default:
-		isTruncated = !full && len(body) > ops.BodyShown/4
+		isTruncated = !full && len(body) > ops.BodyPreviewBytes/4
 		if isTruncated {
-			body = body[:ops.BodyShown/4]
+			body = body[:ops.BodyPreviewBytes/4]
 		}
 		text = strings.TrimRight(hex.Dump(body), "\n")
 	}

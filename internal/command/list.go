@@ -69,7 +69,7 @@ func (a *app) printList(rows []ops.QueueRow, notes []string) error {
 		rows = mergeShared(rows)
 	}
 	if len(rows) == 0 && a.scope.coversAllTopics {
-		a.logf("No such queues were found in %s.", sanitize(a.scope.latest.Where))
+		a.logf("No such queues were found in %s.", sanitize(a.scope.latest.Location))
 	}
 	t := table{
 		hideEmptyColumns: true, head: []string{"VHOST", "TOPIC", "QUEUE", "MESSAGES", "UNACKED", "CONSUMERS", "OLDEST"},

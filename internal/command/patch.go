@@ -61,7 +61,7 @@ func readSmallText(ctx context.Context, path string) ([]byte, error) {
 
 func (a *app) printPatch(v *ops.PatchView) {
 	printValue := func(sign string, path []string, text string) {
-		text, isTruncated := ops.CutText(text, false)
+		text, isTruncated := ops.TruncateText(text, false)
 		if isTruncated {
 			text += "..."
 		}

@@ -14,7 +14,7 @@ import (
 )
 
 // purgeCountText formats the message count of a purge, with "about" if the broker's count is approximate.
-func purgeCountText(p ops.Purged) string {
+func purgeCountText(p ops.PurgeResult) string {
 	if p.Approximate {
 		return "about " + ops.MessageCount(p.Messages)
 	}
@@ -22,7 +22,7 @@ func purgeCountText(p ops.Purged) string {
 }
 
 // unackedClause returns a clause about the unacked messages that a purge cannot reach, or "".
-func unackedClause(p ops.Purged) string {
+func unackedClause(p ops.PurgeResult) string {
 	if p.Kept == 0 {
 		return ""
 	}
@@ -79,7 +79,7 @@ them. Purge refuses to run while HandleDead is running, and has the limit on gap
 			if empty := emptyFilters(cmd); len(empty) > 0 {
 				return usagef("--%s is empty, so every message would be deleted: give it a value, or remove it", empty[0])
 			}
-			var exportedMessages ops.Exported
+			var exportedMessages ops.ExportFingerprints
 			if cmd.Flags().Changed("exported") {
 				var err error
 				if exportedMessages, err = readExported(cmd.Context(), exportPath); err != nil {
@@ -109,12 +109,12 @@ them. Purge refuses to run while HandleDead is running, and has the limit on gap
 			}
 			bar := a.newProgress(q.Name, 0)
 			o.Progress = func(r transfer.Report) { bar.update(r) }
-			var evalErrors ops.MisfitView // from the scan before the prompt
+			var evalErrors ops.EvalErrorsView // from the scan before the prompt
 			if !skipsPrompt {
-				o.Confirm = func(p ops.Purged) error {
+				o.Confirm = func(p ops.PurgeResult) error {
 					bar.end()
 					defer func() { bar = a.newProgress(q.Name, 0) }()
-					evalErrors = filters.Misfits()
+					evalErrors = filters.EvalErrors()
 					a.warnEvalErrors(evalErrors)
 					if p.Missed+p.Lost > 0 {
 						fmt.Fprint(a.err, a.notes(p.Notes))
@@ -127,7 +127,7 @@ them. Purge refuses to run while HandleDead is running, and has the limit on gap
 					return a.confirmPurge(ctx, words, p, o.Filter != nil, q.Name, location)
 				}
 			}
-			result, err := log.Topic(topic, requestOf(cmd).On(m, q.Name)).Purge(ctx, kind.role, o)
+			result, err := log.Topic(topic, requestOf(cmd).WithQueue(m, q.Name)).Purge(ctx, kind.role, o)
 			bar.end()
 			if err != nil {
 				a.warnLoss(result.Lost)
@@ -137,7 +137,7 @@ them. Purge refuses to run while HandleDead is running, and has the limit on gap
 				return err
 			}
 			if evalErrors.Failed == 0 {
-				evalErrors = filters.Misfits()
+				evalErrors = filters.EvalErrors()
 				a.warnEvalErrors(evalErrors)
 			}
 			a.warnUnmatched(&filters)
@@ -146,7 +146,7 @@ them. Purge refuses to run while HandleDead is running, and has the limit on gap
 				err = a.printJSON(ops.PurgeView{
 					VHost: m.VHost, Topic: m.Topic, Queue: q.Name, Purged: result.Messages, Unacked: result.Unacked,
 					Missed: result.Missed,
-					Lost:   result.Lost, Notes: notes, MisfitView: evalErrors,
+					Lost:   result.Lost, Notes: notes, EvalErrorsView: evalErrors,
 				})
 			} else {
 				a.printf("queue %s: %s %s%s\n%s",
@@ -167,7 +167,7 @@ them. Purge refuses to run while HandleDead is running, and has the limit on gap
 	return a.addConnectionFlags(cmd)
 }
 
-func readExported(ctx context.Context, name string) (ops.Exported, error) {
+func readExported(ctx context.Context, name string) (ops.ExportFingerprints, error) {
 	file, err := ops.Await(ctx, func() (*os.File, error) { return os.Open(name) }) // a named pipe waits for its writer
 	if err != nil {
 		return nil, fmt.Errorf("--exported: %w; pass a file that export wrote", err)
@@ -198,7 +198,7 @@ func (a *app) warnLoss(lost int) {
 }
 
 func (a *app) confirmPurge(
-	ctx context.Context, words purgeWording, p ops.Purged, isFiltered bool, queue, location string,
+	ctx context.Context, words purgeWording, p ops.PurgeResult, isFiltered bool, queue, location string,
 ) error {
 	amount := purgeCountText(p)
 	if isFiltered {

@@ -173,7 +173,7 @@ func (a *app) move(cmd *cobra.Command, kind failedQueueKind, f *moveFlags, manif
 		patchPreview = &ops.PatchView{}
 		f.o.Patched = patchPreview.Add
 	}
-	result, err := log.Topic(topic, requestOf(cmd).On(m, q.Name)).Move(ctx, kind.role, f.o)
+	result, err := log.Topic(topic, requestOf(cmd).WithQueue(m, q.Name)).Move(ctx, kind.role, f.o)
 	p.end()
 	err = withSuggestedCommand(err, cmd, manifest)
 	for i := range result.Failures {
@@ -185,21 +185,21 @@ func (a *app) move(cmd *cobra.Command, kind failedQueueKind, f *moveFlags, manif
 	if hasCounts := result.Found > 0 || result.Left >= 0; err != nil && !hasCounts { // refused before it began
 		return fmt.Errorf("queue %q: %w", q.Name, err)
 	}
-	a.warnEvalErrors(f.filters.Misfits())
+	a.warnEvalErrors(f.filters.EvalErrors())
 	if err == nil {
 		a.warnUnmatched(&f.filters)
 	}
 	if f.o.DryRun {
 		pastVerb = "would be " + pastVerb
 	}
-	view := ops.NewMoveView(m, q.Name, f.o, result, f.filters.Misfits(), err)
+	view := ops.NewMoveView(m, q.Name, f.o, result, f.filters.EvalErrors(), err)
 	view.Patch = patchPreview
 	return a.printMove(view, result, pastVerb, f.o.AcceptLoss, err)
 }
 
 // printMove prints the result of a move, and returns the command's error. pastVerb is a word such as "replayed".
 // moveErr is the error that ended the move early, if any.
-func (a *app) printMove(v ops.MoveView, r ops.Moved, pastVerb string, acceptLoss bool, moveErr error) error {
+func (a *app) printMove(v ops.MoveView, r ops.MoveResult, pastVerb string, acceptLoss bool, moveErr error) error {
 	if a.json() {
 		if err := a.printJSON(v); err != nil {
 			return err
@@ -219,8 +219,8 @@ func (a *app) printMove(v ops.MoveView, r ops.Moved, pastVerb string, acceptLoss
 		}
 		a.printf("%s", a.notes(r.Notes))
 	}
-	if r.Unseen != "" {
-		a.logf("queue %s: %s", sanitize(v.Queue), r.Unseen)
+	if r.MissedAdvice != "" {
+		a.logf("queue %s: %s", sanitize(v.Queue), r.MissedAdvice)
 	}
 	switch {
 	case errors.Is(moveErr, ErrInterrupted) && r.Lost > 0:
@@ -232,14 +232,14 @@ func (a *app) printMove(v ops.MoveView, r ops.Moved, pastVerb string, acceptLoss
 		return fmt.Errorf("queue %q: %w; no messages were lost; run the command again to resume", v.Queue, moveErr)
 	case moveErr != nil:
 		return fmt.Errorf("queue %q: %w", v.Queue, moveErr)
-	case r.Failed > 0, r.Doubtful > 0, r.Lost > 0, r.Unseen != "", v.MisfitView.Failed > 0:
+	case r.Failed > 0, r.Doubtful > 0, r.Lost > 0, r.MissedAdvice != "", v.EvalErrorsView.Failed > 0:
 		return errFindings
 	}
 	return nil
 }
 
 // moveSummary formats the message counts of a move on one line.
-func moveSummary(r ops.Moved, pastVerb string) string {
+func moveSummary(r ops.MoveResult, pastVerb string) string {
 	text := fmt.Sprintf("%s found, %s %s", ops.Count(r.Found), ops.Count(r.Moved), pastVerb)
 	for _, part := range []struct {
 		n     int

@@ -16,8 +16,8 @@ import (
 
 // The exit codes of every command.
 const (
-	// ExitFine means that the command finished and found no problems.
-	ExitFine = 0
+	// ExitOK means that the command finished and found no problems.
+	ExitOK = 0
 	// ExitFindings means that the command finished and found problems.
 	ExitFindings = 1
 	// ExitFailed means that the command could not run, or did not finish.
@@ -46,7 +46,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 	}
 	switch {
 	case err == nil:
-		return ExitFine
+		return ExitOK
 	case errors.Is(err, errFindings):
 		return ExitFindings
 	}

@@ -43,7 +43,7 @@ func (a *app) scan(ctx context.Context, queue string, f *scanFlags, run func(con
 	f.o.Progress = p.update
 	err = run(ctx, f.o)
 	p.end()
-	a.warnEvalErrors(f.filters.Misfits())
+	a.warnEvalErrors(f.filters.EvalErrors())
 	if err == nil {
 		a.warnUnmatched(&f.filters)
 	}

@@ -25,7 +25,7 @@ import (
 var update = flag.Bool("update", false, "rewrite golden files")
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(6) // most of their time they wait for the broker's statistics
+	rmqtest.SetDefaultParallelism(6) // most of their time they wait for the broker's statistics
 	tftest.Main(m)
 }
 

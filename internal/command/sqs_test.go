@@ -81,7 +81,7 @@ func (b *onSQS) reach(endpoint string) {
 
 func (b *onSQS) makeQueue(name string, attributes sqstopology.Attributes) {
 	b.t.Helper()
-	must(b.client.CreateQueue(b.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes.Set()}))(b.t)
+	must(b.client.CreateQueue(b.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes.NonEmpty()}))(b.t)
 }
 
 // set changes attributes of a queue.

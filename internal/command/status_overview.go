@@ -59,7 +59,7 @@ func (a *app) drawOverview(statuses []ops.Status) string {
 			fmt.Sprintf("and %s more; redeliver status NAME shows those of one topic\n", ops.Count(omittedCount)))
 	}
 	heading := fmt.Sprintf("%s in %s, %s with problems\n",
-		countNoun(len(statuses), "topic"), sanitize(a.scope.latest.Where), ops.Count(problemTopics))
+		countNoun(len(statuses), "topic"), sanitize(a.scope.latest.Location), ops.Count(problemTopics))
 	if len(statuses) > 0 {
 		heading += t.render(a)
 	}

@@ -22,7 +22,7 @@ type summaryView struct {
 	Queue string `json:"queue"`
 	ops.Summary
 	Error string `json:"error,omitempty"`
-	ops.MisfitView
+	ops.EvalErrorsView
 }
 
 func (a *app) summaryCommand(kind failedQueueKind) *cobra.Command {
@@ -70,7 +70,7 @@ purge. The id includes the choice of --by. With body.FIELD, repeat the schema fl
 			if err != nil && v.Scanned == 0 {
 				return err
 			}
-			v.Error, v.MisfitView = errorText(err), f.filters.Misfits()
+			v.Error, v.EvalErrorsView = errorText(err), f.filters.EvalErrors()
 			if a.json() {
 				_ = a.printJSON(v) // Run reports a failed write
 			} else {

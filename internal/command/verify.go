@@ -81,7 +81,7 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 	allMatch := true
 	views := make([]ops.VerifyView, len(reports))
 	for i, r := range reports {
-		allMatch = allMatch && r.InOrder()
+		allMatch = allMatch && r.AllPresent()
 		views[i] = ops.NewVerifyView(r)
 	}
 	if a.json() {
@@ -125,7 +125,7 @@ func (a *app) printReport(location string, r verify.Report, showAll bool) {
 		rowDetails = append(rowDetails, formatDifferences(o))
 	}
 	verdict := cell{"OK", green}
-	if !r.InOrder() {
+	if !r.AllPresent() {
 		verdict = cell{"failed verification", red}
 	}
 	a.printf("topic %s %s: %s (%s)\n", a.styled(bold, sanitize(r.Topic)), sanitize(location),

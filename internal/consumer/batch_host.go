@@ -17,7 +17,7 @@ func (c *Consumer) newBatchHost() *batching.Host {
 	b := c.cfg.Batch
 	return &batching.Host{
 		Size: b.Size, Bytes: b.Bytes, Concurrency: b.Concurrency, Wait: b.Wait,
-		AfterFunc: c.clock.AfterFunc, Moving: c.activity.add, Call: c.callBatch, IsStarved: c.isStarved,
+		AfterFunc: c.clock.AfterFunc, OnActivity: c.activity.add, Call: c.callBatch, IsStarved: c.isStarved,
 		OnUnconfigured: func() {
 			if !c.isUnbatched.Swap(true) {
 				c.log.Warn(unbatchedWarning)

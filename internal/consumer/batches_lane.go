@@ -110,7 +110,7 @@ func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
 			f.RetryCount = brokerRetries
 			a = l.policy().Decide(f, o)
 		case wantsHold:
-			a = l.policy().requeueWithDelay(f, a, a.Hold+a.Rest)
+			a = l.policy().requeueWithDelay(f, a, a.Hold+a.RemainingDelay)
 		}
 		if a.Verb == VerbPublish {
 			return l.publishCopy(t, a, hasSuccessors)

@@ -29,7 +29,7 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	if c.policy().republishes() || c.policy().Strategy == topology.DeadLetterLoop {
 		c.setHistory(&msgCopy, t, a, now)
 	}
-	if c.policy().Routes {
+	if c.policy().HasRoutingKeys {
 		topology.Route{Exchange: t.Message.OriginalExchange, RoutingKey: t.Message.OriginalRoutingKey}.Record(msgCopy.Set)
 	}
 	if !a.Fate.waits() {
@@ -52,7 +52,7 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 		msgCopy.Set[topology.HeaderFailedIn] = c.manifest.WorkQueue.Name
 	}
 	if a.Hops {
-		msgCopy.Set[topology.HeaderNotBefore] = a.Until.Add(time.Millisecond - 1).UnixMilli() // rounded up
+		msgCopy.Set[topology.HeaderNotBefore] = a.DueAt.Add(time.Millisecond - 1).UnixMilli() // rounded up
 	} else {
 		msgCopy.Unset = append(msgCopy.Unset, topology.HeaderNotBefore)
 	}

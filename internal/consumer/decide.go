@@ -18,8 +18,8 @@ type Facts struct {
 	Count int64
 	// MessageID selects the shard of a hold queue.
 	MessageID string
-	// Held is how long ago the message was delivered, time in the client's buffer included.
-	Held time.Duration
+	// UnackedFor is how long ago the message was delivered, time in the client's buffer included.
+	UnackedFor time.Duration
 	// Age is the message's age. It is valid only if AgeKnown is true.
 	Age      time.Duration
 	AgeKnown bool
@@ -41,23 +41,23 @@ type Action struct {
 	Delay time.Duration
 	// After is how long the broker delays a message that Verb requeues.
 	After time.Duration
-	// Early is true if Hold was shortened because the consumer timeout is near. The message is then requeued.
-	Early bool
-	// Rest is the wait that remains after an early requeue. It continues if the message returns to this process.
-	Rest time.Duration
+	// IsEarly is true if Hold was shortened because the consumer timeout is near. The message is then requeued.
+	IsEarly bool
+	// RemainingDelay is the wait that remains after an early requeue. It continues if the message returns to this process.
+	RemainingDelay time.Duration
 	// RetryCount is the count with which the message comes back.
 	RetryCount int
 	// Target is where VerbPublish publishes to: a hold queue, the dead-letter queue or the parked queue.
 	Target *topology.ManifestTarget
-	// Asked is the part of the handler's requested delay that remained when this action was chosen. It is 0 if the
+	// RequestedDelay is the part of the handler's requested delay that remained when this action was chosen. It is 0 if the
 	// policy chose the delay.
-	Asked time.Duration
-	// Until is when the requested delay ends. The engine sets it at the first attempt to publish the copy.
-	Until time.Time
+	RequestedDelay time.Duration
+	// DueAt is when the requested delay ends. The engine sets it at the first attempt to publish the copy.
+	DueAt time.Time
 	// Hops is true if the wait exceeds Target's delay. The copy then carries its due time in a header.
 	Hops bool
-	// Tries counts the failed attempts to publish the copy.
-	Tries int
+	// PublishFailures counts the failed attempts to publish the copy.
+	PublishFailures int
 	// Reason is the handler's error, or nil.
 	Reason error
 	// Cause says which rule led to a final fate.
@@ -69,7 +69,7 @@ func (a Action) waitLeft(hold time.Duration) time.Duration {
 	if a.Verb == VerbPublish {
 		return 0
 	}
-	return hold + a.Rest
+	return hold + a.RemainingDelay
 }
 
 // Fate is what becomes of a message.
@@ -145,7 +145,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		count := f.RetryCount
 		if errors.Is(o.Err(), errOtherTopic) { // it is for another consumer, if there is one
 			count = max(count, otherTopicTier)
-			if p.Requeues {
+			if p.CanRequeue {
 				a.Verb = VerbHandBack
 			}
 		}
@@ -194,7 +194,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 // plan checks that the schedule fits into the retention, but it cannot know backlogs or requested delays.
 func (p *Policy) withinRetention(f Facts, a Action) Action {
 	retention := cmp.Or(f.Retention, p.Retention)
-	if retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > topology.WaitsUntil(retention)-a.Delay {
+	if retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > topology.MaxWaitAge(retention)-a.Delay {
 		return p.finalAction(CauseRetention, a.Reason)
 	}
 	return a
@@ -245,9 +245,9 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 	isUnpublishable := errors.Is(publishErr, ErrUnpublishable)
 	// Once the route was missing or has refused a copy, only a confirmed copy shows that it works again.
 	wouldDrop := p.DropsDeadLetters &&
-		(a.Tries > 0 || errors.Is(publishErr, ErrNoQueue) || errors.Is(publishErr, redeliver.ErrRefused))
+		(a.PublishFailures > 0 || errors.Is(publishErr, ErrNoQueue) || errors.Is(publishErr, redeliver.ErrRefused))
 	switch {
-	case p.Rejects != nil && a.Target == p.Rejects && a.Fate == FateRetried &&
+	case p.RejectTarget != nil && a.Target == p.RejectTarget && a.Fate == FateRetried &&
 		(isUnpublishable || errors.Is(publishErr, ErrNoRejectCopy)):
 		a.Verb, a.Target, a.Hold = VerbDeadLetter, nil, 0
 		if p.DropsDeadLetters {
@@ -260,33 +260,33 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 	case p.NativeDeadLetter && a.Fate == FateParked && p.republishes():
 		return p.finalAction(a.Cause, a.Reason)
 	case !a.Fate.waits():
-		a.Tries++
+		a.PublishFailures++
 		delay := p.delay(f.RetryCount, f.Random)
 		if p.DeliveryLimit > 0 { // only this copy can save the message, so it does not wait out a long tier
-			delay = min(delay, time.Second<<min(a.Tries-1, 5))
+			delay = min(delay, time.Second<<min(a.PublishFailures-1, 5))
 		}
-		if p.Retention > 0 && p.NativeDeadLetter && (a.Tries >= maxCopyTries || delay > p.remainingHold(f)) {
+		if p.Retention > 0 && p.NativeDeadLetter && (a.PublishFailures >= maxCopyTries || delay > p.remainingHold(f)) {
 			return p.reject(a.Cause, a.Reason)
 		}
 		return p.hold(f, a, delay)
-	case !isUnpublishable && !errors.Is(publishErr, ErrNoQueue) && a.Asked > p.remainingHold(f):
+	case !isUnpublishable && !errors.Is(publishErr, ErrNoQueue) && a.RequestedDelay > p.remainingHold(f):
 		// only a copy can wait that long
 		return p.hold(f, a, a.Delay)
 	default:
 		a.Target, a.Hops = nil, false
-		return p.inPlace(f, a, max(a.Delay, a.Asked))
+		return p.inPlace(f, a, max(a.Delay, a.RequestedDelay))
 	}
 }
 
 // remainingHold is how much longer a delivery can be held.
-func (p *Policy) remainingHold(f Facts) time.Duration { return max(0, p.MaxUnacked-f.Held) }
+func (p *Policy) remainingHold(f Facts) time.Duration { return max(0, p.MaxUnacked-f.UnackedFor) }
 
 // wait decides where and how long a message waits. It uses the delay that o requests, or else the tier for count. A
 // delay above the broker's maximum is shortened.
 func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action {
 	remaining := p.remainingHold(f)
 	requestedDelay := min(o.Delay(), maxRequestedDelay)
-	if len(p.Holds) == 0 && (p.DelayStep > 0 || p.Journals) {
+	if len(p.HoldTiers) == 0 && (p.DelayStep > 0 || p.StoresRetryState) {
 		requestedDelay = min(requestedDelay, p.MaxUnacked)
 	}
 	if p.Sequenced && p.NativeLimit > 0 && f.Count > p.NativeLimit/2 { // long waits spend its successors' deliveries
@@ -294,11 +294,11 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 	}
 	waitsInBroker := p.delaysRequeue() && (a.Fate != FateDeferred || p.Defers != topology.DefersInConsumer)
 	switch {
-	case requestedDelay > 0 && len(p.Holds) > 0 && (requestedDelay >= p.HoldFrom || requestedDelay > remaining):
+	case requestedDelay > 0 && len(p.HoldTiers) > 0 && (requestedDelay >= p.HoldFrom || requestedDelay > remaining):
 		return p.viaHoldQueue(f, requestedDelay, a)
 	case p.Strategy == topology.DeadLetterLoop && a.Fate == FateRetried && requestedDelay-p.Delays[0] <= remaining:
 		// The hold queue's delay follows the wait here.
-		a.Verb, a.Target = VerbPublish, p.Rejects
+		a.Verb, a.Target = VerbPublish, p.RejectTarget
 		a.Hold, a.Delay = max(0, requestedDelay-p.Delays[0]), max(requestedDelay, p.Delays[0])
 		return a
 	case requestedDelay > 0 && waitsInBroker:
@@ -310,7 +310,7 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 		a.Verb, a.Hold, a.Delay = VerbRequeue, max(0, requestedDelay-brokerDelay), max(requestedDelay, brokerDelay)
 		return a
 	case requestedDelay > 0:
-		a.Asked = requestedDelay
+		a.RequestedDelay = requestedDelay
 		return p.inPlace(f, a, requestedDelay)
 	case p.Strategy == topology.BrokerDelayed:
 		a.Verb, a.Delay = VerbRequeue, p.brokerDelay(f.RetryCount+1)
@@ -338,12 +338,12 @@ func (p *Policy) delaysRequeue() bool { return p.DelayStep > 0 && !p.Sequenced }
 // steps, and shortened only if it exceeds the remaining hold time.
 func (p *Policy) requeueWithDelay(f Facts, a Action, delay time.Duration) Action {
 	a.Verb = VerbRequeue
-	if a.Fate == FateDeferred && p.Defers == topology.DefersByHandBack {
+	if a.Fate == FateDeferred && p.Defers == topology.DefersByRequeue {
 		a.Verb = VerbHandBack
 	}
 	a.After = min(topology.RoundUp(delay, p.DelayStep), p.remainingHold(f).Truncate(p.DelayStep))
 	a.Delay = a.After
-	a.Early, a.Rest = a.After < delay, max(0, delay-a.After)
+	a.IsEarly, a.RemainingDelay = a.After < delay, max(0, delay-a.After)
 	return a
 }
 
@@ -353,7 +353,7 @@ func (p *Policy) viaHoldQueue(f Facts, delay time.Duration, a Action) Action {
 	if !ok {
 		return p.inPlace(f, a, delay)
 	}
-	a.Verb, a.Target, a.Delay, a.Asked, a.Hops = VerbPublish, shard.target, shard.delay, delay, !isLastHop
+	a.Verb, a.Target, a.Delay, a.RequestedDelay, a.Hops = VerbPublish, shard.target, shard.delay, delay, !isLastHop
 	return a
 }
 
@@ -375,7 +375,7 @@ func (p *Policy) inPlaceVerb(f Fate) Verb {
 func (p *Policy) hold(f Facts, a Action, delay time.Duration) Action {
 	a.Hold, a.Delay = delay, delay
 	if remaining := p.remainingHold(f); delay > remaining {
-		a.Hold, a.Delay, a.Early, a.Rest = remaining, remaining, true, delay-remaining
+		a.Hold, a.Delay, a.IsEarly, a.RemainingDelay = remaining, remaining, true, delay-remaining
 		switch {
 		case p.Sequenced: // by itself, it would come back behind its successors
 			a.Verb = VerbRenew
@@ -393,8 +393,8 @@ func (p *Policy) finalAction(cause Cause, err error) Action {
 	case p.DeadLetter == nil:
 	case p.PublishFinal:
 		a.Verb, a.Target = VerbPublish, p.DeadLetter
-	case p.Rejects != nil:
-		a.Verb, a.Target = VerbPublish, p.Rejects
+	case p.RejectTarget != nil:
+		a.Verb, a.Target = VerbPublish, p.RejectTarget
 	}
 	return a
 }

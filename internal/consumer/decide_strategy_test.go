@@ -50,7 +50,7 @@ func TestDecideWhereMessagesRepublish(t *testing.T) {
 			"first retry":      {redeliver.Retry(errBoom), Facts{}, "orders-hold-1s", 0, time.Second, false, 1},
 			"second retry":     {redeliver.Retry(errBoom), Facts{RetryCount: 1}, "orders-hold-60s", 0, time.Minute, false, 2},
 			"last tier again":  {redeliver.Retry(errBoom), Facts{RetryCount: 4}, "orders-hold-3600s", 0, time.Hour, false, 5},
-			"held long":        {redeliver.Retry(errBoom), Facts{Held: 25 * time.Minute}, "orders-hold-1s", 0, time.Second, false, 1},
+			"held long":        {redeliver.Retry(errBoom), Facts{UnackedFor: 25 * time.Minute}, "orders-hold-1s", 0, time.Second, false, 1},
 			"exhausted":        {redeliver.Retry(errBoom), Facts{RetryCount: 5}, dead, 0, 0, false, 0},
 			"too old":          {redeliver.Retry(errBoom), Facts{Age: 24 * time.Hour, AgeKnown: true}, dead, 0, 0, false, 0},
 			"permanent":        {redeliver.Retry(errPermanent), Facts{}, dead, 0, 0, false, 0},
@@ -66,7 +66,7 @@ func TestDecideWhereMessagesRepublish(t *testing.T) {
 		topology.Hybrid: { // hold_from is 30s
 			"short retry":         {redeliver.Retry(errBoom), Facts{Random: 0.5}, inPlace, VerbRequeue, time.Second, false, 1},
 			"long retry":          {redeliver.Retry(errBoom), Facts{RetryCount: 1}, "orders-hold-60s", 0, time.Minute, false, 2},
-			"no room in place":    {redeliver.Retry(errBoom), Facts{Held: 23 * time.Minute}, "orders-hold-1s", 0, time.Second, false, 1},
+			"no room in place":    {redeliver.Retry(errBoom), Facts{UnackedFor: 23 * time.Minute}, "orders-hold-1s", 0, time.Second, false, 1},
 			"exhausted":           {redeliver.Retry(errBoom), Facts{RetryCount: 5}, inPlace, VerbDeadLetter, 0, false, 0},
 			"reject":              {redeliver.Reject(errBoom), Facts{}, inPlace, VerbDeadLetter, 0, false, 0},
 			"park":                {redeliver.Park(errBoom), Facts{}, inPlace, VerbDeadLetter, 0, false, 0},
@@ -74,7 +74,7 @@ func TestDecideWhereMessagesRepublish(t *testing.T) {
 			"asked, short":        {redeliver.RetryAfter(10*time.Second, nil), Facts{}, inPlace, VerbRequeue, 10 * time.Second, false, 1},
 			"asked, at hold_from": {redeliver.RetryAfter(30*time.Second, nil), Facts{}, "orders-hold-60s", 0, time.Minute, false, 1},
 			"asked, hops":         {redeliver.DeferFor(3 * time.Hour), Facts{}, "orders-hold-3600s", 0, time.Hour, true, 0},
-			"asked, no room":      {redeliver.RetryAfter(10*time.Second, nil), Facts{Held: 23 * time.Minute}, "orders-hold-60s", 0, time.Minute, false, 1},
+			"asked, no room":      {redeliver.RetryAfter(10*time.Second, nil), Facts{UnackedFor: 23 * time.Minute}, "orders-hold-60s", 0, time.Minute, false, 1},
 		},
 	}
 	for strategy, rows := range tests {
@@ -86,7 +86,7 @@ func TestDecideWhereMessagesRepublish(t *testing.T) {
 				case r.where == inPlace && (a.Verb != r.verb || a.Hold != r.delay || a.Target != nil),
 					r.where != inPlace && (a.Verb != VerbPublish || a.Target == nil || a.Target.Name != r.where || a.Hold != 0):
 					t.Errorf("%+v (target %+v), want %s with verb %s", a, a.Target, r.where, r.verb)
-				case a.Delay != r.delay || a.Hops != r.hops || a.RetryCount != r.count || a.Early:
+				case a.Delay != r.delay || a.Hops != r.hops || a.RetryCount != r.count || a.IsEarly:
 					t.Errorf("%+v, want delay %s, hops %t, count %d", a, r.delay, r.hops, r.count)
 				}
 			})
@@ -130,7 +130,7 @@ func TestDecideUnpublishedCopies(t *testing.T) {
 	t.Parallel()
 	inHold := func(p Policy) Action { return p.Decide(Facts{RetryCount: 1}, redeliver.Retry(errBoom)) }
 	f := Facts{RetryCount: 1, Random: 0.5}
-	late := Facts{RetryCount: 1, Random: 0.5, Held: 22*time.Minute + 20*time.Second}
+	late := Facts{RetryCount: 1, Random: 0.5, UnackedFor: 22*time.Minute + 20*time.Second}
 
 	republish, hybrid := ladder(t, topology.Republish), ladder(t, topology.Hybrid)
 	for name, tt := range map[string]struct {
@@ -147,7 +147,7 @@ func TestDecideUnpublishedCopies(t *testing.T) {
 		"republish, no dead-letter queue":      {republish.DecideUnpublished(f, republish.Decide(f, redeliver.Reject(nil)), ErrNoQueue), VerbDeadLetter, 0, false, 0},
 		"republish, dead-letter queue refuses": {republish.DecideUnpublished(f, republish.Decide(f, redeliver.Reject(nil)), errBoom), VerbDeadLetter, 0, false, 0},
 	} {
-		if tt.got.Verb != tt.verb || tt.got.Hold != tt.hold || tt.got.Early != tt.early || tt.got.RetryCount != tt.retryCount {
+		if tt.got.Verb != tt.verb || tt.got.Hold != tt.hold || tt.got.IsEarly != tt.early || tt.got.RetryCount != tt.retryCount {
 			t.Errorf("%s: %+v, want %s after %s, early %t", name, tt.got, tt.verb, tt.hold, tt.early)
 		}
 	}
@@ -164,7 +164,7 @@ func TestRetryWithoutACopyWaitsInPlace(t *testing.T) {
 				t.Errorf("%s, %v: %+v", strategy, why, a)
 			}
 			a = p.DecideUnpublished(f, p.Decide(f, redeliver.RetryAfter(2*time.Hour, errBoom)), why)
-			if a.Fate != FateRetried || a.Hold+a.Rest < 2*time.Hour && a.Target == nil {
+			if a.Fate != FateRetried || a.Hold+a.RemainingDelay < 2*time.Hour && a.Target == nil {
 				t.Errorf("%s, %v, a long delay: %+v", strategy, why, a)
 			}
 		}
@@ -226,7 +226,7 @@ func TestDecideBrokerDelayed(t *testing.T) {
 		"reject":      {redeliver.Reject(errBoom), 0, VerbDeadLetter, 0, 0},
 	} {
 		a := p.Decide(Facts{RetryCount: tt.retryCount}, tt.outcome)
-		if a.Verb != tt.verb || a.Hold != tt.hold || a.Delay != tt.delay || a.Early {
+		if a.Verb != tt.verb || a.Hold != tt.hold || a.Delay != tt.delay || a.IsEarly {
 			t.Errorf("%s: %+v, want %s after %s, delay %s", name, a, tt.verb, tt.hold, tt.delay)
 		}
 	}
@@ -254,13 +254,13 @@ func TestDecideSequenced(t *testing.T) {
 		}
 		// It can never go back alone: its successors would overtake it.
 		for _, count := range []int{0, 2} {
-			a = p.Decide(Facts{Held: testBound, RetryCount: count}, redeliver.Retry(errBoom))
-			if a.Fate != FateRetried || a.Verb != VerbRenew || !a.Early {
+			a = p.Decide(Facts{UnackedFor: testBound, RetryCount: count}, redeliver.Retry(errBoom))
+			if a.Fate != FateRetried || a.Verb != VerbRenew || !a.IsEarly {
 				t.Errorf("no time left: %+v", a)
 			}
 		}
 		p.Parked = parked
-		a = p.DecideUnpublished(Facts{Held: testBound}, p.Decide(Facts{}, redeliver.Park(errBoom)), ErrNoQueue)
+		a = p.DecideUnpublished(Facts{UnackedFor: testBound}, p.Decide(Facts{}, redeliver.Park(errBoom)), ErrNoQueue)
 		if a.Verb != VerbRenew {
 			t.Errorf("no time left to park: %+v", a)
 		}
@@ -289,7 +289,7 @@ func TestDecideDead(t *testing.T) {
 		if pause != maxDeadPause {
 			t.Errorf("the pauses grow to %s, want %s", pause, maxDeadPause)
 		}
-		if a := p.Decide(Facts{RetryCount: 9, Held: time.Hour}, o); a.Verb != VerbHandBack || !a.Early {
+		if a := p.Decide(Facts{RetryCount: 9, UnackedFor: time.Hour}, o); a.Verb != VerbHandBack || !a.IsEarly {
 			t.Errorf("%s near the consumer timeout: %+v", o, a)
 		}
 	}

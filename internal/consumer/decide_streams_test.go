@@ -12,7 +12,7 @@ func TestDeferModes(t *testing.T) {
 	t.Parallel()
 	for mode, want := range map[topology.DeferMode]Action{
 		topology.DefersInConsumer: {Fate: FateDeferred, Verb: VerbAgain, Hold: time.Second, Delay: time.Second, RetryCount: 3},
-		topology.DefersByHandBack: {Fate: FateDeferred, Verb: VerbHandBack, After: time.Second, Delay: time.Second, RetryCount: 3},
+		topology.DefersByRequeue:  {Fate: FateDeferred, Verb: VerbHandBack, After: time.Second, Delay: time.Second, RetryCount: 3},
 	} {
 		p := Policy{MaxRetries: 3, Delays: []time.Duration{time.Second}}
 		p.Capabilities = topology.Capabilities{Counts: topology.CountsDeliveries, DelayStep: time.Millisecond, Defers: mode, MaxUnacked: time.Hour}
@@ -39,7 +39,7 @@ func TestRefusedDeadLetterIsSoonPublishedAgain(t *testing.T) {
 	a := p.Decide(Facts{}, redeliver.Reject(nil))
 	for _, want := range []time.Duration{1, 2, 4, 8, 16, 32, 32} {
 		if a = p.DecideUnpublished(Facts{}, a, ErrNoQueue); a.Hold != want*time.Second || a.Verb != VerbPublish {
-			t.Errorf("try %d: %+v, want a wait of %d s", a.Tries, a, want)
+			t.Errorf("try %d: %+v, want a wait of %d s", a.PublishFailures, a, want)
 		}
 	}
 }

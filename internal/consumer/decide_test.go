@@ -123,7 +123,7 @@ func TestDecideExhaustively(t *testing.T) {
 						for room, held := range rooms {
 							count++
 							want := expect(name, o, b, held)
-							got := p.Decide(Facts{RetryCount: b.retryCount, Held: held, Age: b.age, AgeKnown: b.known, Random: 0.5}, o)
+							got := p.Decide(Facts{RetryCount: b.retryCount, UnackedFor: held, Age: b.age, AgeKnown: b.known, Random: 0.5}, o)
 							if err := checkAction(p, b.retryCount, want, got); err != nil {
 								t.Errorf("quorum=%v dead=%s parks=%v outcome=%s budget=%s room=%q: %v\n got %+v\nwant %+v",
 									quorum, dead, parks, name, b.name, room, err, got, want)
@@ -139,7 +139,7 @@ func TestDecideExhaustively(t *testing.T) {
 
 // checkAction compares an action with a verdict under a policy.
 func checkAction(p Policy, retryCount int, want verdict, got Action) error {
-	expected := Action{Hold: want.hold, Delay: want.hold, Asked: got.Asked, Early: want.rest > 0, Rest: want.rest, Cause: want.cause, Reason: got.Reason}
+	expected := Action{Hold: want.hold, Delay: want.hold, RequestedDelay: got.RequestedDelay, IsEarly: want.rest > 0, RemainingDelay: want.rest, Cause: want.cause, Reason: got.Reason}
 	switch want.kind {
 	case "ack":
 		expected.Fate, expected.Verb = FateAcked, VerbAck
@@ -230,11 +230,11 @@ func TestDecideUnpublished(t *testing.T) {
 	p.Parked = parked
 	published := p.Decide(Facts{RetryCount: 1}, redeliver.Park(errBoom))
 	again := p.DecideUnpublished(Facts{RetryCount: 1, Random: 0.5}, published, errBoom)
-	if again.Verb != VerbPublish || again.Hold != time.Minute || again.Target != parked || again.Early {
+	if again.Verb != VerbPublish || again.Hold != time.Minute || again.Target != parked || again.IsEarly {
 		t.Errorf("with time left: %+v", again)
 	}
-	late := p.DecideUnpublished(Facts{RetryCount: 1, Random: 0.5, Held: testBound - time.Second}, again, ErrNoQueue)
-	if late.Verb != VerbHandBack || late.Hold != time.Second || !late.Early {
+	late := p.DecideUnpublished(Facts{RetryCount: 1, Random: 0.5, UnackedFor: testBound - time.Second}, again, ErrNoQueue)
+	if late.Verb != VerbHandBack || late.Hold != time.Second || !late.IsEarly {
 		t.Errorf("near the consumer timeout: %+v", late)
 	}
 }

@@ -37,9 +37,9 @@ type Options struct {
 	Clock Clock
 	// Random returns numbers in [0, 1) for jitter. Nil is math/rand.
 	Random func() float64
-	// Moving, if set, is called when a goroutine of the engine wakes or becomes idle. A test advances Clock only while
+	// OnActivity, if set, is called when a goroutine of the engine wakes or becomes idle. A test advances Clock only while
 	// all are idle.
-	Moving func(change int)
+	OnActivity func(change int)
 
 	// A [Follower] sets these. poller fetches new manifests, and paused is true if the manifest pauses the topic.
 	poller *follow.Poller
@@ -151,7 +151,7 @@ func New(o Options) (*Consumer, error) {
 	c := &Consumer{
 		manifest: manifest, queue: o.Queue, cfg: effectiveConfig(o.Config, policy), handler: o.Handler,
 		poller: o.poller, paused: o.paused,
-		clock: o.Clock, random: o.Random, activity: o.Moving,
+		clock: o.Clock, random: o.Random, activity: o.OnActivity,
 		health:  newHealthState(),
 		closing: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -182,7 +182,7 @@ func New(o Options) (*Consumer, error) {
 func (c *Consumer) newScheduler(o Options) *scheduler {
 	p, workers := c.policy(), c.cfg.Workers
 	isDefault := o.Config.Prefetch == 0 && o.Config.MaxHeld == 0
-	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || isDefault && p.StopKeepsOrder && !p.Journals)
+	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || isDefault && p.StopKeepsOrder && !p.StoresRetryState)
 	settling := make([]redeliver.Stranded, workers)
 	q := &scheduler{clock: c.clock, activity: c.activity, onDue: c.perform, settling: settling, intake: intake{
 		workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers), batchWait: c.cfg.Batch.Wait,
@@ -215,7 +215,7 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 			cfg.Prefetch = cfg.Workers // no message can be received again
 		}
 	}
-	if p.Journals && (p.Sequenced || p.NeverGivesUp) && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
+	if p.StoresRetryState && (p.Sequenced || p.NeverGivesUp) && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
 		cfg.MaxHeld = redeliver.DefaultMaxWaiting // this window does not grow, and a wide one costs only memory
 	}
 	if p.Sequenced && !p.StopKeepsOrder && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
@@ -321,7 +321,7 @@ func (c *Consumer) subscribe(ctx context.Context) (Session, error) {
 		err := c.publisher.Check(ctx, targets)
 		if errors.Is(err, redeliver.ErrExchangeNotFound) { // an edit may have removed the hold queues; retries wait here
 			withoutHolds := *c.policy()
-			withoutHolds.Holds = nil
+			withoutHolds.HoldTiers = nil
 			err = c.publisher.Check(ctx, withoutHolds.Targets())
 		}
 		if err != nil {

@@ -151,7 +151,7 @@ func (s *fakeSession) Settle(d *Delivery, verb Verb, _ time.Duration) error {
 func (s *fakeSession) Resize(w Window) {
 	s.b.mu.Lock()
 	defer s.b.mu.Unlock()
-	s.prefetch = w.Places + w.Held
+	s.prefetch = w.Capacity + w.Held
 	s.b.changed.Broadcast()
 }
 

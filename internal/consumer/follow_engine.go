@@ -13,7 +13,7 @@ func (c *Consumer) policy() *Policy { return c.currentPolicy.Load() }
 // setPolicy applies the delays and retry limits of a new manifest. Waiting messages keep their counts and due times.
 func (c *Consumer) setPolicy(o Options) {
 	p, old := o.policy(), c.policy()
-	p.Rejects, p.DeadLetter, p.Parked = old.Rejects, old.DeadLetter, old.Parked // pending actions point to these
+	p.RejectTarget, p.DeadLetter, p.Parked = old.RejectTarget, old.DeadLetter, old.Parked // pending actions point to these
 	if limiter, ok := c.transport.(RetryLimiter); ok {
 		limiter.SetRetryLimit(o.Manifest)
 	}

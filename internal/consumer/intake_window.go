@@ -69,9 +69,9 @@ func (in *intake) surplus() int {
 	}
 	w := in.window()
 	if in.paused {
-		return in.ready.len() - w.Places
+		return in.ready.len() - w.Capacity
 	}
-	return min(in.ready.len(), in.busy+in.ready.len()-w.Places-w.Slack)
+	return min(in.ready.len(), in.busy+in.ready.len()-w.Capacity-w.Slack)
 }
 
 // takeSurplus removes the surplus tasks that have waited too long. It keeps a task if only this process knows its retry
@@ -90,25 +90,25 @@ func (in *intake) takeSurplus(now time.Time) []*task {
 
 // window returns the deliveries that the consumer wants.
 func (in *intake) window() Window {
-	w := Window{Places: in.prefetch}
+	w := Window{Capacity: in.prefetch}
 	if in.isAdaptive {
 		size := in.buffer.size
-		w = Window{Places: in.workers, Held: in.waitingCapacity(), Exact: size < in.workers}
+		w = Window{Capacity: in.workers, Held: in.waitingCapacity(), Exact: size < in.workers}
 		if !in.noPrefetch { // a large pool has some slack, or the transport would resize for each message
-			w.Places, w.Slack, w.Exact = min(in.prefetch, in.workers+size), max(size, min(in.workers/16, maxSlack)), size == 0
+			w.Capacity, w.Slack, w.Exact = min(in.prefetch, in.workers+size), max(size, min(in.workers/16, maxSlack)), size == 0
 		}
 		if rate := in.rateLimit.rate; rate > 0 && rate < float64(in.workers) { // idle workers could not start more
-			w.Places, w.Slack, w.Exact = min(w.Places, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0, false
+			w.Capacity, w.Slack, w.Exact = min(w.Capacity, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0, false
 		}
-		w.Places += in.outageCapacity()
+		w.Capacity += in.outageCapacity()
 		if in.paused { // AMQP has no window of 0
-			w.Places, w.Slack, w.Exact = 1, 0, true
+			w.Capacity, w.Slack, w.Exact = 1, 0, true
 		}
 	}
 	if in.suspects.wantsSingleDelivery() {
-		w.Places, w.Slack = 1, 0
+		w.Capacity, w.Slack = 1, 0
 		if !in.isAdaptive {
-			w.Held = min(in.held.len(), in.prefetch-w.Places)
+			w.Held = min(in.held.len(), in.prefetch-w.Capacity)
 		}
 	}
 	w.Paused = in.paused && in.policy.Polls()

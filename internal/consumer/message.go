@@ -12,7 +12,7 @@ import (
 // completeMessage fills in the fields of a delivered message that the manifest and the headers decide.
 func (c *Consumer) completeMessage(m *redeliver.Message) {
 	m.Topic, m.ID, m.FirstSeen = c.manifest.Topic, idOf(m), c.policy().FirstSeen(m)
-	m.Tombstone = m.Body == nil && c.policy().Journals
+	m.Tombstone = m.Body == nil && c.policy().StoresRetryState
 	m.OriginalExchange, m.OriginalRoutingKey = m.Exchange, m.RoutingKey
 	if route, ok := c.policy().Headers.RecordedRoute(m.Headers); ok {
 		m.OriginalExchange, m.OriginalRoutingKey = route.Exchange, route.RoutingKey

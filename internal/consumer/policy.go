@@ -32,11 +32,11 @@ type Policy struct {
 	// retry, up to DelayMax.
 	Delays             []time.Duration
 	DelayMin, DelayMax time.Duration
-	// Holds are the hold queues of each tier. It is empty unless the strategy republishes.
-	Holds []holdTier
-	// Rejects is where a confirmed copy goes in place of a reject: a retry under dead_letter_loop, and otherwise a dead
+	// HoldTiers are the hold queues of each tier. It is empty unless the strategy republishes.
+	HoldTiers []holdTier
+	// RejectTarget is where a confirmed copy goes in place of a reject: a retry under dead_letter_loop, and otherwise a dead
 	// letter that the broker could drop. It is nil if rejects need no copy.
-	Rejects *topology.ManifestTarget
+	RejectTarget *topology.ManifestTarget
 	// HoldFrom is the shortest delay that uses a hold queue, if there are hold queues. With 0, every delay does.
 	HoldFrom time.Duration
 	// Jitter is the factor by which a tier's delay varies up and down, if the message waits in the consumer.
@@ -49,8 +49,8 @@ type Policy struct {
 	// NeverGivesUp is true if every outcome but Ack is retried, because a dead letter has nowhere else to go. See
 	// [DeadPolicy].
 	NeverGivesUp bool
-	// Requeues is true if the dead-letter queue keeps a message however often it is requeued.
-	Requeues bool
+	// CanRequeue is true if the dead-letter queue keeps a message however often it is requeued.
+	CanRequeue bool
 	// DeadLetter receives the messages that failed permanently. If it is nil, they are discarded.
 	DeadLetter *topology.ManifestTarget
 	// PublishFinal is true if the consumer publishes to DeadLetter instead of rejecting.
@@ -85,7 +85,7 @@ func NewPolicy(m topology.Manifest, capabilities topology.Capabilities, cfg rede
 		DelayMax:     time.Duration(m.Retry.DelayMax),
 		Jitter:       m.Retry.Jitter,
 		GiveUpAfter:  time.Duration(m.Retry.GiveUpAfter),
-		Rejects:      rmqtopology.RejectTarget(m),
+		RejectTarget: rmqtopology.RejectTarget(m),
 		DeadLetter:   m.DeadLetter,
 		PublishFinal: m.Final == topology.FinalPublish,
 		Sequenced:    m.Sequence != nil,
@@ -98,7 +98,7 @@ func NewPolicy(m topology.Manifest, capabilities topology.Capabilities, cfg rede
 		p.Parked = m.Parked
 	}
 	if p.republishes() {
-		p.Holds = holdTiers(m)
+		p.HoldTiers = holdTiers(m)
 		p.HoldFrom = time.Duration(m.Retry.HoldFrom)
 	}
 	return p
@@ -120,8 +120,8 @@ func DeadPolicy(m topology.Manifest, capabilities topology.Capabilities) Policy 
 		Capabilities: capabilities, NeverGivesUp: true, MaxRetries: math.MaxInt32,
 		Jitter: topology.DefaultJitter, Headers: m.Headers,
 	}
-	if m.DeadLetter != nil && !capabilities.Journals {
-		p.Requeues = rmqtopology.DeliveriesOf(m.DeadLetter.ManifestQueue).Check("4") == nil
+	if m.DeadLetter != nil && !capabilities.StoresRetryState {
+		p.CanRequeue = rmqtopology.DeliveriesOf(m.DeadLetter.ManifestQueue).Check("4") == nil
 	}
 	for pause := initialDeadPause; pause < maxDeadPause; pause *= 2 {
 		p.Delays = append(p.Delays, pause)
@@ -149,20 +149,20 @@ func (p *Policy) republishes() bool {
 
 // copiesReject reports whether an action publishes a dead letter in place of a reject.
 func (p *Policy) copiesReject(a Action) bool {
-	return a.Fate == FateDeadLettered && a.Target == p.Rejects
+	return a.Fate == FateDeadLettered && a.Target == p.RejectTarget
 }
 
 // Targets are the queues that messages may be published to: none under most
 // manifests.
 func (p *Policy) Targets() []*topology.ManifestTarget {
 	var targets []*topology.ManifestTarget
-	for _, tier := range p.Holds {
+	for _, tier := range p.HoldTiers {
 		for _, shard := range tier {
 			targets = append(targets, shard.target)
 		}
 	}
-	if p.Rejects != nil {
-		targets = append(targets, p.Rejects)
+	if p.RejectTarget != nil {
+		targets = append(targets, p.RejectTarget)
 	}
 	if p.PublishFinal && p.DeadLetter != nil {
 		targets = append(targets, p.DeadLetter)
@@ -196,7 +196,7 @@ func (p *Policy) RetryCount(d *Delivery) int {
 
 // lostDeliveries returns how many of a message's deliveries have certainly ended without an outcome.
 func (p *Policy) lostDeliveries(d *Delivery) int64 {
-	if p.Journals {
+	if p.StoresRetryState {
 		return d.Count
 	}
 	if p.Strategy == topology.Republish || p.Strategy == topology.DeadLetterLoop || p.Sequenced && p.Counts == topology.CountsRequeues {
@@ -215,7 +215,7 @@ func (p *Policy) countsHandBack(s Session) bool {
 	if counter, ok := s.(Counter); ok {
 		return p.reliesOnBroker() && counter.CountsHandBack()
 	}
-	return p.Counts == topology.CountsDeliveries && p.Defers != topology.DefersByHandBack
+	return p.Counts == topology.CountsDeliveries && p.Defers != topology.DefersByRequeue
 }
 
 // limitsRequeues reports whether even an unhandled requeue counts towards a message's delivery limit.
@@ -226,7 +226,7 @@ func (p *Policy) limitsRequeues(s Session) bool {
 
 // requeuesFreely reports whether another instance can take a requeued message at once, and at no cost.
 func (p *Policy) requeuesFreely(s Session) bool {
-	isRestricted := p.Journals || p.Sequenced || p.Strategy == topology.BrokerDelayed
+	isRestricted := p.StoresRetryState || p.Sequenced || p.Strategy == topology.BrokerDelayed
 	return !isRestricted && !p.countsHandBack(s) && !p.limitsRequeues(s)
 }
 
@@ -291,11 +291,11 @@ func (p *Policy) brokerDelay(deliveries int) time.Duration {
 // holdShard returns the hold queue for a retry without a requested delay. ok is false if the message waits in place.
 // With exceedsHold, the delay is too long to wait in place, so even a delay below HoldFrom uses its hold queue.
 func (p *Policy) holdShard(retryCount int, messageID string, exceedsHold bool) (shard holdShard, ok bool) {
-	if len(p.Holds) == 0 {
+	if len(p.HoldTiers) == 0 {
 		return holdShard{}, false
 	}
-	k := topology.TierFor(retryCount, len(p.Holds))
-	tier := p.Holds[k]
+	k := topology.TierFor(retryCount, len(p.HoldTiers))
+	tier := p.HoldTiers[k]
 	if len(tier) == 0 || p.Delays[k] < p.HoldFrom && !exceedsHold {
 		return holdShard{}, false
 	}
@@ -306,10 +306,10 @@ func (p *Policy) holdShard(retryCount int, messageID string, exceedsHold bool) (
 // after that queue. It uses a tier's first shard, because only that shard has the tier's exact delay, and a requested
 // delay must not end early.
 func (p *Policy) nextHop(remaining time.Duration) (shard holdShard, last, ok bool) {
-	if len(p.Holds) == 0 {
+	if len(p.HoldTiers) == 0 {
 		return holdShard{}, false, false
 	}
-	tier := p.Holds[topology.NextHop(p.Delays, remaining)]
+	tier := p.HoldTiers[topology.NextHop(p.Delays, remaining)]
 	if len(tier) == 0 {
 		return holdShard{}, false, false
 	}

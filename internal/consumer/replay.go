@@ -94,7 +94,7 @@ func (r Replay[M]) selection(source topology.ManifestQueue, o redeliver.ReplayOp
 
 // checkAbilities returns an error if the target uses an option that the broker lacks.
 func checkAbilities(abilities transfer.Abilities, target transfer.Target) error {
-	switch abilities.Lacks(target) {
+	switch abilities.UnsupportedOption(target) {
 	case transfer.OptionExchange:
 		return fmt.Errorf("%s has no exchanges: leave Exchange empty", abilities.Broker)
 	case transfer.OptionRoutingKey:

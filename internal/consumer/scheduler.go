@@ -156,7 +156,7 @@ func (q *scheduler) initialPrefetch() (prefetch int) {
 	q.read(func() {
 		prefetch = q.prefetch
 		if q.isResizable {
-			prefetch = q.window().Places
+			prefetch = q.window().Capacity
 		}
 	})
 	return prefetch

@@ -275,7 +275,7 @@ func (c *Consumer) renew(s *session) {
 		for _, x := range c.scheduler.held.heap {
 			if x.next.Target == nil {
 				r := c.scheduler.history.findOrCreate(x.key())
-				r.retries, r.due = x.next.RetryCount, x.due.Add(x.next.Rest)
+				r.retries, r.due = x.next.RetryCount, x.due.Add(x.next.RemainingDelay)
 			}
 		}
 	})

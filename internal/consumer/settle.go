@@ -36,7 +36,7 @@ const noLimit = math.MaxInt
 // facts returns what the policy needs to know about a task.
 func (c *Consumer) facts(t *task) Facts {
 	now := c.clock.Now()
-	f := Facts{RetryCount: t.retries(), MessageID: t.Message.ID, Held: now.Sub(t.Received), Random: c.random()}
+	f := Facts{RetryCount: t.retries(), MessageID: t.Message.ID, UnackedFor: now.Sub(t.Received), Random: c.random()}
 	f.Count = t.Count
 	f.Age, f.AgeKnown = t.Message.Age(now)
 	if s, ok := t.session.Session.(Retainer); ok {
@@ -66,7 +66,7 @@ func (c *Consumer) hold(t *task, a Action, limit int) {
 		if a.Verb == VerbPublish { // the next consumer would have to call the handler again
 			journal.Wait(&t.Delivery, t.retries(), time.Time{})
 		} else {
-			journal.Wait(&t.Delivery, a.RetryCount, c.clock.Now().Add(a.Hold+a.Rest))
+			journal.Wait(&t.Delivery, a.RetryCount, c.clock.Now().Add(a.Hold+a.RemainingDelay))
 		}
 	}
 	switch c.scheduler.hold(t, a, limit) {
@@ -93,13 +93,13 @@ func (c *Consumer) perform(t *task, a Action) {
 	case VerbRenew:
 		t.setRetries(max(t.retries(), a.RetryCount))
 		if a.Target == nil {
-			c.saveRetryState(t, a.RetryCount, a.Rest)
+			c.saveRetryState(t, a.RetryCount, a.RemainingDelay)
 		}
 		c.renew(t.session)
 		c.drop(t, errSessionEnded)
 	case VerbRequeue, VerbHandBack:
-		if a.Early && a.Target == nil && !c.policy().NeverGivesUp {
-			c.saveRetryState(t, a.RetryCount, a.Rest)
+		if a.IsEarly && a.Target == nil && !c.policy().NeverGivesUp {
+			c.saveRetryState(t, a.RetryCount, a.RemainingDelay)
 		}
 		c.recordRequeue(t, a)
 		c.settle(t, a)
@@ -204,8 +204,8 @@ func (c *Consumer) publish(t *task, a Action) {
 		return
 	}
 	now := c.clock.Now()
-	if a.Asked > 0 && a.Until.IsZero() {
-		a.Until = now.Add(a.Asked)
+	if a.RequestedDelay > 0 && a.DueAt.IsZero() {
+		a.DueAt = now.Add(a.RequestedDelay)
 	}
 	if a.Fate.waits() && c.policy().republishes() && c.health.isMissing(a.Target.Name, now) {
 		c.handleCopyFailure(t, a, ErrNoQueue)

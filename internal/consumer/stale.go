@@ -47,7 +47,7 @@ func (s *staleCheck) key(d *Delivery, count int64) requeueKey {
 
 // recordRequeue remembers a message that is about to be requeued.
 func (c *Consumer) recordRequeue(t *task, a Action) {
-	if !c.policy().reliesOnBroker() || a.Early {
+	if !c.policy().reliesOnBroker() || a.IsEarly {
 		return
 	}
 	s, next, count := &t.session.staleCheck, requeueRecord{at: c.clock.Now()}, t.Count

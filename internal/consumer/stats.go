@@ -44,11 +44,11 @@ func (c *Consumer) Stats() redeliver.Stats {
 }
 
 // monitorReport returns the transport's counters and problems. It is zero if the transport is not a [Monitor].
-func (c *Consumer) monitorReport() Monitored {
+func (c *Consumer) monitorReport() MonitorReport {
 	if monitor, ok := c.transport.(Monitor); ok {
 		return monitor.Monitor()
 	}
-	return Monitored{}
+	return MonitorReport{}
 }
 
 // waitingInLanes is how many messages wait behind another of their key.
@@ -124,7 +124,7 @@ func (c *Consumer) noteWait(t *task, a Action) {
 
 // noteSettled counts, logs and emits an event for a settled message.
 func (c *Consumer) noteSettled(t *task, a Action) {
-	if a.Early {
+	if a.IsEarly {
 		c.counters.handedBack.Add(1)
 		attrs := messageAttrs(t, "held", c.clock.Now().Sub(t.Received), "verb", a.Verb.String())
 		if a.Target != nil {

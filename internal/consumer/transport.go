@@ -42,10 +42,10 @@ type Session interface {
 	Close(ctx context.Context) error
 }
 
-// Window is the prefetch window. It says how many unsettled deliveries the consumer wants: Places plus Held.
+// Window is the prefetch window. It says how many unsettled deliveries the consumer wants: Capacity plus Held.
 type Window struct {
-	// Places is the capacity for messages that a worker is handling or takes next.
-	Places int
+	// Capacity is the capacity for messages that a worker is handling or takes next.
+	Capacity int
 	// Held counts the messages that wait for something other than a worker, such as the end of their delay.
 	Held int
 	// Slack is how many extra deliveries a transport may prefetch while messages wait, if resizing is slow.
@@ -127,11 +127,11 @@ type RetryLimiter interface {
 
 // Monitor is a transport that reports its own counters and health.
 type Monitor interface {
-	Monitor() Monitored
+	Monitor() MonitorReport
 }
 
-// Monitored has a Monitor's counters and current problems.
-type Monitored struct {
+// MonitorReport has a Monitor's counters and current problems.
+type MonitorReport struct {
 	// InFlight is how many messages the broker counts as in flight because of this consumer. It includes messages in
 	// the consumer and waiting retries.
 	InFlight int

@@ -54,7 +54,7 @@ func (e *Exporter) countDrift(ctx context.Context, m topology.Manifest) (*int64,
 			n++
 		}
 	}
-	if n == 0 && !report.InOrder() {
+	if n == 0 && !report.AllPresent() {
 		return nil, errors.New(strings.Join(report.Unseen, "; "))
 	}
 	return &n, nil

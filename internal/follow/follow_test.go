@@ -142,7 +142,7 @@ func start(t *testing.T, name string) *service {
 		s.topic.DeadLetterVia = "send" // the model's redrive policy cannot change
 	}
 	var err error
-	s.broker, err = memory.NewRunning(version, topology.DefaultConsumerTimeout)
+	s.broker, err = memory.NewRealTime(version, topology.DefaultConsumerTimeout)
 	check(t, err)
 	check(t, s.broker.Provision(s.doc()))
 	cfg := redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e redeliver.Event) {

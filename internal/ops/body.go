@@ -53,7 +53,7 @@ func snsMessage(body any) (message string, ok bool) {
 // contentOf returns decoded JSON, or else text, or else nil. It decodes a compressed or binary body first.
 func contentOf(msg *Message) any {
 	body := msg.Body
-	if d := msg.Decoded(); d != nil && !d.Cut {
+	if d := msg.Decoded(); d != nil && !d.Truncated {
 		body = d.Body
 	}
 	if decoded, err := decodeJSON(body); err == nil {

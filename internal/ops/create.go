@@ -18,11 +18,11 @@ type Creator interface {
 	Addresses(ctx context.Context, m topology.Manifest) ([]string, error)
 	// CreateMissing creates the objects that the manifests need, and reports each. It changes no existing object, so it
 	// can be repeated after any error.
-	CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(Created)) error
+	CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(CreatedObject)) error
 }
 
-// Created is a new object on a broker.
-type Created struct {
+// CreatedObject is a new object on a broker.
+type CreatedObject struct {
 	Kind verify.Kind `json:"kind"`
 	Name string      `json:"name"`
 	// Note describes the settings that were guessed, or that differ from the manifest.
@@ -43,9 +43,9 @@ func MayBeStarting(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// StatedFirst moves the objects whose settings are guessed to the end, because another manifest may specify the real
+// SortGuessedLast moves the objects whose settings are guessed to the end, because another manifest may specify the real
 // settings of the same objects.
-func StatedFirst[T any](objects []T, isGuessed func(T) bool) []T {
+func SortGuessedLast[T any](objects []T, isGuessed func(T) bool) []T {
 	return slices.Concat(slices.DeleteFunc(slices.Clone(objects), isGuessed),
 		slices.DeleteFunc(slices.Clone(objects), func(o T) bool { return !isGuessed(o) }))
 }

@@ -39,8 +39,8 @@ type Discovered struct {
 	Unlisted []topology.Manifest
 	// Notes name the queues that could not be read, with the reasons.
 	Notes []string
-	// Where describes the place, for use in output and errors.
-	Where string
+	// Location describes the place, for use in output and errors.
+	Location string
 }
 
 // Topics returns the topics that have a queue of this name, or else the topic of this name.
@@ -49,7 +49,7 @@ func (d Discovered) Topics(name Name) ([]topology.Manifest, error) {
 	for _, m := range d.Manifests {
 		switch {
 		case name.Account != "" && !strings.Contains(m.WorkQueue.ARN, ":"+name.Account+":"):
-			return nil, fmt.Errorf("queue %q is in account %s, but the credentials are for %s: use a profile for that account", name.Text, name.Account, d.Where)
+			return nil, fmt.Errorf("queue %q is in account %s, but the credentials are for %s: use a profile for that account", name.Text, name.Account, d.Location)
 		case slices.Contains(m.QueueNames(), name.Text):
 			byQueue = append(byQueue, m)
 		case m.Topic == name.Text && name.Account == "":
@@ -74,7 +74,7 @@ func (d Discovered) Topics(name Name) ([]topology.Manifest, error) {
 	if similarNames := d.similarNames(name.Text); len(similarNames) > 0 {
 		fix = "did you mean " + strings.Join(similarNames, " or ") + "?"
 	}
-	return nil, fmt.Errorf("%q is not a file, and not a queue or topic in %s: %s", name.Text, d.Where, fix)
+	return nil, fmt.Errorf("%q is not a file, and not a queue or topic in %s: %s", name.Text, d.Location, fix)
 }
 
 func (d Discovered) findUnlisted(name string) []topology.Manifest {
@@ -105,7 +105,7 @@ func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role to
 		if q.Name != name || !holdsFailures && !isStandalone {
 			continue
 		}
-		queueManifest := m.Alone(role, q.Manifest)
+		queueManifest := m.Standalone(role, q.Manifest)
 		queueManifest.Discovery.Topics = slices.Concat(d.Manifests, d.Unlisted)
 		switch {
 		case isStandalone, m.Discovery.WholeQueue && len(m.Discovery.ByName) > 0:
@@ -119,7 +119,7 @@ func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role to
 		return m, Invalidf("%q matches %d topics, such as %q and %q: name the %s itself, or a work queue", name, len(topics), m.WorkQueue.Name, topics[1].WorkQueue.Name, RoleName(role))
 	}
 	if _, err := FailedQueue(m, role); err != nil {
-		return m, fmt.Errorf("%q is not a %s, and none was found for topic %q in %s: name that queue itself, or pass a manifest", name, RoleName(role), m.Topic, d.Where)
+		return m, fmt.Errorf("%q is not a %s, and none was found for topic %q in %s: name that queue itself, or pass a manifest", name, RoleName(role), m.Topic, d.Location)
 	}
 	return m, nil
 }

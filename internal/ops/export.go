@@ -13,9 +13,9 @@ import (
 // ErrIncomplete says that an export ran to its end, but the broker did not deliver every message.
 var ErrIncomplete = errors.New("the export is incomplete")
 
-// Export writes the matching messages as JSON Lines and leaves them in the queue. [Peeked.Matched] is how many were
+// Export writes the matching messages as JSON Lines and leaves them in the queue. [PeekResult.Matched] is how many were
 // written. After an error the export is incomplete, and its last line says so, unless the queue was not read at all.
-func Export(ctx context.Context, t Topic, role topology.Role, o PeekOptions, to io.Writer) (Peeked, error) {
+func Export(ctx context.Context, t Topic, role topology.Role, o PeekOptions, to io.Writer) (PeekResult, error) {
 	w := jsonl.NewWriter(to)
 	o.Each = func(msg *Message) error {
 		if err := w.Write(msg.Record()); err != nil {

@@ -10,12 +10,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Exported counts the messages of an export by fingerprint.
-type Exported map[[sha256.Size]byte]int
+// ExportFingerprints counts the messages of an export by fingerprint.
+type ExportFingerprints map[[sha256.Size]byte]int
 
 // ReadExported reads a complete export.
-func ReadExported(from io.Reader) (Exported, error) {
-	e := Exported{}
+func ReadExported(from io.Reader) (ExportFingerprints, error) {
+	e := ExportFingerprints{}
 	err := jsonl.Read(from, func(_ int, r *jsonl.Record) error {
 		e[fingerprint(*r)]++
 		return nil
@@ -24,7 +24,7 @@ func ReadExported(from io.Reader) (Exported, error) {
 }
 
 // Take reports whether the export has an unmatched copy of the message, and marks that copy as matched.
-func (e Exported) Take(msg *Message) bool {
+func (e ExportFingerprints) Take(msg *Message) bool {
 	key := fingerprint(msg.Record())
 	if e[key] == 0 {
 		return false
@@ -33,8 +33,8 @@ func (e Exported) Take(msg *Message) bool {
 	return true
 }
 
-// Note describes the exported messages that [Exported.Take] has not matched, if there are any.
-func (e Exported) Note() []string {
+// Note describes the exported messages that [ExportFingerprints.Take] has not matched, if there are any.
+func (e ExportFingerprints) Note() []string {
 	unmatchedCount := 0
 	for _, n := range e {
 		unmatchedCount += n

@@ -9,28 +9,28 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Failed implements Peek, Move and Purge of a [Topic] for any broker. M is the broker's type for a stored message.
-type Failed[M any] struct {
+// FailedMessages implements Peek, Move and Purge of a [Topic] for any broker. M is the broker's type for a stored message.
+type FailedMessages[M any] struct {
 	Manifest topology.Manifest
 	// Open opens the topic's dead-letter or parked queue.
 	Open func(context.Context, topology.ManifestQueue) (transfer.Queue[M], error)
 	// Message converts a stored message of that queue, and parses how it failed.
 	Message func(topology.ManifestQueue, M) Message
-	// Edited returns a copy of a stored message with another body, and with mark as its [topology.HeaderEdited].
-	Edited func(q topology.ManifestQueue, stored M, body []byte, mark string) M
-	// Shown, if set, changes a message that a peek returns. Filters see it unchanged.
-	Shown func(Message) Message
+	// WithBody returns a copy of a stored message with another body, and with mark as its [topology.HeaderEdited].
+	WithBody func(q topology.ManifestQueue, stored M, body []byte, mark string) M
+	// ForDisplay, if set, changes a message that a peek returns. Filters see it unchanged.
+	ForDisplay func(Message) Message
 }
 
-// openQueue is a [Failed] with its dead-letter or parked queue opened.
+// openQueue is a [FailedMessages] with its dead-letter or parked queue opened.
 type openQueue[M any] struct {
-	Failed[M]
+	FailedMessages[M]
 	transfer.Queue[M]
 	source topology.ManifestQueue
 }
 
-func (f Failed[M]) open(ctx context.Context, role topology.Role) (openQueue[M], error) {
-	q := openQueue[M]{Failed: f}
+func (f FailedMessages[M]) open(ctx context.Context, role topology.Role) (openQueue[M], error) {
+	q := openQueue[M]{FailedMessages: f}
 	schemas, _ := ctx.Value(schemasKey{}).([]Schema)
 	q.Message = func(source topology.ManifestQueue, stored M) Message {
 		msg := f.Message(source, stored)
@@ -53,10 +53,10 @@ func (q openQueue[M]) topicFilter(otherTopics bool) func(M) bool {
 }
 
 // Peek implements [Topic].
-func (f Failed[M]) Peek(ctx context.Context, role topology.Role, o PeekOptions) (Peeked, error) {
+func (f FailedMessages[M]) Peek(ctx context.Context, role topology.Role, o PeekOptions) (PeekResult, error) {
 	q, err := f.open(ctx, role)
 	if err != nil {
-		return Peeked{}, err
+		return PeekResult{}, err
 	}
 	out, err := q.scan(ctx, o, false)
 	out.Notes = append(OthersNote(out.Others), out.Notes...)
@@ -64,7 +64,7 @@ func (f Failed[M]) Peek(ctx context.Context, role topology.Role, o PeekOptions) 
 }
 
 // scan is a peek that deletes the matching messages if discard is set.
-func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (out Peeked, err error) {
+func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (out PeekResult, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	collect := out.Collect(o, stop)
@@ -78,8 +78,8 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 			if o.Filter != nil && !o.Filter(&msg) {
 				return false
 			}
-			if q.Shown != nil {
-				msg = q.Shown(msg)
+			if q.ForDisplay != nil {
+				msg = q.ForDisplay(msg)
 			}
 			collect(msg)
 			return true
@@ -107,7 +107,7 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 }
 
 // Move implements [Topic].
-func (f Failed[M]) Move(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error) {
+func (f FailedMessages[M]) Move(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error) {
 	to := transfer.Target{
 		Queue: o.Queue, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Replay: o.Replay, KeepCount: o.KeepCount,
 		OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss,
@@ -130,16 +130,16 @@ func (f Failed[M]) Move(ctx context.Context, role topology.Role, o MoveOptions) 
 	if err != nil && r.Left < 0 && r.Scanned() == 0 {
 		return NotMoved(), err
 	}
-	out := Moved{Report: r, Unacked: r.Unacked, Notes: append(OthersNote(r.Others), r.Warnings...)}
+	out := MoveResult{Report: r, Unacked: r.Unacked, Notes: append(OthersNote(r.Others), r.Warnings...)}
 	if err == nil && r.Missed > 0 {
-		out.Unseen = r.Advice
+		out.MissedAdvice = r.Advice
 	}
 	return out, err
 }
 
 // checkTargetSupported returns an error that names the flag if the broker does not support an option of the target.
 func checkTargetSupported(abilities transfer.Abilities, to transfer.Target) error {
-	switch abilities.Lacks(to) {
+	switch abilities.UnsupportedOption(to) {
 	case transfer.OptionExchange:
 		return Invalidf("--to-exchange %q: %s has no exchanges; name a queue with --to", to.Exchange, abilities.Broker)
 	case transfer.OptionRoutingKey:
@@ -153,19 +153,19 @@ func checkTargetSupported(abilities transfer.Abilities, to transfer.Target) erro
 }
 
 // Purge implements [Topic]. After a confirmation it deletes only the messages that it has counted.
-func (f Failed[M]) Purge(ctx context.Context, role topology.Role, o PurgeOptions) (Purged, error) {
+func (f FailedMessages[M]) Purge(ctx context.Context, role topology.Role, o PurgeOptions) (PurgeResult, error) {
 	q, err := f.open(ctx, role)
 	if err != nil {
-		return Purged{}, err
+		return PurgeResult{}, err
 	}
 	needsNoScan := o.Confirm == nil && o.Filter == nil && o.Observer == nil && q.topicFilter(o.OtherTopics) == nil
 	if purger, canPurge := q.Queue.(transfer.Purger); canPurge && needsNoScan {
 		r, err := purger.Purge(ctx)
-		out := Purged{Messages: r.Moved, Approximate: r.Approximate, Unacked: r.Unacked, Notes: r.Warnings}
+		out := PurgeResult{Messages: r.Moved, Approximate: r.Approximate, Unacked: r.Unacked, Notes: r.Warnings}
 		if r.Unacked != nil {
 			out.Kept = *r.Unacked
 		}
 		return out, err
 	}
-	return o.PurgeMatching(func(o PeekOptions, discard bool) (Peeked, error) { return q.scan(ctx, o, discard) })
+	return o.PurgeMatching(func(o PeekOptions, discard bool) (PeekResult, error) { return q.scan(ctx, o, discard) })
 }

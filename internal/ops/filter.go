@@ -222,22 +222,22 @@ func (f *Filters) compileWhere(ctx context.Context, abort context.CancelCauseFun
 	}, nil
 }
 
-// MisfitView is the JSON for evaluation errors: the number of messages on which the expression failed, and the first
+// EvalErrorsView is the JSON for evaluation errors: the number of messages on which the expression failed, and the first
 // error.
-type MisfitView struct {
+type EvalErrorsView struct {
 	Failed int    `json:"where_failed,omitempty"`
 	Error  string `json:"where_error,omitempty"`
 }
 
-// Misfits summarizes the evaluation errors of Where. The result is empty if the expression could be evaluated on every
+// EvalErrors summarizes the evaluation errors of Where. The result is empty if the expression could be evaluated on every
 // message.
-func (f *Filters) Misfits() MisfitView {
+func (f *Filters) EvalErrors() EvalErrorsView {
 	if f.evalErrorCount == 0 {
-		return MisfitView{}
+		return EvalErrorsView{}
 	}
 	reason, _, _ := strings.Cut(f.firstEvalErr.Error(), "\n")
-	return MisfitView{f.evalErrorCount, reason}
+	return EvalErrorsView{f.evalErrorCount, reason}
 }
 
-// NamesNothing reports whether Groups or Keys were given and matched no message so far. An id may be mistyped.
-func (f *Filters) NamesNothing() bool { return len(f.Groups)+len(f.Keys) > 0 && !f.hasMatchedID }
+// MatchedNoID reports whether Groups or Keys were given and matched no message so far. An id may be mistyped.
+func (f *Filters) MatchedNoID() bool { return len(f.Groups)+len(f.Keys) > 0 && !f.hasMatchedID }

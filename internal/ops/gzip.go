@@ -17,8 +17,8 @@ type Decoded struct {
 	// encoding name.
 	Encoding string
 	Body     []byte
-	// Cut says that the content is longer than [DecodedLimit].
-	Cut bool
+	// Truncated says that the content is longer than [DecodedLimit].
+	Truncated bool
 }
 
 // Decode recognises gzip by its first bytes, because publishers often set no content encoding. It returns nil for any other
@@ -37,8 +37,8 @@ func Decode(body []byte) *Decoded {
 	if d.Body, err = io.ReadAll(io.LimitReader(content, DecodedLimit+1)); err != nil {
 		return nil
 	}
-	d.Cut = len(d.Body) > DecodedLimit
-	if d.Cut {
+	d.Truncated = len(d.Body) > DecodedLimit
+	if d.Truncated {
 		end := DecodedLimit
 		for end > DecodedLimit-utf8.UTFMax && !utf8.RuneStart(d.Body[end]) {
 			end--

@@ -72,8 +72,8 @@ type ImportOptions struct {
 	Observer transfer.Observer
 }
 
-// Imported is the result of an import.
-type Imported struct {
+// ImportResult is the result of an import.
+type ImportResult struct {
 	// Found is how many messages were to be published, and Published how many the broker confirmed.
 	Found     int `json:"found"`
 	Published int `json:"published"`
@@ -89,8 +89,8 @@ type Imported struct {
 // Import validates the whole input, calls reopen to read the same input once more, and publishes it.
 func Import(
 	ctx context.Context, importer Importer, from io.Reader, reopen func() (io.Reader, error), o ImportOptions,
-) (Imported, error) {
-	run := importRun{importer: importer, options: o, Imported: Imported{Notes: []string{}}}
+) (ImportResult, error) {
+	run := importRun{importer: importer, options: o, ImportResult: ImportResult{Notes: []string{}}}
 	err := run.validate(ctx, from)
 	if err == nil && run.Found > 0 {
 		err = importer.Guard(ctx, run.Found)
@@ -102,7 +102,7 @@ func Import(
 		err = o.Start()
 	}
 	if err != nil || o.DryRun {
-		return run.Imported, err
+		return run.ImportResult, err
 	}
 	if err = run.publish(ctx, from); err == nil {
 		run.ResumeLine = 0
@@ -111,11 +111,11 @@ func Import(
 		lost, notes := counter.Losses(context.WithoutCancel(ctx), run.Published)
 		run.Lost, run.Notes = lost, append(run.Notes, notes...)
 	}
-	return run.Imported, err
+	return run.ImportResult, err
 }
 
 type importRun struct {
-	Imported
+	ImportResult
 	importer Importer
 	options  ImportOptions
 	// batch is the records that wait to be published, with their line numbers and the size of their bodies.

@@ -17,8 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// BodyShown is how many bytes of a body are shown unless the user asks for the full body.
-const BodyShown = 2048
+// BodyPreviewBytes is how many bytes of a body are shown unless the user asks for the full body.
+const BodyPreviewBytes = 2048
 
 // Message is a message of a dead-letter queue or a parked queue.
 type Message struct {
@@ -89,7 +89,7 @@ type MessageView struct {
 	OriginalExchange   string         `json:"original_exchange,omitempty"`
 	OriginalRoutingKey string         `json:"original_routing_key,omitempty"`
 	Group              string         `json:"group,omitempty"`
-	SetAsideAt         *time.Time     `json:"set_aside_at,omitempty"`
+	FailedAt           *time.Time     `json:"set_aside_at,omitempty"`
 	FirstSeen          *time.Time     `json:"first_seen,omitempty"`
 	Timestamp          *time.Time     `json:"timestamp,omitempty"`
 	Type               string         `json:"type,omitempty"`
@@ -137,7 +137,7 @@ func NewMessageView(msg *Message, full bool) MessageView {
 	v := MessageView{
 		ID: msg.ID, Key: msg.Key(), Reason: msg.Reason, Cause: msg.Cause, Attempts: msg.Attempts, Deaths: msg.DeathCount, OriginalQueue: msg.OriginalQueue,
 		OriginalExchange: msg.OriginalExchange, OriginalRoutingKey: msg.OriginalRoutingKey, Group: msg.Group,
-		SetAsideAt: timeOrNil(msg.FailedAt), FirstSeen: timeOrNil(msg.FirstSeen), Timestamp: timeOrNil(msg.Timestamp),
+		FailedAt: timeOrNil(msg.FailedAt), FirstSeen: timeOrNil(msg.FirstSeen), Timestamp: timeOrNil(msg.Timestamp),
 		Type: msg.Type, ContentType: msg.ContentType, ContentEncoding: msg.ContentEncoding, CorrelationID: msg.CorrelationID, AppID: msg.AppID,
 		Headers: readableHeaders(msg.Headers), BodyView: newBodyView(msg.Body, full), Tombstone: msg.Tombstone,
 	}
@@ -145,8 +145,8 @@ func NewMessageView(msg *Message, full bool) MessageView {
 		v.Error = msg.LastError
 	}
 	if d := msg.Decoded(); d != nil {
-		v.Decoded = &DecodedView{d.Encoding, d.Cut, newBodyView(d.Body, full)}
-		v.Decoded.BodyTruncated = v.Decoded.BodyTruncated || d.Cut
+		v.Decoded = &DecodedView{d.Encoding, d.Truncated, newBodyView(d.Body, full)}
+		v.Decoded.BodyTruncated = v.Decoded.BodyTruncated || d.Truncated
 	}
 	return v
 }
@@ -154,15 +154,15 @@ func NewMessageView(msg *Message, full bool) MessageView {
 func newBodyView(body []byte, full bool) BodyView {
 	v := BodyView{Size: len(body)}
 	switch {
-	case (full || len(body) <= BodyShown) && Embeddable(body):
+	case (full || len(body) <= BodyPreviewBytes) && Embeddable(body):
 		v.BodyJSON = body
 	case utf8.Valid(body):
-		text, isTruncated := CutText(string(body), full)
+		text, isTruncated := TruncateText(string(body), full)
 		v.BodyText, v.BodyTruncated = &text, isTruncated
 	default:
-		v.BodyTruncated = !full && len(body) > BodyShown
+		v.BodyTruncated = !full && len(body) > BodyPreviewBytes
 		if v.BodyTruncated {
-			body = body[:BodyShown]
+			body = body[:BodyPreviewBytes]
 		}
 		v.BodyBase64 = base64.StdEncoding.EncodeToString(body)
 	}
@@ -193,13 +193,13 @@ func Embeddable(body []byte) bool {
 	return false
 }
 
-// CutText truncates text to [BodyShown] bytes at a character boundary, unless full is set. It reports whether it
+// TruncateText truncates text to [BodyPreviewBytes] bytes at a character boundary, unless full is set. It reports whether it
 // truncated.
-func CutText(text string, full bool) (string, bool) {
-	if full || len(text) <= BodyShown {
+func TruncateText(text string, full bool) (string, bool) {
+	if full || len(text) <= BodyPreviewBytes {
 		return text, false
 	}
-	text = text[:BodyShown]
+	text = text[:BodyPreviewBytes]
 	for len(text) > 0 && !utf8.ValidString(text) {
 		text = text[:len(text)-1]
 	}

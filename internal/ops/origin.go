@@ -59,14 +59,14 @@ func (t discoveredTopic) checkChangeAllowed(role topology.Role) error {
 	}
 }
 
-func (t discoveredTopic) Purge(ctx context.Context, role topology.Role, o PurgeOptions) (Purged, error) {
+func (t discoveredTopic) Purge(ctx context.Context, role topology.Role, o PurgeOptions) (PurgeResult, error) {
 	if err := t.checkChangeAllowed(role); err != nil {
-		return Purged{}, err
+		return PurgeResult{}, err
 	}
 	return t.Topic.Purge(ctx, role, o)
 }
 
-func (t discoveredTopic) Move(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error) {
+func (t discoveredTopic) Move(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error) {
 	d := t.m.Discovery
 	switch replay := d.WholeQueue && o.Replay; {
 	case replay && o.Queue == "" && o.Exchange == "":
@@ -83,7 +83,7 @@ func (t discoveredTopic) Move(ctx context.Context, role topology.Role, o MoveOpt
 }
 
 // moveToExchange adds a note if messages reach several queues.
-func (t discoveredTopic) moveToExchange(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error) {
+func (t discoveredTopic) moveToExchange(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error) {
 	filter, subscribers := o.Filter, map[string]bool{}
 	o.Filter = func(msg *Message) bool {
 		if filter != nil && !filter(msg) {
@@ -133,7 +133,7 @@ func (t discoveredTopic) Importer(ctx context.Context, role topology.Role, to Im
 
 // replay returns each message to the topic that it failed in. It scans the queue once for each such topic, so that the
 // guards of that topic's replay apply. The first scan also finds the topics.
-func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error) {
+func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error) {
 	queue, err := FailedQueue(t.m, role)
 	if err != nil {
 		return NotMoved(), err
@@ -149,7 +149,7 @@ func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveO
 	if soleTopic := r.origins.soleTopic; soleTopic != nil {
 		err = r.replayTopic(ctx, soleTopic, true)
 	} else {
-		var peek Peeked
+		var peek PeekResult
 		peek, err = t.Peek(ctx, role, PeekOptions{AcceptLoss: o.AcceptLoss, Filter: r.firstScanFilter(nil)})
 		if err != nil && peek.Lost == 0 {
 			return NotMoved(), err
@@ -159,7 +159,7 @@ func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveO
 		r.total.Lost = peek.Lost
 		if n := peek.Found - peek.Scanned; n > 0 {
 			r.total.Missed = n
-			r.total.Unseen = MessageCount(n) + " could not be scanned for an origin; run the command again"
+			r.total.MissedAdvice = MessageCount(n) + " could not be scanned for an origin; run the command again"
 		}
 	}
 	if err == nil && o.AcceptLoss && len(r.pendingTopics) > 1 {
@@ -189,7 +189,7 @@ type originReplay struct {
 	// pendingTopics are the topics that the first scan found, and keysByTopic has their selected messages.
 	pendingTopics []*topology.Manifest
 	keysByTopic   map[*topology.Manifest]KeyCounts
-	total         Moved
+	total         MoveResult
 	// hasUnknownOrigin says that some messages have no topic. targetErr, if set, is the reason why a replay with --to
 	// would be refused too.
 	hasUnknownOrigin bool
@@ -277,7 +277,7 @@ func (r *originReplay) replayTopic(ctx context.Context, origin *topology.Manifes
 	total.Failed += result.Failed
 	total.Doubtful += result.Doubtful
 	total.Lost, total.Missed = total.Lost+result.Lost, max(total.Missed, result.Missed)
-	total.Left, total.Unseen = result.Left, cmp.Or(total.Unseen, result.Unseen)
+	total.Left, total.MissedAdvice = result.Left, cmp.Or(total.MissedAdvice, result.MissedAdvice)
 	total.Failures = append(total.Failures, result.Failures...)
 	if result.Moved > 0 {
 		topic := fmt.Sprintf("topic %q", origin.Topic)

@@ -22,7 +22,7 @@ func (q openQueue[M]) patcher(o MoveOptions) func(M) (M, error) {
 		if err != nil || len(changes) == 0 {
 			return stored, err
 		}
-		return q.Edited(q.source, stored, body, o.Patch.Digest), nil
+		return q.WithBody(q.source, stored, body, o.Patch.Digest), nil
 	}
 }
 
@@ -54,7 +54,7 @@ func patchInsideGzip(body []byte, apply applyFunc) ([]byte, []mergepatch.Change,
 	if d == nil {
 		return apply(body)
 	}
-	if d.Cut {
+	if d.Truncated {
 		return nil, nil, errors.New("the gzip body has more than 1 MiB of content: export, edit and import the message")
 	}
 	content, changes, err := apply(d.Body)

@@ -8,7 +8,7 @@ import (
 
 // Collect returns the function that a broker calls with each matching message. It applies Limit, and passes the message to
 // Each or appends it to p. If Each fails, it calls stop with the error and ignores later messages.
-func (p *Peeked) Collect(o PeekOptions, stop context.CancelCauseFunc) func(Message) {
+func (p *PeekResult) Collect(o PeekOptions, stop context.CancelCauseFunc) func(Message) {
 	hasFailed := false
 	return func(msg Message) {
 		if hasFailed || o.Limit > 0 && p.Matched == o.Limit {
@@ -26,18 +26,18 @@ func (p *Peeked) Collect(o PeekOptions, stop context.CancelCauseFunc) func(Messa
 }
 
 // Coverage says how much of the queue a scan covered.
-func (p *Peeked) Coverage() string {
+func (p *PeekResult) Coverage() string {
 	return fmt.Sprintf("the scan covered %s of %s", Count(p.Scanned), MessageCount(p.Scanned+p.Missed))
 }
 
 // PurgeMatching deletes the messages that match Filter, or all. scan is a peek that deletes the matches if discard is
 // set. If Confirm is set, a first scan counts the matches, and the second deletes only those.
-func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peeked, error)) (Purged, error) {
+func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (PeekResult, error)) (PurgeResult, error) {
 	options := PeekOptions{
 		Filter: o.Filter, AcceptLoss: o.AcceptLoss, OtherTopics: o.OtherTopics, Progress: o.Progress,
 		Each: func(*Message) error { return nil }, isCounted: o.Counted || o.Confirm != nil,
 	}
-	var preview Purged
+	var preview PurgeResult
 	if o.Confirm != nil {
 		confirmedKeys := KeyCounts{}
 		options.Filter = func(msg *Message) bool { return (o.Filter == nil || o.Filter(msg)) && confirmedKeys.add(msg) }
@@ -68,8 +68,8 @@ func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peek
 
 // purgeResult converts a scan's result. A purge without a filter covers only ready messages, so unacked messages do not
 // count as missed.
-func (o PurgeOptions) purgeResult(p Peeked) Purged {
-	out := Purged{Messages: p.Matched, Unacked: p.Unacked, Others: p.Others, Missed: p.Missed, Lost: p.Lost, Notes: p.Notes}
+func (o PurgeOptions) purgeResult(p PeekResult) PurgeResult {
+	out := PurgeResult{Messages: p.Matched, Unacked: p.Unacked, Others: p.Others, Missed: p.Missed, Lost: p.Lost, Notes: p.Notes}
 	if o.Filter == nil && p.Unacked != nil {
 		out.Kept, out.Missed = *p.Unacked, max(0, p.Missed-int(*p.Unacked))
 	}

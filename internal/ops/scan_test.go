@@ -9,11 +9,11 @@ import (
 func TestPurgeDeletesOnlyWhatWasConfirmed(t *testing.T) {
 	t.Parallel()
 	queue, deleted := []string{"a", "a", "b"}, []string{}
-	o := PurgeOptions{Filter: func(*Message) bool { return true }, Confirm: func(Purged) error {
+	o := PurgeOptions{Filter: func(*Message) bool { return true }, Confirm: func(PurgeResult) error {
 		queue = []string{"new", "a", "a", "a", "b"}
 		return nil
 	}}
-	_, err := o.PurgeMatching(func(o PeekOptions, discard bool) (got Peeked, _ error) {
+	_, err := o.PurgeMatching(func(o PeekOptions, discard bool) (got PeekResult, _ error) {
 		for _, id := range queue {
 			var msg Message
 			if msg.ID = id; !o.Filter(&msg) {

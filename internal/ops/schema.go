@@ -28,7 +28,7 @@ func CutRegistryHeader(body []byte) (rest []byte, found bool) {
 func (msg *Message) Decoded() *Decoded {
 	body, unzipped := msg.Body, Decode(msg.Body)
 	if unzipped != nil {
-		if unzipped.Cut {
+		if unzipped.Truncated {
 			return unzipped
 		}
 		body = unzipped.Body

@@ -18,11 +18,11 @@ func URLSetting(flag, url string, envName func(string) string) (map[string]strin
 	return map[string]string{}, nil
 }
 
-// Unread is a stream that discovery could not read, with the reason.
-type Unread struct{ Stream, Reason string }
+// UnreadableStream is a stream that discovery could not read, with the reason.
+type UnreadableStream struct{ Stream, Reason string }
 
-// UnreadNotes formats unreadable streams for [Discovered.Notes].
-func UnreadNotes(unread []Unread) (notes []string) {
+// UnreadableNotes formats unreadable streams for [Discovered.Notes].
+func UnreadableNotes(unread []UnreadableStream) (notes []string) {
 	for _, u := range unread {
 		notes = append(notes, fmt.Sprintf("queue %q: %s", u.Stream, u.Reason))
 	}

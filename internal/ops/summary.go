@@ -14,7 +14,7 @@ const maxGroups = 10_000
 
 // Summary is the messages of a queue in groups, largest first.
 type Summary struct {
-	// Found, Scanned, Matched, Missed and Lost are as in [Peeked].
+	// Found, Scanned, Matched, Missed and Lost are as in [PeekResult].
 	Found   int     `json:"found"`
 	Scanned int     `json:"scanned"`
 	Matched int     `json:"matched"`

@@ -57,10 +57,10 @@ type generated struct {
 	n, withheld int
 }
 
-func (g generated) Peek(ctx context.Context, _ topology.Role, o PeekOptions) (Peeked, error) {
+func (g generated) Peek(ctx context.Context, _ topology.Role, o PeekOptions) (PeekResult, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	p := Peeked{Found: g.n + g.withheld}
+	p := PeekResult{Found: g.n + g.withheld}
 	collect := p.Collect(o, stop)
 	for ; p.Scanned < g.n && ctx.Err() == nil; p.Scanned++ {
 		collect(Message{

@@ -18,11 +18,11 @@ type Topic interface {
 	// Status returns the current state of the topic's queues. It reads no message.
 	Status(ctx context.Context) (Status, error)
 	// Peek reads messages of a queue and leaves them there. The result's notes are valid even after an error.
-	Peek(ctx context.Context, role topology.Role, o PeekOptions) (Peeked, error)
+	Peek(ctx context.Context, role topology.Role, o PeekOptions) (PeekResult, error)
 	// Move moves messages of a queue to another place.
-	Move(ctx context.Context, role topology.Role, o MoveOptions) (Moved, error)
+	Move(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error)
 	// Purge discards the messages of a queue.
-	Purge(ctx context.Context, role topology.Role, o PurgeOptions) (Purged, error)
+	Purge(ctx context.Context, role topology.Role, o PurgeOptions) (PurgeResult, error)
 	// Importer prepares to publish exported messages: see [Import].
 	Importer(ctx context.Context, role topology.Role, to ImportTarget) (Importer, error)
 }
@@ -55,7 +55,7 @@ type PeekOptions struct {
 	Filter Filter
 	// AcceptLoss peeks even if that may lose a message. OtherTopics also reads messages of other topics that share the queue.
 	AcceptLoss, OtherTopics bool
-	// Each, if set, receives the messages instead of [Peeked.Messages]. An error ends the scan, and Peek returns it.
+	// Each, if set, receives the messages instead of [PeekResult.Messages]. An error ends the scan, and Peek returns it.
 	Each func(*Message) error
 	// Progress, if set, is called a few times a second. The report counts matching messages as Moved.
 	Progress func(transfer.Report)
@@ -64,8 +64,8 @@ type PeekOptions struct {
 	observer  transfer.Observer // set only for a scan that deletes
 }
 
-// Peeked is the result of a peek.
-type Peeked struct {
+// PeekResult is the result of a peek.
+type PeekResult struct {
 	// Consumers is how many other consumers the queue had, if the broker reports that. They may hold messages that the
 	// broker's statistics do not include yet.
 	Consumers int
@@ -106,18 +106,18 @@ type MoveOptions struct {
 	Observer transfer.Observer
 }
 
-// Moved is the result of a move.
-type Moved struct {
+// MoveResult is the result of a move.
+type MoveResult struct {
 	transfer.Report
 	// Unacked is how many messages other consumers held when the move began, or nil if that is unknown.
 	Unacked *int64
-	// Unseen says which messages the run did not reach though it should have, and what to do; "" if there are none.
-	Unseen string
-	Notes  []string
+	// MissedAdvice says which messages the run did not reach though it should have, and what to do; "" if there are none.
+	MissedAdvice string
+	Notes        []string
 }
 
 // NotMoved is the result of a run that was refused before it began.
-func NotMoved() Moved { return Moved{Report: transfer.Report{Left: -1}} }
+func NotMoved() MoveResult { return MoveResult{Report: transfer.Report{Left: -1}} }
 
 // PurgeOptions select the messages of a purge, and say how it is confirmed.
 type PurgeOptions struct {
@@ -125,7 +125,7 @@ type PurgeOptions struct {
 	OtherTopics bool
 	// Confirm, if set, first receives the counts of the messages to discard. If it returns an error, Purge discards
 	// nothing and returns that error.
-	Confirm func(Purged) error
+	Confirm func(PurgeResult) error
 	// Filter, if set, selects the messages. The others are requeued as in a peek, and AcceptLoss skips the peek's guards.
 	Filter     Filter
 	AcceptLoss bool
@@ -137,8 +137,8 @@ type PurgeOptions struct {
 	Observer transfer.Observer
 }
 
-// Purged is the result of a purge.
-type Purged struct {
+// PurgeResult is the result of a purge.
+type PurgeResult struct {
 	// Messages is how many messages were discarded. Approximate says that the broker does not count exactly.
 	Messages    int
 	Approximate bool

@@ -16,14 +16,14 @@ type PeekView struct {
 	Unacked  *int64        `json:"handed_out,omitempty"`
 	Messages []MessageView `json:"messages"`
 	Notes    []string      `json:"notes"`
-	MisfitView
+	EvalErrorsView
 }
 
 // NewPeekView returns the JSON form of a peek's result. It truncates bodies unless full is set.
-func NewPeekView(m topology.Manifest, queue string, p Peeked, evalErrors MisfitView, full bool) PeekView {
+func NewPeekView(m topology.Manifest, queue string, p PeekResult, evalErrors EvalErrorsView, full bool) PeekView {
 	v := PeekView{
 		VHost: m.VHost, Topic: m.Topic, Queue: queue, Found: p.Found, Scanned: p.Scanned, Lost: p.Lost, Unacked: p.Unacked,
-		Messages: make([]MessageView, len(p.Messages)), Notes: append([]string{}, p.Notes...), MisfitView: evalErrors,
+		Messages: make([]MessageView, len(p.Messages)), Notes: append([]string{}, p.Notes...), EvalErrorsView: evalErrors,
 	}
 	for i := range p.Messages {
 		v.Messages[i] = NewMessageView(&p.Messages[i], full)
@@ -33,33 +33,33 @@ func NewPeekView(m topology.Manifest, queue string, p Peeked, evalErrors MisfitV
 
 // MoveView is the result of a move or replay as JSON.
 type MoveView struct {
-	VHost    string `json:"vhost"`
-	Topic    string `json:"topic"`
-	Queue    string `json:"queue"`
-	DryRun   bool   `json:"dry_run,omitempty"`
-	Found    int    `json:"found"`
-	Moved    int    `json:"moved"`
-	Skipped  int    `json:"skipped"`
-	Failed   int    `json:"failed"`
-	Doubtful int    `json:"doubtful"`
-	Missed   int    `json:"missed,omitempty"`
-	Lost     int    `json:"lost,omitempty"`
-	Left     *int   `json:"left,omitempty"`
+	VHost       string `json:"vhost"`
+	Topic       string `json:"topic"`
+	Queue       string `json:"queue"`
+	DryRun      bool   `json:"dry_run,omitempty"`
+	Found       int    `json:"found"`
+	Moved       int    `json:"moved"`
+	Skipped     int    `json:"skipped"`
+	Failed      int    `json:"failed"`
+	Unconfirmed int    `json:"doubtful"`
+	Missed      int    `json:"missed,omitempty"`
+	Lost        int    `json:"lost,omitempty"`
+	Left        *int   `json:"left,omitempty"`
 	// Unacked is how many messages other consumers held when the move began.
 	Unacked  *int64        `json:"handed_out,omitempty"`
 	Failures []failureView `json:"failures"`
 	Notes    []string      `json:"notes"`
 	Error    string        `json:"error,omitempty"`
 	Patch    *PatchView    `json:"patch,omitempty"`
-	MisfitView
+	EvalErrorsView
 }
 
 // NewMoveView returns the JSON form of a move's result. err is the error that ended the move early, if any.
-func NewMoveView(m topology.Manifest, queue string, o MoveOptions, r Moved, evalErrors MisfitView, err error) MoveView {
+func NewMoveView(m topology.Manifest, queue string, o MoveOptions, r MoveResult, evalErrors EvalErrorsView, err error) MoveView {
 	v := MoveView{
 		VHost: m.VHost, Topic: m.Topic, Queue: queue, DryRun: o.DryRun,
-		Found: r.Found, Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Doubtful: r.Doubtful, Unacked: r.Unacked, Failures: []failureView{},
-		Missed: r.Report.Missed, Lost: r.Lost, Notes: append([]string{}, r.Notes...), MisfitView: evalErrors,
+		Found: r.Found, Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Unconfirmed: r.Doubtful, Unacked: r.Unacked, Failures: []failureView{},
+		Missed: r.Report.Missed, Lost: r.Lost, Notes: append([]string{}, r.Notes...), EvalErrorsView: evalErrors,
 	}
 	if r.Left >= 0 {
 		v.Left = &r.Left
@@ -75,10 +75,10 @@ func NewMoveView(m topology.Manifest, queue string, o MoveOptions, r Moved, eval
 
 // failureView is a reason why messages failed or are unconfirmed.
 type failureView struct {
-	Error     string `json:"error"`
-	MessageID string `json:"message_id"`
-	Count     int    `json:"count"`
-	Doubtful  bool   `json:"doubtful,omitempty"`
+	Error       string `json:"error"`
+	MessageID   string `json:"message_id"`
+	Count       int    `json:"count"`
+	Unconfirmed bool   `json:"doubtful,omitempty"`
 }
 
 // PurgeView is the result of a purge as JSON.
@@ -91,7 +91,7 @@ type PurgeView struct {
 	Missed  int      `json:"missed,omitempty"`
 	Lost    int      `json:"lost,omitempty"`
 	Notes   []string `json:"notes,omitempty"`
-	MisfitView
+	EvalErrorsView
 }
 
 // QueueRow is a queue with its topic, as JSON.
@@ -146,7 +146,7 @@ type policyEffectView struct {
 
 // NewVerifyView returns the JSON form of a report.
 func NewVerifyView(r verify.Report) VerifyView {
-	view := VerifyView{VHost: r.VHost, Topic: r.Topic, InOrder: r.InOrder(), Objects: make([]objectView, len(r.Objects)), Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...)}
+	view := VerifyView{VHost: r.VHost, Topic: r.Topic, InOrder: r.AllPresent(), Objects: make([]objectView, len(r.Objects)), Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...)}
 	view.Warnings = r.Warnings
 	for i, o := range r.Objects {
 		v := objectView{

@@ -35,7 +35,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(6) // the tests mostly wait for the broker
+	rmqtest.SetDefaultParallelism(6) // the tests mostly wait for the broker
 	tftest.Main(m)
 }
 
@@ -149,7 +149,7 @@ func rabbitMQExampleLine(t *testing.T, text string) *tftest.CLI {
 		text = c.WithOwnAccess(broker, vhost+"-pay", text)
 	}
 	if actionBlock.MatchString(text) {
-		c.Newer()
+		c.RequireNewerTerraform()
 	}
 	// The addresses of the example's broker are the only thing that is not taken as it is written.
 	text = strings.NewReplacer(

@@ -22,7 +22,7 @@ func New(cfg Config, manifests ...topology.Manifest) (Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	if cfg.Adapts { // one busy topic leaves a request slot for each other topic
+	if cfg.AdaptsConcurrency { // one busy topic leaves a request slot for each other topic
 		app.limiter.limit = cfg.Consumer.Workers + len(manifests) - 1
 	}
 	g := make(Group, len(manifests))

@@ -161,13 +161,13 @@ func (s *Sidecar) post(ctx context.Context, m *redeliver.Message) (redeliver.Out
 	defer s.openRequests.Add(-1)
 	timeoutCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	timing := s.app.queue.add(s.cfg.Timeout, s.cfg.Adapts, cancel)
+	timing := s.app.queue.add(s.cfg.Timeout, s.cfg.AdaptsConcurrency, cancel)
 	r, wasSent, err := s.app.client.do(s.request(timeoutCtx, m, timing.sentAt.Add(s.cfg.Timeout)))
 	duration := s.app.queue.remove(timing, err == nil)
 	if wasSent {
 		s.durations.observe(duration)
 	}
-	if err == nil && s.cfg.Adapts {
+	if err == nil && s.cfg.AdaptsConcurrency {
 		s.app.limiter.observe(timing, duration)
 	}
 	switch {

@@ -20,7 +20,7 @@ import (
 // that is queued runs even if its client has gone.
 func serve(t *testing.T, workers int) (s *Sidecar, runs *atomic.Int64) {
 	t.Helper()
-	s, err := configured(t, func(c *Config) { c.Timeout, c.Adapts = 30*time.Second, true })
+	s, err := configured(t, func(c *Config) { c.Timeout, c.AdaptsConcurrency = 30*time.Second, true })
 	if err != nil {
 		t.Fatal(err)
 	}

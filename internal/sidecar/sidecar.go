@@ -55,9 +55,9 @@ type Config struct {
 	AllowRemote                   bool
 	AllowMissingID, RequireID     bool
 	KeepEncoding, KeepUnderscores bool
-	// Adapts makes the number of concurrent requests adapt to the application. It is true unless --workers is set.
-	Adapts  bool
-	Headers []Header
+	// AdaptsConcurrency makes the number of concurrent requests adapt to the application. It is true unless --workers is set.
+	AdaptsConcurrency bool
+	Headers           []Header
 	// Secret signs the requests, unless it is nil.
 	Secret           *string
 	RejectOn, ParkOn []int

@@ -7,10 +7,10 @@ import "time"
 type Capabilities struct {
 	// Counts says which deliveries of a message the broker counts.
 	Counts CountMode
-	// Journals: is true if a retry stays in the consumer, which stores the retry count and due time in the broker.
+	// StoresRetryState is true if a retry stays in the consumer, which stores the retry count and due time in the broker.
 	// Such a broker does not count deliveries, and assigns a message to one consumer whether or not that consumer
 	// has prefetched it.
-	Journals bool
+	StoresRetryState bool
 	// DelayStep is the unit of the delay that a consumer can requeue a message with; 0 if the broker cannot delay a
 	// requeue.
 	DelayStep time.Duration
@@ -25,15 +25,15 @@ type Capabilities struct {
 	NativeDeadLetter bool
 	// DropsDeadLetters is true if the broker drops a rejected message that the dead-letter queue does not accept.
 	DropsDeadLetters bool
-	// DiscardByAck: is true if a consumer must ack a message to discard it, because the broker does not drop a
+	// DiscardByAck is true if a consumer must ack a message to discard it, because the broker does not drop a
 	// rejected message even if there is no dead-letter queue.
 	DiscardByAck bool
-	// Routes: is true if a message has a routing key and perhaps an exchange, which change if it is republished.
-	Routes bool
+	// HasRoutingKeys is true if a message has a routing key and perhaps an exchange, which change if it is republished.
+	HasRoutingKeys bool
 	// NativeOrderKey is true if a message's routing key says which messages of a sequenced (ordered) topic must
 	// stay in order.
 	NativeOrderKey bool
-	// StopKeepsOrder: is true if, after a consumer stops receiving, no other consumer gets the messages that follow
+	// StopKeepsOrder is true if, after a consumer stops receiving, no other consumer gets the messages that follow
 	// its unacked messages.
 	StopKeepsOrder bool
 	// FixedWindow is true if the prefetch count cannot change, because another consumer would take over the queue.
@@ -70,8 +70,8 @@ const (
 	DefersLikeRetry DeferMode = iota
 	// DefersInConsumer: the message waits in the consumer, because the broker would count its redelivery.
 	DefersInConsumer
-	// DefersByHandBack: the message waits in the broker, which can delay a requeue without counting it.
-	DefersByHandBack
+	// DefersByRequeue: the message waits in the broker, which can delay a requeue without counting it.
+	DefersByRequeue
 )
 
 // DeferCounts reports whether a deferral spends a retry.

@@ -215,9 +215,9 @@ func (c Convention) HasParkedQueue() bool { return c == Custom || c.naming().par
 // HasConsumerGroups reports whether derived names may carry a consumer group.
 func (c Convention) HasConsumerGroups() bool { return c.naming().hasConsumerGroups }
 
-// DerivedFrom splits a derived queue name into its base, which is the topic with any consumer group, and its suffix.
+// SplitDerived splits a derived queue name into its base, which is the topic with any consumer group, and its suffix.
 // Both are empty if the name does not look derived under the convention.
-func (c Convention) DerivedFrom(name string) (base, suffix string) {
+func (c Convention) SplitDerived(name string) (base, suffix string) {
 	reservedPattern := c.naming().reservedPattern
 	if reservedPattern == nil {
 		return "", ""
@@ -229,18 +229,18 @@ func (c Convention) DerivedFrom(name string) (base, suffix string) {
 	return name[:match[2]], name[match[2]:]
 }
 
-// Reserved is [Convention.DerivedFrom] for names that users may not choose. The names of shove's hold queues that
+// SplitReserved is [Convention.SplitDerived] for names that users may not choose. The names of shove's hold queues that
 // end in "ms" are not reserved, because existing topics may have them.
-func (c Convention) Reserved(name string) (base, suffix string) {
+func (c Convention) SplitReserved(name string) (base, suffix string) {
 	if c == Shove && strings.HasSuffix(name, "ms") {
 		return "", ""
 	}
-	return c.DerivedFrom(name)
+	return c.SplitDerived(name)
 }
 
 // baseOf is the topic that a queue's name is derived from, or the name itself.
 func (c Convention) baseOf(queue string) string {
-	base, _ := c.DerivedFrom(queue)
+	base, _ := c.SplitDerived(queue)
 	return cmp.Or(base, queue)
 }
 

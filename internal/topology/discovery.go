@@ -61,8 +61,8 @@ func (m Manifest) QueueNames() []string {
 	return names
 }
 
-// Alone returns a standalone manifest for a single queue. It keeps m's location and headers, and has no work queue.
-func (m Manifest) Alone(role Role, q ManifestQueue) Manifest {
+// Standalone returns a standalone manifest for a single queue. It keeps m's location and headers, and has no work queue.
+func (m Manifest) Standalone(role Role, q ManifestQueue) Manifest {
 	standalone := Manifest{
 		Version: ManifestVersion, Broker: m.Broker, VHost: m.VHost, Topic: q.Name, Convention: m.Convention, Headers: m.Headers,
 		Discovery: &Discovery{WholeQueue: true},
@@ -84,8 +84,8 @@ func (m Manifest) Alone(role Role, q ManifestQueue) Manifest {
 	return standalone
 }
 
-// WithLoneQueues returns the topics, plus a manifest for each queue in names that belongs to none of them.
-func WithLoneQueues(topics []Manifest, names []string, manifestFor func(name string) Manifest) []Manifest {
+// WithStandaloneQueues returns the topics, plus a manifest for each queue in names that belongs to none of them.
+func WithStandaloneQueues(topics []Manifest, names []string, manifestFor func(name string) Manifest) []Manifest {
 	hasTopic := map[string]bool{}
 	for _, m := range topics {
 		for _, name := range m.QueueNames() {

@@ -98,7 +98,7 @@ func TestParseDurationRefuses(t *testing.T) {
 		t.Run(in, func(t *testing.T) {
 			t.Parallel()
 			_, err := ParseDuration(in)
-			topologytest.Refused(t, err, why, "write it as 500ms, 5s, 2m, 1h30m or 1d")
+			topologytest.ExpectError(t, err, why, "write it as 500ms, 5s, 2m, 1h30m or 1d")
 		})
 	}
 }
@@ -111,7 +111,7 @@ func TestParseGoDuration(t *testing.T) {
 		}
 	}
 	_, err := ParseGoDuration("5M")
-	topologytest.Refused(t, err, "minutes or months")
+	topologytest.ExpectError(t, err, "minutes or months")
 }
 
 // A spelling that Go accepts too has the same meaning in both.
@@ -157,7 +157,7 @@ func TestDurationJSON(t *testing.T) {
 	if err := json.Unmarshal(text, &back); err != nil || back["wait"] != Duration(90*time.Minute) {
 		t.Errorf("unmarshal = %v, %v", back, err)
 	}
-	topologytest.Refused(t, json.Unmarshal([]byte(`{"wait":"soon"}`), &back), `"soon"`)
+	topologytest.ExpectError(t, json.Unmarshal([]byte(`{"wait":"soon"}`), &back), `"soon"`)
 	if err := json.Unmarshal([]byte(`{"wait":90}`), &back); err == nil {
 		t.Error("a number was read as a duration")
 	}

@@ -55,10 +55,10 @@ func (n Names) HoldQueueOf(base string, tier int, delay time.Duration) string {
 // MigratingQueue is the queue that holds the work queue's messages while its arguments change.
 func (n Names) MigratingQueue() string { return n.Topic + MigratingSuffix }
 
-// Foreign returns the other topic from which a dead-letter or parked queue's name appears to be derived. It returns ""
+// OtherTopicOf returns the other topic from which a dead-letter or parked queue's name appears to be derived. It returns ""
 // if the name derives from this topic or from no topic.
-func (n Names) Foreign(name string) string {
-	base, _ := n.Convention.DerivedFrom(name)
+func (n Names) OtherTopicOf(name string) string {
+	base, _ := n.Convention.SplitDerived(name)
 	if base == n.Base() || base == n.Topic {
 		return ""
 	}
@@ -72,22 +72,22 @@ func (n Names) ValidateGroup() error {
 		return fmt.Errorf("consumer group %q: the %s convention has no consumer groups, only %s does; leave it out",
 			n.ConsumerGroup, n.Convention.OrDefault(), Shove)
 	}
-	if base, suffix := n.Convention.Reserved(n.Base()); base != "" {
+	if base, suffix := n.Convention.SplitReserved(n.Base()); base != "" {
 		return fmt.Errorf("consumer group %q: the group's names would start with %q, but the %s convention reserves names that end in %q; "+
 			"rename the group", n.ConsumerGroup, n.Base(), n.Convention.OrDefault(), suffix)
 	}
 	return nil
 }
 
-// ValidateSetAside rejects a dead-letter or parked queue name that the topic reserves for another queue. An empty name
+// ValidateFailureQueueName rejects a dead-letter or parked queue name that the topic reserves for another queue. An empty name
 // means no queue, and is valid.
-func (n Names) ValidateSetAside(role Role, name string) error {
+func (n Names) ValidateFailureQueueName(role Role, name string) error {
 	if name == "" {
 		return nil
 	}
 	withoutGroup := n
 	withoutGroup.ConsumerGroup = "" // the topic's own dead-letter queue may be shared by its groups
-	base, _ := n.Convention.Reserved(name)
+	base, _ := n.Convention.SplitReserved(name)
 	isReserved := base != "" && (base == n.Base() || base == n.Topic) &&
 		name != n.DeadLetterQueue() && name != n.ParkedQueue() &&
 		name != withoutGroup.DeadLetterQueue()

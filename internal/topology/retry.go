@@ -167,10 +167,10 @@ func (r RetryPolicy) InPlaceManifest(consumerTimeout time.Duration) ManifestRetr
 	return out
 }
 
-// LongestLife is how old a message can become before its retries are spent, in nanoseconds: the wait before its first
+// MaxMessageAge is how old a message can become before its retries are spent, in nanoseconds: the wait before its first
 // delivery, each attempt's handler and all delays with jitter. It is a float64 because it can overflow a
 // [time.Duration].
-func (r ManifestRetry) LongestLife(initialWait, handlerTimeout time.Duration) float64 {
+func (r ManifestRetry) MaxMessageAge(initialWait, handlerTimeout time.Duration) float64 {
 	handlerTime := float64(handlerTimeout)
 	total, lastDelay := float64(initialWait)+handlerTime, 0.0
 	for tier, delay := range r.Delays {
@@ -190,9 +190,9 @@ func (r ManifestRetry) LongestLife(initialWait, handlerTimeout time.Duration) fl
 	return total
 }
 
-// WaitsUntil returns the maximum age until which a message may wait in a queue with this retention. The remaining
+// MaxWaitAge returns the maximum age until which a message may wait in a queue with this retention. The remaining
 // time, five minutes or a tenth of a short retention, is reserved for receiving, handling and dead-lettering the
 // message.
-func WaitsUntil(retention time.Duration) time.Duration {
+func MaxWaitAge(retention time.Duration) time.Duration {
 	return retention - min(5*time.Minute, retention/10)
 }

@@ -63,7 +63,7 @@ func TestSchedulesRefuse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			topologytest.Refused(t, tc.err(), tc.essentials...)
+			topologytest.ExpectError(t, tc.err(), tc.essentials...)
 		})
 	}
 }

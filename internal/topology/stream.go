@@ -76,7 +76,7 @@ func (n Names) ValidateOn(broker string, conventions []Convention) error {
 	if n.ConsumerGroup != "" {
 		return fmt.Errorf("consumer_group %q does not apply to %s: bind one topic for each group to an existing stream", n.ConsumerGroup, broker)
 	}
-	if _, suffix := n.Convention.Reserved(n.Topic); suffix != "" {
+	if _, suffix := n.Convention.SplitReserved(n.Topic); suffix != "" {
 		return fmt.Errorf("topic %q: the %s convention reserves names that end in %q; rename the topic",
 			n.Topic, n.Convention.OrDefault(), suffix)
 	}

@@ -19,7 +19,7 @@ func TestReadAtMost(t *testing.T) {
 		t.Errorf("input at the limit: %d bytes, %v", len(got), err)
 	}
 	_, err := ReadAtMost(rand.Reader, limit)
-	topologytest.Refused(t, err, "larger than 1 MiB")
+	topologytest.ExpectError(t, err, "larger than 1 MiB")
 }
 
 func TestDecodeTextRefuses(t *testing.T) {

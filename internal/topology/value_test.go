@@ -90,11 +90,11 @@ func TestNormaliseArgumentsRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, err := NormaliseArguments(map[string]any{"x": tc.in})
-			topologytest.Refused(t, err, tc.essentials...)
+			topologytest.ExpectError(t, err, tc.essentials...)
 		})
 	}
 	_, err := NormaliseArguments(map[string]any{"\xff": 1})
-	topologytest.Refused(t, err, `"\xff"`, "UTF-8")
+	topologytest.ExpectError(t, err, `"\xff"`, "UTF-8")
 }
 
 func TestNormaliseArgumentsCopies(t *testing.T) {
@@ -126,7 +126,7 @@ func TestParseCanonicalRefuses(t *testing.T) {
 		strings.Repeat("[", 200) + strings.Repeat("]", 200): "deeper than 100",
 	} {
 		_, err := ParseCanonical(map[string]string{"x-foo": text})
-		topologytest.Refused(t, err, `"x-foo"`, essential)
+		topologytest.ExpectError(t, err, `"x-foo"`, essential)
 	}
 }
 
@@ -145,7 +145,7 @@ func TestArgumentsJSON(t *testing.T) {
 	if !reflect.DeepEqual(a, want) {
 		t.Errorf("read %#v", a)
 	}
-	topologytest.Refused(t, json.Unmarshal([]byte(`{"n":9223372036854775808}`), &a), `"n"`, "out of range")
+	topologytest.ExpectError(t, json.Unmarshal([]byte(`{"n":9223372036854775808}`), &a), `"n"`, "out of range")
 	if err := json.Unmarshal([]byte(`[]`), &a); err == nil {
 		t.Error("a list was read as arguments")
 	}

@@ -132,7 +132,7 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 			r, err = previewPurge(ctx, topic, t.role, o)
 		default:
 			o.Each = func(*ops.Message) error { return nil }
-			var report ops.Peeked
+			var report ops.PeekResult
 			report, err = topic.Peek(ctx, t.role, o)
 			r = peekResult(report)
 		}
@@ -148,12 +148,12 @@ var errPreview = errors.New("only a preview")
 // previewPurge starts a purge and declines its confirmation. A purge that would be refused thus fails here too, before
 // the scan.
 func previewPurge(ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions) (result, error) {
-	var dryRun ops.Purged
+	var dryRun ops.PurgeResult
 	scanCount := 0
 	report, err := topic.Purge(ctx, role, ops.PurgeOptions{
 		AcceptLoss: o.AcceptLoss, Progress: o.Progress,
 		Filter:  func(msg *ops.Message) bool { scanCount++; return o.Filter(msg) },
-		Confirm: func(p ops.Purged) error { dryRun = p; return errPreview },
+		Confirm: func(p ops.PurgeResult) error { dryRun = p; return errPreview },
 	})
 	if errors.Is(err, errPreview) {
 		report, err = dryRun, nil
@@ -163,7 +163,7 @@ func previewPurge(ctx context.Context, topic ops.Topic, role topology.Role, o op
 	return r, err
 }
 
-func purgeResult(p ops.Purged) result {
+func purgeResult(p ops.PurgeResult) result {
 	return result{Count: p.Messages, Missed: p.Missed, Lost: p.Lost, Notes: append(ops.OthersNote(p.Others), p.Notes...)}
 }
 
@@ -249,8 +249,8 @@ func replay(
 			r.Missed += int(*report.Unacked)
 		}
 	}
-	if report.Unseen != "" {
-		r.Notes = append(r.Notes, report.Unseen)
+	if report.MissedAdvice != "" {
+		r.Notes = append(r.Notes, report.MissedAdvice)
 	}
 	for _, f := range report.Failures {
 		if err != nil && strings.Contains(err.Error(), f.Err.Error()) {

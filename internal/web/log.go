@@ -15,7 +15,7 @@ func (s *Server) actionLogRequest(t target, v jobView) actionlog.Request {
 	if s.cfg.AcceptLoss {
 		options["accept-loss"] = []string{"true"}
 	}
-	return actionlog.Request{User: v.user, Via: "page", Options: options}.On(t.manifest, t.name)
+	return actionlog.Request{User: v.user, Via: "page", Options: options}.WithQueue(t.manifest, t.name)
 }
 
 type actionsView struct {

@@ -85,7 +85,7 @@ func (s *Server) peekOptions(filter ops.Filter, progress func(transfer.Report)) 
 	return ops.PeekOptions{Filter: filter, AcceptLoss: s.cfg.AcceptLoss, Progress: progress}
 }
 
-func peekResult(p ops.Peeked) result {
+func peekResult(p ops.PeekResult) result {
 	return result{
 		Found: p.Scanned + p.Missed, Scanned: p.Scanned, Count: p.Matched, Missed: p.Missed, Lost: p.Lost,
 		Notes: p.Notes,

@@ -110,14 +110,14 @@ func (f *fake) scan(ctx context.Context, filter ops.Filter, remove bool, use fun
 	return r, nil
 }
 
-func (t fakeTopic) Peek(ctx context.Context, _ topology.Role, o ops.PeekOptions) (ops.Peeked, error) {
+func (t fakeTopic) Peek(ctx context.Context, _ topology.Role, o ops.PeekOptions) (ops.PeekResult, error) {
 	r, err := t.scan(ctx, o.Filter, false, o.Each)
-	return ops.Peeked{
+	return ops.PeekResult{
 		Found: r.Found, Scanned: r.Scanned(), Matched: r.Moved, Missed: r.Missed, Lost: r.Lost, Notes: t.notes,
 	}, err
 }
 
-func (t fakeTopic) Move(ctx context.Context, _ topology.Role, o ops.MoveOptions) (ops.Moved, error) {
+func (t fakeTopic) Move(ctx context.Context, _ topology.Role, o ops.MoveOptions) (ops.MoveResult, error) {
 	chosen := 0
 	t.move = o
 	filter := func(msg *ops.Message) bool {
@@ -133,13 +133,13 @@ func (t fakeTopic) Move(ctx context.Context, _ topology.Role, o ops.MoveOptions)
 		}
 		return nil
 	})
-	return ops.Moved{Report: r}, err
+	return ops.MoveResult{Report: r}, err
 }
 
-func (t fakeTopic) Purge(ctx context.Context, _ topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
-	return o.PurgeMatching(func(o ops.PeekOptions, discard bool) (ops.Peeked, error) {
+func (t fakeTopic) Purge(ctx context.Context, _ topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
+	return o.PurgeMatching(func(o ops.PeekOptions, discard bool) (ops.PeekResult, error) {
 		r, err := t.scan(ctx, o.Filter, discard, o.Each)
-		return ops.Peeked{Matched: r.Moved, Missed: r.Missed, Lost: r.Lost}, err
+		return ops.PeekResult{Matched: r.Moved, Missed: r.Missed, Lost: r.Lost}, err
 	})
 }
 

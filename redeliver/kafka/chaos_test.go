@@ -48,9 +48,9 @@ func runChaos(t *testing.T, cluster *kafkatest.Cluster, strategy topology.Strate
 	o := provision(t, cluster, spec)
 	cfg := o.config(topology.AccessConsumer)
 	chaos.Run(t, chaos.Setup{
-		Consumer: "TestChaosConsumer", URL: strings.Join(append([]string{protocol, cfg.SASL.Username}, cfg.Brokers...), " "),
-		Manifest: cfg.Manifest, Publisher: o.publisher(), Rounds: rounds, Faults: faults(o), Left: o.left,
-		Failed: func() []redeliver.Message { return append(o.stored(o.dlq), o.stored(spec.ParkedQueue)...) },
+		ConsumerTest: "TestChaosConsumer", URL: strings.Join(append([]string{protocol, cfg.SASL.Username}, cfg.Brokers...), " "),
+		Manifest: cfg.Manifest, Publisher: o.publisher(), Rounds: rounds, Faults: faults(o), WorkQueueDepth: o.left,
+		FailedMessages: func() []redeliver.Message { return append(o.stored(o.dlq), o.stored(spec.ParkedQueue)...) },
 	})
 }
 

@@ -23,7 +23,7 @@ func TestSearch(t *testing.T) {
 	if cluster.Nodes() > 1 { // an instance has one proxy
 		cluster = kafkatest.New(t, kafkatest.Options{})
 	}
-	consumersearch.OnReal(t, kafkatopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
+	consumersearch.RunOnRealBroker(t, kafkatopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
 		t.Helper()
 		o := provision(t, cluster, orders(t, partitions(4), func(spec *kafkatopology.Spec) { spec.Retry = s.Retry() }))
 		consuming, operating := o.config(topology.AccessConsumer), o.config(topology.AccessOperator)

@@ -39,12 +39,12 @@ func TestChaos(t *testing.T) {
 			}
 			cfg := o.config(topology.AccessConsumer)
 			chaos.Run(t, chaos.Setup{
-				Consumer: "TestChaosConsumer", URL: cfg.URL, Manifest: cfg.Manifest, Publisher: o.publisher(5 * time.Minute), Faults: faults,
-				Left: func() (int, error) { // the stream's count includes messages that the durable consumer has forgotten
+				ConsumerTest: "TestChaosConsumer", URL: cfg.URL, Manifest: cfg.Manifest, Publisher: o.publisher(5 * time.Minute), Faults: faults,
+				WorkQueueDepth: func() (int, error) { // the stream's count includes messages that the durable consumer has forgotten
 					s, err := admin.Stream(t.Context(), "orders")
 					return int(s.State.Msgs), err
 				},
-				Failed: func() []redeliver.Message { return append(o.stored("orders-dlq"), o.stored("orders-parked")...) },
+				FailedMessages: func() []redeliver.Message { return append(o.stored("orders-dlq"), o.stored("orders-parked")...) },
 			})
 		})
 	}

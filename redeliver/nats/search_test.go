@@ -16,7 +16,7 @@ import (
 
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	consumersearch.OnReal(t, natstopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
+	consumersearch.RunOnRealBroker(t, natstopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
 		t.Helper()
 		spec := orders()
 		spec.Retry, spec.AckWait = s.Retry(), s.Topic.VisibilityTimeout

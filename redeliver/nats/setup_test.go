@@ -75,7 +75,7 @@ func (o *topic) config(role topology.AccessRole) nats.Config {
 	m, err := redeliver.ParseManifest(o.doc.Encode())
 	must(o.t, err)
 	if o.urls[role] == "" {
-		o.urls[role] = o.server.As(o.t, o.doc, role)
+		o.urls[role] = o.server.URLForRole(o.t, o.doc, role)
 	}
 	return nats.Config{URL: o.urls[role], Manifest: m, Options: []natsgo.Option{natsgo.SetCustomDialer(&o.wires)}}
 }

@@ -17,7 +17,7 @@ func TestSearch(t *testing.T) {
 	t.Parallel()
 	b := rmqtest.Shared(t)
 	version := strings.Join(strings.Split(b.Version(), ".")[:2], ".")
-	consumersearch.OnReal(t, rmqtopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
+	consumersearch.RunOnRealBroker(t, rmqtopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
 		t.Helper()
 		w := newWorldOn(t, b, func(spec *rmqtopology.Spec) {
 			spec.Retry, spec.QueueType = s.Retry(), topology.QueueType(s.Topic.QueueType)

@@ -162,7 +162,7 @@ func TestTopicsUnderAChannelLimit(t *testing.T) {
 			t.Fatalf("beyond the limit: %v", err)
 		}
 		rmqtest.Request(t, s.w.broker, http.MethodDelete, limit, nil)
-		s.Flow(s.Topics, 20)
+		s.PublishAndAwait(s.Topics, 20)
 	}
 	if stats := s.Topics[0].Stats(); stats.SessionsLost > 1 {
 		t.Errorf("%+v", stats)
@@ -212,7 +212,7 @@ func TestTopicsInAnAlarm(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
 	s := newWorldOn(t, rmqtest.Dedicated(t, rmqtest.Options{}), parking).service("", 2)
-	s.Flow(s.Topics, 1)
+	s.PublishAndAwait(s.Topics, 1)
 	cfg, memory := s.provision(2), &bulk{T: t, broker: s.w.broker}
 	rmqtest.Publish(t, s.w.broker, s.w.vhost, "", sharedtest.Name(2), make([]amqp091.Publishing, 500)...)
 	memory.limit("absolute", "1MB")

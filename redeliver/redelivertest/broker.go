@@ -169,7 +169,7 @@ func (s *sharedState) heldMessages(doc topology.Manifest) []redeliver.Message {
 	s.t.Helper()
 	var list []redeliver.Message
 	for _, q := range doc.WorkQueues() {
-		if waitingMessages, err := s.memory.Away(q.Name); err == nil { // an error means that the queue was removed
+		if waitingMessages, err := s.memory.InFlight(q.Name); err == nil { // an error means that the queue was removed
 			list = append(list, waitingMessages...)
 		}
 	}

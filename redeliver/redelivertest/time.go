@@ -90,7 +90,7 @@ func (s *sharedState) countWaiting() int {
 		n += len(s.heldMessages(doc))
 		for _, target := range []*topology.ManifestTarget{doc.DeadLetter, doc.Parked} {
 			if target != nil {
-				messages, _ := s.memory.Away(target.Name) // empty if the queue was removed
+				messages, _ := s.memory.InFlight(target.Name) // empty if the queue was removed
 				n += len(messages)
 			}
 		}

@@ -45,8 +45,8 @@ func TestChaos(t *testing.T) {
 				faults = []func(){func() { must(t, replica.Promote(t.Context())) }, crash(replica), func() { must(t, o.server.Promote(t.Context())) }}
 			}
 			chaos.Run(t, chaos.Setup{
-				Consumer: "TestChaosConsumer", URL: cfg.URL, Manifest: cfg.Manifest, Publisher: publisher, Faults: faults, Left: o.count,
-				Failed: func() []redeliver.Message { return append(o.stored(dlq), o.stored(spec.ParkedQueue)...) },
+				ConsumerTest: "TestChaosConsumer", URL: cfg.URL, Manifest: cfg.Manifest, Publisher: publisher, Faults: faults, WorkQueueDepth: o.count,
+				FailedMessages: func() []redeliver.Message { return append(o.stored(dlq), o.stored(spec.ParkedQueue)...) },
 			})
 		})
 	}

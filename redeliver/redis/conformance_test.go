@@ -13,7 +13,7 @@ import (
 // TestConformance runs the suite on real servers under the computed permissions, and compares it with the model in memory.
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
 		t.Helper()
 		conformance.RunRedis(t, func(t *testing.T, spec redistopology.Spec) conformance.Broker {
 			t.Helper()

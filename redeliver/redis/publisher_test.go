@@ -144,7 +144,7 @@ func (o *topic) allowWait() {
 
 func TestWaitForReplicas(t *testing.T) {
 	t.Parallel()
-	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
 		t.Helper()
 		o := newTopic(t, opts, orders())
 		cfg := o.config(topology.AccessPublisher)

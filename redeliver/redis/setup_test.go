@@ -64,7 +64,7 @@ func newTopic(t *testing.T, opts redistest.Options, spec redistopology.Spec) *to
 // each runs a test with the usual topic on every kind of server.
 func each(t *testing.T, test func(*testing.T, *topic)) {
 	t.Helper()
-	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
 		t.Helper()
 		test(t, newTopic(t, opts, orders()))
 	})
@@ -93,7 +93,7 @@ func (o *topic) config(role topology.AccessRole) redis.Config {
 	m, err := redeliver.ParseManifest(o.doc.Encode())
 	must(o.t, err)
 	if o.urls[role] == "" {
-		o.urls[role] = o.server.As(o.t, o.doc, role)
+		o.urls[role] = o.server.URLForRole(o.t, o.doc, role)
 	}
 	return redis.Config{URL: o.urls[role], Manifest: m, Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler), DrainTimeout: time.Minute}}
 }

@@ -50,7 +50,7 @@ func TestIdleTopicsAreCheap(t *testing.T) {
 	client := goredis.NewClient(options)
 	t.Cleanup(func() { _ = client.Close() })
 	s := o.service(client)
-	s.Flow(s.Topics, 1)
+	s.PublishAndAwait(s.Topics, 1)
 	commands := func() int { // with those inside scripts
 		n, err := strconv.Atoi(client.InfoMap(t.Context()).Item("Stats", "total_commands_processed"))
 		must(t, err)

@@ -40,7 +40,7 @@ type childConfig struct {
 func TestMain(m *testing.M) {
 	text := os.Getenv(envChild)
 	if text == "" {
-		rmqtest.AtOnce(8) // most of their time they wait for delays
+		rmqtest.SetDefaultParallelism(8) // most of their time they wait for delays
 		os.Exit(m.Run())
 	}
 	if err := runChild(text); err != nil {

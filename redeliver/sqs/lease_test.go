@@ -113,7 +113,7 @@ func TestLeaseLost(t *testing.T) {
 				if n := w.fake.Entries()["DeleteMessageBatch"]; n != 1 { // which asked whether it may
 					t.Errorf("%d deletes with a handle that is lost", n-1)
 				}
-				w.fake.Mend()
+				w.fake.ClearFailures()
 				pass(time.Minute)
 				if s := l.Stats(); calls != 2 || s.Dropped != 1 || s.LeasesLost != 1 || s.Acked != 1 || len(w.fake.Messages("orders")) != 0 {
 					t.Errorf("%d calls, %+v", calls, s)
@@ -206,7 +206,7 @@ func TestReceivesFail(t *testing.T) {
 		if h := l.Health(); h.Status != redeliver.HealthDown {
 			t.Errorf("%+v", h)
 		}
-		w.fake.Mend()
+		w.fake.ClearFailures()
 		w.publish("x")
 		pass(time.Minute)
 		if h, s := l.Health(), l.Stats(); h.Status != redeliver.HealthOK || s.Acked != 1 || s.SessionsLost != 0 {

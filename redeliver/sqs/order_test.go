@@ -254,7 +254,7 @@ func TestGroupLosesItsLease(t *testing.T) {
 			return nil
 		})
 		pass(20 * time.Second)
-		w.fake.Mend()
+		w.fake.ClearFailures()
 		if got := book.all(); len(got) != 1 {
 			t.Errorf("handled: %q", got)
 		}
@@ -279,7 +279,7 @@ func TestLostAnswer(t *testing.T) {
 			return redeliver.Ack()
 		})
 		pass(2 * time.Second)
-		w.fake.Lose("ReceiveMessage", 1)
+		w.fake.DropResponses("ReceiveMessage", 1)
 		w.publish(grouped(1, 3)...)
 		pass(5 * time.Second)
 		if got, want := book.all(), []string{"g0/0", "g0/1", "g0/2"}; !slices.Equal(got, want) {

@@ -112,7 +112,7 @@ func TestPublisherKeepsOrder(t *testing.T) {
 	play := func(w *world) {
 		p := w.publisher()
 		if w.fake != nil { // deduplication hides the resends
-			w.fake.Lose(sendBatch, 2)
+			w.fake.DropResponses(sendBatch, 2)
 		}
 		var msgs []redeliver.Outgoing
 		for n := range 15 {

@@ -212,9 +212,9 @@ func TestReplayFails(t *testing.T) {
 		if got := w.in("orders-dlq"); !slices.Equal(got, []string{"m00004"}) {
 			t.Errorf("left: %q", got)
 		}
-		w.fake.Mend()
+		w.fake.ClearFailures()
 		w.deadLetter("again")
-		w.fake.Lose("SendMessageBatch", 1)
+		w.fake.DropResponses("SendMessageBatch", 1)
 		report, err = w.replay(w.t.Context(), redeliver.ReplayOptions{Limit: 10})
 		if err == nil || report.Doubtful != 2 || report.Failed != 0 || !report.Failures[0].Unknown || len(w.in("orders-dlq")) != 2 {
 			t.Errorf("%+v, %v", report, err)
@@ -273,7 +273,7 @@ func TestReplayKeepsOrder(t *testing.T) {
 				if got := arrived(w, "b"); !slices.Equal(got, ids(10)) {
 					t.Errorf("group b: %q", got)
 				}
-				w.fake.Mend()
+				w.fake.ClearFailures()
 				if report, err = w.replay(w.t.Context(), redeliver.ReplayOptions{Limit: 20}); err != nil || !slices.Equal(arrived(w, "a"), ids(10)) {
 					t.Errorf("again: %q, %+v, %v", arrived(w, "a"), report, err)
 				}

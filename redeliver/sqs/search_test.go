@@ -17,7 +17,7 @@ import (
 func TestSearch(t *testing.T) {
 	t.Parallel()
 	service := sqstest.Faux(t)
-	consumersearch.OnReal(t, sqstopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
+	consumersearch.RunOnRealBroker(t, sqstopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
 		t.Helper()
 		w := onFaux(t, func(spec *sqstopology.Spec) {
 			spec.Retry, spec.VisibilityTimeout = s.Retry(), s.Topic.VisibilityTimeout

@@ -58,7 +58,7 @@ func TestCopiesThatAreNeverTaken(t *testing.T) {
 					len(w.fake.Messages("orders")) != 0 || len(w.fake.Messages("orders-dlq")) != 1 {
 					w.t.Errorf("%+v, calls %v", s, book.all())
 				}
-				w.fake.Mend()
+				w.fake.ClearFailures()
 				l.mustStop()
 			}, sending, slowly)
 		})
@@ -196,7 +196,7 @@ func TestDeletesFailForLong(t *testing.T) {
 		})
 		w.fake.Fail("DeleteMessageBatch", -1, fake.Throttled())
 		pass(5 * time.Minute)
-		w.fake.Mend()
+		w.fake.ClearFailures()
 		pass(5 * time.Minute)
 		if got := book.all(); !slices.Equal(got, []string{"g/0", "g/1", "g/2"}) || len(w.fake.Messages("orders.fifo")) != 0 {
 			w.t.Errorf("%q, %+v", got, l.Stats())

@@ -311,7 +311,7 @@ func TestFailedRequestsLoseNothing(t *testing.T) {
 					t.Error(err)
 				}
 				w.expect(w.work(), stay...)
-				w.fake.Mend()
+				w.fake.ClearFailures()
 				w.drain()
 				w.expect(w.dead(), "reject")
 				w.expect(w.fake.Messages(w.doc.Parked.Name), "park")
@@ -383,7 +383,7 @@ func TestUnsentDeadLetterStopsItsGroup(t *testing.T) {
 			t.Errorf("error %v after the calls %v", err, w.calls)
 		}
 		w.expect(w.work(), "a/1-reject", "a/2-ok")
-		w.fake.Mend()
+		w.fake.ClearFailures()
 		w.drain()
 		w.expect(w.dead(), "a/1-reject")
 	}, fifo)
@@ -445,7 +445,7 @@ func TestCrashingMessageTakesNoNeighbourAlong(t *testing.T) {
 		})
 		for len(w.work()) > 0 {
 			_, _ = w.invoke() // the queues show the result
-			w.fake.Mend()
+			w.fake.ClearFailures()
 		}
 		w.expect(w.dead(), "crash")
 	}, func(s *sqstopology.Spec) { s.Retry.MaxRetries = 41 }) // SQS allows 100 receives, so chance cannot fail the test

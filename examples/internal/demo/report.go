@@ -8,8 +8,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Tell prints a consumer's event for a message, with the time since start.
-func Tell(start time.Time, name string, e redeliver.Event) {
+// PrintEvent prints a consumer's event for a message, with the time since start.
+func PrintEvent(start time.Time, name string, e redeliver.Event) {
 	fmt.Printf("%7.3fs  %-11s attempt %d  %s\n", time.Since(start).Seconds(), name, e.Message.Attempt(), describe(e))
 }
 
@@ -30,8 +30,8 @@ func describe(e redeliver.Event) string {
 	return text
 }
 
-// TellDepth prints how many messages a queue has.
-func TellDepth(queue string, messages int) {
+// PrintDepth prints how many messages a queue has.
+func PrintDepth(queue string, messages int) {
 	noun := "messages"
 	if messages == 1 {
 		noun = "message"

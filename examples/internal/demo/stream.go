@@ -144,7 +144,7 @@ func (s Stream) consume(ctx context.Context, url string, m redeliver.Manifest) e
 		return redeliver.Ack()
 	})
 	start := time.Now()
-	return runUntil(ctx, len(orders), func(e redeliver.Event) { Tell(start, e.Message.ID, e) },
+	return runUntil(ctx, len(orders), func(e redeliver.Event) { PrintEvent(start, e.Message.ID, e) },
 		func(cfg redeliver.Config) (redeliver.Runner, error) { return s.Open(ctx, url, m, cfg, handler) })
 }
 
@@ -182,8 +182,8 @@ func runUntil(
 	return err
 }
 
-// Only returns environment variables that clear every inherited variable with this prefix, and set one setting.
-func Only(prefix, setting, value string) []string {
+// EnvWithOnly returns environment variables that clear every inherited variable with this prefix, and set one setting.
+func EnvWithOnly(prefix, setting, value string) []string {
 	var env []string
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, prefix) {

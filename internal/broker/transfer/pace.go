@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// ProgressEvery is how often a run reports its progress.
-const ProgressEvery = 250 * time.Millisecond
+// ProgressInterval is how often a run reports its progress.
+const ProgressInterval = 250 * time.Millisecond
 
 // minRate is one message a day. At lower rates, the pause between messages can overflow a time.Duration.
 const minRate = 1.0 / (24 * 60 * 60)

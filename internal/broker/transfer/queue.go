@@ -57,8 +57,8 @@ const (
 	OptionKeepCount
 )
 
-// Lacks returns the first option of a target that the broker lacks.
-func (a Abilities) Lacks(t Target) Option {
+// UnsupportedOption returns the first option of a target that the broker lacks.
+func (a Abilities) UnsupportedOption(t Target) Option {
 	switch {
 	case t.Exchange != "" && !a.Exchanges:
 		return OptionExchange

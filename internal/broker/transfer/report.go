@@ -60,8 +60,8 @@ const (
 // Observer receives the id and the result of each selected message.
 type Observer func(id string, result Result)
 
-// Tell calls the observer, unless it is nil.
-func (o Observer) Tell(id string, result Result) {
+// Notify calls the observer, unless it is nil.
+func (o Observer) Notify(id string, result Result) {
 	if o != nil {
 		o(id, result)
 	}
@@ -77,7 +77,7 @@ func (r *Report) Count(id string, result Result) {
 	case Unconfirmed:
 		r.Doubtful++
 	}
-	r.Observer.Tell(id, result)
+	r.Observer.Notify(id, result)
 }
 
 // Scanned is how many messages the run has read.

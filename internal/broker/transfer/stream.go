@@ -33,8 +33,8 @@ type Selection[M any] struct {
 	Observer Observer
 }
 
-// Edited applies Patch, if it is set.
-func (s Selection[M]) Edited(m M) (M, error) {
+// ApplyPatch applies Patch, if it is set.
+func (s Selection[M]) ApplyPatch(m M) (M, error) {
 	if s.Patch == nil {
 		return m, nil
 	}
@@ -85,16 +85,16 @@ func (s Selection[M]) Run(ctx context.Context, source Stream[M], r *Report) erro
 			}
 		}
 		nextReadAt = start.Add(limiter.ReserveN(start, min(batchSize, r.Moved-movedBefore)).DelayFrom(start))
-		if time.Since(lastProgressAt) >= ProgressEvery {
+		if time.Since(lastProgressAt) >= ProgressInterval {
 			lastProgressAt = time.Now()
-			s.Tell(*r)
+			s.ReportProgress(*r)
 		}
 	}
 	return nil
 }
 
-// Tell reports progress.
-func (s Selection[M]) Tell(r Report) {
+// ReportProgress reports progress.
+func (s Selection[M]) ReportProgress(r Report) {
 	if s.Progress != nil {
 		s.Progress(r.Clone())
 	}
@@ -119,7 +119,7 @@ func (s Selection[M]) selectMessages(
 		case s.Filter != nil && !s.Filter(m):
 			r.Skipped++
 		default:
-			if patchedMsg, err := s.Edited(m); err != nil {
+			if patchedMsg, err := s.ApplyPatch(m); err != nil {
 				r.Fail(id(m), err, false, func(a, b error) bool { return a.Error() == b.Error() })
 			} else {
 				toMove = append(toMove, patchedMsg)

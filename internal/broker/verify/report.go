@@ -78,12 +78,12 @@ type Report struct {
 	Unseen []string
 	// Notes describe the information that the broker does not expose to any user, one sentence each.
 	Notes []string
-	// Warnings describe risks that are not drift. They do not affect [Report.InOrder].
+	// Warnings describe risks that are not drift. They do not affect [Report.AllPresent].
 	Warnings []string
 }
 
-// InOrder reports whether the report has objects, and all of them are [Present].
-func (r Report) InOrder() bool {
+// AllPresent reports whether the report has objects, and all of them are [Present].
+func (r Report) AllPresent() bool {
 	for _, o := range r.Objects {
 		if o.Status != Present {
 			return false

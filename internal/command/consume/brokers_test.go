@@ -165,7 +165,7 @@ func onSQS(t *testing.T, s spec) (o topic) {
 	service.CreateQueue(t, orders.ParkedQueue, nil)
 	attributes, err := orders.Attributes()
 	must(t, err)
-	service.CreateQueue(t, "orders", attributes.Set())
+	service.CreateQueue(t, "orders", attributes.NonEmpty())
 	doc, err := orders.Manifest()
 	must(t, err)
 	o.manifest, o.env = parse(t, doc), []string{
@@ -212,7 +212,7 @@ func onNATS(t *testing.T, s spec) (o topic) {
 		Names: topology.Names{Topic: "orders"}, DeadLetterQueue: "orders-dlq", ParkedQueue: "orders-parked",
 		Retry: s.retry(delay), AckWait: s.lease,
 	})
-	o.manifest, o.env = parse(t, doc), login(t, server.As(t, doc, topology.AccessConsumer), natsadmin.EnvName)
+	o.manifest, o.env = parse(t, doc), login(t, server.URLForRole(t, doc, topology.AccessConsumer), natsadmin.EnvName)
 	o.passwordVariable = natsadmin.EnvName("password")
 	var err error
 	o.publisher, err = nats.OpenPublisher(t.Context(), nats.Config{URL: server.URL(), Manifest: o.manifest})
@@ -252,7 +252,7 @@ func onRedis(t *testing.T, s spec) (o topic) {
 		Identity: redistopology.Identity{Names: topology.Names{Topic: "orders"}}, Retry: s.retry(delay), Lease: s.lease,
 		DeadLetterQueue: "{orders}-dlq", ParkedQueue: "{orders}-parked",
 	})
-	o.manifest, o.env = parse(t, doc), login(t, server.As(t, doc, topology.AccessConsumer), redisadmin.EnvName)
+	o.manifest, o.env = parse(t, doc), login(t, server.URLForRole(t, doc, topology.AccessConsumer), redisadmin.EnvName)
 	o.passwordVariable = redisadmin.EnvName("password")
 	var err error
 	o.publisher, err = redis.OpenPublisher(t.Context(), redis.Config{URL: server.URL(), Manifest: o.manifest})

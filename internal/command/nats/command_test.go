@@ -148,7 +148,7 @@ func TestExistingStream(t *testing.T) {
 	s := spec("billing", "billing-dlq")
 	s.ExistingStream = "EVENTS"
 	m := f.provision(s)
-	f.as(f.server.As(t, m, topology.AccessOperator))
+	f.as(f.server.URLForRole(t, m, topology.AccessOperator))
 	f.dead("billing-dlq", "billing", "a", "b", "c")
 	f.Run("verify billing.json", 0, "deletes its oldest messages")
 	f.Run("dlq replay billing.json", 2, "deletes its oldest messages", "--accept-loss")

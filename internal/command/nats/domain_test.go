@@ -21,12 +21,12 @@ func TestDomain(t *testing.T) {
 	f.as(leaf.URL())
 	f.Run("audit --nats --nats-domain nowhere", 2, `does not answer in domain "nowhere"`)
 	f.Run("import-config --nats --nats-domain hub", 0, `nats.domain = "hub"`)
-	f.as(leaf.As(t, f.m, topology.AccessOperator))
+	f.as(leaf.URLForRole(t, f.m, topology.AccessOperator))
 	f.Run("dlq replay orders.json", 0)
 	f.has("orders", "a")
 	f.server, f.Shell = hub, commandtest.New(t, hub.Password())
 	f.Write("orders.json", f.m.Encode())
-	f.as(hub.As(t, f.m, topology.AccessOperator))
+	f.as(hub.URLForRole(t, f.m, topology.AccessOperator))
 	f.Run("verify orders.json", 0)
 }
 

@@ -45,7 +45,7 @@ func setup(t *testing.T) *fixture {
 	s := spec("orders", "orders-dlq")
 	s.ParkedQueue = "orders-parked"
 	f.m = f.provision(s)
-	f.as(f.server.As(t, f.m, topology.AccessOperator))
+	f.as(f.server.URLForRole(t, f.m, topology.AccessOperator))
 	return f
 }
 
@@ -56,7 +56,7 @@ func (f *fixture) provision(s natstopology.Spec) topology.Manifest {
 	return m
 }
 
-func (f *fixture) as(userURL string) { f.As(userURL, f.server.Address(), natsadmin.EnvName) }
+func (f *fixture) as(userURL string) { f.SetUser(userURL, f.server.Address(), natsadmin.EnvName) }
 
 // discovering gives the user the operator's permissions on these topics, and those that discovery needs.
 func (f *fixture) discovering(manifests ...topology.Manifest) {

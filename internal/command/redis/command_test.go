@@ -159,14 +159,14 @@ func TestSharedDeadLetterQueue(t *testing.T) {
 
 func TestPurgeKeepsWhatArrivesAfterTheCount(t *testing.T) {
 	f := setup(t, redistest.Options{})
-	t.Setenv(redisadmin.EnvName("url"), f.server.As(t, f.m, topology.AccessOperator))
+	t.Setenv(redisadmin.EnvName("url"), f.server.URLForRole(t, f.m, topology.AccessOperator))
 	broker := redisops.New(redisops.Access{})
 	defer broker.Close()
 	topic, err := broker.Open(t.Context(), f.m)
 	f.Must(err)
 	f.dead(dlq, "orders", "a", "b")
 	got, err := topic.Purge(t.Context(), topology.RoleDeadLetter, ops.PurgeOptions{
-		OtherTopics: true, Confirm: func(ops.Purged) error { f.dead(dlq, "orders", "late"); return nil },
+		OtherTopics: true, Confirm: func(ops.PurgeResult) error { f.dead(dlq, "orders", "late"); return nil },
 	})
 	if f.has(dlq, "late"); err != nil || got.Messages != 2 {
 		t.Errorf("got %+v, %v", got, err)

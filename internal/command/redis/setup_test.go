@@ -40,7 +40,7 @@ func setup(t *testing.T, opts redistest.Options) *fixture {
 	s := spec("orders", dlq)
 	s.ParkedQueue = parked
 	f.m = f.provision(s)
-	f.as(f.server.As(t, f.m, topology.AccessOperator))
+	f.as(f.server.URLForRole(t, f.m, topology.AccessOperator))
 	return f
 }
 
@@ -48,7 +48,7 @@ func setup(t *testing.T, opts redistest.Options) *fixture {
 func each(t *testing.T, test func(*fixture)) {
 	t.Helper()
 	t.Parallel()
-	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
 		t.Helper()
 		test(setup(t, opts))
 	})
@@ -63,7 +63,7 @@ func (f *fixture) provision(s redistopology.Spec) topology.Manifest {
 
 func (f *fixture) url() string { return "redis://" + f.server.Address() }
 
-func (f *fixture) as(userURL string) { f.As(userURL, f.url(), redisadmin.EnvName) }
+func (f *fixture) as(userURL string) { f.SetUser(userURL, f.url(), redisadmin.EnvName) }
 
 // discovery has the rules that the operator's note names.
 const discovery = "+scan +info %R~*"

@@ -15,10 +15,10 @@ type Host struct {
 	// The limits are those of redeliver.BatchConfig. Size is 0 if batching is not configured.
 	Size, Bytes, Concurrency int
 	Wait                     time.Duration
-	// AfterFunc is the engine's clock. Moving is called when goroutines wake or become idle, so that a test knows when
+	// AfterFunc is the engine's clock. OnActivity is called when goroutines wake or become idle, so that a test knows when
 	// to advance its clock.
-	AfterFunc func(time.Duration, func()) (stop func() bool)
-	Moving    func(change int)
+	AfterFunc  func(time.Duration, func()) (stop func() bool)
+	OnActivity func(change int)
 	// Call runs one call of a sink. It applies the timeout, and turns a panic into an error.
 	Call func(context.Context, func(context.Context) error) error
 	// IsStarved reports whether no further message can come while a batch has this many.
@@ -79,7 +79,7 @@ func (s *Sink) Join(ctx context.Context, m *Member) error {
 	}
 	m.ctx, m.done = ctx, make(chan error, 1)
 	b := h.add(s, m)
-	h.Moving(-1)
+	h.OnActivity(-1)
 	select {
 	case err := <-m.done:
 		return err
@@ -156,9 +156,9 @@ func (h *Host) startNext() {
 		delete(h.openBatches, b.sink)
 	}
 	h.running++
-	h.Moving(1)
+	h.OnActivity(1)
 	go func() {
-		defer h.Moving(-1)
+		defer h.OnActivity(-1)
 		h.run(b)
 		h.mu.Lock()
 		defer h.mu.Unlock()

@@ -48,7 +48,7 @@ func (h *Host) dropCancelled(part []*Member) []*Member {
 }
 
 func (h *Host) finish(err error, members ...*Member) {
-	h.Moving(len(members))
+	h.OnActivity(len(members))
 	for _, m := range members {
 		m.done <- err
 	}

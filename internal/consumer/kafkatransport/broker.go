@@ -126,7 +126,7 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 // last consumer has left.
 func (b *Broker) keepCursor(ctx context.Context) {
 	q := topology.KafkaQueue{Topic: b.sources[0].topic, Group: b.sources[0].group}
-	if err := cursor.Keep(ctx, b.cfg.Connection, q); err != nil {
+	if err := cursor.PreventExpiry(ctx, b.cfg.Connection, q); err != nil {
 		b.log.Warn("handled dead letters wait again if the group stays idle for the broker's offsets.retention.minutes",
 			"group", q.Group, "error", err)
 	}
@@ -176,8 +176,8 @@ func (b *Broker) warnNoOffset(p *partition, f *kgo.FetchPartition) {
 }
 
 // Monitor implements consumer.Monitor.
-func (b *Broker) Monitor() consumer.Monitored {
-	report := consumer.Monitored{LeasesLost: b.leasesLost.Load(), RequestsFailed: b.requestsFailed.Load()}
+func (b *Broker) Monitor() consumer.MonitorReport {
+	report := consumer.MonitorReport{LeasesLost: b.leasesLost.Load(), RequestsFailed: b.requestsFailed.Load()}
 	reportDegraded := func(format string, args ...any) {
 		report.Degraded = append(report.Degraded, fmt.Sprintf(format, args...))
 	}

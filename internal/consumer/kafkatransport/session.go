@@ -83,7 +83,7 @@ func newSession(b *Broker, prefetch int) *session {
 	s.receivable.L = &s.mu
 	s.lifetime, s.endLifetime = context.WithCancelCause(context.Background())
 	context.AfterFunc(s.lifetime, func() { s.change(func() {}) })
-	s.Resize(consumer.Window{Places: prefetch})
+	s.Resize(consumer.Window{Capacity: prefetch})
 	return s
 }
 
@@ -337,14 +337,14 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 func (s *session) Resize(w consumer.Window) {
 	const burst = 64
 	s.change(func() {
-		s.window = w.Places + w.Held
+		s.window = w.Capacity + w.Held
 		s.maxWindow = max(s.maxWindow, s.window)
 		s.refillAt, s.maxExemptCopies = s.window-1, 0
 		if w.Slack > 0 { // else the window is fixed, or deliberately small
 			s.maxExemptCopies = maxPendingCopies
 		}
 		if w.Slack > 0 && w.Held == 0 { // else waiting messages may keep the window above that
-			s.refillAt -= min(burst, max(0, w.Places-s.b.settings.Workers)/2)
+			s.refillAt -= min(burst, max(0, w.Capacity-s.b.settings.Workers)/2)
 		}
 	})
 }

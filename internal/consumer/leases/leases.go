@@ -18,18 +18,18 @@ import (
 
 // Lease is an unsettled delivery. K identifies its message in the stream, and M is the transport's own data.
 type Lease[K comparable, M any] struct {
-	Key K
-	Own M
-	Tag uint64
-	// Received is when the lease began, and Renewed when it was last extended.
-	Received, Renewed time.Time
+	Key  K
+	Data M
+	Tag  uint64
+	// ReceivedAt is when the lease began, and RenewedAt when it was last extended.
+	ReceivedAt, RenewedAt time.Time
 
 	// cancel ends the context of its handler; nil if none has run.
 	cancel context.CancelCauseFunc
 }
 
-// Started reports whether a handler has had the message.
-func (l *Lease[K, M]) Started() bool { return l.cancel != nil }
+// HasStarted reports whether a handler has had the message.
+func (l *Lease[K, M]) HasStarted() bool { return l.cancel != nil }
 
 // Interrupt tells the lease's handler that the lease is lost.
 func (l *Lease[K, M]) Interrupt() {
@@ -56,7 +56,7 @@ type Table[K comparable, M any] struct {
 
 // New makes a table whose prefetch window has this size.
 func New[K comparable, M any](size int) *Table[K, M] {
-	t := &Table[K, M]{byTag: map[uint64]*Lease[K, M]{}, byKey: map[K]*Lease[K, M]{}, window: consumer.Window{Places: size}}
+	t := &Table[K, M]{byTag: map[uint64]*Lease[K, M]{}, byKey: map[K]*Lease[K, M]{}, window: consumer.Window{Capacity: size}}
 	t.Changed.L = t
 	return t
 }
@@ -64,7 +64,7 @@ func New[K comparable, M any](size int) *Table[K, M] {
 // Admit starts a lease. The caller first ends an older lease of the same message.
 func (t *Table[K, M]) Admit(key K, data M, now time.Time) {
 	t.lastTag++
-	l := &Lease[K, M]{Key: key, Own: data, Tag: t.lastTag, Received: now, Renewed: now}
+	l := &Lease[K, M]{Key: key, Data: data, Tag: t.lastTag, ReceivedAt: now, RenewedAt: now}
 	t.byTag[l.Tag], t.byKey[key], t.arrivals = l, l, append(t.arrivals, l)
 }
 
@@ -90,13 +90,13 @@ func (t *Table[K, M]) Len() int { return len(t.byTag) }
 func (t *Table[K, M]) Resize(w consumer.Window) { t.window = w }
 
 // Free returns how many more deliveries fit into the window.
-func (t *Table[K, M]) Free() int { return t.window.Places + t.window.Held - len(t.byTag) }
+func (t *Table[K, M]) Free() int { return t.window.Capacity + t.window.Held - len(t.byTag) }
 
 // Active counts the leases that a worker has or takes next.
 func (t *Table[K, M]) Active() int { return len(t.byTag) - t.window.Held }
 
-// Places is the size of the window without the waiting messages.
-func (t *Table[K, M]) Places() int { return t.window.Places }
+// Capacity is the size of the window without the waiting messages.
+func (t *Table[K, M]) Capacity() int { return t.window.Capacity }
 
 // Next waits for the next delivery. It returns the cause if sessionCtx has ended. It returns io.EOF if no delivery is
 // left and isDrained reports that no more will come.

@@ -45,7 +45,7 @@ func TestWindow(t *testing.T) {
 	table.Admit("a", struct{}{}, time.Time{})
 	table.Admit("b", struct{}{}, time.Time{})
 	want(0, 2)
-	table.Resize(consumer.Window{Places: 2, Held: 1})
+	table.Resize(consumer.Window{Capacity: 2, Held: 1})
 	want(1, 1)
 }
 
@@ -56,8 +56,8 @@ func TestLostLeaseCancelsItsHandler(t *testing.T) {
 	l := table.ByKey("a")
 	running, release := table.Lease(t.Context(), t.Context(), &consumer.Delivery{Tag: l.Tag})
 	defer release()
-	if running.Err() != nil || !l.Started() {
-		t.Fatalf("started = %t: %v", l.Started(), running.Err())
+	if running.Err() != nil || !l.HasStarted() {
+		t.Fatalf("started = %t: %v", l.HasStarted(), running.Err())
 	}
 	table.Forget(l)
 	l.Interrupt()

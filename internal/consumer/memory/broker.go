@@ -82,9 +82,9 @@ func New(versionText string, start time.Time) (*Broker, error) {
 	}, nil
 }
 
-// NewRunning makes a broker that uses the clock of package time. versionText may be "" unless the broker emulates
+// NewRealTime makes a broker that uses the clock of package time. versionText may be "" unless the broker emulates
 // RabbitMQ.
-func NewRunning(versionText string, consumerTimeout time.Duration) (*Broker, error) {
+func NewRealTime(versionText string, consumerTimeout time.Duration) (*Broker, error) {
 	b, err := New(cmp.Or(versionText, DefaultVersion), time.Time{})
 	if err == nil {
 		b.clock.isRealTime, b.consumerTimeout = true, consumerTimeout
@@ -268,8 +268,8 @@ func (b *Broker) Depth(queue string) (n int) {
 	return n + len(q.ready) + len(q.requeued) + len(q.waiting) + len(q.unroutable)
 }
 
-// Away returns a queue's unacked messages, and its requeued messages that wait for a delay.
-func (b *Broker) Away(queue string) ([]redeliver.Message, error) {
+// InFlight returns a queue's unacked messages, and its requeued messages that wait for a delay.
+func (b *Broker) InFlight(queue string) ([]redeliver.Message, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	q, err := b.find(queue)

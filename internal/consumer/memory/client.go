@@ -36,7 +36,7 @@ func (c *Client) Attach(o consumer.Options) consumer.Options {
 		return o
 	}
 	o.Clock = c.broker.clock
-	o.Moving = c.activity.add
+	o.OnActivity = c.activity.add
 	o.Random = func() float64 { return noJitter }
 	return o
 }

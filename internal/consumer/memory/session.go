@@ -135,7 +135,7 @@ func (s *session) settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 func (s *session) Resize(w consumer.Window) {
 	s.lock()
 	defer s.unlock()
-	s.prefetch = w.Places + w.Held
+	s.prefetch = w.Capacity + w.Held
 	s.queue.dispatch()
 }
 

@@ -94,7 +94,7 @@ func (b *Broker) inspect(ctx context.Context, conn *natsapi.Share) (*liveState, 
 		maxExpires: natstopology.DurationOf(settings, natstopology.MaxExpires), maxBatch: durable.Config.MaxBatch(),
 		maxBytes: natstopology.LimitOf(settings, natstopology.MaxBytes), stream: stream.State,
 	}
-	if pauseWarning := durable.Pause(); pauseWarning != "" {
+	if pauseWarning := durable.DescribePause(); pauseWarning != "" {
 		l.healthWarnings = append(l.healthWarnings, pauseWarning)
 	}
 	if limit := durable.Config.Number(natstopology.MaxAckPending); limit > 0 && int64(durable.NumAckPending) >= limit {
@@ -103,7 +103,7 @@ func (b *Broker) inspect(ctx context.Context, conn *natsapi.Share) (*liveState, 
 				"no new ones; raise it, shorten the delays, or Reject messages that keep failing",
 			q.Consumer, durable.NumAckPending, natstopology.MaxAckPending))
 	}
-	if m := b.cfg.Manifest; l.maxAge > 0 && b.queue.Name == m.WorkQueue.Name && m.Retry.LongestLife(0, 0) > float64(topology.WaitsUntil(l.maxAge)) {
+	if m := b.cfg.Manifest; l.maxAge > 0 && b.queue.Name == m.WorkQueue.Name && m.Retry.MaxMessageAge(0, 0) > float64(topology.MaxWaitAge(l.maxAge)) {
 		l.healthWarnings = append(l.healthWarnings, fmt.Sprintf(
 			"stream %q deletes messages after %s, so they are dead-lettered before their retries are spent; "+
 				"raise its %s, or shorten the delays", q.Stream, topology.FormatDuration(l.maxAge), natstopology.MaxAge))
@@ -160,8 +160,8 @@ func (b *Broker) subjects(conn *natsapi.Share) []string {
 }
 
 // Monitor implements consumer.Monitor.
-func (b *Broker) Monitor() consumer.Monitored {
-	m := consumer.Monitored{
+func (b *Broker) Monitor() consumer.MonitorReport {
+	m := consumer.MonitorReport{
 		InFlight: int(b.inFlight.Load()), LeasesLost: b.leasesLost.Load(), RequestsFailed: b.requestsFailed.Load(),
 	}
 	if l := b.state.Load(); l != nil {

@@ -45,7 +45,7 @@ func (s *session) attach(conn *natsapi.Share) error {
 	s.b.pullRefusal.Store(nil)
 	s.pullState = pullState{}
 	for l := range s.leases.All() {
-		l.Own.heartbeatSentAt = time.Time{}
+		l.Data.heartbeatSentAt = time.Time{}
 	}
 	now := time.Now()
 	s.renew(now)

@@ -53,7 +53,7 @@ func (s *session) lose(l *lease) {
 // validLease returns the lease of a tag; nil if it is lost. s.leases is locked.
 func (s *session) validLease(tag uint64) *lease {
 	l := s.leases.ByTag(tag)
-	if l != nil && time.Since(l.Renewed) >= s.ackWait() {
+	if l != nil && time.Since(l.RenewedAt) >= s.ackWait() {
 		s.lose(l)
 		return nil
 	}
@@ -63,13 +63,13 @@ func (s *session) validLease(tag uint64) *lease {
 // renew sends a heartbeat for each lease that has used a third of its time. s.leases is locked.
 func (s *session) renew(now time.Time) {
 	for l := range s.leases.All() {
-		if now.Sub(l.Renewed) < s.ackWait()/3 || s.validLease(l.Tag) == nil {
+		if now.Sub(l.RenewedAt) < s.ackWait()/3 || s.validLease(l.Tag) == nil {
 			continue
 		}
-		if l.Own.heartbeatSentAt.IsZero() {
-			l.Own.heartbeatSentAt = now
+		if l.Data.heartbeatSentAt.IsZero() {
+			l.Data.heartbeatSentAt = now
 		}
-		s.send(l.Own.msg.Reply, s.inbox+kindHeartbeat+strconv.FormatUint(l.Tag, 10), inProgress)
+		s.send(l.Data.msg.Reply, s.inbox+kindHeartbeat+strconv.FormatUint(l.Tag, 10), inProgress)
 	}
 }
 

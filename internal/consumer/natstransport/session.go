@@ -120,10 +120,10 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	if err != nil {
 		return err
 	}
-	m := l.Own.msg
+	m := l.Data.msg
 	*d = consumer.Delivery{
-		Message: MessageOf(m.Subject, m.Header, m.Data, time.Unix(0, l.Own.storedAt)), Count: l.Own.deliveries - 1,
-		Tag: l.Tag, Receipt: m.Reply, Received: l.Received,
+		Message: MessageOf(m.Subject, m.Header, m.Data, time.Unix(0, l.Data.storedAt)), Count: l.Data.deliveries - 1,
+		Tag: l.Tag, Receipt: m.Reply, Received: l.ReceivedAt,
 	}
 	d.Message.Redelivered = d.Count > 0
 	return nil

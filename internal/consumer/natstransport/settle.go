@@ -72,8 +72,8 @@ func (s *session) settle(l *lease, verb consumer.Verb, after time.Duration) {
 	s.forget(l)
 	now := time.Now()
 	x := settlement{
-		subject: l.Own.msg.Reply, isAck: verb == consumer.VerbAck, dueAt: now.Add(after),
-		expiresAt: l.Renewed.Add(s.ackWait()),
+		subject: l.Data.msg.Reply, isAck: verb == consumer.VerbAck, dueAt: now.Add(after),
+		expiresAt: l.RenewedAt.Add(s.ackWait()),
 	}
 	if x.isAck {
 		s.submitAck(x, now)
@@ -149,8 +149,8 @@ func (s *session) onConfirmation(m *nats.Msg) {
 		}
 	} else if number, ok := strings.CutPrefix(m.Subject, s.inbox+kindHeartbeat); ok {
 		tag, _ := strconv.ParseUint(number, 10, 64)
-		if l := s.leases.ByTag(tag); l != nil && !l.Own.heartbeatSentAt.IsZero() {
-			l.Renewed, l.Own.heartbeatSentAt = l.Own.heartbeatSentAt, time.Time{}
+		if l := s.leases.ByTag(tag); l != nil && !l.Data.heartbeatSentAt.IsZero() {
+			l.RenewedAt, l.Data.heartbeatSentAt = l.Data.heartbeatSentAt, time.Time{}
 		}
 	}
 }
@@ -162,7 +162,7 @@ func (s *session) abandon() {
 	for l := range s.leases.All() {
 		s.forget(l)
 		l.Interrupt()
-		naks = append(naks, settlement{subject: l.Own.msg.Reply, expiresAt: l.Renewed.Add(s.ackWait())})
+		naks = append(naks, settlement{subject: l.Data.msg.Reply, expiresAt: l.RenewedAt.Add(s.ackWait())})
 	}
 	for reply, x := range s.unconfirmed {
 		if !x.isAck && x.canResend(time.Now()) {

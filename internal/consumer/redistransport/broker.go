@@ -103,8 +103,8 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 }
 
 // Monitor implements consumer.Monitor.
-func (b *Broker) Monitor() consumer.Monitored {
-	m := consumer.Monitored{LeasesLost: b.leasesLost.Load(), RequestsFailed: b.requestsFailed.Load()}
+func (b *Broker) Monitor() consumer.MonitorReport {
+	m := consumer.MonitorReport{LeasesLost: b.leasesLost.Load(), RequestsFailed: b.requestsFailed.Load()}
 	if s := b.session.Load(); s != nil {
 		s.leases.Lock()
 		m.InFlight = s.leases.Len()

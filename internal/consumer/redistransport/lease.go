@@ -63,7 +63,7 @@ func (s *session) leaseOf(d *consumer.Delivery) *lease {
 // forget ends a lease. s.leases is locked.
 func (s *session) forget(l *lease) {
 	s.leases.Forget(l)
-	s.bytes -= l.Own.size()
+	s.bytes -= l.Data.size()
 }
 
 // lose ends a lease whose entry another consumer may have. s.leases is locked.
@@ -78,8 +78,8 @@ func (s *session) lose(l *lease) {
 // renew queues a renewal for each lease that has used a third of its time. s.leases is locked.
 func (s *session) renew(now time.Time) {
 	for l := range s.leases.All() {
-		if now.Sub(l.Renewed) >= s.b.leaseDuration()/3 && l.Own.isPending() {
-			l.Renewed = now
+		if now.Sub(l.RenewedAt) >= s.b.leaseDuration()/3 && l.Data.isPending() {
+			l.RenewedAt = now
 			s.queue = append(s.queue, settlement{lease: l, verb: verbRenew})
 		}
 	}
@@ -91,8 +91,8 @@ func (s *session) leaseLeft() time.Duration {
 	defer s.leases.Unlock()
 	oldest := time.Now()
 	for l := range s.leases.All() {
-		if l.Own.isPending() && l.Renewed.Before(oldest) {
-			oldest = l.Renewed
+		if l.Data.isPending() && l.RenewedAt.Before(oldest) {
+			oldest = l.RenewedAt
 		}
 	}
 	return s.b.leaseDuration() - time.Since(oldest)

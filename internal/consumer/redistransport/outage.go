@@ -53,9 +53,9 @@ func (s *session) resume(ctx context.Context) error {
 	s.leases.Lock()
 	defer s.leases.Unlock()
 	for l := range s.leases.All() {
-		if pendingCounts[l.Key] == l.Own.count {
+		if pendingCounts[l.Key] == l.Data.count {
 			delete(pendingCounts, l.Key)
-		} else if l.Own.isPending() {
+		} else if l.Data.isPending() {
 			s.lose(l)
 		}
 	}
@@ -63,7 +63,7 @@ func (s *session) resume(ctx context.Context) error {
 		delete(pendingCounts, x.Key)
 	}
 	for id, count := range pendingCounts {
-		s.enqueue(settlement{lease: &lease{Key: id, Own: entry{id: id, count: count}}, verb: verbHandBack})
+		s.enqueue(settlement{lease: &lease{Key: id, Data: entry{id: id, count: count}}, verb: verbHandBack})
 	}
 	s.outage.Store(nil)
 	return nil

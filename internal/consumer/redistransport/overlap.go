@@ -20,7 +20,7 @@ type overlap struct {
 // mayOverlap reports whether the next turn only acks and reads. A single worker must get its entries in order, and a
 // small window is not worth dividing. s.leases is locked.
 func (s *session) mayOverlap(now time.Time) bool {
-	return s.b.workers > 1 && s.leases.Places() >= 4*s.b.workers &&
+	return s.b.workers > 1 && s.leases.Capacity() >= 4*s.b.workers &&
 		s.isScriptLoaded && s.overlap.failure == nil && s.outage.Load() == nil &&
 		s.mayHaveUnread && now.Before(s.sweepAt) && now.Before(s.claimAt) &&
 		!slices.ContainsFunc(s.queue, func(x settlement) bool { return x.verb != verbAck })
@@ -29,7 +29,7 @@ func (s *session) mayOverlap(now time.Time) bool {
 // limitToHalf limits an overlapping turn, and returns how many acks it takes. Acks that stay queued free no capacity
 // for its read. s.leases is locked.
 func (s *session) limitToHalf(t *turn) (acks int) {
-	half := min(s.leases.Places()/2, maxBatch)
+	half := min(s.leases.Capacity()/2, maxBatch)
 	acks = min(len(s.queue), half)
 	t.fetchLimit = max(0, min(t.fetchLimit, half, s.leases.Free()-s.overlap.reserved-(len(s.queue)-acks)))
 	t.maxPending += s.overlap.reserved

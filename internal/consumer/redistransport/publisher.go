@@ -83,11 +83,11 @@ func (s *session) sendCopies(ctx context.Context, pipe redis.Pipeliner, batch []
 
 func (s *session) sendCopy(ctx context.Context, pipe redis.Pipeliner, x settlement) *redis.Cmd {
 	q := s.b.queue.Redis
-	m := redistopology.Decode(x.Key, q.BodyField, x.Own.fields)
+	m := redistopology.Decode(x.Key, q.BodyField, x.Data.fields)
 	m.Headers = redistopology.CopyHeaders(s.b.queue.Name, m.Headers, x.copy.set)
 	fields, err := m.Encode(q.BodyField)
-	count := x.Own.count
-	if x.Own.isDeleted { // only the loop changes it
+	count := x.Data.count
+	if x.Data.isDeleted { // only the loop changes it
 		count = 0
 	}
 	switch {
@@ -111,7 +111,7 @@ func (s *session) finishCopy(x settlement, reply *redis.Cmd) error {
 		s.lose(x.lease)
 		err = redeliver.ErrLeaseLost
 	case err == nil:
-		x.Own.isMoved = result == "moved"
+		x.Data.isMoved = result == "moved"
 		return nil
 	}
 	return fmt.Errorf("adding to stream %q: %w", x.copy.stream, err)

@@ -71,12 +71,12 @@ func (s *session) Settle(d *consumer.Delivery, engineVerb consumer.Verb, after t
 		return cmp.Or(context.Cause(s.lifetime), redeliver.ErrLeaseLost)
 	}
 	s.forget(x.lease)
-	if x.Own.isMoved || x.Own.isDeleted {
+	if x.Data.isMoved || x.Data.isDeleted {
 		signal(s.wake)
 	} else {
 		s.enqueue(x)
 	}
-	isLost := x.Own.isDeleted && !x.Own.isMoved && x.isRequeue()
+	isLost := x.Data.isDeleted && !x.Data.isMoved && x.isRequeue()
 	s.leases.Unlock()
 	if isLost {
 		s.b.reportDeleted(x.Key)
@@ -104,7 +104,7 @@ func (b *Broker) settleArgs(owner string, maxPending int, batch []settlement) []
 		slices.MinFunc(batch, byID).Key, slices.MaxFunc(batch, byID).Key)
 	simpleAcks := 0
 	for i, x := range batch {
-		if x.verb == verbAck && x.Own.count == 1 {
+		if x.verb == verbAck && x.Data.count == 1 {
 			batch[simpleAcks], batch[i] = x, batch[simpleAcks]
 			simpleAcks++
 		}
@@ -113,7 +113,7 @@ func (b *Broker) settleArgs(owner string, maxPending int, batch []settlement) []
 	for i, x := range batch {
 		args = append(args, x.Key)
 		if i >= simpleAcks {
-			args = append(args, x.Own.count, x.action())
+			args = append(args, x.Data.count, x.action())
 		}
 	}
 	return args
@@ -140,8 +140,8 @@ func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *r
 	for _, index := range failedIndexes {
 		switch x := batch[max(index, -index)-1]; {
 		case index < 0:
-			x.Own.isDeleted = true
-		case x.Own.isMoved, x.Own.isDeleted:
+			x.Data.isDeleted = true
+		case x.Data.isMoved, x.Data.isDeleted:
 		case x.verb == verbRenew:
 			s.lose(x.lease)
 		case s.outage.Load() == nil: // otherwise an attempt whose reply was lost may have settled it
@@ -190,7 +190,7 @@ func (s *session) takeLeftovers() *takeLeftovers {
 	}
 	for l := range s.leases.All() {
 		l.Interrupt()
-		if l.Started() {
+		if l.HasStarted() {
 			r.queue = append(r.queue, settlement{lease: l, verb: verbRetry})
 		}
 		s.forget(l)

@@ -17,7 +17,7 @@ func TestRenewalDoesNotUndoARetry(t *testing.T) {
 	t.Parallel()
 	conn, ctx := redistest.New(t, redistest.Options{}).Connect(t), t.Context()
 	b := &Broker{isWorkQueue: true, queue: topology.ManifestQueue{Redis: &topology.RedisQueue{Group: "g"}}}
-	l := &lease{Key: "1-0", Own: entry{count: 1}}
+	l := &lease{Key: "1-0", Data: entry{count: 1}}
 	retry, renewal := settlement{lease: l, verb: verbRetry, due: time.Now().Add(time.Hour)}, settlement{lease: l, verb: verbRenew}
 	for stream, batch := range map[string][]settlement{"retry-first": {retry, renewal}, "renewal-first": {renewal, retry}} {
 		pipe := conn.Pipeline()
@@ -43,7 +43,7 @@ func TestAckLeavesAClaimedEntry(t *testing.T) {
 		var batch []settlement
 		for _, id := range []string{"1-0", "2-0"} {
 			pipe.Do(ctx, "xadd", stream, id, "a", "b")
-			batch = append(batch, settlement{lease: &lease{Key: id, Own: entry{count: 1}}, verb: verbAck})
+			batch = append(batch, settlement{lease: &lease{Key: id, Data: entry{count: 1}}, verb: verbAck})
 		}
 		pipe.Do(ctx, "xreadgroup", "group", "g", "me", "streams", stream, ">")
 		pipe.Do(ctx, "xclaim", stream, "g", owner, 0, "2-0", "justid")

@@ -158,7 +158,7 @@ func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
 
 // shouldFlush reports whether the queued settlements should be sent without waiting for more. s.leases is locked.
 func (s *session) shouldFlush() bool {
-	return s.leases.Active() < s.b.workers || len(s.queue) >= min(maxBatch, (s.leases.Places()-s.b.workers)/2)
+	return s.leases.Active() < s.b.workers || len(s.queue) >= min(maxBatch, (s.leases.Capacity()-s.b.workers)/2)
 }
 
 // startSweep queues the renewals, or begins a rest. s.leases is locked.

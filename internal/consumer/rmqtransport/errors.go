@@ -23,7 +23,7 @@ import (
 func (b *Broker) bindError(kind error, address, advice string, err error) *redeliver.BindError {
 	return &redeliver.BindError{
 		Kind: kind, Topic: b.cfg.Topic, Queue: b.cfg.Queue, VHost: b.cfg.VHost, User: b.nodes.User(), Address: address,
-		Advice: advice, Err: amqp.Said(err),
+		Advice: advice, Err: amqp.FormatReply(err),
 	}
 }
 
@@ -51,7 +51,7 @@ func (b *Broker) dialError(address string, err error) error {
 		return b.bindError(redeliver.ErrCredentials, address,
 			"check the user and the password in the URL (percent-encode special characters), and that the user exists; "+
 				"the broker's log has the reason", serverReply(err))
-	case amqp.AtLimit(err):
+	case amqp.IsConnectionLimit(err):
 		return b.bindError(redeliver.ErrRefused, address, "the connection limit of the node, vhost or user is reached; "+
 			"close connections, or raise the limit", err)
 	case amqp.ReplyCode(err) == amqp091.NotAllowed:
@@ -152,15 +152,15 @@ func lostError(reply *amqp091.Error) error {
 	case reply.Code == amqp091.PreconditionFailed && strings.Contains(reply.Reason, "timed out"):
 		// Before RabbitMQ 4.3: "delivery acknowledgement on channel 1 timed out". The text tells it from an unknown delivery
 		// tag, which has the same code; only the log entry depends on it.
-		return &consumer.LostError{Reason: consumer.LostConsumerTimeout, Err: amqp.Said(reply)}
+		return &consumer.LostError{Reason: consumer.LostConsumerTimeout, Err: amqp.FormatReply(reply)}
 	case reply.Code == amqp091.NotFound,
 		reply.Code == amqp091.InternalError && strings.Contains(withoutSpaces(reply.Reason), "{shutdown,delete}"):
 		// The queue was deleted while the consumer was being replaced.
-		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: amqp.Said(reply)}
+		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: amqp.FormatReply(reply)}
 	case reply.Server && reply.Recover:
-		return &consumer.LostError{Reason: consumer.LostChannel, Err: amqp.Said(reply)}
+		return &consumer.LostError{Reason: consumer.LostChannel, Err: amqp.FormatReply(reply)}
 	default:
-		return &consumer.LostError{Reason: consumer.LostConnection, Err: amqp.Said(reply)}
+		return &consumer.LostError{Reason: consumer.LostConnection, Err: amqp.FormatReply(reply)}
 	}
 }
 

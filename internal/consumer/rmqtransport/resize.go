@@ -45,16 +45,16 @@ func (s *session) wantedPrefetch() int {
 	waiting, earlierCount := w.Held, s.unsettled()-currentCount // earlier consumers' deliveries use none of this prefetch
 	capacity := prefetch - (waiting - earlierCount)
 	switch {
-	case w.Exact && capacity >= w.Places && min(capacity, prefetch) <= w.Places+w.Slack:
+	case w.Exact && capacity >= w.Capacity && min(capacity, prefetch) <= w.Capacity+w.Slack:
 		return 0
 	case w.Exact: // only the free capacity: the consumer is replaced again once more is free
-		return max(1, min(w.Places, w.Places+waiting-earlierCount-currentCount)+w.Slack)
-	case capacity >= w.Places && min(capacity, prefetch) <= 2*(w.Places+w.Slack):
+		return max(1, min(w.Capacity, w.Capacity+waiting-earlierCount-currentCount)+w.Slack)
+	case capacity >= w.Capacity && min(capacity, prefetch) <= 2*(w.Capacity+w.Slack):
 		return 0
 	case waiting == 0:
-		return w.Places
+		return w.Capacity
 	default:
-		return min(w.Places+w.Slack, maxPrefetch)
+		return min(w.Capacity+w.Slack, maxPrefetch)
 	}
 }
 
@@ -86,7 +86,7 @@ func (s *session) mayReplace(c *channel) bool {
 	w := s.window.Load()
 	prefetch, currentCount := c.acks.usage()
 	isQuiet := time.Since(time.Unix(0, s.lastDeliveredAt.Load())) >= quietAfter
-	return w.Exact && prefetch-min(currentCount, w.Held) > w.Places+w.Slack &&
+	return w.Exact && prefetch-min(currentCount, w.Held) > w.Capacity+w.Slack &&
 		(isQuiet || !s.broker.cfg.Quorum || s.quorum43)
 }
 

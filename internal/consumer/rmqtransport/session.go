@@ -329,7 +329,7 @@ func (s *session) recheckQueue() error {
 	if err != nil {
 		return err
 	}
-	err = t.conn.AfterCancel(s.queue)
+	err = t.conn.CheckQueueAfterCancel(s.queue)
 	if release() {
 		_ = t.close(ctx)
 	}
@@ -338,7 +338,7 @@ func (s *session) recheckQueue() error {
 
 // diagnoseCancel asks whether the queue is still there.
 func (s *session) diagnoseCancel() error {
-	switch err := s.active.Load().conn.AfterCancel(s.queue); {
+	switch err := s.active.Load().conn.CheckQueueAfterCancel(s.queue); {
 	case amqp.ReplyCode(err) == amqp091.NotFound:
 		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: err}
 	case err == nil && s.quorum43:

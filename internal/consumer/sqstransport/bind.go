@@ -60,7 +60,7 @@ func (b *Broker) checkDelete(ctx context.Context) error {
 	handle := invalidHandle
 	_, err := b.cfg.Client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{
 		QueueUrl: &b.cfg.Queue.URL, Entries: []types.DeleteMessageBatchRequestEntry{{Id: entryID(0), ReceiptHandle: &handle}},
-	}, sqsapi.Once)
+	}, sqsapi.WithoutRetries)
 	return probeError(err)
 }
 
@@ -68,14 +68,14 @@ func (b *Broker) checkChangeVisibility(ctx context.Context) error {
 	handle := invalidHandle
 	_, err := b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{
 		QueueUrl: &b.cfg.Queue.URL, Entries: []types.ChangeMessageVisibilityBatchRequestEntry{{Id: entryID(0), ReceiptHandle: &handle}},
-	}, sqsapi.Once)
+	}, sqsapi.WithoutRetries)
 	return probeError(err)
 }
 
 // probeError filters the error of a deliberately invalid request. It returns err only if access was denied, the queue
 // is missing, the credentials are bad or SQS did not answer.
 func probeError(err error) error {
-	if denied, _ := sqsapi.Denied(err); err == nil || !denied && !sqsapi.Gone(err) && !sqsapi.BadCredentials(err) && !sqsapi.Unanswered(err) {
+	if denied, _ := sqsapi.Denied(err); err == nil || !denied && !sqsapi.IsQueueMissing(err) && !sqsapi.BadCredentials(err) && !sqsapi.Unanswered(err) {
 		return nil
 	}
 	return err

@@ -115,7 +115,7 @@ func (b *Broker) recordFailure(p *failureStreak, err error) {
 		if p.since.IsZero() || now.Sub(p.last) > reportFailuresFor {
 			p.since, p.count = now, 0
 		}
-		p.last, p.err = now, sqsapi.Said(err)
+		p.last, p.err = now, sqsapi.ServiceError(err)
 		p.count++
 	}
 }
@@ -141,10 +141,10 @@ func (b *Broker) recordSuccess(p *failureStreak) {
 }
 
 // Monitor implements consumer.Monitor.
-func (b *Broker) Monitor() consumer.Monitored {
+func (b *Broker) Monitor() consumer.MonitorReport {
 	now := time.Now()
 	waiting := b.retryTimes.count(now)
-	m := consumer.Monitored{
+	m := consumer.MonitorReport{
 		InFlight: int(b.leaseCount.Load()) + waiting, LeasesLost: b.leasesLost.Load(),
 		Throttled: b.throttledCount.Load(), RequestsFailed: b.requestsFailed.Load(),
 	}

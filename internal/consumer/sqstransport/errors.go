@@ -18,7 +18,7 @@ func (b *Broker) bindError(queue topology.ManifestQueue, action string, err erro
 	if errors.Is(err, context.Canceled) { // that says nothing about the service
 		return fmt.Errorf("subscribing to queue %q: %w", queue.Name, err)
 	}
-	e := &redeliver.BindError{Topic: b.cfg.Topic, Queue: queue.Name, ARN: queue.ARN, Address: host(queue.URL), Err: sqsapi.Said(err)}
+	e := &redeliver.BindError{Topic: b.cfg.Topic, Queue: queue.Name, ARN: queue.ARN, Address: host(queue.URL), Err: sqsapi.ServiceError(err)}
 	isDenied, isKMS := sqsapi.Denied(err)
 	switch {
 	case isKMS:
@@ -28,7 +28,7 @@ func (b *Broker) bindError(queue topology.ManifestQueue, action string, err erro
 		e.Kind, e.Action = redeliver.ErrPermission, action
 		e.Advice = "allow " + action + " on " + queue.ARN + " (the provider function build_iam_policy returns the policy " +
 			"that the manifest needs)"
-	case sqsapi.Gone(err):
+	case sqsapi.IsQueueMissing(err):
 		e.Kind = redeliver.ErrQueueNotFound
 		e.Advice = "apply the Terraform configuration that has the topic, and check the account and the region"
 	case sqsapi.BadCredentials(err):
@@ -55,10 +55,10 @@ func host(address string) string {
 func lostError(err error) *consumer.LostError {
 	isDenied, _ := sqsapi.Denied(err)
 	switch {
-	case sqsapi.Gone(err):
-		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: sqsapi.Said(err)}
+	case sqsapi.IsQueueMissing(err):
+		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: sqsapi.ServiceError(err)}
 	case isDenied, sqsapi.BadCredentials(err):
-		return &consumer.LostError{Reason: consumer.LostAccess, Err: sqsapi.Said(err)}
+		return &consumer.LostError{Reason: consumer.LostAccess, Err: sqsapi.ServiceError(err)}
 	default:
 		return nil
 	}

@@ -216,7 +216,7 @@ func (s *session) renew(leases []*lease) {
 	}
 	ctx, cancel := context.WithTimeout(s.extendCtx, requestTimeout(timeLeft))
 	defer cancel()
-	out, err := s.b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &s.b.cfg.Queue.URL, Entries: entries}, sqsapi.Once)
+	out, err := s.b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &s.b.cfg.Queue.URL, Entries: entries}, sqsapi.WithoutRetries)
 	if err != nil && s.extendCtx.Err() == nil {
 		s.b.recordFailure(&s.b.settleFailures, err)
 	}
@@ -235,7 +235,7 @@ func (s *session) renew(leases []*lease) {
 		}
 		if f, hasFailed := failures[i]; !hasFailed {
 			s.extend(l, now, extensions[i])
-		} else if err := sqsapi.EntryError(f); sqsapi.Again(f) {
+		} else if err := sqsapi.EntryError(f); sqsapi.IsRetryableEntry(f) {
 			s.b.recordFailure(&s.b.settleFailures, err)
 		} else if s.ackedLeases[l.tag] == nil { // else it may be deleted by now
 			s.b.cfg.Log.Warn("could not extend a message's visibility timeout", "message_id", l.id(), "error", err)

@@ -76,7 +76,7 @@ func (s *session) poll() {
 			break
 		}
 		pause := errorBackoff.Next()
-		s.b.cfg.Log.Warn("a receive failed; will try again", "next_pause", pause, "error", sqsapi.Said(err))
+		s.b.cfg.Log.Warn("a receive failed; will try again", "next_pause", pause, "error", sqsapi.ServiceError(err))
 		if sleep.For(s.backoffCtx, pause) != nil {
 			break
 		}
@@ -208,5 +208,5 @@ func (b *Broker) receive(
 	if b.fifo {
 		in.ReceiveRequestAttemptId = &attempt
 	}
-	return b.cfg.Client.ReceiveMessage(ctx, in, sqsapi.Once)
+	return b.cfg.Client.ReceiveMessage(ctx, in, sqsapi.WithoutRetries)
 }

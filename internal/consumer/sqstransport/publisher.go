@@ -56,7 +56,7 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 		checkCtx, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
 		_, err := p.b.cfg.Client.SendMessageBatch(checkCtx, &sqs.SendMessageBatchInput{
 			QueueUrl: &target.URL, Entries: []types.SendMessageBatchRequestEntry{},
-		}, sqsapi.Once)
+		}, sqsapi.WithoutRetries)
 		cancel()
 		if err := probeError(err); p.redrivesInstead(err) {
 			p.b.cfg.Log.Error("the consumer may not send to a queue, so the redrive policy moves failed messages; "+sendAdvice,
@@ -166,9 +166,9 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*pendingCopy) 
 		entries[i].Id = entryID(i)
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, sqsapi.Timeout)
-	out, err := p.b.cfg.Client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &queue.URL, Entries: entries}, sqsapi.Once)
+	out, err := p.b.cfg.Client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &queue.URL, Entries: entries}, sqsapi.WithoutRetries)
 	cancel()
-	if half := len(batch) / 2; half > 0 && sqsapi.TooLong(err) { // this region has a lower batch size limit
+	if half := len(batch) / 2; half > 0 && sqsapi.IsBatchTooLong(err) { // this region has a lower batch size limit
 		p.request(queue, batch[:half])
 		p.request(queue, batch[half:])
 		return
@@ -179,7 +179,7 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*pendingCopy) 
 		if err != nil {
 			results[i] = err
 		}
-		if sqsapi.TooLong(err) {
+		if sqsapi.IsBatchTooLong(err) {
 			results[i] = fmt.Errorf("%w: %w", consumer.ErrUnpublishable, err)
 		}
 	}
@@ -192,7 +192,7 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*pendingCopy) 
 		for _, f := range out.Failed {
 			if i := entryIndex(f.Id); i >= 0 && i < len(batch) {
 				results[i] = sqsapi.EntryError(f)
-				if !sqsapi.Again(f) {
+				if !sqsapi.IsRetryableEntry(f) {
 					results[i] = fmt.Errorf("%w: %w", consumer.ErrUnpublishable, results[i])
 				}
 			}
@@ -221,12 +221,12 @@ func (p *Publisher) publishError(queue topology.ManifestQueue, err error) error 
 	p.b.recordFailure(&p.b.settleFailures, err)
 	if p.redrivesInstead(err) {
 		return fmt.Errorf("sending to queue %q: %w: %w; %s",
-			queue.Name, consumer.ErrUnpublishable, sqsapi.Said(err), sendAdvice)
+			queue.Name, consumer.ErrUnpublishable, sqsapi.ServiceError(err), sendAdvice)
 	}
-	if sqsapi.Gone(err) {
-		return fmt.Errorf("sending to queue %q: %w: %w", queue.Name, consumer.ErrNoQueue, sqsapi.Said(err))
+	if sqsapi.IsQueueMissing(err) {
+		return fmt.Errorf("sending to queue %q: %w: %w", queue.Name, consumer.ErrNoQueue, sqsapi.ServiceError(err))
 	}
-	return fmt.Errorf("sending to queue %q: %w", queue.Name, sqsapi.Said(err))
+	return fmt.Errorf("sending to queue %q: %w", queue.Name, sqsapi.ServiceError(err))
 }
 
 // Blocked implements consumer.Publisher. SQS never blocks publishers.

@@ -95,14 +95,14 @@ func (s *Sender) sendError(err error) error {
 	if err == nil {
 		return nil
 	}
-	queueErr := fmt.Errorf("queue %q: %w", s.target.Name, sqsapi.Said(err))
+	queueErr := fmt.Errorf("queue %q: %w", s.target.Name, sqsapi.ServiceError(err))
 	response, hasResponse := errors.AsType[*awshttp.ResponseError](err)
 	// The SDK knows only some codes as the client's fault.
 	isRefused := hasResponse && response.HTTPStatusCode() == http.StatusBadRequest && !sqsapi.Throttled(err)
 	switch {
-	case sqsapi.Gone(err):
+	case sqsapi.IsQueueMissing(err):
 		return fmt.Errorf("%w: %w; apply the topic's Terraform configuration", redeliver.ErrUnroutable, queueErr)
-	case (isRefused || sqsapi.Hopeless(err)) && !sqsapi.TooLong(err):
+	case (isRefused || sqsapi.IsPermanent(err)) && !sqsapi.IsBatchTooLong(err):
 		return s.out.b.bindError(s.target.ManifestQueue, sqstopology.ActionSend, err)
 	case errors.Is(err, consumer.ErrUnpublishable):
 		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, queueErr)

@@ -64,7 +64,7 @@ const maxWindow = 1 << 14
 func (s *session) Resize(w consumer.Window) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.prefetch, s.batchSize = min(w.Places+w.Held, cap(s.inbox)), min(w.Places, sqsapi.BatchMax)
+	s.prefetch, s.batchSize = min(w.Capacity+w.Held, cap(s.inbox)), min(w.Capacity, sqsapi.BatchMax)
 	s.paused = w.Paused
 	s.stateChanged.Broadcast()
 }

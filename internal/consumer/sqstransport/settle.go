@@ -61,7 +61,7 @@ func (s *session) deleteMessages(batch []*lease) {
 			}
 			out, err := s.b.cfg.Client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{
 				QueueUrl: &s.b.cfg.Queue.URL, Entries: entries,
-			}, sqsapi.Once)
+			}, sqsapi.WithoutRetries)
 			if err != nil {
 				return batchResult{err: err}
 			}
@@ -88,7 +88,7 @@ func (s *session) release(batch []*visibilityChange) {
 			}
 			out, err := s.b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{
 				QueueUrl: &s.b.cfg.Queue.URL, Entries: entries,
-			}, sqsapi.Once)
+			}, sqsapi.WithoutRetries)
 			if err != nil {
 				return batchResult{err: err}
 			}
@@ -130,7 +130,7 @@ func sendWithRetries[E any](
 				continue
 			}
 			failed[i] = true
-			if err := sqsapi.EntryError(f); sqsapi.Again(f) {
+			if err := sqsapi.EntryError(f); sqsapi.IsRetryableEntry(f) {
 				s.b.recordFailure(&s.b.settleFailures, err)
 				retryEntries = append(retryEntries, batch[i])
 			} else {
@@ -155,9 +155,9 @@ func sendWithRetries[E any](
 			return
 		default:
 			s.b.recordFailure(&s.b.settleFailures, o.err)
-			if sqsapi.Hopeless(o.err) {
+			if sqsapi.IsPermanent(o.err) {
 				unsent.Add(int64(len(batch)))
-				s.b.cfg.Log.Error("messages could not be deleted or released: they will be redelivered", "messages", len(batch), "error", sqsapi.Said(o.err))
+				s.b.cfg.Log.Error("messages could not be deleted or released: they will be redelivered", "messages", len(batch), "error", sqsapi.ServiceError(o.err))
 				if lost := lostError(o.err); lost != nil {
 					s.end(lost)
 				}

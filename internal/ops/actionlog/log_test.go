@@ -36,16 +36,16 @@ type topic struct {
 	err error
 }
 
-func (f topic) Purge(_ context.Context, _ topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+func (f topic) Purge(_ context.Context, _ topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
 	if o.Confirm != nil {
-		if err := o.Confirm(ops.Purged{}); err != nil {
-			return ops.Purged{}, err
+		if err := o.Confirm(ops.PurgeResult{}); err != nil {
+			return ops.PurgeResult{}, err
 		}
 	}
 	for range 30 {
 		o.Observer("a\nb", transfer.Done)
 	}
-	return ops.Purged{Messages: 30}, f.err
+	return ops.PurgeResult{Messages: 30}, f.err
 }
 
 func TestWritersShareAFileThatIsTornAndRotated(t *testing.T) {
@@ -55,7 +55,7 @@ func TestWritersShareAFileThatIsTornAndRotated(t *testing.T) {
 		t.Errorf("%d lines were skipped", skipped)
 	}
 	purge := func(answer, failure error) {
-		o := ops.PurgeOptions{Confirm: func(ops.Purged) error { return answer }}
+		o := ops.PurgeOptions{Confirm: func(ops.PurgeResult) error { return answer }}
 		_, _ = (&Log{path: l.path}).Topic(topic{err: failure}, Request{}).Purge(t.Context(), "", o) // the log says it
 	}
 	var all sync.WaitGroup

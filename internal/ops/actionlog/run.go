@@ -13,8 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// On returns the request with its topic and queue.
-func (r Request) On(m topology.Manifest, queue string) Request {
+// WithQueue returns the request with its topic and queue.
+func (r Request) WithQueue(m topology.Manifest, queue string) Request {
 	r.Broker, r.Scope, r.Topic, r.Queue = m.Broker, ops.PlaceOf(m).Scope, m.Topic, queue
 	return r
 }
@@ -33,7 +33,7 @@ type loggedTopic struct {
 	req Request
 }
 
-func (t loggedTopic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions) (ops.Moved, error) {
+func (t loggedTopic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions) (ops.MoveResult, error) {
 	if o.DryRun {
 		return t.Topic.Move(ctx, role, o)
 	}
@@ -54,17 +54,17 @@ func (t loggedTopic) Move(ctx context.Context, role topology.Role, o ops.MoveOpt
 	return result, r.end(err)
 }
 
-func (t loggedTopic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+func (t loggedTopic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
 	ctx, r := t.log.newRun(ctx, Line{Action: "purge", Request: t.req})
 	if confirm := o.Confirm; confirm != nil {
-		o.Confirm = func(p ops.Purged) error {
+		o.Confirm = func(p ops.PurgeResult) error {
 			if err := confirm(p); err != nil {
 				return err
 			}
 			return r.start()
 		}
 	} else if err := r.start(); err != nil {
-		return ops.Purged{}, r.end(err)
+		return ops.PurgeResult{}, r.end(err)
 	}
 	o.Observer = r.observe
 	result, err := t.Topic.Purge(ctx, role, o)
@@ -74,8 +74,8 @@ func (t loggedTopic) Purge(ctx context.Context, role topology.Role, o ops.PurgeO
 
 // Import records the import that runImport performs, unless the import ends before its first publish.
 func (l *Log) Import(ctx context.Context, req Request, target string, o ops.ImportOptions,
-	runImport func(context.Context, ops.ImportOptions) (ops.Imported, error),
-) (ops.Imported, error) {
+	runImport func(context.Context, ops.ImportOptions) (ops.ImportResult, error),
+) (ops.ImportResult, error) {
 	if l == nil {
 		return runImport(ctx, o)
 	}

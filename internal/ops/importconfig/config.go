@@ -27,14 +27,14 @@ type File struct {
 	Topics, Notes []string
 	// Adopted are the queues in the configuration, and Skipped the queues that were read and left out.
 	Adopted []string
-	Skipped []Skipped
-	// Where describes the location that was read, such as a vhost or region. Place is its machine-readable form.
-	Where string
-	Place map[string]any
+	Skipped []SkippedQueue
+	// Location describes the location that was read, such as a vhost or region. Place is its machine-readable form.
+	Location string
+	Place    map[string]any
 }
 
-// Skipped is a queue that the configuration leaves out, with the reason.
-type Skipped struct {
+// SkippedQueue is a queue that the configuration leaves out, with the reason.
+type SkippedQueue struct {
 	Queue string `json:"queue"`
 	// VHost is set if several vhosts were read.
 	VHost  string `json:"vhost,omitempty"`
@@ -49,9 +49,9 @@ type Options struct {
 	Group, Prefix string
 }
 
-// Chosen returns the requested conventions, which must be among the supported conventions. brokerText is part of the
+// SelectConventions returns the requested conventions, which must be among the supported conventions. brokerText is part of the
 // error message: it names the broker, and says why it supports no others.
-func (o Options) Chosen(supported []topology.Convention, brokerText string) ([]topology.Convention, error) {
+func (o Options) SelectConventions(supported []topology.Convention, brokerText string) ([]topology.Convention, error) {
 	if len(o.Conventions) == 0 {
 		return supported, nil
 	}
@@ -87,7 +87,7 @@ func (f *File) Note(topic, format string, args ...any) {
 
 // Skip records that the configuration leaves a queue out.
 func (f *File) Skip(queue, reason string) {
-	f.Skipped = append(f.Skipped, Skipped{Queue: queue, Reason: reason})
+	f.Skipped = append(f.Skipped, SkippedQueue{Queue: queue, Reason: reason})
 }
 
 // Label returns a unique Terraform name for a topic's resources.
@@ -129,8 +129,8 @@ func (f *File) Import(kind, label, id string) *hclwrite.Body {
 	return body.AppendNewBlock("resource", []string{kind, label}).Body()
 }
 
-// Scheme sets a resource's convention and consumer_group attributes.
-func (f *File) Scheme(body *hclwrite.Body, convention topology.Convention, group string) {
+// SetConvention sets a resource's convention and consumer_group attributes.
+func (f *File) SetConvention(body *hclwrite.Body, convention topology.Convention, group string) {
 	body.SetAttributeValue("convention", Text(string(convention)))
 	if group != "" {
 		body.SetAttributeValue("consumer_group", Text(group))
@@ -205,8 +205,8 @@ func Traversal(root string, rest ...string) hcl.Traversal {
 	return out
 }
 
-// Encoded escapes text for use in an import id.
-func Encoded(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
+// EscapeID escapes text for use in an import id.
+func EscapeID(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
 
 // ImportID returns head with a query string for the consumer group and the convention. extraParams adds alternating
 // keys and values, for names that the convention does not derive.
@@ -218,7 +218,7 @@ func ImportID(head string, convention topology.Convention, group string, extraPa
 	params := append([]string{"consumer_group", group, "convention", string(convention)}, extraParams...)
 	for p := range slices.Chunk(params, 2) {
 		if p[1] != "" {
-			head += separator + p[0] + "=" + Encoded(p[1])
+			head += separator + p[0] + "=" + EscapeID(p[1])
 			separator = "&"
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Streams writes the resources of a broker that stores messages in streams: NATS, Redis or Kafka.
-type Streams struct {
+// StreamWriter writes the resources of a broker that stores messages in streams: NATS, Redis or Kafka.
+type StreamWriter struct {
 	*File
 	broker string
 	// labels maps each written dead-letter or parked queue to its resource name. skipReasons maps each omitted object to
@@ -20,21 +20,21 @@ type Streams struct {
 	labels, skipReasons map[string]string
 }
 
-// NewStreams starts the file of a broker. location sets [File.Where].
-func NewStreams(broker, location string, unreadable []ops.Unread) *Streams {
-	w := &Streams{File: NewFile(), broker: broker, labels: map[string]string{}, skipReasons: map[string]string{}}
-	w.Where, w.Place = location, map[string]any{}
+// NewStreams starts the file of a broker. location sets [File.Location].
+func NewStreams(broker, location string, unreadable []ops.UnreadableStream) *StreamWriter {
+	w := &StreamWriter{File: NewFile(), broker: broker, labels: map[string]string{}, skipReasons: map[string]string{}}
+	w.Location, w.Place = location, map[string]any{}
 	for _, u := range unreadable {
-		w.Leave(u.Stream, u.Reason)
+		w.Omit(u.Stream, u.Reason)
 	}
 	return w
 }
 
-// Leave records why an object is left out.
-func (w *Streams) Leave(object, reason string) { w.skipReasons[object] = reason }
+// Omit records why an object is left out.
+func (w *StreamWriter) Omit(object, reason string) { w.skipReasons[object] = reason }
 
 // Finish sorts the lists of objects.
-func (w *Streams) Finish() *File {
+func (w *StreamWriter) Finish() *File {
 	slices.Sort(w.Adopted)
 	for _, name := range slices.Sorted(maps.Keys(w.skipReasons)) {
 		w.Skip(name, w.skipReasons[name])
@@ -44,39 +44,39 @@ func (w *Streams) Finish() *File {
 
 var resourceKinds = map[topology.Role]string{topology.RoleWork: "topic", topology.RoleDeadLetter: "dead_letter_queue", topology.RoleParked: "parked_queue"}
 
-func (w *Streams) resourceType(role topology.Role) string {
+func (w *StreamWriter) resourceType(role topology.Role) string {
 	return "redeliver_" + w.broker + "_" + resourceKinds[role]
 }
 
 // FailureQueue begins the resource of a dead-letter or parked queue. Without an id, the apply creates the queue.
-func (w *Streams) FailureQueue(role topology.Role, stream string, names topology.Names, id string) *hclwrite.Body {
+func (w *StreamWriter) FailureQueue(role topology.Role, stream string, names topology.Names, id string) *hclwrite.Body {
 	w.labels[stream] = w.LabelOf(string(role), names.Base())
 	if id != "" {
 		w.Adopted = append(w.Adopted, stream)
 	}
 	body := w.Import(w.resourceType(role), w.labels[stream], id)
 	SetText(body, "topic", names.Topic)
-	w.Scheme(body, names.Convention, names.ConsumerGroup)
+	w.SetConvention(body, names.Convention, names.ConsumerGroup)
 	return body
 }
 
 // Topic begins the resource of a topic. object is its consumer or group.
-func (w *Streams) Topic(object string, names topology.Names, id string) *hclwrite.Body {
+func (w *StreamWriter) Topic(object string, names topology.Names, id string) *hclwrite.Body {
 	w.Topics, w.Adopted = append(w.Topics, names.Base()), append(w.Adopted, object)
 	body := w.Import(w.resourceType(topology.RoleWork), w.Label(names.Base()), id)
 	SetText(body, "name", names.Topic)
-	w.Scheme(body, names.Convention, names.ConsumerGroup)
+	w.SetConvention(body, names.Convention, names.ConsumerGroup)
 	return body
 }
 
-// Failures holds a topic's retry policy and the queues for its failed messages.
-type Failures struct {
+// FailureHandling holds a topic's retry policy and the queues for its failed messages.
+type FailureHandling struct {
 	DeadLetterQueue, ParkedQueue string
 	Retry                        topology.RetryPolicy
 }
 
 // EndTopic ends the resource of a topic. It refers to the queues that were written before.
-func (w *Streams) EndTopic(body *hclwrite.Body, topic string, f Failures) {
+func (w *StreamWriter) EndTopic(body *hclwrite.Body, topic string, f FailureHandling) {
 	w.setQueueReference(body, topology.RoleDeadLetter, f.DeadLetterQueue)
 	w.setQueueReference(body, topology.RoleParked, f.ParkedQueue)
 	body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{"delays": Durations(f.Retry.Delays)}))
@@ -84,7 +84,7 @@ func (w *Streams) EndTopic(body *hclwrite.Body, topic string, f Failures) {
 }
 
 // setQueueReference sets an attribute to a queue's resource, or to its name if it has none.
-func (w *Streams) setQueueReference(body *hclwrite.Body, role topology.Role, queue string) {
+func (w *StreamWriter) setQueueReference(body *hclwrite.Body, role topology.Role, queue string) {
 	if label, isWritten := w.labels[queue]; isWritten {
 		body.SetAttributeTraversal(resourceKinds[role], Traversal(w.resourceType(role), label, "name"))
 	} else {

@@ -20,7 +20,7 @@ const ladderType = "redeliver_kafka_hold_ladder"
 // the cluster.
 func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*importconfig.File, error) {
 	supported := kafkatopology.Conventions()
-	conventions, err := o.Chosen(supported, "Kafka: use one of "+topology.QuotedList(supported))
+	conventions, err := o.SelectConventions(supported, "Kafka: use one of "+topology.QuotedList(supported))
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 		return nil, err
 	}
 	w := &configWriter{
-		Streams: importconfig.NewStreams(kafkatopology.Name, c.location(), nil), discovery: discovery,
+		StreamWriter: importconfig.NewStreams(kafkatopology.Name, c.location(), nil), discovery: discovery,
 		conventions:   conventions,
 		handledTopics: map[string]bool{}, ladderLabels: map[string]string{},
 	}
@@ -39,7 +39,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	for _, t := range discovery.Topics {
 		w.handledTopics[t.Topic] = true
 		if object := kafkatopology.GroupObject(t.Topic, t.Group()); o.Group != "" && o.Group != t.ConsumerGroup {
-			w.Leave(object, "--consumer-group excludes it")
+			w.Omit(object, "--consumer-group excludes it")
 		} else if s, err := discovery.Spec(t); w.acceptOrOmit(object, t.Convention, err) {
 			w.writeTopic(object, t, s)
 		}
@@ -56,7 +56,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 }
 
 type configWriter struct {
-	*importconfig.Streams
+	*importconfig.StreamWriter
 	discovery   kafkadiscover.Found
 	conventions []topology.Convention
 	// handledTopics has the Kafka topics that are written or left out.
@@ -69,7 +69,7 @@ type configWriter struct {
 func (w *configWriter) omitIfUnhandled(name, reason string) {
 	if !w.handledTopics[name] {
 		w.handledTopics[name] = true
-		w.Leave(name, reason)
+		w.Omit(name, reason)
 	}
 }
 
@@ -78,9 +78,9 @@ func (w *configWriter) omitIfUnhandled(name, reason string) {
 func (w *configWriter) acceptOrOmit(object string, c topology.Convention, err error) bool {
 	switch {
 	case err != nil:
-		w.Leave(object, err.Error())
+		w.Omit(object, err.Error())
 	case !slices.Contains(w.conventions, c):
-		w.Leave(object, "it has the convention "+string(c)+", which --convention excludes")
+		w.Omit(object, "it has the convention "+string(c)+", which --convention excludes")
 	default:
 		return true
 	}
@@ -131,7 +131,7 @@ func (w *configWriter) writeLadder(t kafkadiscover.Topic) hclwrite.Tokens {
 	for tier, hold := range t.Holds {
 		w.handledTopics[hold.Topic] = true
 		if err != nil {
-			w.Leave(hold.Topic, err.Error())
+			w.Omit(hold.Topic, err.Error())
 		} else if w.ladderLabels[firstHoldQueue] == "" {
 			w.Adopted = append(w.Adopted, hold.Topic)
 		}
@@ -146,7 +146,7 @@ func (w *configWriter) writeLadder(t kafkadiscover.Topic) hclwrite.Tokens {
 		w.ladderLabels[firstHoldQueue] = w.LabelOf(ladderType, t.WorkName())
 		body := w.Import(ladderType, w.ladderLabels[firstHoldQueue], importID(t.Topic, t.Names))
 		importconfig.SetText(body, "topic", t.Topic)
-		w.Scheme(body, t.Convention, t.ConsumerGroup)
+		w.SetConvention(body, t.Convention, t.ConsumerGroup)
 		body.SetAttributeValue("delays", importconfig.Durations(l.Delays))
 		writeTopicOptions(body, l.TopicOptions)
 		w.noteSize(t.Topic, firstHoldQueue, l.TopicOptions)
@@ -179,7 +179,7 @@ func (w *configWriter) writeTopic(object string, t kafkadiscover.Topic, s kafkat
 	}
 	writeTopicOptions(body, s.TopicOptions)
 	w.EndTopic(body, t.WorkName(),
-		importconfig.Failures{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry})
+		importconfig.FailureHandling{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry})
 	if holdQueues != nil {
 		retry := map[string]cty.Value{"strategy": cty.StringVal(string(topology.Republish))}
 		body.SetAttributeValue("retry", cty.ObjectVal(retry))

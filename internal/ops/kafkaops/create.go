@@ -17,7 +17,7 @@ func (b *Broker) Addresses(context.Context, topology.Manifest) ([]string, error)
 }
 
 // CreateMissing implements [ops.Creator].
-func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.Created)) error {
+func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject)) error {
 	c, err := b.connect(ctx)
 	if err != nil {
 		return err
@@ -31,7 +31,7 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 	sizeLimit := func(configs map[string]string) int64 {
 		return kafkatopology.Limit(configs[kafkatopology.MaxMessageBytes])
 	}
-	for _, m := range ops.StatedFirst(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Kafka.Existing }) {
+	for _, m := range ops.SortGuessedLast(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Kafka.Existing }) {
 		parts := kafkatopology.Parts(m)
 		if err := c.create(ctx, parts[0].StandIn(nil), report); err != nil {
 			return err
@@ -53,9 +53,9 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 	return nil
 }
 
-func (c *conn) create(ctx context.Context, q topology.KafkaQueue, report func(ops.Created)) error {
+func (c *conn) create(ctx context.Context, q topology.KafkaQueue, report func(ops.CreatedObject)) error {
 	created, unknownConfigs, err := kafkaadmin.CreateMissing(ctx, c.client, q)
-	o := ops.Created{Kind: kafkaadmin.KindTopic, Name: q.Topic}
+	o := ops.CreatedObject{Kind: kafkaadmin.KindTopic, Name: q.Topic}
 	if len(unknownConfigs) > 0 {
 		o.Note = "without configs that this broker does not know: " + strings.Join(unknownConfigs, ", ")
 	}

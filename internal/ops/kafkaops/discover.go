@@ -32,7 +32,7 @@ func (b *Broker) Discover(ctx context.Context, _ string) (ops.Discovered, error)
 	if err != nil {
 		return ops.Discovered{}, err
 	}
-	return ops.Discovered{Manifests: discovery.Manifests(), Unlisted: discovery.Plain(), Where: c.location()}, nil
+	return ops.Discovered{Manifests: discovery.Manifests(), Unlisted: discovery.Plain(), Location: c.location()}, nil
 }
 
 // AuditScope audits the Kafka topics that discovery covers.
@@ -56,10 +56,10 @@ func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 		return ops.Audit{}, err
 	}
 	findings := discovery.Audit(brokerCount)
-	var unreadable []ops.Unread
+	var unreadable []ops.UnreadableStream
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		if topics[name].Configs == nil {
-			unreadable = append(unreadable, ops.Unread{Stream: name, Reason: kafkaadmin.ConfigsDenied(name).Error()})
+			unreadable = append(unreadable, ops.UnreadableStream{Stream: name, Reason: kafkaadmin.ConfigsDenied(name).Error()})
 		}
 	}
 	for _, b := range backlogs {
@@ -69,11 +69,11 @@ func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 		}
 		findings = slices.Concat(findings, b.findings(), kafkatopology.AuditBacklog(topics[b.Topic], b.Group, oldCount))
 		if offline := b.offlinePartitions(); len(offline) > 0 {
-			unreadable = append(unreadable, ops.Unread{Stream: b.Topic, Reason: "it is offline in " + partitionList(offline)})
+			unreadable = append(unreadable, ops.UnreadableStream{Stream: b.Topic, Reason: "it is offline in " + partitionList(offline)})
 		} else if b.measureErr != nil && !kafkaapi.IsMissing(b.err) {
-			unreadable = append(unreadable, ops.Unread{Stream: b.Topic, Reason: b.measureErr.Error()})
+			unreadable = append(unreadable, ops.UnreadableStream{Stream: b.Topic, Reason: b.measureErr.Error()})
 		}
 	}
 	notes := []string{"Kafka lists only the topics and groups that the user may describe."}
-	return ops.NewAudit(len(topics), findings, notes, ops.UnreadNotes(slices.Compact(unreadable))), nil
+	return ops.NewAudit(len(topics), findings, notes, ops.UnreadableNotes(slices.Compact(unreadable))), nil
 }

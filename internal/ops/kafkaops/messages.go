@@ -12,30 +12,30 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-func (t *topic) failedMessages() ops.Failed[*kgo.Record] {
-	return ops.Failed[*kgo.Record]{
+func (t *topic) failedMessages() ops.FailedMessages[*kgo.Record] {
+	return ops.FailedMessages[*kgo.Record]{
 		Manifest: t.m,
 		Message:  func(_ topology.ManifestQueue, r *kgo.Record) ops.Message { return messageOf(t.m, r) },
-		Shown: func(msg ops.Message) ops.Message {
+		ForDisplay: func(msg ops.Message) ops.Message {
 			msg.OriginalRoutingKey = "" // msg.Group already shows the record's key
 			return msg
 		},
-		Edited: withBody,
+		WithBody: withBody,
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*kgo.Record], error) {
 			return kafkatransfer.Open(t.client, t.m, q), nil
 		},
 	}
 }
 
-func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions) (ops.Peeked, error) {
+func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions) (ops.PeekResult, error) {
 	return t.failedMessages().Peek(ctx, role, o)
 }
 
-func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions) (ops.Moved, error) {
+func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions) (ops.MoveResult, error) {
 	return t.failedMessages().Move(ctx, role, o)
 }
 
-func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
 	return t.failedMessages().Purge(ctx, role, o)
 }
 

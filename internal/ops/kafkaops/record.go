@@ -103,7 +103,7 @@ func exportRecord(r *kgo.Record) jsonl.Record {
 // importRecord is the reverse of exportRecord, for the fields that a producer can set.
 func importRecord(r *jsonl.Record) (*kgo.Record, error) {
 	if r.Broker != kafkatopology.Name {
-		return nil, r.OtherBroker(kafkatopology.Name, "Kafka")
+		return nil, r.WrongBrokerError(kafkatopology.Name, "Kafka")
 	}
 	err := r.CheckProperties("Kafka",
 		propertyTopic, propertyPartition, propertyOffset, propertyTimestamp, propertyKey, propertyTombstone, propertyOrder)

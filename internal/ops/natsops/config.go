@@ -16,7 +16,7 @@ import (
 // WriteConfig reads an account and writes its Terraform configuration. Both NATS conventions name their objects alike,
 // so it uses the first selected convention.
 func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*importconfig.File, error) {
-	conventions, err := o.Chosen(natstopology.Conventions(),
+	conventions, err := o.SelectConventions(natstopology.Conventions(),
 		"NATS: use one of "+topology.QuotedList(natstopology.Conventions()))
 	if err != nil {
 		return nil, err
@@ -26,22 +26,22 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 		return nil, err
 	}
 	w := &configWriter{
-		Streams: importconfig.NewStreams(natstopology.Name, account.Where, account.Unread), convention: conventions[0],
+		StreamWriter: importconfig.NewStreams(natstopology.Name, account.Location, account.Unreadable), convention: conventions[0],
 		domain: account.Domain, usedNames: map[string]bool{},
 	}
-	for _, u := range account.Unread {
+	for _, u := range account.Unreadable {
 		w.usedNames[u.Stream] = true
 	}
 	topics := account.Topics()
 	for _, s := range account.Account {
 		w.usedNames[s.Name] = true
 		for _, name := range s.Ephemeral {
-			w.Leave(s.Name+"/"+name, "it is not durable, so it ends with its client")
+			w.Omit(s.Name+"/"+name, "it is not durable, so it ends with its client")
 		}
 		if s.Role() != topology.RoleWork {
 			topics = append(topics, w.writeFailureQueue(s)...)
 		} else if len(s.Consumers) == 0 {
-			w.Leave(s.Name, "it has no durable consumer")
+			w.Omit(s.Name, "it has no durable consumer")
 		}
 	}
 	for _, t := range topics {
@@ -53,7 +53,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 }
 
 type configWriter struct {
-	*importconfig.Streams
+	*importconfig.StreamWriter
 	convention topology.Convention
 	domain     string
 	// usedNames has the names of the streams that exist or are written.
@@ -65,7 +65,7 @@ type configWriter struct {
 func (w *configWriter) writeFailureQueue(s natsdiscover.Stream) (topics []natsdiscover.Topic) {
 	q, err := s.FailureQueue(w.convention)
 	if err != nil {
-		w.Leave(s.Name, err.Error())
+		w.Omit(s.Name, err.Error())
 		for _, c := range s.Consumers {
 			if c.Name != natstopology.ConsumerName(s.Name) { // skip the queue's own consumer
 				topics = append(topics, natsdiscover.Topic{Name: s.Name + "-" + c.Name, Stream: s, Consumer: c})
@@ -73,7 +73,7 @@ func (w *configWriter) writeFailureQueue(s natsdiscover.Stream) (topics []natsdi
 		}
 		return topics
 	}
-	body := w.FailureQueue(q.Role, s.Name, q.Names, importconfig.ImportID(importconfig.Encoded(s.Name), w.convention, ""))
+	body := w.FailureQueue(q.Role, s.Name, q.Names, importconfig.ImportID(importconfig.EscapeID(s.Name), w.convention, ""))
 	writeStreamOptions(body, q.StreamOptions)
 	return nil
 }
@@ -118,7 +118,7 @@ func (w *configWriter) writeTopic(t natsdiscover.Topic) {
 	id := t.Stream.Name + "/" + t.Consumer.Name
 	s, err := t.Spec(w.convention)
 	if err != nil {
-		w.Leave(id, err.Error())
+		w.Omit(id, err.Error())
 		return
 	}
 	if s.DeadLetterQueue == "" {
@@ -134,7 +134,7 @@ func (w *configWriter) writeTopic(t natsdiscover.Topic) {
 	if s.Consumer != "" {
 		topic = t.Name
 	}
-	path := importconfig.Encoded(t.Stream.Name) + "/" + importconfig.Encoded(t.Consumer.Name)
+	path := importconfig.EscapeID(t.Stream.Name) + "/" + importconfig.EscapeID(t.Consumer.Name)
 	body := w.Topic(id, s.Names, importconfig.ImportID(path, w.convention, "", "existing", existing, "topic", topic))
 	importconfig.SetText(body, "existing_stream", s.ExistingStream)
 	importconfig.SetTexts(body, "subjects", s.Subjects)
@@ -150,7 +150,7 @@ func (w *configWriter) writeTopic(t natsdiscover.Topic) {
 		body.SetAttributeValue("extra_consumer_settings", cty.MapVal(extra))
 	}
 	writeStreamOptions(body, s.StreamOptions)
-	w.EndTopic(body, t.Name, importconfig.Failures{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry})
+	w.EndTopic(body, t.Name, importconfig.FailureHandling{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry})
 }
 
 func writeStreamOptions(body *hclwrite.Body, o natstopology.StreamOptions) {

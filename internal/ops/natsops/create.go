@@ -29,7 +29,7 @@ func (b *Broker) Addresses(context.Context, topology.Manifest) ([]string, error)
 }
 
 // CreateMissing implements [ops.Creator].
-func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.Created)) error {
+func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject)) error {
 	var queues []topology.JetStreamQueue
 	for _, m := range manifests {
 		for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
@@ -41,7 +41,7 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 		}
 		queues = append(queues, *m.WorkQueue.JetStream)
 	}
-	for _, q := range ops.StatedFirst(queues, func(q topology.JetStreamQueue) bool { return q.Existing }) {
+	for _, q := range ops.SortGuessedLast(queues, func(q topology.JetStreamQueue) bool { return q.Existing }) {
 		if q.Existing {
 			q.StreamSettings = natstopology.StandInStream(q.Stream, manifests)
 		}
@@ -63,14 +63,14 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 	return nil
 }
 
-func createQueue(ctx context.Context, conn *natsapi.Conn, q topology.JetStreamQueue, report func(ops.Created)) error {
+func createQueue(ctx context.Context, conn *natsapi.Conn, q topology.JetStreamQueue, report func(ops.CreatedObject)) error {
 	_, err := conn.Consumer(ctx, q.Stream, q.Consumer)
 	if !natsapi.IsMissing(err) {
 		return err
 	}
 	live, err := conn.Stream(ctx, q.Stream)
-	stream := ops.Created{Kind: natsadmin.Stream, Name: q.Stream}
-	consumer := ops.Created{Kind: natsadmin.Consumer, Name: q.Stream + "/" + q.Consumer}
+	stream := ops.CreatedObject{Kind: natsadmin.Stream, Name: q.Stream}
+	consumer := ops.CreatedObject{Kind: natsadmin.Consumer, Name: q.Stream + "/" + q.Consumer}
 	switch {
 	case err == nil:
 		for _, subject := range q.Subjects {
@@ -82,7 +82,7 @@ func createQueue(ctx context.Context, conn *natsapi.Conn, q topology.JetStreamQu
 		return err
 	case q.Existing:
 		stream.Note = "guessed subjects: " + q.StreamSettings[natstopology.Subjects]
-	case natsadmin.IsSingle(conn):
+	case natsadmin.IsSingleServer(conn):
 		q.StreamSettings = maps.Clone(q.StreamSettings)
 		q.StreamSettings[natstopology.Replicas] = "1"
 	}

@@ -21,10 +21,10 @@ const maxConcurrentReads = 16
 // Account holds the streams and consumers of a NATS account that the user may read.
 type Account struct {
 	natsdiscover.Account
-	// Unread has the streams whose consumers cannot be listed.
-	Unread []ops.Unread
-	// Where describes the server for display.
-	Where string
+	// Unreadable has the streams whose consumers cannot be listed.
+	Unreadable []ops.UnreadableStream
+	// Location describes the server for display.
+	Location string
 	// Domain is the JetStream domain that was read, or "".
 	Domain string
 }
@@ -58,13 +58,13 @@ func (b *Broker) Read(ctx context.Context) (Account, error) {
 	if err := group.Wait(); err != nil {
 		return Account{}, err
 	}
-	a := Account{Where: "the NATS account at " + conn.ConnectedAddr(), Domain: conn.Domain}
+	a := Account{Location: "the NATS account at " + conn.ConnectedAddr(), Domain: conn.Domain}
 	for i, s := range streams {
 		switch {
 		case errs[i] == nil:
 			a.Account = append(a.Account, s)
 		case natsapi.IsDenied(errs[i]):
-			a.Unread = append(a.Unread, ops.Unread{Stream: s.Name, Reason: errs[i].Error()})
+			a.Unreadable = append(a.Unreadable, ops.UnreadableStream{Stream: s.Name, Reason: errs[i].Error()})
 		}
 	}
 	return a, nil
@@ -82,12 +82,12 @@ func readStream(ctx context.Context, conn *natsapi.Conn, live natsapi.Stream) (n
 			s.Ephemeral = append(s.Ephemeral, c.Name)
 			continue
 		}
-		pastMaxDeliver, err := conn.Stranded(ctx, live, c)
+		pastMaxDeliver, err := conn.CountStranded(ctx, live, c)
 		if err != nil && !natsapi.IsDenied(err) && !natsapi.IsMissing(err) {
 			return s, err
 		}
 		s.Consumers = append(s.Consumers, natsdiscover.Consumer{
-			Name: c.Name, Settings: c.Own(live), Expires: c.Settings()[natstopology.InactiveTimeout],
+			Name: c.Name, Settings: c.OwnSettings(live), Expires: c.Settings()[natstopology.InactiveTimeout],
 			Stranded: pastMaxDeliver,
 		})
 	}
@@ -97,11 +97,11 @@ func readStream(ctx context.Context, conn *natsapi.Conn, live natsapi.Stream) (n
 // Discover reads the topics of the account.
 func (b *Broker) Discover(ctx context.Context, _ string) (ops.Discovered, error) {
 	a, err := b.Read(ctx)
-	return ops.Discovered{Manifests: a.Manifests(), Notes: ops.UnreadNotes(a.Unread), Where: a.Where}, err
+	return ops.Discovered{Manifests: a.Manifests(), Notes: ops.UnreadableNotes(a.Unreadable), Location: a.Location}, err
 }
 
 // AuditScope audits the streams that discovery covers.
 func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 	a, err := b.Read(ctx)
-	return ops.NewAudit(len(a.Account), a.Audit(), nil, ops.UnreadNotes(a.Unread)), err
+	return ops.NewAudit(len(a.Account), a.Audit(), nil, ops.UnreadableNotes(a.Unreadable)), err
 }

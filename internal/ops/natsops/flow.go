@@ -50,7 +50,7 @@ func (f consumerActivity) report(q *ops.Queue) {
 	unacked, limit := int64(f.NumAckPending), f.Config.Number(natstopology.MaxAckPending)
 	switch {
 	case f.Paused:
-		q.Problems = append(q.Problems, f.Pause())
+		q.Problems = append(q.Problems, f.DescribePause())
 	case limit > 1 && unacked*10 >= limit*9 && f.NumPending > 0: // a limit of 1 keeps the order, and is always reached
 		q.Stallf("has %s unacked or waiting for a retry, and NATS stops delivering at %s: "+
 			"fix the cause of the failures, or raise %s",

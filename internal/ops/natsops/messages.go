@@ -12,16 +12,16 @@ import (
 )
 
 type topic struct {
-	ops.Failed[*natstransfer.Message]
+	ops.FailedMessages[*natstransfer.Message]
 	conn *natsapi.Conn
 	m    topology.Manifest
 }
 
 func newTopic(conn *natsapi.Conn, m topology.Manifest) *topic {
-	return &topic{conn: conn, m: m, Failed: ops.Failed[*natstransfer.Message]{
+	return &topic{conn: conn, m: m, FailedMessages: ops.FailedMessages[*natstransfer.Message]{
 		Manifest: m,
 		Message:  func(_ topology.ManifestQueue, stored *natstransfer.Message) ops.Message { return messageOf(m, stored) },
-		Edited:   withBody,
+		WithBody: withBody,
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*natstransfer.Message], error) {
 			return natstransfer.Open(conn, m, q), nil
 		},

@@ -58,7 +58,7 @@ func recordOf(m *natstransfer.Message) jsonl.Record {
 // importRecord is the reverse of recordOf, for the fields that a publisher can set.
 func importRecord(r *jsonl.Record) (*natstransfer.Message, error) {
 	if r.Broker != natstopology.Name {
-		return nil, r.OtherBroker(natstopology.Name, "NATS")
+		return nil, r.WrongBrokerError(natstopology.Name, "NATS")
 	}
 	if err := r.CheckProperties("NATS", propertyStream, propertySequence, propertySubject, propertyTime); err != nil {
 		return nil, err

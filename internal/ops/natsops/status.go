@@ -59,7 +59,7 @@ func (t *topic) readQueue(ctx context.Context, q *ops.Queue) error {
 	if err != nil && (q.Role == topology.RoleWork || !natsapi.IsMissing(err)) { // a dead-letter queue works without its consumer
 		return err
 	}
-	if pastMaxDeliver, err := t.conn.Stranded(ctx, stream, c); pastMaxDeliver > 0 && err == nil {
+	if pastMaxDeliver, err := t.conn.CountStranded(ctx, stream, c); pastMaxDeliver > 0 && err == nil {
 		q.State = fmt.Sprintf("stuck with %d of its messages past max_deliver (remove it, and run terraform apply)",
 			pastMaxDeliver)
 	}

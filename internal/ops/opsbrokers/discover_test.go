@@ -72,7 +72,7 @@ func TestPollingSeesChangesInFewRequests(t *testing.T) {
 		check(err)
 		audit, err := all.Audit(t.Context(), place)
 		check(err)
-		if statuses[0].Queues[1].Missing != deleted || report.InOrder() == deleted || (audit.Queues == 39) != deleted {
+		if statuses[0].Queues[1].Missing != deleted || report.AllPresent() == deleted || (audit.Queues == 39) != deleted {
 			t.Errorf("deleted: %v, but got %+v\n%+v\n%d queues", deleted, statuses[0], report, audit.Queues)
 		}
 		if worst := slices.MinFunc(statuses, ops.CompareUrgency); deleted && worst.Topic != statuses[0].Topic {

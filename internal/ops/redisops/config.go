@@ -16,7 +16,7 @@ import (
 // WriteConfig reads a database and writes its Terraform configuration. If a topic's detected convention was not
 // selected, the topic gets the first selected convention.
 func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*importconfig.File, error) {
-	conventions, err := o.Chosen(redistopology.Conventions(),
+	conventions, err := o.SelectConventions(redistopology.Conventions(),
 		"Redis: use one of "+topology.QuotedList(redistopology.Conventions()))
 	if err != nil {
 		return nil, err
@@ -25,7 +25,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	if err != nil {
 		return nil, err
 	}
-	w := importconfig.NewStreams(redistopology.Name, db.Where, db.Unread)
+	w := importconfig.NewStreams(redistopology.Name, db.Location, db.Unreadable)
 	var specs []redistopology.Spec
 	owners := map[string]redistopology.Identity{}
 	for _, t := range db.Topics() {
@@ -37,7 +37,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 			err = redistopology.CheckCluster(m)
 		}
 		if err != nil {
-			w.Leave(redistopology.GroupObject(t.Stream.Name, t.Group), err.Error())
+			w.Omit(redistopology.GroupObject(t.Stream.Name, t.Group), err.Error())
 			continue
 		}
 		specs, owners[s.DeadLetterQueue], owners[s.ParkedQueue] = append(specs, s), s.Identity, s.Identity
@@ -47,12 +47,12 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 			writeFailureQueue(w, s, cmp.Or(owners[s.Name],
 				redistopology.Identity{Names: topology.Names{Convention: conventions[0]}}))
 		} else if len(s.Groups) == 0 {
-			w.Leave(s.Name, "it has no consumer group")
+			w.Omit(s.Name, "it has no consumer group")
 		}
 	}
 	for _, s := range specs {
 		_, exists := db.Stream(s.DeadLetterQueue)
-		if !exists && !slices.ContainsFunc(db.Unread, func(u ops.Unread) bool { return u.Stream == s.DeadLetterQueue }) {
+		if !exists && !slices.ContainsFunc(db.Unreadable, func(u ops.UnreadableStream) bool { return u.Stream == s.DeadLetterQueue }) {
 			writeNewDeadLetterQueue(w, s)
 		}
 		writeTopic(w, s)
@@ -60,19 +60,19 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	return w.Finish(), nil
 }
 
-func writeFailureQueue(w *importconfig.Streams, s redistopology.Stream, owner redistopology.Identity) {
+func writeFailureQueue(w *importconfig.StreamWriter, s redistopology.Stream, owner redistopology.Identity) {
 	q, err := redisdiscover.FailureQueue(s, owner)
 	if err != nil {
-		w.Leave(s.Name, err.Error())
+		w.Omit(s.Name, err.Error())
 		return
 	}
-	id := importconfig.ImportID(importconfig.Encoded(s.Name), q.Convention, "", "topic", q.Topic, "existing_stream", q.ExistingStream)
+	id := importconfig.ImportID(importconfig.EscapeID(s.Name), q.Convention, "", "topic", q.Topic, "existing_stream", q.ExistingStream)
 	body := w.FailureQueue(q.Role, s.Name, q.Names, id)
 	importconfig.SetText(body, "existing_stream", q.ExistingStream)
 	importconfig.SetText(body, "name", q.Name)
 }
 
-func writeNewDeadLetterQueue(w *importconfig.Streams, s redistopology.Spec) {
+func writeNewDeadLetterQueue(w *importconfig.StreamWriter, s redistopology.Spec) {
 	body := w.FailureQueue(topology.RoleDeadLetter, s.DeadLetterQueue, s.Names, "")
 	if s.ExistingStream != s.Topic {
 		importconfig.SetText(body, "existing_stream", s.ExistingStream)
@@ -83,17 +83,17 @@ func writeNewDeadLetterQueue(w *importconfig.Streams, s redistopology.Spec) {
 	w.Note(s.Topic, "it has no dead-letter queue, so the apply creates stream %q", s.DeadLetterQueue)
 }
 
-func writeTopic(w *importconfig.Streams, s redistopology.Spec) {
+func writeTopic(w *importconfig.StreamWriter, s redistopology.Spec) {
 	q, existing := s.Queue(), ""
 	if q.Existing {
 		existing = "true"
 	}
-	id := importconfig.ImportID(importconfig.Encoded(q.Stream), s.Convention, "", "topic", s.Topic, "group", q.Group, "body_field", s.BodyField, "existing", existing)
+	id := importconfig.ImportID(importconfig.EscapeID(q.Stream), s.Convention, "", "topic", s.Topic, "group", q.Group, "body_field", s.BodyField, "existing", existing)
 	body := w.Topic(redistopology.GroupObject(q.Stream, q.Group), s.Names, id)
 	importconfig.SetText(body, "existing_stream", s.ExistingStream)
 	importconfig.SetText(body, "group", s.Group)
 	importconfig.SetText(body, "body_field", s.BodyField)
-	w.EndTopic(body, s.Topic, importconfig.Failures{
+	w.EndTopic(body, s.Topic, importconfig.FailureHandling{
 		DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry,
 	})
 	if s.DeadLetterQueue != s.FailureKey(topology.RoleDeadLetter) && s.DeadLetterQueue != "" ||

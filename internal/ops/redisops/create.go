@@ -21,7 +21,7 @@ func (b *Broker) Addresses(context.Context, topology.Manifest) ([]string, error)
 }
 
 // CreateMissing implements [ops.Creator].
-func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.Created)) error {
+func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject)) error {
 	conn, err := b.connect(ctx)
 	for _, m := range manifests {
 		for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked, topology.RoleWork} {
@@ -29,7 +29,7 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 				var created bool
 				created, err = redisadmin.CreateMissing(ctx, conn, *q)
 				if created {
-					report(ops.Created{Kind: redisadmin.Group, Name: redistopology.GroupObject(q.Stream, q.Group)})
+					report(ops.CreatedObject{Kind: redisadmin.Group, Name: redistopology.GroupObject(q.Stream, q.Group)})
 				}
 			}
 		}

@@ -27,11 +27,11 @@ const (
 // Database holds the streams of a database or cluster that the user may read.
 type Database struct {
 	redisdiscover.Database
-	// Unread has the streams that the user may not read.
-	Unread []ops.Unread
-	// Where describes the server for display.
-	Where   string
-	Cluster bool
+	// Unreadable has the streams that the user may not read.
+	Unreadable []ops.UnreadableStream
+	// Location describes the server for display.
+	Location string
+	Cluster  bool
 }
 
 // Read reads the streams and their groups.
@@ -59,10 +59,10 @@ func (b *Broker) Read(ctx context.Context) (Database, error) {
 	if err := group.Wait(); err != nil {
 		return Database{}, err
 	}
-	d := Database{Where: "the Redis database at " + conn.Address, Cluster: conn.Cluster}
+	d := Database{Location: "the Redis database at " + conn.Address, Cluster: conn.Cluster}
 	for i, s := range streams {
 		if redisapi.IsDenied(errs[i]) {
-			d.Unread = append(d.Unread, ops.Unread{Stream: s.Name, Reason: errs[i].Error()})
+			d.Unreadable = append(d.Unreadable, ops.UnreadableStream{Stream: s.Name, Reason: errs[i].Error()})
 		} else if errs[i] == nil && types[i] == redisapi.TypeStream {
 			d.Database = append(d.Database, s)
 		}
@@ -99,7 +99,7 @@ func (b *Broker) keys(ctx context.Context, conn *redisapi.Conn) (keys []string, 
 // Discover reads the topics of the database.
 func (b *Broker) Discover(ctx context.Context, _ string) (ops.Discovered, error) {
 	d, err := b.Read(ctx)
-	return ops.Discovered{Manifests: d.Manifests(), Notes: ops.UnreadNotes(d.Unread), Where: d.Where}, err
+	return ops.Discovered{Manifests: d.Manifests(), Notes: ops.UnreadableNotes(d.Unreadable), Location: d.Location}, err
 }
 
 // AuditScope audits the servers, and the streams that discovery covers.
@@ -112,7 +112,7 @@ func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 	if err != nil {
 		return ops.Audit{}, err
 	}
-	findings, uncheckedServers, err := redisadmin.Servers(ctx, conn)
+	findings, uncheckedServers, err := redisadmin.AuditServers(ctx, conn)
 	var notes []string
 	if len(uncheckedServers) > 0 {
 		notes = []string{
@@ -127,5 +127,5 @@ func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 			}
 		}
 	}
-	return ops.NewAudit(len(d.Database), append(findings, d.Audit()...), notes, ops.UnreadNotes(d.Unread)), err
+	return ops.NewAudit(len(d.Database), append(findings, d.Audit()...), notes, ops.UnreadableNotes(d.Unreadable)), err
 }

@@ -11,16 +11,16 @@ import (
 )
 
 type topic struct {
-	ops.Failed[*redistransfer.Entry]
+	ops.FailedMessages[*redistransfer.Entry]
 	conn *redisapi.Conn
 	m    topology.Manifest
 }
 
 func newTopic(conn *redisapi.Conn, m topology.Manifest) *topic {
-	return &topic{conn: conn, m: m, Failed: ops.Failed[*redistransfer.Entry]{
+	return &topic{conn: conn, m: m, FailedMessages: ops.FailedMessages[*redistransfer.Entry]{
 		Manifest: m,
 		Message:  func(q topology.ManifestQueue, e *redistransfer.Entry) ops.Message { return messageOf(m, *q.Redis, e) },
-		Edited: func(q topology.ManifestQueue, e *redistransfer.Entry, body []byte, patchDigest string) *redistransfer.Entry {
+		WithBody: func(q topology.ManifestQueue, e *redistransfer.Entry, body []byte, patchDigest string) *redistransfer.Entry {
 			return e.With(bodyFieldOf(m, *q.Redis, e), string(body)).With(topology.HeaderEdited, patchDigest)
 		},
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*redistransfer.Entry], error) {

@@ -70,7 +70,7 @@ func recordOf(q topology.RedisQueue, e *redistransfer.Entry) jsonl.Record {
 // record names no field for it.
 func entryOf(r *jsonl.Record, bodyField string) (*redistransfer.Entry, error) {
 	if r.Broker != redistopology.Name {
-		return nil, r.OtherBroker(redistopology.Name, "Redis")
+		return nil, r.WrongBrokerError(redistopology.Name, "Redis")
 	}
 	if err := r.CheckProperties("Redis", propertyStream, propertyID, propertyBodyField); err != nil {
 		return nil, err

@@ -130,7 +130,7 @@ func TestStatusProblems(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+			redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
 				t.Helper()
 				o := newOrders(t, opts)
 				tc.act(o)

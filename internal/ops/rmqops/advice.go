@@ -42,7 +42,7 @@ func withAdvice(m topology.Manifest, queue topology.ManifestQueue, err error) er
 	case errors.Is(err, amqp.ErrForbidden):
 		advice = `the user lacks write permission on that exchange ("amq.default" is the name of the default one): ` +
 			permissionAdvice
-	case errors.As(err, &dialErr) && amqp.AtLimit(err):
+	case errors.As(err, &dialErr) && amqp.IsConnectionLimit(err):
 		advice = "the connection limit of the node, vhost or user is reached: close some connections, or raise the limit"
 	case errors.As(err, &dialErr) && code == amqp091.NotAllowed:
 		advice = fmt.Sprintf("vhost %[1]q does not exist, or the user has no permission in it. Check the address (--amqp-url, %[2]s). Then run "+

@@ -52,7 +52,7 @@ func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, erro
 		return nil, err
 	}
 	t := &topic{Broker: b, access: access, m: m}
-	t.Failed = t.failedMessages()
+	t.FailedMessages = t.failedMessages()
 	return t, nil
 }
 
@@ -130,7 +130,7 @@ func (b *Broker) sharedClient(cfg rmqadmin.Config) (*rmqadmin.Client, error) {
 // topic is one topic of the broker.
 type topic struct {
 	*Broker
-	ops.Failed[*amqp091.Delivery]
+	ops.FailedMessages[*amqp091.Delivery]
 	access Access
 	m      topology.Manifest
 }

@@ -17,7 +17,7 @@ import (
 
 // WriteConfig reads a live vhost and writes its configuration.
 func WriteConfig(ctx context.Context, broker *Broker, vhost string, o importconfig.Options) (*importconfig.File, error) {
-	if _, err := o.Chosen(topology.ConventionsAndCustom(), "RabbitMQ"); err != nil {
+	if _, err := o.SelectConventions(topology.ConventionsAndCustom(), "RabbitMQ"); err != nil {
 		return nil, err
 	}
 	client, err := broker.Admin(ctx)
@@ -37,7 +37,7 @@ func WriteConfig(ctx context.Context, broker *Broker, vhost string, o importconf
 // WriteSnapshotConfig writes one configuration for one or more vhosts. A snapshot without a vhost name stands for the
 // default vhost.
 func WriteSnapshotConfig(vhosts []definitions.Snapshot, o importconfig.Options) (*importconfig.File, error) {
-	conventions, err := o.Chosen(topology.ConventionsAndCustom(), "RabbitMQ")
+	conventions, err := o.SelectConventions(topology.ConventionsAndCustom(), "RabbitMQ")
 	if err != nil {
 		return nil, err
 	}
@@ -57,9 +57,9 @@ func WriteSnapshotConfig(vhosts []definitions.Snapshot, o importconfig.Options) 
 		}
 		names = append(names, s.VHost)
 	}
-	file.Where, file.Place = "vhosts "+topology.QuotedList(names), map[string]any{"vhosts": names}
+	file.Location, file.Place = "vhosts "+topology.QuotedList(names), map[string]any{"vhosts": names}
 	if len(names) == 1 {
-		file.Where, file.Place["vhost"] = fmt.Sprintf("vhost %q", names[0]), names[0]
+		file.Location, file.Place["vhost"] = fmt.Sprintf("vhost %q", names[0]), names[0]
 	}
 	return file, nil
 }

@@ -58,7 +58,7 @@ func (w *configWriter) writeCustomQueues(names []string) {
 		}, ""))
 		body.SetAttributeValue("name", importconfig.Text(name))
 		body.SetAttributeValue("vhost", importconfig.Text(q.VHost))
-		w.Scheme(body, topology.Custom, "")
+		w.SetConvention(body, topology.Custom, "")
 		if q.Type == rmqtopology.Quorum {
 			body.SetAttributeValue("queue_type", importconfig.Text(string(q.Type)))
 		}

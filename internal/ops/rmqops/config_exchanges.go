@@ -47,7 +47,7 @@ func (w *configWriter) writeExchanges(queues []string) {
 		default:
 			w.addresses[key] = address{typeExchange, w.LabelOf("exchange", e.Name)}
 			body := w.Import(typeExchange, w.addresses[key].label,
-				importconfig.Encoded(w.index.VHost)+"/"+importconfig.Encoded(e.Name))
+				importconfig.EscapeID(w.index.VHost)+"/"+importconfig.EscapeID(e.Name))
 			body.SetAttributeValue("name", importconfig.Text(e.Name))
 			body.SetAttributeValue("vhost", importconfig.Text(w.index.VHost))
 			body.SetAttributeValue("type", importconfig.Text(e.Type))
@@ -97,11 +97,11 @@ func (w *configWriter) writeBinding(b separateBinding) {
 	}
 	id := []string{w.index.VHost, b.Source, kind, b.Destination}
 	for i := range id {
-		id[i] = importconfig.Encoded(id[i])
+		id[i] = importconfig.EscapeID(id[i])
 	}
-	params := "?routing_key=" + importconfig.Encoded(b.RoutingKey)
+	params := "?routing_key=" + importconfig.EscapeID(b.RoutingKey)
 	if len(b.Arguments) > 0 {
-		params += "&arguments=" + importconfig.Encoded(topology.CanonicalJSON(b.Arguments))
+		params += "&arguments=" + importconfig.EscapeID(topology.CanonicalJSON(b.Arguments))
 	}
 	body := w.Import(typeBinding, b.label, strings.Join(id, "/")+params)
 	body.SetAttributeValue("vhost", importconfig.Text(w.index.VHost))

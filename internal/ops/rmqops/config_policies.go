@@ -47,7 +47,7 @@ func (w *configWriter) writeDependsOn(
 ) {
 	var labels []string
 	for _, q := range queues {
-		for _, p := range q.Others(w.policies.Policies(q.Name), "") {
+		for _, p := range q.OtherPolicies(w.policies.Policies(q.Name), "") {
 			if policySkipReason(p) == "" {
 				labels = append(labels, w.policyLabel(p.Name))
 			}
@@ -82,7 +82,7 @@ func (w *configWriter) writePolicy(p rmqtopology.Policy) {
 	body := w.Import(
 		typePolicy,
 		w.policyLabel(p.Name),
-		importconfig.Encoded(w.index.VHost)+"/"+importconfig.Encoded(p.Name),
+		importconfig.EscapeID(w.index.VHost)+"/"+importconfig.EscapeID(p.Name),
 	)
 	body.SetAttributeValue("name", importconfig.Text(p.Name))
 	body.SetAttributeValue("vhost", importconfig.Text(w.index.VHost))

@@ -58,7 +58,7 @@ func (w *configWriter) beginResource(t rmqdiscover.Topic, kind, label, topicAttr
 	body := w.Import(kind, label, importIDOf(t.Identity, name))
 	body.SetAttributeValue(topicAttribute, importconfig.Text(t.Topic))
 	body.SetAttributeValue("vhost", importconfig.Text(t.VHost))
-	w.Scheme(body, t.Convention, t.ConsumerGroup)
+	w.SetConvention(body, t.Convention, t.ConsumerGroup)
 	return body
 }
 
@@ -173,5 +173,5 @@ func (w *configWriter) writeExtraSettings(body *hclwrite.Body, t rmqdiscover.Top
 // importIDOf returns the import id of one of a topic's resources. name is the queue's name, if the convention does not
 // derive it.
 func importIDOf(id rmqtopology.Identity, name string) string {
-	return importconfig.ImportID(importconfig.Encoded(id.VHost)+"/"+importconfig.Encoded(id.Topic), id.Convention, id.ConsumerGroup, "name", name)
+	return importconfig.ImportID(importconfig.EscapeID(id.VHost)+"/"+importconfig.EscapeID(id.Topic), id.Convention, id.ConsumerGroup, "name", name)
 }

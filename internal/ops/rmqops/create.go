@@ -41,7 +41,7 @@ func (b *Broker) Addresses(ctx context.Context, _ topology.Manifest) (hosts []st
 }
 
 // CreateMissing implements [ops.Creator].
-func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.Created)) error {
+func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject)) error {
 	client, err := b.Admin(ctx)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func checkSupport(ctx context.Context, client *rmqadmin.Client, m topology.Manif
 type vhostCreator struct {
 	client *rmqadmin.Client
 	vhost  string
-	report func(ops.Created)
+	report func(ops.CreatedObject)
 }
 
 // lacksUsers reports whether no user has permissions in the vhost, as while another run creates it.
@@ -107,7 +107,7 @@ func (c vhostCreator) createTopics(ctx context.Context, manifests []topology.Man
 		if err := c.client.CreateVHost(ctx, rmqadmin.LiveVHost{Name: c.vhost}); err != nil {
 			return err
 		}
-		c.report(ops.Created{Kind: "vhost", Name: c.vhost})
+		c.report(ops.CreatedObject{Kind: "vhost", Name: c.vhost})
 	}
 	objects, err := c.requiredObjects(ctx, manifests)
 	if err != nil {
@@ -122,7 +122,7 @@ func (c vhostCreator) createTopics(ctx context.Context, manifests []topology.Man
 		return q.Role != topology.RoleWork &&
 			slices.ContainsFunc(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Name == q.Name })
 	}
-	for _, q := range ops.StatedFirst(objects.Queues, isAlsoWorkQueue) {
+	for _, q := range ops.SortGuessedLast(objects.Queues, isAlsoWorkQueue) {
 		if err := c.ensureQueue(ctx, q); err != nil {
 			return err
 		}
@@ -149,7 +149,7 @@ func (c vhostCreator) requiredObjects(
 		if m.Convention == topology.Custom {
 			if r, err := rmqverify.Manifest(ctx, view, m); err != nil {
 				return objects, err
-			} else if r.InOrder() {
+			} else if r.AllPresent() {
 				continue
 			}
 		}
@@ -167,7 +167,7 @@ func (c vhostCreator) ensureExchange(ctx context.Context, e rmqtopology.Exchange
 	}
 	err := c.client.CreateExchange(ctx, c.vhost, rmqadmin.LiveExchange{Name: e.Name, Type: e.Type, Durable: true})
 	if err == nil {
-		c.report(ops.Created{Kind: verify.Exchange, Name: e.Name, Note: note})
+		c.report(ops.CreatedObject{Kind: verify.Exchange, Name: e.Name, Note: note})
 	}
 	return err
 }
@@ -181,7 +181,7 @@ func (c vhostCreator) ensureQueue(ctx context.Context, q rmqtopology.Queue) erro
 	}
 	err := c.client.CreateQueue(ctx, c.vhost, q)
 	if err == nil {
-		c.report(ops.Created{Kind: verify.Queue, Name: q.Name})
+		c.report(ops.CreatedObject{Kind: verify.Queue, Name: q.Name})
 	}
 	return err
 }
@@ -196,7 +196,7 @@ func (c vhostCreator) ensurePolicy(ctx context.Context, q rmqtopology.Queue) err
 		return err
 	}
 	if err = c.client.PutPolicy(ctx, c.vhost, *q.Policy); err == nil {
-		c.report(ops.Created{Kind: "policy", Name: q.Policy.Name, Note: "sets the dead-letter route"})
+		c.report(ops.CreatedObject{Kind: "policy", Name: q.Policy.Name, Note: "sets the dead-letter route"})
 	}
 	return err
 }
@@ -207,7 +207,7 @@ func (c vhostCreator) ensureBinding(ctx context.Context, b rmqtopology.Binding) 
 		return err
 	}
 	if err = c.client.Bind(ctx, c.vhost, b); err == nil {
-		c.report(ops.Created{Kind: verify.Binding, Name: fmt.Sprintf("%s -> %s (%s)", b.Source, b.Destination, b.RoutingKey)})
+		c.report(ops.CreatedObject{Kind: verify.Binding, Name: fmt.Sprintf("%s -> %s (%s)", b.Source, b.Destination, b.RoutingKey)})
 	}
 	return err
 }

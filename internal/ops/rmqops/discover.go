@@ -25,5 +25,5 @@ func (b *Broker) Discover(ctx context.Context, vhost string) (ops.Discovered, er
 	if err != nil {
 		return ops.Discovered{}, err
 	}
-	return ops.Discovered{Where: fmt.Sprintf("vhost %q", vhost), Manifests: rmqdiscover.Manifests(snapshot)}, nil
+	return ops.Discovered{Location: fmt.Sprintf("vhost %q", vhost), Manifests: rmqdiscover.Manifests(snapshot)}, nil
 }

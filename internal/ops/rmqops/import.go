@@ -85,7 +85,7 @@ func (i *importer) inspectTarget(ctx context.Context, t *topic, source rmqtransf
 				q.Name, rmqtopology.ErrMayLose, rmqtransfer.ErrUnchecked, err.Error())) // %s hides it from withAdvice
 			break
 		}
-		if c := live.Queue.Capacity(live.Policies); !c.Refuses && c.Below(rmqtopology.Boundless()) {
+		if c := live.Queue.Capacity(live.Policies); !c.RejectsWhenFull && c.Below(rmqtopology.UnlimitedCapacity()) {
 			i.limits[q.Name] = c
 		}
 		_, hasLimit := i.limits[q.Name]
@@ -108,7 +108,7 @@ func (i *importer) count(ctx context.Context, queue string) (amqp091.Queue, erro
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	q, err := ops.Await(ctx, func() (amqp091.Queue, error) { return i.conn.FindQueue(queue) })
-	return q, amqp.Said(err)
+	return q, amqp.FormatReply(err)
 }
 
 // restoreHeaders adds the original headers, with the dead-letter history, to a copy. It omits CC and BCC, which would
@@ -181,7 +181,7 @@ func (i *importer) Guard(ctx context.Context, n int) error {
 		if err != nil {
 			risks = append(risks, fmt.Errorf("importing to queue %q %w: it has a length limit, and its message count "+
 				"cannot be read: %w", queue, rmqtopology.ErrMayLose, err))
-		} else if shortfall := limit.Shortfall(rmqtopology.Boundless(), int64(depth+n)); shortfall != "" {
+		} else if shortfall := limit.Shortfall(rmqtopology.UnlimitedCapacity(), int64(depth+n)); shortfall != "" {
 			risk := fmt.Errorf("importing to queue %q %w: it has %d, %d would be added, and %s. Import fewer, or set the "+
 				"queue's overflow to reject-publish", queue, rmqtopology.ErrMayLose, depth, n, shortfall)
 			risks = append(risks, risk)

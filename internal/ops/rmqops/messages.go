@@ -26,11 +26,11 @@ func messageOf(m topology.Manifest, d *amqp091.Delivery) ops.Message {
 }
 
 // failedMessages returns the topic's Peek, Move and Purge.
-func (t *topic) failedMessages() ops.Failed[*amqp091.Delivery] {
-	return ops.Failed[*amqp091.Delivery]{
+func (t *topic) failedMessages() ops.FailedMessages[*amqp091.Delivery] {
+	return ops.FailedMessages[*amqp091.Delivery]{
 		Manifest: t.m,
 		Message:  func(_ topology.ManifestQueue, d *amqp091.Delivery) ops.Message { return messageOf(t.m, d) },
-		Edited:   withBody,
+		WithBody: withBody,
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*amqp091.Delivery], error) {
 			queue, err := t.open(q)
 			return queueWithAdvice{queue, func(err error) error { return withAdvice(t.m, q, err) }}, err
@@ -79,8 +79,8 @@ func (q queueWithAdvice) Purge(ctx context.Context) (transfer.Report, error) {
 
 // Purge implements [ops.Topic]. If the queue cannot be scanned safely, the error names the flags that purge it without
 // a scan.
-func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
-	result, err := t.Failed.Purge(ctx, role, o)
+func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
+	result, err := t.FailedMessages.Purge(ctx, role, o)
 	switch {
 	case o.Filter != nil || !errors.Is(err, rmqtopology.ErrMayLose):
 	case o.Confirm != nil && (o.OtherTopics || errors.Is(err, rmqtransfer.ErrUnchecked)):

@@ -26,7 +26,7 @@ func (b *Broker) DiscoverAll(ctx context.Context) (ops.Discovered, error) {
 	if err != nil {
 		return ops.Discovered{}, err
 	}
-	all := ops.Discovered{Where: ops.Count(len(names)) + ops.Plural(len(names), " vhost", " vhosts")}
+	all := ops.Discovered{Location: ops.Count(len(names)) + ops.Plural(len(names), " vhost", " vhosts")}
 	for _, name := range names {
 		switch found, err := b.Discover(ctx, name); {
 		case err == nil:

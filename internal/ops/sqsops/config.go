@@ -25,7 +25,7 @@ var resourceTypes = map[topology.Role]string{
 
 // WriteConfig reads the queues of a region and writes their configuration.
 func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*importconfig.File, error) {
-	conventions, err := o.Chosen(append(sqstopology.Conventions(), topology.Custom),
+	conventions, err := o.SelectConventions(append(sqstopology.Conventions(), topology.Custom),
 		"SQS: its queue names contain dots, which SQS does not allow")
 	if err != nil {
 		return nil, err
@@ -40,9 +40,9 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	}
 	w := &configWriter{File: importconfig.NewFile(), region: queues, addresses: map[string]address{}}
 	w.write(queues.Resources(conventions, o.Group))
-	w.Where, w.Place = "region "+region.Name, map[string]any{"region": region.Name, "account": queues.Where.Account}
+	w.Location, w.Place = "region "+region.Name, map[string]any{"region": region.Name, "account": queues.Where.Account}
 	if queues.Where.Account != "" {
-		w.Where += " of account " + queues.Where.Account
+		w.Location += " of account " + queues.Where.Account
 	}
 	return w.File, nil
 }
@@ -105,7 +105,7 @@ func (w *configWriter) writeResource(r sqsdiscover.Resource, label string) {
 		importconfig.SetText(body, "topic", r.ID.Topic)
 		importconfig.SetText(body, "name", r.Failure.Name)
 	}
-	w.Scheme(body, r.ID.Convention, r.ID.ConsumerGroup)
+	w.SetConvention(body, r.ID.Convention, r.ID.ConsumerGroup)
 	if r.ID.FIFO {
 		body.SetAttributeValue("fifo", cty.True)
 	}

@@ -30,7 +30,7 @@ func (b *Broker) Addresses(ctx context.Context, m topology.Manifest) ([]string, 
 }
 
 // CreateMissing implements [ops.Creator].
-func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.Created)) error {
+func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject)) error {
 	// A dead-letter queue can be another topic's work queue. That topic is created first, because its manifest has the
 	// queue's real settings.
 	deadLettersToTopic := func(m topology.Manifest) bool {
@@ -38,7 +38,7 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 			return other.WorkQueue.ARN == m.QueueOf(topology.RoleDeadLetter).ARN
 		})
 	}
-	for _, m := range ops.StatedFirst(manifests, deadLettersToTopic) {
+	for _, m := range ops.SortGuessedLast(manifests, deadLettersToTopic) {
 		r, err := b.Region(ctx, cmp.Or(b.access.Region, ops.PlaceOf(m).Scope))
 		if err == nil {
 			err = r.create(ctx, m, report)
@@ -50,7 +50,7 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 	return nil
 }
 
-func (r *Region) create(ctx context.Context, m topology.Manifest, report func(ops.Created)) error {
+func (r *Region) create(ctx context.Context, m topology.Manifest, report func(ops.CreatedObject)) error {
 	if _, err := r.Client.Options().Credentials.Retrieve(ctx); err != nil { // not wrapped, because waiting does not help
 		return fmt.Errorf("no AWS credentials were found: for an emulator, set AWS_ACCESS_KEY_ID and "+
 			"AWS_SECRET_ACCESS_KEY to any text (%s)", err.Error())
@@ -65,7 +65,7 @@ func (r *Region) create(ctx context.Context, m topology.Manifest, report func(op
 			sqstopology.StandIn(m, role, arns[topology.RoleDeadLetter]))
 		arns[role] = arn
 		if created {
-			report(ops.Created{Kind: verify.Queue, Name: q.Name})
+			report(ops.CreatedObject{Kind: verify.Queue, Name: q.Name})
 		}
 		if ops.MayBeStarting(err) {
 			return withAdvice(ctx, q.ARN, err)

@@ -27,9 +27,9 @@ func (b *Broker) Discover(ctx context.Context, name string) (ops.Discovered, err
 	if err != nil {
 		return ops.Discovered{}, err
 	}
-	found := ops.Discovered{Where: "region " + region.Name, Manifests: queues.Manifests()}
+	found := ops.Discovered{Location: "region " + region.Name, Manifests: queues.Manifests()}
 	if account := queues.Where.Account; account != "" {
-		found.Where += " of account " + account
+		found.Location += " of account " + account
 	}
 	for _, queue := range slices.Sorted(maps.Keys(queues.Unread)) {
 		found.Notes = append(found.Notes, fmt.Sprintf("queue %q: %s", queue, queues.Unread[queue]))

@@ -135,10 +135,10 @@ func (i *importer) send(ctx context.Context, batch []entry) []error {
 	defer cancel()
 	out, err := i.client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &i.target.URL, Entries: batch})
 	if denied, isKMSDenial := sqsapi.Denied(err); denied && !isKMSDenial {
-		err = fmt.Errorf("%w; grant %s on %s", sqsapi.Said(err), sqstopology.ActionSend, i.target.ARN)
+		err = fmt.Errorf("%w; grant %s on %s", sqsapi.ServiceError(err), sqstopology.ActionSend, i.target.ARN)
 	}
 	if err != nil {
-		return slices.Repeat([]error{sqsapi.Said(err)}, len(batch))
+		return slices.Repeat([]error{sqsapi.ServiceError(err)}, len(batch))
 	}
 	byID := map[string]error{}
 	for _, success := range out.Successful {

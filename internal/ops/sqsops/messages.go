@@ -19,16 +19,16 @@ import (
 
 // topic is one topic of a region.
 type topic struct {
-	ops.Failed[*types.Message]
+	ops.FailedMessages[*types.Message]
 	*Region
 	m topology.Manifest
 }
 
 func newTopic(r *Region, m topology.Manifest) *topic {
-	return &topic{Region: r, m: m, Failed: ops.Failed[*types.Message]{
-		Manifest: m, Shown: forDisplay,
-		Message: func(_ topology.ManifestQueue, stored *types.Message) ops.Message { return messageOf(m, stored) },
-		Edited:  withBody,
+	return &topic{Region: r, m: m, FailedMessages: ops.FailedMessages[*types.Message]{
+		Manifest: m, ForDisplay: forDisplay,
+		Message:  func(_ topology.ManifestQueue, stored *types.Message) ops.Message { return messageOf(m, stored) },
+		WithBody: withBody,
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
 			_, err := r.Attributes(ctx, q) // its error has advice on credentials and endpoints
 			if denied, _ := sqsapi.Denied(err); err != nil && !denied {
@@ -61,19 +61,19 @@ func forDisplay(msg ops.Message) ops.Message {
 
 // Purge uses PurgeQueue only with OtherTopics, because that request also deletes in-flight messages and messages that
 // arrive during the purge.
-func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
 	if o.Confirm != nil {
 		return t.purgeConfirmed(ctx, role, o)
 	}
 	if o.Filter != nil || o.Observer != nil {
-		return t.Failed.Purge(ctx, role, o)
+		return t.FailedMessages.Purge(ctx, role, o)
 	}
 	if o.OtherTopics {
-		out, err := t.Failed.Purge(ctx, role, o)
+		out, err := t.FailedMessages.Purge(ctx, role, o)
 		out.Kept = 0
 		return out, err
 	}
-	withoutPurgeQueue := t.Failed
+	withoutPurgeQueue := t.FailedMessages
 	withoutPurgeQueue.Open = func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
 		queue, err := t.Open(ctx, q)
 		return struct{ transfer.Queue[*types.Message] }{queue}, err
@@ -84,16 +84,16 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 // purgeConfirmed purges in two scans: the first counts messages for the user to confirm, and the second deletes them.
 // It reports the confirmed messages that the second scan did not receive. The queue's count cannot reveal them, because
 // it may still show them in flight.
-func (t *topic) purgeConfirmed(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.Purged, error) {
+func (t *topic) purgeConfirmed(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
 	if region := ops.PlaceOf(t.m).Scope; region != "" && region != t.Name { // the prompt would name the wrong region
-		return ops.Purged{}, ops.Invalidf("the queue is in region %s, but --region is %s: remove --region", region, t.Name)
+		return ops.PurgeResult{}, ops.Invalidf("the queue is in region %s, but --region is %s: remove --region", region, t.Name)
 	}
 	confirm, confirmedCount := o.Confirm, 0
-	o.Confirm = func(p ops.Purged) error {
+	o.Confirm = func(p ops.PurgeResult) error {
 		confirmedCount = p.Messages
 		return confirm(p)
 	}
-	out, err := t.Failed.Purge(ctx, role, o)
+	out, err := t.FailedMessages.Purge(ctx, role, o)
 	if n := confirmedCount - out.Messages; err == nil && n > out.Missed {
 		out.Missed = n
 		out.Notes = append(out.Notes, "SQS did not deliver "+ops.Count(n)+" of the confirmed messages again: "+

@@ -50,7 +50,7 @@ func inAccount(t *testing.T, suffix string, test func(*testing.T, *account)) {
 		a.region.Where = sqstopology.Identity{Region: fake.Region, Account: fake.Account}
 		redrive := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":1}`, fake.QueueARN("dlq"+suffix))
 		for name, policy := range map[string]string{"orders": redrive, "mail": redrive, "dlq": "", "review": ""} {
-			set := sqstopology.Attributes{sqstopology.AttrRedrivePolicy: policy}.Set()
+			set := sqstopology.Attributes{sqstopology.AttrRedrivePolicy: policy}.NonEmpty()
 			if suffix != "" {
 				set["FifoQueue"] = "true"
 			}
@@ -155,7 +155,7 @@ func startsWith(prefix string) ops.Filter {
 	return func(m *ops.Message) bool { return strings.HasPrefix(string(m.Body), prefix) }
 }
 
-func yes(ops.Purged) error { return nil }
+func yes(ops.PurgeResult) error { return nil }
 
 func TestEmptyReceives(t *testing.T) {
 	t.Parallel()
@@ -165,7 +165,7 @@ func TestEmptyReceives(t *testing.T) {
 				all := a.fail("orders", "o", 100, nil)
 				a.ReceiveNothing(1, empty)
 				r, err := a.named("orders").Move(t.Context(), dead, ops.MoveOptions{Replay: true})
-				if err != nil || r.Found != 100 || r.Moved != done || r.Left != 100-done || (r.Unseen == "") != (done == 100) {
+				if err != nil || r.Found != 100 || r.Moved != done || r.Left != 100-done || (r.MissedAdvice == "") != (done == 100) {
 					t.Errorf("%+v, %v", r, err)
 				}
 				a.has("orders", all[:done]...)
@@ -253,18 +253,18 @@ func TestInFlightQuota(t *testing.T) {
 		a.LimitInFlight(50)
 		orders, replay := a.named("orders"), ops.MoveOptions{Replay: true, Filter: startsWith("b")}
 		r, err := orders.Move(t.Context(), dead, replay)
-		if err != nil || r.Found != 100 || r.Moved != 0 || r.Report.Missed != 50 || r.Left != 100 || r.Unseen == "" {
+		if err != nil || r.Found != 100 || r.Moved != 0 || r.Report.Missed != 50 || r.Left != 100 || r.MissedAdvice == "" {
 			t.Errorf("%+v, %v", r, err)
 		}
 		a.Fail("ReceiveMessage", 8, fake.OverLimit())
-		if r, err = orders.Move(t.Context(), dead, replay); err != nil || !strings.Contains(r.Unseen, "--limit N") {
+		if r, err = orders.Move(t.Context(), dead, replay); err != nil || !strings.Contains(r.MissedAdvice, "--limit N") {
 			t.Errorf("%+v, %v", r, err)
 		}
 		advised := ops.MoveOptions{Queue: "review", OtherTopics: true, Limit: 60}
 		if _, err := orders.Move(t.Context(), dead, advised); err != nil {
 			t.Error(err)
 		}
-		if r, err = orders.Move(t.Context(), dead, replay); err != nil || r.Unseen != "" {
+		if r, err = orders.Move(t.Context(), dead, replay); err != nil || r.MissedAdvice != "" {
 			t.Errorf("%+v, %v", r, err)
 		}
 		a.has("review", skipped...)
@@ -275,7 +275,7 @@ func TestInFlightQuota(t *testing.T) {
 func TestPurgeSharedFIFO(t *testing.T) {
 	inAccount(t, ".fifo", func(t *testing.T, a *account) {
 		mail, orders := a.fail("mail", "m", 10, nil), a.fail("orders", "o", 15, nil)
-		for _, confirm := range []func(ops.Purged) error{nil, yes} {
+		for _, confirm := range []func(ops.PurgeResult) error{nil, yes} {
 			r, err := a.named("orders").Purge(t.Context(), dead, ops.PurgeOptions{Confirm: confirm})
 			if err != nil || r.Messages != 0 || r.Others != 10 || r.Missed != 15 {
 				t.Errorf("%+v, %v", r, err)
@@ -308,7 +308,7 @@ func TestPurgeDeletesWhatWasConfirmed(t *testing.T) {
 					}
 					r, err := a.named(name).Purge(t.Context(), dead, ops.PurgeOptions{
 						OtherTopics: name == "dlq",
-						Confirm: func(p ops.Purged) error {
+						Confirm: func(p ops.PurgeResult) error {
 							if stay = append(stay, a.fail("orders", "late", 20, nil)...); p.Messages != want {
 								t.Errorf("asked for %+v", p)
 							}
@@ -328,7 +328,7 @@ func TestPurgeDeletesWhatWasConfirmed(t *testing.T) {
 func TestPurgeMissesConfirmedMessages(t *testing.T) {
 	inAccount(t, "", func(t *testing.T, a *account) {
 		a.fail("orders", "o", 30, nil)
-		r, err := a.named("orders").Purge(t.Context(), dead, ops.PurgeOptions{Confirm: func(ops.Purged) error {
+		r, err := a.named("orders").Purge(t.Context(), dead, ops.PurgeOptions{Confirm: func(ops.PurgeResult) error {
 			a.counts = &[2]int{0, 30}
 			a.ReceiveNothing(1, 1000)
 			return nil
@@ -423,7 +423,7 @@ func TestMoveKeepsOrigin(t *testing.T) {
 					a.region.Queues["bin"+suffix] = a.region.Queues["review"+suffix]
 					a.region.URLs["bin"+suffix] = a.CreateQueue(t, "bin"+suffix, a.region.Queues["bin"+suffix])
 					review := a.region.Manifests()[0]
-					review = review.Alone(dead, sqstransfer.Sibling(review.WorkQueue, "review"+suffix))
+					review = review.Standalone(dead, sqstransfer.Sibling(review.WorkQueue, "review"+suffix))
 					topic, _ := a.open(t.Context(), review)
 					if _, err := topic.Move(t.Context(), dead, ops.MoveOptions{Queue: "bin" + suffix}); err != nil {
 						t.Fatal(err)

@@ -57,7 +57,7 @@ func (r *Region) list(ctx context.Context, queues *sqsdiscover.Region, prefix st
 			if advice != "" {
 				advice = "; " + advice
 			}
-			return fmt.Errorf("listing the queues of region %s: %w%s", r.Name, sqsapi.Said(err), advice)
+			return fmt.Errorf("listing the queues of region %s: %w%s", r.Name, sqsapi.ServiceError(err), advice)
 		}
 		for _, url := range page.QueueUrls {
 			parts := strings.Split(url, "/")

@@ -108,7 +108,7 @@ func TestVerifyFailsOnASizeLimitUntilItIsAccepted(t *testing.T) {
 	w := quick(t)
 	limited := dlq(`extra_configs = { "retention.bytes" = 1000000000 }`, "allow_message_loss = true")
 	applied := w.with(limited, lone(toDLQ), manifestOutput).Apply()
-	if report, _ := w.verify(); report.InOrder() {
+	if report, _ := w.verify(); report.AllPresent() {
 		t.Error("verify accepts a limit that the manifest does not")
 	}
 	applied.Says("kafka-size-limit")

@@ -34,9 +34,9 @@ func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags,
 		tfutil.AddError(objections, "Could not check the plan against Kafka", err)
 		return nil
 	}
-	if err == nil && report.Unchecked != nil {
+	if err == nil && report.ValidationDenied != nil {
 		return fmt.Errorf("the new settings were not validated, because this user may not write them. To apply as "+
-			"this user, add the ACL for %w", report.Unchecked)
+			"this user, add the ACL for %w", report.ValidationDenied)
 	}
 	return err
 }
@@ -52,8 +52,8 @@ func (rt *runtime) check(
 	}
 	c.To.Topics = report.Planned
 	rt.recordPlannedConfigs(report.Planned)
-	if report.Missing != "" && rt.await(ctx, c, func() bool { return rt.plannedConfigs(c, report.Missing) != nil }) {
-		report.Missing = ""
+	if report.MissingTopic != "" && rt.await(ctx, c, func() bool { return rt.plannedConfigs(c, report.MissingTopic) != nil }) {
+		report.MissingTopic = ""
 	}
 	rt.addReportDiagnostics(c, report, objections)
 	c.audit(ctx, report.Live, diags)
@@ -68,7 +68,7 @@ func (rt *runtime) check(
 
 // addReportDiagnostics turns a report into diagnostics.
 func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diags *diag.Diagnostics) {
-	for _, name := range report.Taken {
+	for _, name := range report.ExistingTopics {
 		advice := "Choose another name, or import it:\n" +
 			tfutil.ImportBlock(c.edit.TypeName, cmp.Or(c.edit.Plan.Common().ID.ValueString(), name))
 		if s := c.desired.spec; s != nil && s.Topic == name {
@@ -77,17 +77,17 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 		diags.AddError(fmt.Sprintf("Topic %q already exists", name),
 			"This resource does not manage it. "+tfutil.ExistsCause+"\n"+advice)
 	}
-	if report.Missing != "" && len(c.From.Topics) == 0 && !c.Applying {
-		rt.WarnOfAwaited(report.Missing, diags)
-	} else if report.Missing != "" {
-		diags.AddError(fmt.Sprintf("Topic %q does not exist", report.Missing), "Create the Kafka topic first, correct name, "+
+	if report.MissingTopic != "" && len(c.From.Topics) == 0 && !c.Applying {
+		rt.WarnOfMissingStore(report.MissingTopic, diags)
+	} else if report.MissingTopic != "" {
+		diags.AddError(fmt.Sprintf("Topic %q does not exist", report.MissingTopic), "Create the Kafka topic first, correct name, "+
 			"or remove existing. If another provider creates it, apply that first.")
 	}
 	rt.RefuseConflicts(c.name(), report.Conflicts, diags)
-	wording := rt.Words
-	if report.Running == len(report.Losses) {
+	wording := rt.Terms
+	if report.RunningConsumerLosses == len(report.Losses) {
 		wording.Remedy = "Stop the consumers"
-	} else if report.Running > 0 {
+	} else if report.RunningConsumerLosses > 0 {
 		wording.Remedy = "Drain the queue and stop the consumers"
 	}
 	wording.ReportLosses(c.name(), report.Losses, c.AcceptLoss, !c.edit.Destroys, diags)

@@ -89,7 +89,7 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	} else if !e.Applying {
 		firstOwnedTopic := func(c kafkaadmin.Change) string { return append(c.From.Owned(), "")[0] }
 		sameNameChange := &kafkaadmin.Change{From: c.To}
-		if prior := lifecycle.Replaced(ctx, rt.Run, e.Private, sameNameChange, firstOwnedTopic); prior != nil {
+		if prior := lifecycle.ReplacedQueue(ctx, rt.Run, e.Private, sameNameChange, firstOwnedTopic); prior != nil {
 			c.From, c.Retired, c.Replace, c.isTainted = prior.From, prior.Retired, true, prior == sameNameChange
 		}
 	}
@@ -109,14 +109,14 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	if !c.isCheckable() || m.DeleteNonEmpty.IsUnknown() {
 		m.Retired = types.SetUnknown(types.StringType)
 	} else if !c.Deletes() {
-		m.setRetired(c.Left())
+		m.setRetired(c.RemovedTopics())
 	}
 	if oldState, ok := u.State.(*topicModel); ok {
 		tfutil.WarnOfRedeploy(ctx, u.Private, kafkatopology.Broker, oldState.Manifest, u.Plan.(*topicModel).Manifest, diags)
 	}
 	live := u.State.shared().TopicSettings
 	onlyRepairsDrift := u.OnlyRepairs(ctx, "topic_settings", live)
-	if !rt.AsksLive(true) {
+	if !rt.MayQueryBroker(true) {
 		return
 	}
 	var objections diag.Diagnostics
@@ -140,16 +140,16 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	if !c.isCheckable() {
 		return
 	}
-	for _, name := range c.Left() {
+	for _, name := range c.RemovedTopics() {
 		switch {
 		case !c.Deletes():
 			rt.claimOwnership(name, tfutil.Keeps, diags)
 		case e.Destroys:
 			rt.ClaimDelete(name, diags)
-			rt.ClaimShift(name, tfutil.Destroys, diags)
+			rt.ClaimAddress(name, tfutil.Destroys, diags)
 		case !slices.Contains(c.To.Owned(), name):
 			rt.ClaimDelete(name, diags)
-			rt.ClaimShift(name, tfutil.Leaves, diags)
+			rt.ClaimAddress(name, tfutil.Leaves, diags)
 		}
 	}
 	if s := c.desired.spec; s != nil {
@@ -162,7 +162,7 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 		if q.Existing {
 			continue
 		}
-		if slices.Contains(c.Had(), q.Topic) && !c.isTainted {
+		if slices.Contains(c.PreviousTopics(), q.Topic) && !c.isTainted {
 			rt.claimOwnership(q.Topic, tfutil.Keeps, diags)
 		} else {
 			rt.claimOwnership(q.Topic, tfutil.Creates, diags)
@@ -189,9 +189,9 @@ func (rt *runtime) claimOwnership(topic string, claim tfutil.Claim, diags *diag.
 	if earlierClaims != 0 && (earlierClaims|claim)&tfutil.Creates != 0 {
 		diags.AddError(fmt.Sprintf("Two resources have topic %q", topic), "Each Kafka topic belongs to one resource, also "+
 			`while it is retired, and Kafka treats "." and "_" in names as equal. Rename one of them. For another reader `+
-			"of a topic, set existing = true and a consumer_group. "+tfutil.ShiftAdvice)
+			"of a topic, set existing = true and a consumer_group. "+tfutil.AddressChangeAdvice)
 	}
-	rt.ClaimShift(topic, claim, diags)
+	rt.ClaimAddress(topic, claim, diags)
 }
 
 // Write implements [lifecycle.Driver]. It returns true once the new Kafka topics are written, so that the state is
@@ -208,7 +208,7 @@ func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags 
 	}
 	e.Plan.shared().setRetired(nil)
 	if err != nil || !c.Deletes() { // the next refresh drops the topics that were deleted
-		e.Plan.shared().setRetired(c.Left())
+		e.Plan.shared().setRetired(c.RemovedTopics())
 	}
 	c.saveFormerGroups(ctx, diags)
 	diags.Append(e.Private.SetKey(ctx, groupAssumedKey, nil)...)
@@ -220,7 +220,7 @@ func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags 
 func (rt *runtime) recheck(
 	ctx context.Context, client *kgo.Client, c change, diags *diag.Diagnostics,
 ) (kafkaadmin.Report, error) {
-	for deadline := time.Now().Add(tfutil.RouteWait); ; {
+	for deadline := time.Now().Add(tfutil.FailureQueueWait); ; {
 		var objections diag.Diagnostics
 		report, err := rt.check(ctx, client, c, &objections, &objections)
 		if err != nil || !objections.HasError() || time.Now().After(deadline) || sleep.For(ctx, 200*time.Millisecond) != nil {

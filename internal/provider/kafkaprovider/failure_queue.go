@@ -31,7 +31,7 @@ func failureKind(role topology.Role, name string) kind {
 			"`extra_configs`, which both delete unread records. The topic needs this setting too."),
 	}
 	return kind{
-		Identified: resourceIdentity(name, "name", tfutil.IdentityPart{
+		ResourceType: resourceIdentity(name, "name", tfutil.IdentityPart{
 			Name: "topic", Description: "The topic's name, if the queue's name does not imply it.",
 		}),
 		Noun: role.Text(), Role: role, NewModel: func() model { return &failureModel{} },

@@ -22,15 +22,15 @@ import (
 
 // resourceIdentity returns the type name, identity and id parser of a resource whose import id is one name with
 // parameters.
-func resourceIdentity(name, segment string, extraParams ...tfutil.IdentityPart) lifecycle.Identified {
+func resourceIdentity(name, segment string, extraParams ...tfutil.IdentityPart) lifecycle.ResourceType {
 	parts := append([]tfutil.IdentityPart{
-		tfutil.InTopic[0], {Name: "consumer_group", Description: "The resource's consumer_group, if it has one."},
+		tfutil.TopicIdentityParams[0], {Name: "consumer_group", Description: "The resource's consumer_group, if it has one."},
 	}, extraParams...)
 	var params []string
 	for _, p := range parts {
 		params = append(params, p.Name)
 	}
-	return lifecycle.Identified{
+	return lifecycle.ResourceType{
 		TypeName: tfutil.TypeName + "_kafka_" + name,
 		Identity: tfutil.IdentityForm{
 			Segments: []tfutil.IdentityPart{{Name: segment, Description: "The resource's " + segment + "."}}, Params: parts,

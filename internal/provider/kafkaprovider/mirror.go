@@ -56,7 +56,7 @@ func (rt *runtime) Refresh(
 		return err
 	}
 	if desired.spec != nil {
-		rt.See(readerKey(desired.spec.Topic))
+		rt.NoteInState(readerKey(desired.spec.Topic))
 	}
 	settings := desiredSettings(desired)
 	for _, q := range desired.Topics {
@@ -65,8 +65,8 @@ func (rt *runtime) Refresh(
 			delete(settings, q.Topic)
 			continue
 		}
-		rt.See(q.Topic)
-		for _, d := range kafkatopology.Diff(desired.Fitted(q, t), t) {
+		rt.NoteInState(q.Topic)
+		for _, d := range kafkatopology.Diff(desired.WithLiveSizeLimit(q, t), t) {
 			if isRepairable(d) {
 				settings[q.Topic][d.Key] = d.Live
 			}

@@ -129,7 +129,7 @@ func configProblems(s kafkatopology.Spec, name string, configs, workConfigs map[
 	}
 	switch retention := kafkatopology.RetentionOf(configs); {
 	case retention == 0:
-	case tier >= 0 && s.Ladder[tier] > topology.WaitsUntil(retention):
+	case tier >= 0 && s.Ladder[tier] > topology.MaxWaitAge(retention):
 		lines = append(lines, fmt.Sprintf("It deletes records after %s, and a retry waits there for %s. Raise its retention.",
 			topology.FormatDuration(retention), topology.FormatDuration(s.Ladder[tier])))
 	case tier < 0 && !s.AllowMessageLoss:
@@ -143,7 +143,7 @@ func configProblems(s kafkatopology.Spec, name string, configs, workConfigs map[
 func (rt *runtime) warnIfStillUsed(ctx context.Context, client *kgo.Client, c change, diags *diag.Diagnostics) {
 	topic := c.desired.parentTopic.Topic
 	if live, _ := kafkaadmin.ReadSettings(ctx, client, topic); len(live) > 0 { // a user who may not read it gets no warning
-		rt.WarnOfUser(ctx, c.name(), topic, readerKey(topic), diags)
+		rt.WarnOfUnmanagedTopic(ctx, c.name(), topic, readerKey(topic), diags)
 	}
 }
 

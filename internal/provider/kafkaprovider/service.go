@@ -63,12 +63,12 @@ type runtime struct {
 }
 
 func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
-	wording := lifecycle.Words{
+	wording := lifecycle.Terms{
 		Broker: "Kafka", Store: "topic", Uses: "dead_letter_queue or parked_queue, or in hold_queues",
 	}
 	rt := &runtime{
 		Run:            lifecycle.NewRun(wording, object, setup),
-		settings:       kafkaadmin.Settings{Given: lifecycle.Given(object), Getenv: setup.Getenv},
+		settings:       kafkaadmin.Settings{Given: lifecycle.ConfiguredSettings(object), Getenv: setup.Getenv},
 		configsByTopic: map[string]map[string]string{},
 	}
 	return lifecycle.Runtime[model, *kgo.Client]{Run: rt.Run, Driver: rt}, nil

@@ -222,7 +222,7 @@ func (w *workspace) verify() (report verify.Report, sources []string) {
 func (w *workspace) converged() {
 	w.t.Helper()
 	w.PlanIsEmpty()
-	if report, _ := w.verify(); !report.InOrder() {
+	if report, _ := w.verify(); !report.AllPresent() {
 		w.t.Errorf("verify found %+v", report)
 	}
 }

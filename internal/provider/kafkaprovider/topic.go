@@ -27,7 +27,7 @@ import (
 
 func topicKind() kind {
 	return kind{
-		Identified: resourceIdentity("topic", "name",
+		ResourceType: resourceIdentity("topic", "name",
 			tfutil.IdentityPart{Name: "group_id", Description: "The consumer group's id, if it is not the convention's."},
 			tfutil.IdentityPart{Name: "existing", Description: "true if the Kafka topic is managed elsewhere."}),
 		Noun: "topic", Role: topology.RoleWork, Attributes: topicAttributes, NewModel: func() model { return &topicModel{} },
@@ -197,13 +197,13 @@ func (m *topicModel) desiredState(ctx context.Context, diags *diag.Diagnostics) 
 		m.ReplayRetention, m.ReplayConfigs)}
 	w.SizedBy = m.sizeReferenceTopic(m.Name)
 	work := s.Queue()
-	w.Topics, w.Sources = []topology.KafkaQueue{work}, []kafkaadmin.Source{{Topic: work.Topic, Group: work.Group, Fed: true}}
+	w.Topics, w.Sources = []topology.KafkaQueue{work}, []kafkaadmin.Source{{Topic: work.Topic, Group: work.Group, ExpectsRecords: true}}
 	if q := s.ReplayQueue(); q != nil {
 		w.Topics, w.Sources = append(w.Topics, *q), append(w.Sources, kafkaadmin.Source{Topic: q.Topic, Group: q.Group})
 	}
 	activeHolds, readOnlyHolds := s.Holds()
 	for i, q := range slices.Concat(activeHolds, readOnlyHolds) {
-		w.Sources = append(w.Sources, kafkaadmin.Source{Topic: q.Topic, Group: q.Group, Fed: i < len(activeHolds)})
+		w.Sources = append(w.Sources, kafkaadmin.Source{Topic: q.Topic, Group: q.Group, ExpectsRecords: i < len(activeHolds)})
 	}
 	return w
 }

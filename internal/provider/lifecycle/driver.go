@@ -40,7 +40,7 @@ type Driver[M Modeler, C any] interface {
 
 // Edit describes the create, update or destroy of one resource, during a plan or an apply.
 type Edit[M Modeler] struct {
-	Identified
+	ResourceType
 	// State is empty unless Exists is set. Plan is the state if Destroys is set.
 	State, Plan      M
 	Exists, Destroys bool

@@ -18,7 +18,7 @@ var ErrNoFailureQueue = errors.New("take the name from the queue's resource, so 
 
 // AwaitFailureQueues waits for dead-letter and parked queues that the same apply may be creating.
 func AwaitFailureQueues(ctx context.Context, names []string, check func(name string) error) error {
-	deadline := time.Now().Add(tfutil.RouteWait)
+	deadline := time.Now().Add(tfutil.FailureQueueWait)
 	for _, name := range names {
 		for {
 			isPastDeadline := time.Now().After(deadline)
@@ -34,10 +34,10 @@ func AwaitFailureQueues(ctx context.Context, names []string, check func(name str
 	return nil
 }
 
-// WarnOfMissing warns of dead-letter and parked queues that neither the plan nor the server has.
-func (r *Run) WarnOfMissing(ctx context.Context, names []string, check func(name string) error, diags *diag.Diagnostics) {
+// WarnOfMissingFailureQueues warns of dead-letter and parked queues that neither the plan nor the server has.
+func (r *Run) WarnOfMissingFailureQueues(ctx context.Context, names []string, check func(name string) error, diags *diag.Diagnostics) {
 	for _, name := range names {
-		isPlanned := func() bool { return r.Claims.Has(name, tfutil.Creates|tfutil.Keeps) || r.WasSeen(name) }
+		isPlanned := func() bool { return r.Claims.Has(name, tfutil.Creates|tfutil.Keeps) || r.IsInState(name) }
 		if isPlanned() {
 			continue
 		}
@@ -47,10 +47,10 @@ func (r *Run) WarnOfMissing(ctx context.Context, names []string, check func(name
 	}
 }
 
-// WarnOfUser warns if the plan destroys a dead-letter or parked queue whose topic exists on the server but is not in
+// WarnOfUnmanagedTopic warns if the plan destroys a dead-letter or parked queue whose topic exists on the server but is not in
 // this Terraform state. key identifies the topic's object in the run's claims.
-func (r *Run) WarnOfUser(ctx context.Context, stream, topic, key string, diags *diag.Diagnostics) {
-	if !r.Claims.Await(ctx, func() bool { return r.WasSeen(key) || r.Claims.Has(key, tfutil.Keeps|tfutil.Destroys) }) {
+func (r *Run) WarnOfUnmanagedTopic(ctx context.Context, stream, topic, key string, diags *diag.Diagnostics) {
+	if !r.Claims.Await(ctx, func() bool { return r.IsInState(key) || r.Claims.Has(key, tfutil.Keeps|tfutil.Destroys) }) {
 		diags.AddWarning(fmt.Sprintf("%s %q may still be in use", r.capitalizedStore(), stream),
 			fmt.Sprintf("Topic %q exists on the "+
 				"server and is not part of this plan. If its consumers still send failed messages to this %s, those messages "+

@@ -12,8 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Identified has a resource type's name, and the formats of its identity and import id.
-type Identified struct {
+// ResourceType has a resource type's name, and the formats of its identity and import id.
+type ResourceType struct {
 	TypeName string
 	Identity tfutil.IdentityForm
 	// ParseID parses and validates an import id, and returns it in its full form.
@@ -22,7 +22,7 @@ type Identified struct {
 
 // Kind is a type of resource. M is the interface of a broker's models.
 type Kind[M Modeler] struct {
-	Identified
+	ResourceType
 	// Noun names the resource in errors.
 	Noun, Description string
 	Role              topology.Role
@@ -56,7 +56,7 @@ func (k Kind[M]) ImportState(ctx context.Context, req resource.ImportStateReques
 		return
 	}
 	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("id"), id.String())...)
-	k.Identity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	k.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 }
 
 // modelSource is a configuration, a plan or a state.

@@ -34,7 +34,7 @@ func (r *lifecycle[M, C]) ModifyPlan(
 	if diags.HasError() {
 		return
 	}
-	tfutil.PassToDelete(ctx, resp.Private, e.Plan.Common().DeleteNonEmpty, diags)
+	tfutil.StoreDeleteAnyway(ctx, resp.Private, e.Plan.Common().DeleteNonEmpty, diags)
 	diags.Append(resp.Plan.Set(ctx, e.Plan)...)
 	if !e.Exists {
 		r.checkPlan(ctx, e, diags, diags)
@@ -49,7 +49,7 @@ func (r *lifecycle[M, C]) ModifyPlan(
 // checkPlan compares a planned edit with the rest of the plan and with the server. See [Driver.Check] for objections.
 func (r *lifecycle[M, C]) checkPlan(ctx context.Context, e Edit[M], diags, objections *diag.Diagnostics) {
 	run := r.rt.Run
-	if !run.AsksLive(false) {
+	if !run.MayQueryBroker(false) {
 		return
 	}
 	r.rt.Driver.Claim(ctx, e, diags)
@@ -80,20 +80,20 @@ func (u Update[M]) OnlyRepairs(ctx context.Context, attribute string, live attr.
 // the second call has no state. Only that second call reveals a -replace.
 const priorKey = "prior"
 
-// NotePrior stores the queue as it was before the plan, for [Replaced] to read.
+// NotePrior stores the queue as it was before the plan, for [ReplacedQueue] to read.
 func NotePrior[Q any](ctx context.Context, private tfutil.PrivateState, queue Q, diags *diag.Diagnostics) {
 	text, _ := json.Marshal(queue) // a manifest's queue always encodes
 	diags.Append(private.SetKey(ctx, priorKey, text)...)
 }
 
-// Replaced returns the queue that a planned create replaces, or nil if the create is not part of a replacement.
+// ReplacedQueue returns the queue that a planned create replaces, or nil if the create is not part of a replacement.
 // newQueue is nil while it is unknown. key returns the key of the object that a queue's resource owns.
-func Replaced[Q any](ctx context.Context, run *Run, private tfutil.PrivateState, newQueue *Q, key func(Q) string) *Q {
+func ReplacedQueue[Q any](ctx context.Context, run *Run, private tfutil.PrivateState, newQueue *Q, key func(Q) string) *Q {
 	var prior Q
 	if text, _ := private.GetKey(ctx, priorKey); json.Unmarshal(text, &prior) == nil {
 		return &prior
 	}
-	if newQueue != nil && run.WasSeen(key(*newQueue)) { // a tainted resource has no private state
+	if newQueue != nil && run.IsInState(key(*newQueue)) { // a tainted resource has no private state
 		return newQueue
 	}
 	return nil

@@ -13,9 +13,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// RefuseTaken adds the error for creating an object that already exists. id is the object's import id, and cause is a
+// RefuseExisting adds the error for creating an object that already exists. id is the object's import id, and cause is a
 // sentence about why it may exist.
-func (m *Model) RefuseTaken(typeName, object, cause, id string, diags *diag.Diagnostics) {
+func (m *Model) RefuseExisting(typeName, object, cause, id string, diags *diag.Diagnostics) {
 	diags.AddError(fmt.Sprintf("Queue %q already exists", m.Name.ValueString()), fmt.Sprintf("%s exists, and this resource does not manage it. %s\n"+
 		"Choose another name, or import it:\n%s", object, cause, tfutil.ImportBlock(typeName, id)))
 }
@@ -27,16 +27,16 @@ func RefuseNoStream(stream string, diags *diag.Diagnostics) {
 		"If this blocks a destroy, add -refresh=false.")
 }
 
-// WarnOfAwaited warns that a new resource reads from a stream or Kafka topic that does not exist yet. A plan cannot
+// WarnOfMissingStore warns that a new resource reads from a stream or Kafka topic that does not exist yet. A plan cannot
 // see whether another provider creates it first.
-func (w Words) WarnOfAwaited(name string, diags *diag.Diagnostics) {
+func (w Terms) WarnOfMissingStore(name string, diags *diag.Diagnostics) {
 	diags.AddWarning(fmt.Sprintf("%s %q does not exist yet", w.capitalizedStore(), name),
 		"The apply fails unless another "+
 			"resource creates it first. Refer to that resource, or name it in depends_on. Otherwise correct the name.")
 }
 
 // RefuseConflicts adds an error that lists the conflicts, if there are any. No setting overrides a conflict.
-func (w Words) RefuseConflicts(stream string, conflicts []string, diags *diag.Diagnostics) {
+func (w Terms) RefuseConflicts(stream string, conflicts []string, diags *diag.Diagnostics) {
 	if len(conflicts) > 0 {
 		diags.AddError(fmt.Sprintf("%s %q cannot be changed as planned", w.capitalizedStore(), stream),
 			strings.Join(conflicts, "\n"))
@@ -45,7 +45,7 @@ func (w Words) RefuseConflicts(stream string, conflicts []string, diags *diag.Di
 
 // ReportLosses reports the ways in which a change would lose messages, as a warning if acceptsLoss is true and as an
 // error otherwise. keepsResource is false if the resource is destroyed.
-func (w Words) ReportLosses(stream string, losses []string, acceptsLoss, keepsResource bool, diags *diag.Diagnostics) {
+func (w Terms) ReportLosses(stream string, losses []string, acceptsLoss, keepsResource bool, diags *diag.Diagnostics) {
 	summary := fmt.Sprintf("Messages of %s %q are at risk", w.Store, stream)
 	remedy := cmp.Or(w.Remedy, "Drain the queue")
 	switch text := strings.Join(losses, "\n") + "\n"; {

@@ -43,7 +43,7 @@ func (r *lifecycle[M, C]) Configure(
 
 func (r *lifecycle[M, C]) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	diags := &resp.Diagnostics
-	defer r.Identity.Identify(ctx, &req.State, resp.Identity, diags)
+	defer r.Identity.SetIdentity(ctx, &req.State, resp.Identity, diags)
 	state := r.load(ctx, req.State, diags)
 	if diags.HasError() {
 		return
@@ -91,7 +91,7 @@ func (r *lifecycle[M, C]) readImport(ctx context.Context, state M) error {
 
 func (r *lifecycle[M, C]) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	diags := &resp.Diagnostics
-	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, diags)
+	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, diags)
 	e := r.newEdit(r.load(ctx, req.Plan, diags), resp.Private)
 	if r.apply(ctx, "create", e, diags) {
 		diags.Append(resp.State.Set(ctx, e.Plan)...)
@@ -100,7 +100,7 @@ func (r *lifecycle[M, C]) Create(ctx context.Context, req resource.CreateRequest
 
 func (r *lifecycle[M, C]) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	diags := &resp.Diagnostics
-	defer r.Identity.Identify(ctx, &resp.State, resp.Identity, diags)
+	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, diags)
 	if tfutil.ApplyPause(req, resp) {
 		return
 	}
@@ -115,14 +115,14 @@ func (r *lifecycle[M, C]) Delete(ctx context.Context, req resource.DeleteRequest
 	e := r.newDeletion(r.load(ctx, req.State, &resp.Diagnostics), resp.Private)
 	e.AcceptLoss = tfutil.DeleteAnyway(ctx, req.Private, e.State.Common().DeleteNonEmpty)
 	if !r.apply(ctx, "delete", e, &resp.Diagnostics) {
-		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
 // newEdit returns an edit with the given plan and an empty state, as for a create.
 func (r *lifecycle[M, C]) newEdit(plan M, private tfutil.PrivateState) Edit[M] {
 	return Edit[M]{
-		Identified: r.Identified, State: r.NewModel(), Plan: plan, Private: private,
+		ResourceType: r.ResourceType, State: r.NewModel(), Plan: plan, Private: private,
 		AcceptLoss: plan.Common().DeleteNonEmpty.ValueBool(),
 	}
 }

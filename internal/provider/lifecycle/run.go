@@ -36,8 +36,8 @@ func ConnectionAttributes(envName func(string) string, settings ...Setting) map[
 	return attributes
 }
 
-// Given returns the non-null string and bool attributes of object as text, by name.
-func Given(object types.Object) map[string]string {
+// ConfiguredSettings returns the non-null string and bool attributes of object as text, by name.
+func ConfiguredSettings(object types.Object) map[string]string {
 	settings := map[string]string{}
 	for name, value := range object.Attributes() {
 		if value.IsNull() {
@@ -53,8 +53,8 @@ func Given(object types.Object) map[string]string {
 	return settings
 }
 
-// Words holds the broker-specific terms that diagnostics use.
-type Words struct {
+// Terms holds the broker-specific terms that diagnostics use.
+type Terms struct {
 	// Broker is the broker's name. Store is its term for the object that stores messages, such as "stream".
 	Broker, Store string
 	// Uses lists the attributes by which a topic names another resource's queue.
@@ -63,18 +63,18 @@ type Words struct {
 	Remedy string
 }
 
-// StreamWords returns the terms of a broker that stores messages in streams.
-func StreamWords(broker string) Words {
-	return Words{Broker: broker, Store: "stream", Uses: "dead_letter_queue or parked_queue"}
+// StreamTerms returns the terms of a broker that stores messages in streams.
+func StreamTerms(broker string) Terms {
+	return Terms{Broker: broker, Store: "stream", Uses: "dead_letter_queue or parked_queue"}
 }
 
 // capitalizedStore returns Store for use at the start of a sentence.
-func (w Words) capitalizedStore() string { return strings.ToUpper(w.Store[:1]) + w.Store[1:] }
+func (w Terms) capitalizedStore() string { return strings.ToUpper(w.Store[:1]) + w.Store[1:] }
 
 // Run is the state that the resources of one broker share during a plan or an apply.
 type Run struct {
 	*tfutil.Run
-	Words
+	Terms
 	// Unknown is true if the provider's configuration depends on a resource that is not applied yet.
 	Unknown bool
 	Claims  tfutil.Claims
@@ -83,9 +83,9 @@ type Run struct {
 }
 
 // NewRun starts a run with the provider's attribute for the broker.
-func NewRun(words Words, object types.Object, setup tfutil.Setup) *Run {
+func NewRun(words Terms, object types.Object, setup tfutil.Setup) *Run {
 	run := tfutil.NewRun(setup.Convention, setup.ConsumerGroup)
-	return &Run{Run: run, Words: words, Unknown: !tfutil.FullyKnown(object)}
+	return &Run{Run: run, Terms: words, Unknown: !tfutil.FullyKnown(object)}
 }
 
 // ClaimDelete notes that the plan deletes a stream, and refuses that if a topic uses it.
@@ -104,14 +104,14 @@ func (r *Run) ClaimUse(streams []string, diags *diag.Diagnostics) {
 	}
 }
 
-func (w Words) refuseInUse(stream string, diags *diag.Diagnostics) {
+func (w Terms) refuseInUse(stream string, diags *diag.Diagnostics) {
 	diags.AddError(fmt.Sprintf("%s %q is still in use", w.capitalizedStore(), stream), "This plan deletes the "+w.Store+
 		", but a topic still names it as its "+w.Uses+". Change the topic too, or keep the queue.")
 }
 
-// ClaimOwn records that a resource owns an object, and adds an error if two resources create it. readerNoun is the
+// ClaimOwnership records that a resource owns an object, and adds an error if two resources create it. readerNoun is the
 // broker's term for the reader of a stream, such as a consumer or a group.
-func (r *Run) ClaimOwn(key, readerNoun string, creates bool, diags *diag.Diagnostics) {
+func (r *Run) ClaimOwnership(key, readerNoun string, creates bool, diags *diag.Diagnostics) {
 	claim := tfutil.Keeps
 	if creates {
 		claim = tfutil.Creates
@@ -120,19 +120,19 @@ func (r *Run) ClaimOwn(key, readerNoun string, creates bool, diags *diag.Diagnos
 		diags.AddError(fmt.Sprintf("Two resources create %q", key),
 			"Each "+r.Store+" and each "+readerNoun+" belongs to one resource. Rename or remove one of them.")
 	}
-	r.ClaimShift(key, claim, diags)
+	r.ClaimAddress(key, claim, diags)
 }
 
-// ClaimShift adds an error if one resource destroys or renames an object that another resource creates or keeps.
+// ClaimAddress adds an error if one resource destroys or renames an object that another resource creates or keeps.
 // Terraform does not order the two resources, so one of them would fail, or delete the object that the other has just
 // taken over.
-func (r *Run) ClaimShift(key string, claim tfutil.Claim, diags *diag.Diagnostics) {
+func (r *Run) ClaimAddress(key string, claim tfutil.Claim, diags *diag.Diagnostics) {
 	conflicts := map[tfutil.Claim]tfutil.Claim{
 		tfutil.Creates: tfutil.Destroys | tfutil.Leaves, tfutil.Keeps: tfutil.Destroys,
 		tfutil.Destroys: tfutil.Creates | tfutil.Keeps, tfutil.Leaves: tfutil.Creates,
 	}[claim]
 	if r.Claims.Add("address of "+key, claim)&conflicts != 0 {
 		diags.AddError(fmt.Sprintf("Two resources have %q", key), "One resource of this plan gives it up, and another "+
-			"one needs it. "+tfutil.ShiftAdvice+" Otherwise free the name in an earlier apply.")
+			"one needs it. "+tfutil.AddressChangeAdvice+" Otherwise free the name in an earlier apply.")
 	}
 }

@@ -25,7 +25,7 @@ import (
 // known.
 type change struct {
 	natsadmin.Change
-	lifecycle.Identified
+	lifecycle.ResourceType
 	desired desiredState
 	// model is the plan, or the state in a destroy.
 	model *queueModel
@@ -36,7 +36,7 @@ type change struct {
 
 func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	c := change{
-		Identified: e.Identified, desired: e.Plan.desiredState(ctx, &diag.Diagnostics{}), model: e.Plan.shared(),
+		ResourceType: e.ResourceType, desired: e.Plan.desiredState(ctx, &diag.Diagnostics{}), model: e.Plan.shared(),
 		hasPlan: !e.Destroys, isUnchanged: e.Unchanged, isApplying: e.Applying,
 	}
 	c.AcceptLoss = e.AcceptLoss
@@ -47,10 +47,10 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	}
 	if e.Exists {
 		c.From = e.State.shared().refreshedQueue(ctx)
-		longestLife := e.State.desiredState(ctx, &diag.Diagnostics{}).retry.LongestLife(0, 0)
+		longestLife := e.State.desiredState(ctx, &diag.Diagnostics{}).retry.MaxMessageAge(0, 0)
 		c.FormerWait = time.Duration(min(longestLife, math.MaxInt64/2))
 	} else if !e.Applying {
-		c.From = lifecycle.Replaced(ctx, rt.Run, e.Private, c.To, ownedKey)
+		c.From = lifecycle.ReplacedQueue(ctx, rt.Run, e.Private, c.To, ownedKey)
 		c.Replace = c.From != nil
 	}
 	return c
@@ -102,11 +102,11 @@ func (rt *runtime) checkChange(ctx context.Context, conn *natsapi.Conn, c change
 }
 
 func (rt *runtime) addReportDiagnostics(c change, report natsadmin.Report, diags *diag.Diagnostics) {
-	if report.Taken != "" {
-		c.model.RefuseTaken(c.TypeName, report.Taken, tfutil.ExistsCause, cmp.Or(c.model.ID.ValueString(), c.To.Stream), diags)
+	if report.ExistingObject != "" {
+		c.model.RefuseExisting(c.TypeName, report.ExistingObject, tfutil.ExistsCause, cmp.Or(c.model.ID.ValueString(), c.To.Stream), diags)
 	}
 	if report.NoStream && c.From == nil && !c.isApplying {
-		rt.WarnOfAwaited(c.To.Stream, diags)
+		rt.WarnOfMissingStore(c.To.Stream, diags)
 	} else if report.NoStream {
 		lifecycle.RefuseNoStream(c.To.Stream, diags)
 	}
@@ -118,7 +118,7 @@ func (rt *runtime) addReportDiagnostics(c change, report natsadmin.Report, diags
 	if len(report.Notes) > 0 {
 		diags.AddWarning(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), strings.Join(report.Notes, "\n"))
 	}
-	lifecycle.WarnOfUse(c.stream(), report.Use, diags)
+	lifecycle.WarnOfUse(c.stream(), report.ActiveClients, diags)
 	rt.ReportLosses(c.stream(), report.Losses, c.AcceptLoss, c.hasPlan, diags)
 }
 

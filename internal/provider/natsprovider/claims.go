@@ -22,15 +22,15 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 		rt.ClaimDelete(c.From.Stream, diags)
 	}
 	if e.Destroys {
-		rt.ClaimShift(ownedKey(*c.From), tfutil.Destroys, diags)
+		rt.ClaimAddress(ownedKey(*c.From), tfutil.Destroys, diags)
 	} else if c.From != nil && c.To != nil && ownedKey(*c.From) != ownedKey(*c.To) {
-		rt.ClaimShift(ownedKey(*c.From), tfutil.Leaves, diags)
+		rt.ClaimAddress(ownedKey(*c.From), tfutil.Leaves, diags)
 	}
 	rt.ClaimUse(c.desired.failureQueues, diags)
 	if c.To == nil {
 		return
 	}
-	rt.ClaimOwn(ownedKey(*c.To), "consumer", c.From == nil || ownedKey(*c.From) != ownedKey(*c.To), diags)
+	rt.ClaimOwnership(ownedKey(*c.To), "consumer", c.From == nil || ownedKey(*c.From) != ownedKey(*c.To), diags)
 	if !c.To.Existing {
 		rt.claimSubjects(c, diags)
 	}
@@ -74,7 +74,7 @@ func (rt *runtime) checkFailureQueues(ctx context.Context, conn *natsapi.Conn, c
 		return natstopology.ValidateName("stream", name) != nil
 	})
 	var missingQueues diag.Diagnostics
-	rt.WarnOfMissing(ctx, validNames, func(name string) error {
+	rt.WarnOfMissingFailureQueues(ctx, validNames, func(name string) error {
 		return checkFailureQueue(ctx, conn, c.desired.topic, name)
 	}, &missingQueues)
 	for _, d := range missingQueues {
@@ -94,6 +94,6 @@ func (rt *runtime) checkFailureQueues(ctx context.Context, conn *natsapi.Conn, c
 		return
 	}
 	if _, err := conn.Stream(ctx, topic); err == nil {
-		rt.WarnOfUser(ctx, c.From.Stream, topic, topic, diags)
+		rt.WarnOfUnmanagedTopic(ctx, c.From.Stream, topic, topic, diags)
 	}
 }

@@ -63,13 +63,13 @@ func (rt *runtime) Refresh(
 	consumer, err := natsadmin.FindConsumer(ctx, conn, stream.Name(), q.Consumer, owner)
 	if err == nil {
 		m.Consumer = types.StringValue(consumer.Name)
-		settings, err = conn.Observe(ctx, stream, consumer, q.ConsumerSettings)
+		settings, err = conn.ComparableSettings(ctx, stream, consumer, q.ConsumerSettings)
 	}
 	if err != nil && !natsapi.IsMissing(err) {
 		return err
 	}
 	m.ConsumerSettings = tfutil.StringMap(settings)
-	rt.See(ownedKey(*m.refreshedQueue(ctx)))
+	rt.NoteInState(ownedKey(*m.refreshedQueue(ctx)))
 	return nil
 }
 

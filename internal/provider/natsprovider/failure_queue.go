@@ -17,7 +17,7 @@ import (
 // failureKind returns the resource type of a dead-letter or parked queue. The two differ only in their role.
 func failureKind(role topology.Role, name string) kind {
 	return kind{
-		Identified: resourceIdentity(name, role, failureIdentity), Noun: role.Text(), Role: role,
+		ResourceType: resourceIdentity(name, role, failureIdentity), Noun: role.Text(), Role: role,
 		NewModel: func() model { return &failureModel{} },
 		Description: fmt.Sprintf("Manages a topic's %s on NATS JetStream: a work-queue stream with a durable consumer. "+
 			"The topic's consumers publish the messages that %s to it.", role.Text(), lifecycle.FailureContents(role)),

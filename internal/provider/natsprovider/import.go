@@ -20,7 +20,7 @@ import (
 
 var (
 	streamPart    = tfutil.IdentityPart{Name: "stream", Description: "The stream's name."}
-	identityParts = []tfutil.IdentityPart{tfutil.InTopic[0], {Name: "topic", Description: "The topic's name, if the other names do not follow the convention."}}
+	identityParts = []tfutil.IdentityPart{tfutil.TopicIdentityParams[0], {Name: "topic", Description: "The topic's name, if the other names do not follow the convention."}}
 
 	topicIdentity = tfutil.IdentityForm{
 		Segments: []tfutil.IdentityPart{streamPart, {Name: "consumer", Description: "The durable consumer's name."}},
@@ -32,8 +32,8 @@ var (
 	failureIdentity = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{streamPart}, Params: identityParts}
 )
 
-func resourceIdentity(name string, role topology.Role, identity tfutil.IdentityForm) lifecycle.Identified {
-	return lifecycle.Identified{
+func resourceIdentity(name string, role topology.Role, identity tfutil.IdentityForm) lifecycle.ResourceType {
+	return lifecycle.ResourceType{
 		TypeName: tfutil.TypeName + "_nats_" + name, Identity: identity,
 		ParseID: func(text string) (tfutil.ImportID, error) { return parseID(role, text) },
 	}
@@ -116,7 +116,7 @@ func (m *topicModel) importFrom(ctx context.Context, conn *natsapi.Conn, id tfut
 	if err != nil {
 		return fmt.Errorf("%w; name a durable consumer with the id STREAM/CONSUMER", err)
 	}
-	consumer := live.Own(source)
+	consumer := live.OwnSettings(source)
 	isWorkQueue := stream[natstopology.Retention] == natstopology.RetentionWorkQueue &&
 		consumer[natstopology.FilterSubjects] == ""
 	topic, hasSuffix := strings.CutSuffix(consumerName, natstopology.ConsumerName(""))

@@ -90,14 +90,14 @@ func withSharedAttributes(
 				"It can change only together with the stream's name, or with `delete_non_empty`.",
 		},
 		"max_age": schema.StringAttribute{
-			Optional: true, Validators: tfutil.DurationText(),
+			Optional: true, Validators: tfutil.DurationValidators(),
 			MarkdownDescription: "The age at which the server deletes a message, even if it is unread or waits for a retry. Defaults to no limit.",
 		},
 		"max_messages":     limitAttribute("The number of messages at which the stream refuses new ones."),
 		"max_bytes":        limitAttribute("The size in bytes at which the stream refuses new messages."),
 		"max_message_size": limitAttribute("The largest message that the stream accepts, in bytes and with its headers."),
 		"duplicate_window": schema.StringAttribute{
-			Optional: true, Validators: tfutil.DurationText(),
+			Optional: true, Validators: tfutil.DurationValidators(),
 			MarkdownDescription: fmt.Sprintf("How long the server drops a message whose id it has already stored. "+
 				"Defaults to `%s`, or to a shorter `max_age` or limit of the server.",
 				topology.FormatDuration(natstopology.DefaultDuplicateWindow)),

@@ -29,7 +29,7 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	case len(resp.RequiresReplace) > 0:
 	case obstacle != "": // this needs no server
 		rt.RefuseConflicts(c.stream(), []string{obstacle}, diags)
-	case rt.AsksLive(true):
+	case rt.MayQueryBroker(true):
 		u.Check(diags)
 	}
 }
@@ -74,7 +74,7 @@ func (c change) replacementPaths() (paths path.Paths) {
 		return path.Paths{path.Root("storage")}
 	}
 	for _, d := range natstopology.Stream.Diff(c.desired.StreamSettings, c.From.StreamSettings) {
-		if natstopology.Stream.Fixed(d.Key) {
+		if natstopology.Stream.IsImmutable(d.Key) {
 			paths = append(paths, path.Root("stream_settings").AtMapKey(d.Key))
 		}
 	}

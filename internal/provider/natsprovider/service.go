@@ -67,8 +67,8 @@ type runtime struct {
 
 func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
 	rt := &runtime{
-		Run:             lifecycle.NewRun(lifecycle.StreamWords("NATS"), object, setup),
-		settings:        natsadmin.Settings{Given: lifecycle.Given(object), Getenv: setup.Getenv},
+		Run:             lifecycle.NewRun(lifecycle.StreamTerms("NATS"), object, setup),
+		settings:        natsadmin.Settings{Given: lifecycle.ConfiguredSettings(object), Getenv: setup.Getenv},
 		isDomainUnknown: object.IsUnknown() || !object.IsNull() && object.Attributes()["domain"].IsUnknown(),
 		plannedSettings: map[string]topology.JetStreamSettings{},
 	}

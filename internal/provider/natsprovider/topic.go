@@ -21,7 +21,7 @@ import (
 )
 
 var topicKind = kind{
-	Identified: resourceIdentity("topic", topology.RoleWork, topicIdentity), Noun: "topic", Role: topology.RoleWork,
+	ResourceType: resourceIdentity("topic", topology.RoleWork, topicIdentity), Noun: "topic", Role: topology.RoleWork,
 	Attributes: topicAttributes,
 	NewModel:   func() model { return &topicModel{} },
 	Description: "Manages a topic on NATS JetStream: a work-queue stream and its durable pull consumer, " +
@@ -60,7 +60,7 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 				"A consumer with a new name continues at the first unacked message.",
 		},
 		"ack_wait": schema.StringAttribute{
-			Optional: true, Validators: tfutil.DurationText(),
+			Optional: true, Validators: tfutil.DurationValidators(),
 			MarkdownDescription: fmt.Sprintf("How soon the messages of a crashed consumer are redelivered. "+
 				"Changing it shifts waiting retries by the difference. Defaults to `%s`.", topology.FormatDuration(natstopology.DefaultAckWait)),
 		},

@@ -21,7 +21,7 @@ import (
 // known.
 type change struct {
 	redisadmin.Change
-	lifecycle.Identified
+	lifecycle.ResourceType
 	desired desiredState
 	// model is the plan, or the state in a destroy.
 	model *queueModel
@@ -34,7 +34,7 @@ type change struct {
 
 func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	m, w := e.Plan.shared(), e.Plan.desiredState()
-	c := change{Identified: e.Identified, desired: w, model: m, hasPlan: !e.Destroys, Change: redisadmin.Change{
+	c := change{ResourceType: e.ResourceType, desired: w, model: m, hasPlan: !e.Destroys, Change: redisadmin.Change{
 		Start: w.start, FailureQueue: m.Role != topology.RoleWork, AcceptLoss: e.AcceptLoss, Applying: e.Applying,
 	}}
 	if !m.Stream.IsUnknown() && !m.Group.IsUnknown() {
@@ -46,7 +46,7 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	case e.Exists:
 		c.classifyOldQueues(e.State)
 	case !e.Applying:
-		c.From = lifecycle.Replaced(ctx, rt.Run, e.Private, c.To, ownedKey)
+		c.From = lifecycle.ReplacedQueue(ctx, rt.Run, e.Private, c.To, ownedKey)
 		c.Replace = c.From != nil
 	}
 	return c
@@ -79,13 +79,13 @@ func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change,
 	if c.From != nil {
 		stream = c.From.Stream
 	}
-	if report.Taken != "" {
-		rt.refuseExisting(c, report.Taken, diags)
+	if report.ExistingObject != "" {
+		rt.refuseExisting(c, report.ExistingObject, diags)
 	}
 	switch {
 	case !report.NoStream || rt.awaitStream(ctx, c):
 	case c.From == nil && c.Origin == nil && !c.Applying:
-		rt.WarnOfAwaited(c.To.Stream, diags)
+		rt.WarnOfMissingStore(c.To.Stream, diags)
 	default:
 		lifecycle.RefuseNoStream(c.To.Stream, diags)
 	}
@@ -113,7 +113,7 @@ func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change,
 	if report.Repeats != "" {
 		diags.AddWarning(fmt.Sprintf("Messages of stream %q may be delivered twice", stream), report.Repeats)
 	}
-	lifecycle.WarnOfUse(stream, report.Use, diags)
+	lifecycle.WarnOfUse(stream, report.ActiveClients, diags)
 	rt.ReportLosses(stream, report.Losses, c.AcceptLoss, c.hasPlan, diags)
 	return nil
 }
@@ -130,7 +130,7 @@ func (rt *runtime) refuseExisting(c change, object string, diags *diag.Diagnosti
 		id.Params["existing"] = "false"
 		cause += " Consumers trim a topic's own stream. If this one belongs to another application, set existing_stream instead."
 	}
-	c.model.RefuseTaken(c.TypeName, object, cause, id.String(), diags)
+	c.model.RefuseExisting(c.TypeName, object, cause, id.String(), diags)
 }
 
 // isPlannedElsewhere reports whether another resource of the plan has recorded one of the actions in claim for an

@@ -20,7 +20,7 @@ func (rt *runtime) Refresh(
 	q := state.desiredState().RedisQueue
 	key, err := conn.Inspect(ctx, q.Stream)
 	state.shared().StreamSettings = tfutil.StringMap(liveSettings(q, key))
-	rt.See(ownedKey(q), groupKey(q.Stream, q.Group))
+	rt.NoteInState(ownedKey(q), groupKey(q.Stream, q.Group))
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (rt *runtime) Write(
 	c := rt.changeOf(ctx, e)
 	// Retry the checks. A literal name creates no dependency in Terraform, so another resource may still create a
 	// stream or delete a group.
-	for deadline := time.Now().Add(tfutil.RouteWait); err == nil; {
+	for deadline := time.Now().Add(tfutil.FailureQueueWait); err == nil; {
 		var objections diag.Diagnostics
 		err = rt.check(ctx, conn, c, &objections)
 		if !objections.HasError() || time.Now().After(deadline) || sleep.For(ctx, 100*time.Millisecond) != nil {

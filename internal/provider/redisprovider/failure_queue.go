@@ -17,7 +17,7 @@ import (
 // failureKind returns the resource type of a dead-letter or parked queue. The two differ only in their role.
 func failureKind(role topology.Role, name string) kind {
 	return kind{
-		Identified: resourceIdentity(name, failureParams), Noun: role.Text(), Role: role,
+		ResourceType: resourceIdentity(name, failureParams), Noun: role.Text(), Role: role,
 		NewModel: func() model { return &failureModel{} },
 		Description: fmt.Sprintf("Manages a topic's %s on Redis Streams: a stream with a consumer group. "+
 			"The topic's consumers add the messages that %s to it.", role.Text(), lifecycle.FailureContents(role)),

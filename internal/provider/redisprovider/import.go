@@ -21,7 +21,7 @@ import (
 
 var (
 	topicParams = []tfutil.IdentityPart{
-		tfutil.InTopic[0],
+		tfutil.TopicIdentityParams[0],
 		{Name: "topic", Description: "The topic's name. Defaults to the key."},
 		{Name: "group", Description: "The consumer group. Defaults to the convention's."},
 		{Name: "body_field", Description: "The field that holds the body, if it is not the default."},
@@ -29,7 +29,7 @@ var (
 			"By default, the topic owns only a stream that has its name and the convention's group."},
 	}
 	failureParams = []tfutil.IdentityPart{
-		tfutil.InTopic[0],
+		tfutil.TopicIdentityParams[0],
 		{Name: "topic", Description: "The topic's name, if the key does not imply it."},
 		{Name: "existing_stream", Description: "The topic's existing_stream, if it has one."},
 	}
@@ -37,12 +37,12 @@ var (
 
 // resourceIdentity returns the type name, identity and id parser of a resource whose import id is a key with these
 // parameters.
-func resourceIdentity(name string, params []tfutil.IdentityPart) lifecycle.Identified {
+func resourceIdentity(name string, params []tfutil.IdentityPart) lifecycle.ResourceType {
 	var names []string
 	for _, p := range params {
 		names = append(names, p.Name)
 	}
-	return lifecycle.Identified{
+	return lifecycle.ResourceType{
 		TypeName: tfutil.TypeName + "_redis_" + name,
 		Identity: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{{Name: "stream", Description: "The stream's key."}}, Params: params},
 		ParseID: func(text string) (tfutil.ImportID, error) {

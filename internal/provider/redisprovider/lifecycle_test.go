@@ -13,7 +13,7 @@ import (
 
 func TestLifecycle(t *testing.T) {
 	t.Parallel()
-	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
 		w := newWorkspace(t, opts)
 		w.publish("log")
 		w.Configure(dlq(), orders(`parked_queue = "{orders}-parked"`), block("parked_queue", "orders", `topic = "orders"`), topic("late", onLog, `start_at = "end"`),

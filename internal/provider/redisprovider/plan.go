@@ -28,7 +28,7 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 		tfutil.WarnOfRedeploy(ctx, u.Private, redistopology.Broker, state.manifest(), plan.manifest(), diags)
 		warnOfLease(state.manifest(), plan.manifest(), diags)
 	}
-	if !changesStream && !rt.AsksLive(true) {
+	if !changesStream && !rt.MayQueryBroker(true) {
 		return
 	}
 	var drift, objections diag.Diagnostics
@@ -106,15 +106,15 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 		}
 	}
 	if e.Destroys {
-		rt.ClaimShift(ownedKey(*c.From), tfutil.Destroys, diags)
+		rt.ClaimAddress(ownedKey(*c.From), tfutil.Destroys, diags)
 	} else if c.From != nil && c.To != nil && ownedKey(*c.From) != ownedKey(*c.To) {
-		rt.ClaimShift(ownedKey(*c.From), tfutil.Leaves, diags)
-		rt.ClaimShift(ownedKey(*c.To), tfutil.Creates, diags)
+		rt.ClaimAddress(ownedKey(*c.From), tfutil.Leaves, diags)
+		rt.ClaimAddress(ownedKey(*c.To), tfutil.Creates, diags)
 	}
 	rt.claimRetired(c, diags)
 	rt.ClaimUse(c.desired.failureQueues, diags)
 	if c.To != nil {
-		rt.ClaimOwn(ownedKey(*c.To), "group", c.From == nil, diags)
+		rt.ClaimOwnership(ownedKey(*c.To), "group", c.From == nil, diags)
 	}
 }
 
@@ -124,6 +124,6 @@ func (rt *runtime) warnIfStillUsed(ctx context.Context, conn *redisapi.Conn, c c
 	topic := c.desired.topic
 	key, _ := conn.Inspect(ctx, topic.Key()) // a user who may not read the topic gets no warning
 	if _, found := key.Group(topic.DefaultGroup()); found {
-		rt.WarnOfUser(ctx, c.From.Stream, topic.Topic, groupKey(key.Name, topic.DefaultGroup()), diags)
+		rt.WarnOfUnmanagedTopic(ctx, c.From.Stream, topic.Topic, groupKey(key.Name, topic.DefaultGroup()), diags)
 	}
 }

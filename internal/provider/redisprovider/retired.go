@@ -122,7 +122,7 @@ func (rt *runtime) claimRetired(c change, diags *diag.Diagnostics) {
 		if rt.Claims.Add("retired "+ownedKey(q), action)&conflict != 0 {
 			diags.AddError(fmt.Sprintf("%s is retired by one resource and managed by another", describeQueue(q)),
 				"Choose another name, or delete the retired queue first. To hand it over with its messages, "+
-					"remove the resource that has retired it from the state, and import both. "+tfutil.ShiftAdvice)
+					"remove the resource that has retired it from the state, and import both. "+tfutil.AddressChangeAdvice)
 		}
 	}
 	for _, q := range slices.Concat(c.queuesToRetire, c.queuesToDelete) {

@@ -57,8 +57,8 @@ type runtime struct {
 
 func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
 	rt := &runtime{
-		Run:      lifecycle.NewRun(lifecycle.StreamWords("Redis"), object, setup),
-		settings: redisadmin.Settings{Given: lifecycle.Given(object), Getenv: setup.Getenv},
+		Run:      lifecycle.NewRun(lifecycle.StreamTerms("Redis"), object, setup),
+		settings: redisadmin.Settings{Given: lifecycle.ConfiguredSettings(object), Getenv: setup.Getenv},
 	}
 	return lifecycle.Runtime[model, *redisapi.Conn]{Run: rt.Run, Driver: rt}, nil
 }

@@ -18,7 +18,7 @@ import (
 
 func topicKind() kind {
 	return kind{
-		Identified: resourceIdentity("topic", topicParams), Noun: "topic", Role: topology.RoleWork,
+		ResourceType: resourceIdentity("topic", topicParams), Noun: "topic", Role: topology.RoleWork,
 		Attributes: topicAttributes,
 		NewModel:   func() model { return &topicModel{} },
 		Description: "Manages a topic on Redis Streams: a stream and its consumer group, or only a group of an existing stream. " +
@@ -57,12 +57,12 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 			MarkdownDescription: "The field of an entry that holds the message's body. The other fields are its headers. Defaults to `" + redistopology.DefaultBodyField + "`.",
 		},
 		"lease": schema.StringAttribute{
-			Optional: true, Validators: tfutil.DurationText(),
+			Optional: true, Validators: tfutil.DurationValidators(),
 			MarkdownDescription: fmt.Sprintf("How soon the messages of a crashed consumer are redelivered, from `%s` to `%s`. Defaults to `%s`.",
 				topology.FormatDuration(redistopology.MinLease), topology.FormatDuration(redistopology.MaxLease), topology.FormatDuration(redistopology.DefaultLease)),
 		},
 		"keep_acked": schema.StringAttribute{
-			Optional: true, Validators: tfutil.DurationText(),
+			Optional: true, Validators: tfutil.DurationValidators(),
 			MarkdownDescription: "The age until which entries stay in the stream after every group has acked them. " +
 				"By default, consumers trim them without delay. Conflicts with `existing_stream`.",
 		},

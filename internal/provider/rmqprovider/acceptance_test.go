@@ -18,7 +18,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(6) // the tests mostly wait for the broker
+	rmqtest.SetDefaultParallelism(6) // the tests mostly wait for the broker
 	tftest.Main(m)
 }
 

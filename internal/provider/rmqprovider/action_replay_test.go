@@ -63,11 +63,11 @@ func TestReplayAction(t *testing.T) {
 
 	// Without AMQP, and with a user who may not publish.
 	_, diagnostics = b.protocolAs(b.broker.Username(), b.broker.Password(), nil).Invoke(action, map[string]any{"manifest": manifest})
-	p.Fails(diagnostics, "Could not replay", "amqp_endpoints")
+	p.ExpectError(diagnostics, "Could not replay", "amqp_endpoints")
 	dead(1)
 	user, password := rmqtest.User(t, b.broker, b.vhost, "^$", "^$", ".*", "management")
 	_, diagnostics = b.protocolAs(user, password, []any{b.amqpEndpoint()}).Invoke(action, map[string]any{"manifest": manifest})
-	p.Fails(diagnostics, "The replay ended early", "grant the user write permission", "Nothing is lost")
+	p.ExpectError(diagnostics, "The replay ended early", "grant the user write permission", "Nothing is lost")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 
 	// A work queue that is being migrated.
@@ -77,7 +77,7 @@ func TestReplayAction(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, diagnostics = p.Invoke(action, map[string]any{"manifest": manifest})
-	p.Fails(diagnostics, "Could not replay", "is not finished", "accept_loss")
+	p.ExpectError(diagnostics, "Could not replay", "is not finished", "accept_loss")
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 	if err := channel.ExchangeDelete("orders-migrating", false, false); err != nil {
 		t.Fatal(err)
@@ -93,7 +93,7 @@ func TestReplayAction(t *testing.T) {
 	rmqtest.Publish(t, b.broker, b.vhost, "", "orders-parked", amqp091.Publishing{})
 	p = b.protocol()
 	_, diagnostics = p.Invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue", "dry_run": true})
-	p.Fails(diagnostics, "Could not replay", "may lose messages", "accept_loss")
+	p.ExpectError(diagnostics, "Could not replay", "may lose messages", "accept_loss")
 	_, diagnostics = p.Invoke(action, map[string]any{"manifest": manifest, "from": "parked_queue", "accept_loss": true})
 	p.NoErrors(diagnostics)
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 2)

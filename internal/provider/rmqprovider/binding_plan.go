@@ -28,8 +28,8 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		r.Runtime.Claim(state.objects(), nil, false, &resp.Diagnostics)
 		return
 	}
-	isReplacement := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
-	tfutil.PassToDelete(ctx, resp.Private, types.BoolNull(), &resp.Diagnostics)
+	isReplacement := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
+	tfutil.StoreDeleteAnyway(ctx, resp.Private, types.BoolNull(), &resp.Diagnostics)
 	b, argsKnown, err := plan.binding()
 	if err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("arguments"), "Invalid arguments", tfutil.Sentence(err))
@@ -85,7 +85,7 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 	vhost := state.VHost.ValueString()
 	oldBinding, _, _ := state.binding()
 	j, err := r.Runtime.Journal(ctx, vhost)
-	if err != nil || !r.Runtime.AsksLive(true) {
+	if err != nil || !r.Runtime.MayQueryBroker(true) {
 		return
 	}
 	r.Runtime.RoutingOf(vhost).Remove([]rmqtopology.Binding{oldBinding})
@@ -94,7 +94,7 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 		rmqchange.Leaves) {
 		return // the binding moves with its destination
 	}
-	r.Runtime.WarnOfNeeded(ctx, j, vhost, []rmqtopology.Binding{oldBinding}, diags)
+	r.Runtime.WarnOfNeededBindings(ctx, j, vhost, []rmqtopology.Binding{oldBinding}, diags)
 	if oldBinding.Destination != b.Destination {
 		diags.AddWarning(fmt.Sprintf("Messages may be delivered twice, to %q and %q", oldBinding.Destination, b.Destination),
 			fmt.Sprintf("In vhost %q apply creates the new binding before it removes the old one. A message that is "+
@@ -105,7 +105,7 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 // checkHandover refuses to move a binding from another resource to this resource while its queue is in use. The other
 // resource would remove the binding first, so it would be missing for a moment.
 func (r *bindingResource) checkHandover(ctx context.Context, vhost string, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	if usage, _ := migration.InUse(ctx, r.Runtime.RabbitMQ.Client, vhost, b.Destination, true); usage != "" {
+	if usage, _ := migration.DescribeUsage(ctx, r.Runtime.RabbitMQ.Client, vhost, b.Destination, true); usage != "" {
 		diags.AddError(fmt.Sprintf("A binding of %q would be missing for a moment", b.Destination),
 			fmt.Sprintf("In vhost %q %s. Apply would remove this binding from one resource before it creates it for the other:\n%s\n"+
 				"Give this resource an argument, such as arguments = { owner = \"terraform\" }, and apply. Then remove the other binding.",
@@ -124,7 +124,7 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 	if r.Runtime.Claims.Has(key, rmqchange.Leaves) && !r.Runtime.Applying.Load() {
 		r.checkHandover(ctx, plan.VHost.ValueString(), b, diags)
 	}
-	if !r.Runtime.AsksLive(false) || r.Runtime.WasSeen(key) ||
+	if !r.Runtime.MayQueryBroker(false) || r.Runtime.IsInState(key) ||
 		r.Runtime.Claims.Has(key, rmqchange.Leaves|rmqchange.Destroys) {
 		return
 	}
@@ -143,7 +143,7 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 	}
 	r.Runtime.RefuseExisting(diags, false,
 		fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
-		text+"It may belong to a topic's bindings, or to another resource. "+tfutil.ShiftAdvice+
+		text+"It may belong to a topic's bindings, or to another resource. "+tfutil.AddressChangeAdvice+
 			"\nTo manage it, import it:\n"+tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString())+"\n"+
 			"or set adopt_existing = true.")
 }

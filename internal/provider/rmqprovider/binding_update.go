@@ -17,7 +17,7 @@ import (
 
 // Update creates the new binding before it removes the old binding.
 func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer bindingIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer bindingIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state bindingResourceModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
@@ -37,7 +37,7 @@ func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest
 	if err == nil {
 		plan.ID = types.StringValue(plan.importID(b.Arguments))
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		rmqchange.Release(j, []rmqtopology.Binding{oldBinding}, nil, false)
+		rmqchange.AddUnbindSteps(j, []rmqtopology.Binding{oldBinding}, nil, false)
 		names := rmqchange.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{oldBinding, b}})
 		err = r.Runtime.FinishUpdate(ctx, vhost, journal.NewQueue, nil, names, &resp.Diagnostics)
 	}
@@ -61,8 +61,8 @@ func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.
 	bindings := []rmqtopology.Binding{b}
 	j.Keep(rmqtopology.Objects{Bindings: bindings})
 	moves := j.Steps(func(s journal.Step) bool { return s.To == b.Destination })
-	inheritedBindings, err := journal.Inherited(ctx, admin.FreshView(), vhost, moves)
-	if err != nil || len(rmqchange.Present(bindings, inheritedBindings)) > 0 {
+	inheritedBindings, err := journal.PendingBindings(ctx, admin.FreshView(), vhost, moves)
+	if err != nil || len(rmqchange.IntersectBindings(bindings, inheritedBindings)) > 0 {
 		return j, err
 	}
 	if found, _ := rmqchange.FindBinding(ctx, admin, vhost, b); found { // perhaps at a migration's temporary exchange
@@ -109,7 +109,7 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 	}
 	objects := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
 	if err == nil {
-		rmqchange.Release(j, objects.Bindings, nil, true)
+		rmqchange.AddUnbindSteps(j, objects.Bindings, nil, true)
 		err = r.Runtime.FinishSteps(ctx, vhost, rmqchange.NamesOf(objects), &resp.Diagnostics)
 	}
 	switch {
@@ -121,6 +121,6 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 				"their queues. Otherwise Terraform no longer manages it: remove it by hand when nothing dead-letters that way.",
 				vhost, rmqchange.ListBindings(objects.Bindings)))
 	default:
-		r.Runtime.Deleted.Add(state.objects()[0], nil)
+		r.Runtime.Deletions.Add(state.objects()[0], nil)
 	}
 }

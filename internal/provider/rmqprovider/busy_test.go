@@ -144,7 +144,7 @@ func TestTopicWithPublishersByName(t *testing.T) {
 	x.c.Configure(b.provider + slowRetries(lengthLimit))
 	rmqtest.WaitFor(t, func() (bool, string) {
 		out := x.c.Plan()
-		return tftest.Says(`Warning: Queue "orders" may get messages through the default exchange`).MatchString(out), out
+		return tftest.OutputPattern(`Warning: Queue "orders" may get messages through the default exchange`).MatchString(out), out
 	})
 	_, out, _ := strings.Cut(x.c.ApplyFails(), "Error:")
 	tftest.Expect(t, out, "through the default exchange", "rolled back", "allow_default_exchange_loss")

@@ -30,7 +30,7 @@ type sideQueueModel struct {
 // sideQueueAttributes adds the attributes of [sideQueueModel], except the name, to a resource's schema attributes.
 func sideQueueAttributes(attributes map[string]schema.Attribute) map[string]schema.Attribute {
 	attributes["topic"] = schema.StringAttribute{
-		Optional: true, Validators: tfutil.NameOf("topic"),
+		Optional: true, Validators: tfutil.NameValidators("topic"),
 		MarkdownDescription: "The topic's name. Changing it renames the queues. Required, except under `custom`, where it has no effect and topics can share the queue.",
 	}
 	attributes["queue_type"] = schema.StringAttribute{

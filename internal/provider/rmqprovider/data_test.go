@@ -40,13 +40,13 @@ func TestQueueDataSource(t *testing.T) {
 		t.Errorf("the queue shows as\n%v, want\n%v", got, want)
 	}
 	_, diagnostics := b.protocol().Data("redeliver_rabbitmq_queue", map[string]any{"name": "nobody"})
-	b.protocol().Fails(diagnostics, "There is no such queue", `has no queue "nobody"`, "redeliver_rabbitmq_topology")
+	b.protocol().ExpectError(diagnostics, "There is no such queue", `has no queue "nobody"`, "redeliver_rabbitmq_topology")
 	_, diagnostics = b.protocol().Data("redeliver_rabbitmq_queue", map[string]any{"name": "jobs", "vhost": "nowhere"})
-	b.protocol().Fails(diagnostics, "Could not read the queue", "nowhere")
+	b.protocol().ExpectError(diagnostics, "Could not read the queue", "nowhere")
 	p := tftest.NewProtocol(t)
 	p.Configure(map[string]any{})
 	_, diagnostics = p.Data("redeliver_rabbitmq_queue", map[string]any{"name": "x"})
-	p.Fails(diagnostics, "Could not read from RabbitMQ", "RabbitMQ is not configured: set rabbitmq")
+	p.ExpectError(diagnostics, "Could not read from RabbitMQ", "RabbitMQ is not configured: set rabbitmq")
 }
 
 // TestTopologyDataSource verifies a manifest in the configuration that owns the topic and, from a file, in one that does not.
@@ -143,5 +143,5 @@ func TestTopologyDataSourceSaysWhatItCannotSee(t *testing.T) {
 		t.Errorf("in_order %v, unseen %s", got["in_order"], unseen)
 	}
 	_, diagnostics := b.protocol().Data("redeliver_rabbitmq_topology", map[string]any{"manifest": strings.Replace(string(m.Encode()), "orders-dlq", "other-dlq", 1)})
-	b.protocol().Fails(diagnostics, "Invalid manifest", "fingerprint")
+	b.protocol().ExpectError(diagnostics, "Invalid manifest", "fingerprint")
 }

@@ -37,8 +37,8 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	if err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", tfutil.Sentence(err))
 	}
-	isReplacement := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
-	tfutil.PassToDelete(ctx, resp.Private, plan.DeleteInUse, &resp.Diagnostics)
+	isReplacement := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
+	tfutil.StoreDeleteAnyway(ctx, resp.Private, plan.DeleteInUse, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -78,8 +78,8 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 		return
 	}
 	keepsName := slices.Equal(oldObjects, plan.objects())
-	if keepsName && !rmqchange.DiffersFrom(
-		state.toExchange(rmqchange.ParseMirror("", tfutil.MapOf(ctx, state.Arguments)).Arguments), want,
+	if keepsName && !rmqchange.ExchangeDiffers(
+		state.toExchange(rmqchange.ParseStateArguments("", tfutil.MapOf(ctx, state.Arguments)).Arguments), want,
 	) {
 		return
 	}
@@ -95,7 +95,7 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 		r.refuseRecreate(ctx, want, diags)
 	case !keepsName:
 		if view, err := r.Runtime.View(); err == nil && !plan.DeleteInUse.ValueBool() && !diags.HasError() {
-			if live, err := view.Exchange(ctx, want.VHost, want.Name); err == nil && rmqchange.DiffersFrom(live, want) {
+			if live, err := view.Exchange(ctx, want.VHost, want.Name); err == nil && rmqchange.ExchangeDiffers(live, want) {
 				r.refuseRecreate(ctx, want, diags) // an earlier rename has left it in use
 			}
 		}
@@ -107,14 +107,14 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 func (r *exchangeResource) refuseRecreate(ctx context.Context, want rmqadmin.LiveExchange, diags *diag.Diagnostics) {
 	if users := r.users(ctx, want.VHost, want.Name, diags); len(users) > 0 {
 		diags.AddError(fmt.Sprintf("Exchange %q cannot be changed while it is used", want.Name),
-			rmqchange.CannotRecreate(want, users)+"."+r.Runtime.AlternateAdvice(ctx, want))
+			rmqchange.DescribeRecreateRefusal(want, users)+"."+r.Runtime.AlternateAdvice(ctx, want))
 	}
 }
 
 // planRename describes a rename, and adds the copied bindings to the plan's routes.
 func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost string, diags *diag.Diagnostics) {
 	client, err := r.Runtime.ReachableClient()
-	if err != nil || !r.Runtime.AsksLive(true) {
+	if err != nil || !r.Runtime.MayQueryBroker(true) {
 		return
 	}
 	bindings, _ := rmqchange.ExchangeBindings(ctx, client.View(), vhost, s.From) // r.users below reports the error
@@ -123,7 +123,7 @@ func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost
 		diags.AddError(fmt.Sprintf("Exchange %q cannot be renamed", s.From), tfutil.Sentence(err))
 		return
 	}
-	r.Runtime.RoutingOf(vhost).Plan(routes.VHost{Bindings: s.Renamed(bindings)})
+	r.Runtime.RoutingOf(vhost).Plan(routes.VHost{Bindings: s.RenameBindings(bindings)})
 	text := fmt.Sprintf("In vhost %q apply creates exchange %q with all bindings of %q, and deletes %[3]q once nothing "+
 		"refers to it. RabbitMQ then rejects messages that are published to the old name.", vhost, s.To, s.From)
 	if users := r.users(ctx, vhost, s.From, diags); len(users) > 0 {
@@ -153,7 +153,7 @@ func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeMode
 		r.Runtime.WarnUnchecked(diags, err)
 		return
 	}
-	if !r.Runtime.AsksLive(false) || r.Runtime.WasSeen(tfutil.ObjectKey("exchange", vhost, name)) {
+	if !r.Runtime.MayQueryBroker(false) || r.Runtime.IsInState(tfutil.ObjectKey("exchange", vhost, name)) {
 		return
 	}
 	live, err := view.Exchange(ctx, vhost, name)
@@ -165,7 +165,7 @@ func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeMode
 	case !plan.AdoptExisting.ValueBool():
 		r.Runtime.RefuseExisting(diags, false, fmt.Sprintf("Exchange %q already exists", name),
 			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s. An operator, an application or "+
-				"another resource may have created it. "+tfutil.ShiftAdvice+"\n"+
+				"another resource may have created it. "+tfutil.AddressChangeAdvice+"\n"+
 				"To manage it, import it:\n%s\nor set adopt_existing = true.", vhost, describeExchange(live), describeExchange(want),
 				tfutil.ImportBlock(exchangeTypeName, plan.importID())))
 	case describeExchange(live) != describeExchange(want):
@@ -201,8 +201,8 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rmqadmin.LiveEx
 		return
 	}
 	key := tfutil.ObjectKey("exchange", want.VHost, want.Type+topology.CanonicalJSON(want.Arguments))
-	refusal, err := r.Runtime.Trials.Once(key, func() (string, error) { return client.TryExchange(ctx, want.VHost, want) })
-	r.Runtime.WarnUntried(ctx, diags, rmqchange.Object{Kind: "exchange", VHost: want.VHost, Name: want.Name}, replaces,
+	refusal, err := r.Runtime.TrialCache.Once(key, func() (string, error) { return client.TryExchange(ctx, want.VHost, want) })
+	r.Runtime.WarnOfSkippedTrial(ctx, diags, rmqchange.Object{Kind: "exchange", VHost: want.VHost, Name: want.Name}, replaces,
 		err)
 	if refusal != "" {
 		diags.AddError("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. "+
@@ -235,7 +235,7 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 		rmqchange.ListUsers(users))
 	if isBlocked {
 		diags.AddError(summary, detail+"Remove these first, or apply delete_in_use = true before the destroy. "+
-			"Messages published to the exchange are then lost."+rmqchange.DestroyThemFirst)
+			"Messages published to the exchange are then lost."+rmqchange.DestroyFirstAdvice)
 	} else {
 		diags.AddWarning(summary, detail+rmqchange.LeftInPlaceNote+
 			"To delete it, remove them first or set delete_in_use = true.")

@@ -18,7 +18,7 @@ import (
 // Update renames or recreates an exchange. After a rename both exchanges have every binding. The old exchange is
 // deleted once the resources that own its bindings have removed them all.
 func (r *exchangeResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer exchangeIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer exchangeIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state exchangeModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
@@ -40,7 +40,7 @@ func (r *exchangeResource) Update(ctx context.Context, req resource.UpdateReques
 
 // alternateOf returns the alternate exchange in the state, if there is one.
 func alternateOf(ctx context.Context, m *exchangeModel) []string {
-	arguments := rmqchange.ParseMirror("", tfutil.MapOf(ctx, m.Arguments)).Arguments
+	arguments := rmqchange.ParseStateArguments("", tfutil.MapOf(ctx, m.Arguments)).Arguments
 	if name, ok := arguments[rmqtopology.ArgAlternateExchange].(string); ok {
 		return []string{name}
 	}
@@ -61,7 +61,7 @@ func (r *exchangeResource) update(
 	lock := r.Runtime.RoutesLock(want.VHost)
 	lock.Lock()
 	defer lock.Unlock()
-	relatedNames := j.Family([]string{oldName}, journal.NewExchange, journal.Rename)
+	relatedNames := j.RelatedNames([]string{oldName}, journal.NewExchange, journal.Rename)
 	isOwnName := slices.Contains(relatedNames, want.Name)
 	live, err := admin.Exchange(ctx, want.VHost, want.Name)
 	exists := err == nil
@@ -75,7 +75,7 @@ func (r *exchangeResource) update(
 		return err
 	}
 	if oldName != want.Name {
-		bindings, _ := rmqchange.ExchangeBindings(ctx, admin, want.VHost, oldName) // TakeOver reports an error
+		bindings, _ := rmqchange.ExchangeBindings(ctx, admin, want.VHost, oldName) // TakeOverBindings reports an error
 		step := journal.Step{Kind: journal.Rename, From: oldName, To: want.Name}
 		if err := rmqchange.CheckExchangeRename(ctx, admin, want.VHost, step, bindings); err != nil {
 			return err
@@ -91,7 +91,7 @@ func (r *exchangeResource) update(
 	}
 	if !exists {
 		err = admin.CreateExchange(ctx, want.VHost, want)
-	} else if rmqchange.DiffersFrom(live, want) {
+	} else if rmqchange.ExchangeDiffers(live, want) {
 		err = rmqchange.RecreateExchange(ctx, admin, want, plan.DeleteInUse.ValueBool())
 	}
 	if err != nil {
@@ -100,7 +100,7 @@ func (r *exchangeResource) update(
 	isRevert := want.Name == oldName || j.Has(func(s journal.Step) bool {
 		return s.Kind == journal.Rename && s.From == want.Name
 	})
-	return rmqchange.TakeOver(ctx, admin, j, want, relatedNames, isRevert)
+	return rmqchange.TakeOverBindings(ctx, admin, j, want, relatedNames, isRevert)
 }
 
 // hasUnfinishedRename reports whether a rename of the exchange is unfinished.
@@ -111,9 +111,9 @@ func (r *exchangeResource) hasUnfinishedRename(
 	if err != nil {
 		return false, nil //nolint:nilerr // if the vhost cannot be listed, the next read says why
 	}
-	relatedNames := j.Family([]string{name}, journal.NewExchange, journal.Rename)
+	relatedNames := j.RelatedNames([]string{name}, journal.NewExchange, journal.Rename)
 	for _, relatedName := range relatedNames {
-		r.Runtime.See(tfutil.ObjectKey("exchange", vhost, relatedName))
+		r.Runtime.NoteInState(tfutil.ObjectKey("exchange", vhost, relatedName))
 	}
 	if j.Has(func(s journal.Step) bool {
 		return s.Kind == journal.NewExchange && slices.Contains(relatedNames, s.To) ||
@@ -133,12 +133,12 @@ func (r *exchangeResource) finishBeforeDelete(ctx context.Context, vhost, name s
 	if err != nil {
 		return nil //nolint:nilerr // the delete says why the vhost cannot be read
 	}
-	relatedNames := j.Family([]string{name}, journal.NewExchange, journal.Rename)
+	relatedNames := j.RelatedNames([]string{name}, journal.NewExchange, journal.Rename)
 	if err := r.Runtime.FinishSteps(ctx, vhost, relatedNames, diags); err != nil {
 		return err
 	}
 	for _, s := range j.Steps(func(s journal.Step) bool { return s.Kind == journal.Rename && s.To == name }) {
-		rmqchange.WarnOfLeft(rmqchange.Object{Kind: "exchange", VHost: vhost, Name: s.From}, diags)
+		rmqchange.WarnOfLeftover(rmqchange.Object{Kind: "exchange", VHost: vhost, Name: s.From}, diags)
 	}
 	j.Cancel(func(s journal.Step) bool {
 		return (s.Kind == journal.NewExchange || s.Kind == journal.Rename) && slices.Contains(relatedNames, s.To)

@@ -31,7 +31,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Name = config.VHost, config.Convention, config.ConsumerGroup, config.Name
 	plan.Bindings, plan.Migrating = config.Bindings, types.BoolNull()
 	var statePart *partModel
-	isSecondPlan := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
+	isSecondPlan := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
 	if state != nil {
 		statePart = &state.partModel
 	}
@@ -50,7 +50,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	if identityKnown && extraKnown && plan.isKnown() &&
 		tfutil.AllKnown([]attr.Value{plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy}) {
 		r.planKnown(ctx, plan, priorState,
-			rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: isSecondPlan}, req, resp)
+			rmqchange.PlannedResource{Extra: extra, Exists: state != nil, Replacing: isSecondPlan}, req, resp)
 	} else {
 		r.planUnknown(ctx, plan, priorState, req, resp)
 	}
@@ -58,7 +58,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		return
 	}
 	queues := plan.queuePlan(state, plan)
-	queues.Replaced, queues.Second = requiresReplace, isSecondPlan
+	queues.Replaced, queues.IsReplacementCreate = requiresReplace, isSecondPlan
 	r.Runtime.CheckQueues(ctx, queues, &resp.Diagnostics)
 	if requiresReplace {
 		if !plan.DeleteNonEmpty.ValueBool() {
@@ -76,7 +76,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 
 // planKnown plans a queue whose configuration is known. state is nil if the queue is created.
 func (r *failureQueueResource) planKnown(
-	ctx context.Context, plan, state *failureQueueModel, p rmqchange.Planned, req resource.ModifyPlanRequest,
+	ctx context.Context, plan, state *failureQueueModel, p rmqchange.PlannedResource, req resource.ModifyPlanRequest,
 	resp *resource.ModifyPlanResponse,
 ) {
 	diags := &resp.Diagnostics
@@ -93,9 +93,9 @@ func (r *failureQueueResource) planKnown(
 	var statePolicy map[string]map[string]string
 	p.Objects = objects
 	if state != nil {
-		p.Have = state.queueArguments(ctx)
+		p.StateArguments = state.queueArguments(ctx)
 	}
-	if p.Have[name] != nil && plan.usesPolicy() == state.usesPolicy() {
+	if p.StateArguments[name] != nil && plan.usesPolicy() == state.usesPolicy() {
 		statePolicy = map[string]map[string]string{name: tfutil.MapOf(ctx, state.Policy)}
 	}
 	if !r.Runtime.CheckPlan(ctx, p, diags) {
@@ -103,9 +103,9 @@ func (r *failureQueueResource) planKnown(
 	}
 	queues := objects.Queues
 	if state == nil {
-		queues = r.Runtime.KeepLive(ctx, p.VHost, queues, p.Ignore)
+		queues = r.Runtime.WithLiveIgnoredArguments(ctx, p.VHost, queues, p.Ignore)
 	}
-	plan.Arguments = tfutil.StringMap(rmqchange.PlanArguments(queues, p.Have, p.Ignore)[name])
+	plan.Arguments = tfutil.StringMap(rmqchange.PlanArguments(queues, p.StateArguments, p.Ignore)[name])
 	plan.Policy = plan.unknownPolicyValue(types.StringType)
 	if mergeErr == nil {
 		plan.Policy = plan.policyOf(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, statePolicy, diags), name)
@@ -152,7 +152,7 @@ func (r *failureQueueResource) change(
 	ctx context.Context, plan, state *failureQueueModel, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqchange.Change {
 	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, plan.migrates())
-	c.After, c.Have = after, state.queueArguments(ctx)
+	c.After, c.LiveArguments = after, state.queueArguments(ctx)
 	c.Before, _ = r.objects(state, nil)
 	if len(c.Before.Queues) == 0 { // Read reports an invalid state
 		c.Before.Queues = rmqchange.NamedQueues([]string{state.Name.ValueString()})
@@ -185,7 +185,7 @@ func (m *failureQueueModel) queuePlan(before, after *failureQueueModel) rmqchang
 func (r *failureQueueResource) warnOfDrops(
 	ctx context.Context, m *failureQueueModel, settings topology.Arguments, diags *diag.Diagnostics,
 ) {
-	lossySettings := rmqtopology.Dropping(topology.Convention(m.Convention.ValueString()), settings)
+	lossySettings := rmqtopology.LossyArguments(topology.Convention(m.Convention.ValueString()), settings)
 	if len(lossySettings) == 0 || slices.Contains(tfutil.StringsOf(ctx, m.AcknowledgeWarnings), warningMessagesDropped) {
 		return
 	}

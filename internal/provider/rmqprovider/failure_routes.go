@@ -122,7 +122,7 @@ func (r *topicResource) failureQueueProblem(
 	live, found, err := view.FindQueue(ctx, m.VHost, target.Name)
 	if !isPlanned() &&
 		(claims.Has(key, rmqchange.Leaves) || isNewTarget && err == nil && !found && !claims.Await(ctx, isPlanned)) {
-		return tfutil.Sentence(missingFailureQueueError(m.VHost, target.Name)) + rmqchange.CreateItFirst
+		return tfutil.Sentence(missingFailureQueueError(m.VHost, target.Name)) + rmqchange.CreateFirstAdvice
 	}
 	const fix = "Give the topic and the queue the same convention."
 	queueArgs := topology.Arguments{rmqtopology.ArgQueueType: string(live.Type)} // a policy may set the rest
@@ -156,7 +156,7 @@ func (r *topicResource) missingFailureRoutes(
 	}
 	vhost, routes, err := failureRoutes(manifest)
 	for _, route := range routes {
-		for deadline := time.Now().Add(tfutil.RouteWait); !r.Runtime.WasRouted(vhost, route); {
+		for deadline := time.Now().Add(tfutil.FailureQueueWait); !r.Runtime.WasRouted(vhost, route); {
 			hasBinding, err := r.isBound(ctx, admin, vhost, route)
 			if errors.Is(err, rmqadmin.ErrNotFound) {
 				err = missingFailureQueueError(vhost, route.Destination)
@@ -206,10 +206,10 @@ func (r *topicResource) bindFailureQueues(
 		return nil, err
 	}
 	oldRoutes := sharedRoutes(ctx, resp.Private)
-	allRoutes := rmqchange.Without(slices.Concat(oldRoutes, missingRoutes), nil)
+	allRoutes := rmqchange.SubtractBindings(slices.Concat(oldRoutes, missingRoutes), nil)
 	setSharedRoutes(ctx, resp.Private, allRoutes, &resp.Diagnostics) // in case the update fails
 	_, routes, _ := failureRoutes(manifest)
-	ownRoutes := rmqchange.Present(allRoutes, routes)
+	ownRoutes := rmqchange.IntersectBindings(allRoutes, routes)
 	c.Before, c.After = withRoutes(c.Before, oldRoutes), withRoutes(c.After, ownRoutes)
 	return ownRoutes, r.Runtime.RepairRoutes(ctx, c.VHost, withRoutes(rmqtopology.Objects{}, missingRoutes))
 }
@@ -225,7 +225,7 @@ func (r *topicResource) unbindFailureQueues(
 	}
 	objects, _ := state.baseObjects(ctx)
 	exchanges := rmqchange.Change{Before: objects}.OldExchanges()
-	rmqchange.Release(j, ownRoutes, exchanges, true)
+	rmqchange.AddUnbindSteps(j, ownRoutes, exchanges, true)
 	return r.Runtime.FinishSteps(ctx, vhost, slices.Concat(state.referencedQueues(ctx), rmqchange.NamesOf(objects)), diags)
 }
 

@@ -151,7 +151,7 @@ func TestVHostThatMayBeGoneKeepsTheState(t *testing.T) {
 	c.Apply()
 	b.request("DELETE", "vhosts/%s", nil)
 	for _, command := range []string{"plan", "destroy"} {
-		out := c.MustNot(command, "-no-color", "-input=false")
+		out := c.MustFail(command, "-no-color", "-input=false")
 		tftest.Expect(t, out, "does not exist, or user", "Its objects may still exist", `the tag "monitoring" or "administrator"`, "terraform state rm ADDRESS")
 	}
 	if got := len(c.State()); got != 2 {

@@ -12,15 +12,15 @@ import (
 var (
 	topicIdentity = tfutil.IdentityForm{
 		Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "name", Description: "The topic's name."}},
-		Params:   tfutil.InTopic,
+		Params:   tfutil.TopicIdentityParams,
 	}
 	ladderIdentity = tfutil.IdentityForm{
 		Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "topic", Description: "The topic's name."}},
-		Params:   tfutil.InTopic,
+		Params:   tfutil.TopicIdentityParams,
 	}
 	failureQueueIdentity = tfutil.IdentityForm{
 		Segments: ladderIdentity.Segments,
-		Params: []tfutil.IdentityPart{tfutil.InTopic[0], tfutil.InTopic[1], {Name: "name", Description: "The queue's name, " +
+		Params: []tfutil.IdentityPart{tfutil.TopicIdentityParams[0], tfutil.TopicIdentityParams[1], {Name: "name", Description: "The queue's name, " +
 			"if it differs from the name that the convention derives from the topic."}},
 	}
 	exchangeIdentity = tfutil.IdentityForm{

@@ -95,7 +95,7 @@ resource "redeliver_rabbitmq_binding" "typed" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Fails(got.Diagnostics, "Invalid import id", `Convention "nope" is not known`)
+	p.ExpectError(got.Diagnostics, "Invalid import id", `Convention "nope" is not known`)
 	// What is gone is identified too, in a state that has no identity yet.
 	dead := p.ImportResource("redeliver_rabbitmq_parked_queue", b.idIn("orders"), nil)
 	c.Apply("-destroy")

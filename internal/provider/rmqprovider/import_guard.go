@@ -35,7 +35,7 @@ func (m *topicModel) warnOfKeptBindings(ctx context.Context, state *topicModel, 
 	if !tfutil.WasImported(ctx, req.Private) || m.Bindings.IsUnknown() {
 		return
 	}
-	keptBindings := rmqchange.Without(state.bindings(), m.bindings())
+	keptBindings := rmqchange.SubtractBindings(state.bindings(), m.bindings())
 	if len(keptBindings) == 0 {
 		return
 	}

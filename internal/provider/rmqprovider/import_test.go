@@ -129,14 +129,14 @@ resource "redeliver_rabbitmq_binding" "shop" {
 		{"redeliver_rabbitmq_binding.shop", "v/amq.topic/topic/shop", `the destination's type is "topic"; use "queue" or "exchange"`},
 		{"redeliver_rabbitmq_binding.shop", "v/amq.topic/queue/shop?arguments=5", "not a JSON object"},
 	} {
-		tftest.Expect(t, c.MustNot("import", "-no-color", test.address, test.id), "Invalid import id", test.says)
+		tftest.Expect(t, c.MustFail("import", "-no-color", test.address, test.id), "Invalid import id", test.says)
 	}
 	// What is not there is not imported.
 	for address, id := range map[string]string{
 		"redeliver_rabbitmq_topic.orders": "orders", "redeliver_rabbitmq_hold_ladder.orders": "orders", "redeliver_rabbitmq_parked_queue.orders": "orders",
 		"redeliver_rabbitmq_exchange.shop": "shop", "redeliver_rabbitmq_binding.shop": "amq.topic/queue/shop",
 	} {
-		tftest.Expect(t, c.MustNot("import", "-no-color", address, b.vhost+"/"+id), "Cannot import non-existent remote object")
+		tftest.Expect(t, c.MustFail("import", "-no-color", address, b.vhost+"/"+id), "Cannot import non-existent remote object")
 	}
 }
 

@@ -57,7 +57,7 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", skippedQueues[0]),
 		fmt.Sprintf("In vhost %q topic %q has more hold queues after a gap in the ladder: %s. The delay of the missing queue is unknown. "+
 			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost,
-			id.Topic, rmqchange.Quoted(skippedQueues), missingDelay,
+			id.Topic, rmqchange.QuoteNames(skippedQueues), missingDelay,
 			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.importParams()}.WithParam("delays",
 				strings.Join(slices.Concat(delayTexts(delaysBeforeGap), []string{missingDelay}, delayTexts(delaysAfterGap)), ","))))
 }

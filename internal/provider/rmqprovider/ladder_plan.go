@@ -27,7 +27,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	}
 	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Bindings = config.VHost, config.Convention, config.ConsumerGroup, config.Bindings
 	var statePart *partModel
-	isSecondPlan := state == nil && tfutil.IsSecondPlan(ctx, req.Private)
+	isSecondPlan := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
 	if state != nil {
 		statePart = &state.partModel
 	}
@@ -49,7 +49,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	settings := []attr.Value{plan.JitterShards, plan.JitterFactor, plan.SequenceShards, plan.SettingsVia, plan.MergePolicy}
 	if identityKnown && extraKnown && delaysKnown && plan.isKnown() && tfutil.AllKnown(settings) {
 		r.planKnown(ctx, plan, priorState,
-			rmqchange.Planned{Extra: extra, Exists: state != nil, Replacing: isSecondPlan}, req, &resp.Diagnostics)
+			rmqchange.PlannedResource{Extra: extra, Exists: state != nil, Replacing: isSecondPlan}, req, &resp.Diagnostics)
 	} else {
 		plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
 		plan.Queues, plan.Arguments = types.ListUnknown(holdRefType), types.MapUnknown(queueArgumentsType)
@@ -63,7 +63,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 		setFlag(ctx, resp.Private, awaitUsersKey, requiresReplace, &resp.Diagnostics)
 	}
 	queues := plan.queuePlan(state, plan)
-	queues.Replaced, queues.Second = requiresReplace, isSecondPlan
+	queues.Replaced, queues.IsReplacementCreate = requiresReplace, isSecondPlan
 	r.Runtime.CheckQueues(ctx, queues, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 	if plan.mergesAtApply(ctx, req, resp) {
@@ -74,7 +74,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 
 // planKnown plans a ladder whose configuration is known. state is nil if the ladder is created.
 func (r *holdLadderResource) planKnown(
-	ctx context.Context, plan, state *holdLadderModel, p rmqchange.Planned, req resource.ModifyPlanRequest,
+	ctx context.Context, plan, state *holdLadderModel, p rmqchange.PlannedResource, req resource.ModifyPlanRequest,
 	diags *diag.Diagnostics,
 ) {
 	objects, err := r.objects(ctx, plan, p.Extra)
@@ -88,7 +88,7 @@ func (r *holdLadderResource) planKnown(
 	var statePolicies map[string]map[string]string
 	p.Objects = objects
 	if state != nil {
-		p.Have = ladderArguments(state)
+		p.StateArguments = ladderArguments(state)
 		if plan.usesPolicy() == state.usesPolicy() {
 			statePolicies = argumentsByQueue(ctx, state.Policies)
 		}
@@ -98,9 +98,9 @@ func (r *holdLadderResource) planKnown(
 	}
 	queues := objects.Queues
 	if state == nil {
-		queues = r.Runtime.KeepLive(ctx, p.VHost, queues, p.Ignore)
+		queues = r.Runtime.WithLiveIgnoredArguments(ctx, p.VHost, queues, p.Ignore)
 	}
-	arguments := rmqchange.PlanArguments(queues, p.Have, p.Ignore)
+	arguments := rmqchange.PlanArguments(queues, p.StateArguments, p.Ignore)
 	plan.Arguments = argumentsMap(arguments)
 	if !plan.AllowMessageLoss.ValueBool() {
 		r.Runtime.CheckRoutes(ctx, p.VHost, "", objects.Queues, arguments, p.Acknowledged, diags)
@@ -126,7 +126,7 @@ func (r *holdLadderResource) change(
 	ctx context.Context, plan, state *holdLadderModel, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqchange.Change {
 	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, true)
-	c.After, c.Have = after, ladderArguments(state)
+	c.After, c.LiveArguments = after, ladderArguments(state)
 	c.Options.AllowMessageLoss = plan.AllowMessageLoss.ValueBool()
 	c.Options.Discard = plan.DeleteNonEmpty.ValueBool()
 	c.Before, _ = r.objects(ctx, state, nil)

@@ -178,7 +178,7 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListRe
 				"so use the one that its applications follow. `custom` lists every queue that appears to have the role.",
 		}
 		attributes["consumer_group"] = schema.StringAttribute{
-			Optional: true, Validators: tfutil.NameOf("consumer group"),
+			Optional: true, Validators: tfutil.NameValidators("consumer group"),
 			MarkdownDescription: "The consumer group to search for under the `shove` convention. Defaults to the provider's.",
 		}
 	}
@@ -243,7 +243,7 @@ func (l *listResource) result(ctx context.Context, req list.ListRequest, id tfut
 	if name := id.Params["name"]; name != "" {
 		result.DisplayName = fmt.Sprintf("%s of topic %s", name, result.DisplayName)
 	}
-	l.identityForm.IdentifyAs(ctx, id.String(), result.Identity, &result.Diagnostics)
+	l.identityForm.SetIdentityFromID(ctx, id.String(), result.Identity, &result.Diagnostics)
 	if req.IncludeResource {
 		tfutil.IncludeResource(ctx, l.listedResource, id.String(), &result)
 	}

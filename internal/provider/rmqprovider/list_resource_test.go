@@ -91,7 +91,7 @@ resource "redeliver_rabbitmq_exchange" "events" {
 		}
 	}
 	_, diagnostics := p.List("redeliver_rabbitmq_topic", map[string]any{"vhost": "nowhere"}, 0, false)
-	p.Fails(diagnostics, "Could not list", "nowhere")
+	p.ExpectError(diagnostics, "Could not list", "nowhere")
 	c.Apply("-destroy")
 }
 

@@ -97,7 +97,7 @@ func stateMovers(
 			return
 		}
 		resp.TargetState = importResp.State
-		form.Identify(ctx, &resp.TargetState, resp.TargetIdentity, &resp.Diagnostics)
+		form.SetIdentity(ctx, &resp.TargetState, resp.TargetIdentity, &resp.Diagnostics)
 	}}}
 }
 

@@ -86,7 +86,7 @@ resource "redeliver_rabbitmq_binding" "typed" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Fails(got.Diagnostics, "Unable to Move Resource State")
+	p.ExpectError(got.Diagnostics, "Unable to Move Resource State")
 	c.Apply("-destroy")
 }
 

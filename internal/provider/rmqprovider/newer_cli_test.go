@@ -14,7 +14,7 @@ func TestActionIsInvoked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := b.commandLine(b.provider + string(example)).Newer()
+	c := b.commandLine(b.provider + string(example)).RequireNewerTerraform()
 	c.Apply()
 	b.sendTo("", "orders-dlq", 0, 20)
 	tftest.Expect(t, c.Apply("-invoke=action.redeliver_rabbitmq_replay.orders"), "20 found, 20 moved")
@@ -24,8 +24,8 @@ func TestActionIsInvoked(t *testing.T) {
 
 func TestQueryPlansClean(t *testing.T) {
 	b := setup(t)
-	finder := b.commandLine(b.provider).Newer()
+	finder := b.commandLine(b.provider).RequireNewerTerraform()
 	b.commandLine(b.provider + orders(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)).Apply()
-	finder.ImportsWhatItFinds(5, "", "redeliver_rabbitmq_topic", "redeliver_rabbitmq_hold_ladder",
+	finder.CheckQueryImport(5, "", "redeliver_rabbitmq_topic", "redeliver_rabbitmq_hold_ladder",
 		"redeliver_rabbitmq_dead_letter_queue", "redeliver_rabbitmq_parked_queue", "redeliver_rabbitmq_exchange")
 }

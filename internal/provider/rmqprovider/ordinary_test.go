@@ -48,7 +48,7 @@ resource "redeliver_rabbitmq_policy" "limit" {
 		if n := strings.Count(out, "not checked") + strings.Count(out, "not tested"); n != 1 {
 			t.Errorf("%s: got %d warnings about missing checks, want 1:\n%s", name, n, out)
 		}
-		c.MustNot("apply", "-no-color", "plan")
+		c.MustFail("apply", "-no-color", "plan")
 		b.mustHave(before...)
 	}
 	c.Configure(b.provider + slowRetries(""))
@@ -113,7 +113,7 @@ func TestPreviewVHostIsDestroyed(t *testing.T) {
 	create()
 	c.Plan("-destroy", "-out=plan")
 	preview.publish("orders", 1)
-	tftest.Expect(t, c.MustNot("apply", "-no-color", "plan"), `the queue "orders" in use`)
+	tftest.Expect(t, c.MustFail("apply", "-no-color", "plan"), `the queue "orders" in use`)
 	rmqtest.Drain(t, b.broker, preview.vhost, "orders")
 	preview.subscribeToOrders()
 	tftest.Expect(t, c.PlanFails("-destroy"), `the queue "orders" in use`, "delete_non_empty = true")

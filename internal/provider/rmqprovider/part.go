@@ -57,7 +57,7 @@ func partAttributes(
 				"Defaults to the provider's. Changing it renames or recreates the queues whose names or arguments differ.",
 		},
 		"consumer_group": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: tfutil.NameOf("consumer group"),
+			Optional: true, Computed: true, Validators: tfutil.NameValidators("consumer group"),
 			MarkdownDescription: "The consumer group, which goes between the topic's name and the suffix of derived names (`shove` only). " +
 				"Defaults to the provider's. Changing it renames the queues.",
 		},
@@ -230,7 +230,7 @@ func (m *partModel) createRequest(
 
 // fillPlanned fills in the settings that all queue resources share.
 func (m *partModel) fillPlanned(
-	ctx context.Context, p *rmqchange.Planned, acknowledged types.Set, resourceType string,
+	ctx context.Context, p *rmqchange.PlannedResource, acknowledged types.Set, resourceType string,
 ) {
 	p.VHost, p.Convention = m.VHost.ValueString(), topology.Convention(m.Convention.ValueString())
 	p.Adopt, p.Merge = m.AdoptExisting.ValueBool(), m.MergePolicy.ValueBool()
@@ -246,7 +246,7 @@ func resolveIdentity(rt *Runtime, m, state *partModel) (vhost, convention, group
 			VHost: types.StringUnknown(), Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown(),
 		}
 	}
-	vhost = tfutil.Defaulted(m.VHost, rt.DefaultVHost, state.VHost)
+	vhost = tfutil.ValueOrDefault(m.VHost, rt.DefaultVHost, state.VHost)
 	convention, group = rt.Names(m.Convention, m.ConsumerGroup, state.Convention, state.ConsumerGroup)
 	return vhost, convention, group
 }

@@ -24,7 +24,7 @@ func planIdentity(
 	ctx context.Context, rt *Runtime, m, state *partModel, resp *resource.ModifyPlanResponse,
 ) (known bool) {
 	rt.RefuseUnconfigured(&resp.Diagnostics)
-	tfutil.PassToDelete(ctx, resp.Private, m.DeleteNonEmpty, &resp.Diagnostics)
+	tfutil.StoreDeleteAnyway(ctx, resp.Private, m.DeleteNonEmpty, &resp.Diagnostics)
 	known = m.resolveDefaults(rt, state)
 	if state != nil {
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, m.VHost}})
@@ -58,7 +58,7 @@ func newChange(ctx context.Context, part *partModel, plan, state *changeModel, k
 func planUnknownChange(
 	ctx context.Context, rt *Runtime, c rmqchange.Change, inputs map[string]attr.Value, diags *diag.Diagnostics,
 ) {
-	queues := slices.Sorted(maps.Keys(c.Have))
+	queues := slices.Sorted(maps.Keys(c.LiveArguments))
 	for _, name := range slices.Sorted(maps.Keys(inputs)) {
 		if tfutil.FullyKnown(inputs[name]) || len(queues) == 0 {
 			continue
@@ -68,7 +68,7 @@ func planUnknownChange(
 				"migrates it. If that could lose messages, apply fails and leaves the queue as it is.", name))
 		if !c.KeepsBacklog {
 			rt.RefuseLoss(ctx, diags, rmqchange.Loss{
-				VHost: c.VHost, Queues: queues, Fate: rmqchange.FateRecreate, Accepted: c.Options.Discard,
+				VHost: c.VHost, Queues: queues, Action: rmqchange.ActionRecreate, Accepted: c.Options.Discard,
 			})
 		}
 		return

@@ -415,15 +415,15 @@ func TestAppliesReadNothingPerTopic(t *testing.T) {
 func TestAppliesAskNothingToPlan(t *testing.T) {
 	t.Parallel()
 	rt := rmqprovider.NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
-	if !rt.AsksLive(false) || rt.AsksLive(true) {
+	if !rt.MayQueryBroker(false) || rt.MayQueryBroker(true) {
 		t.Error("before anything: what is new is looked at, and what exists was not refreshed")
 	}
 	_, _ = rt.Reader(&diag.Diagnostics{})
-	if !rt.AsksLive(true) {
+	if !rt.MayQueryBroker(true) {
 		t.Error("what was refreshed is not looked at")
 	}
 	_, _ = rt.Admin()
-	if rt.AsksLive(false) || rt.AsksLive(true) {
+	if rt.MayQueryBroker(false) || rt.MayQueryBroker(true) {
 		t.Error("an apply looks")
 	}
 }

@@ -117,7 +117,7 @@ func (m *bindingResourceModel) objects() []rmqchange.Object {
 }
 
 func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer bindingIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer bindingIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan bindingResourceModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -177,12 +177,12 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 	if err := admin.Bind(ctx, plan.VHost.ValueString(), b); err != nil {
 		return err
 	}
-	r.Runtime.Deleted.Restored(plan.objects()[0])
+	r.Runtime.Deletions.NoteRestored(plan.objects()[0])
 	return nil
 }
 
 func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer bindingIdentity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer bindingIdentity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state bindingResourceModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -197,7 +197,7 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 	if err != nil {
 		return
 	}
-	r.Runtime.See(tfutil.ObjectKey("binding", state.VHost.ValueString(), state.ID.ValueString()))
+	r.Runtime.NoteInState(tfutil.ObjectKey("binding", state.VHost.ValueString(), state.ID.ValueString()))
 	found, err := rmqchange.FindBinding(ctx, admin, state.VHost.ValueString(), b)
 	if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 		AddBrokerError(&resp.Diagnostics, "Could not read the binding", err)
@@ -214,7 +214,7 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 }
 
 func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer bindingIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer bindingIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}

@@ -65,7 +65,7 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 				MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`. Changing it replaces the exchange.",
 			},
 			"name": schema.StringAttribute{
-				Required: true, Validators: tfutil.NameOf("exchange"),
+				Required: true, Validators: tfutil.NameValidators("exchange"),
 				MarkdownDescription: "The exchange's name. After a rename, the new exchange has all of the old one's bindings, " +
 					"and the old one keeps working until nothing else refers to it.",
 			},
@@ -127,7 +127,7 @@ func (m *exchangeModel) toExchange(args topology.Arguments) rmqadmin.LiveExchang
 }
 
 func (r *exchangeResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer exchangeIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer exchangeIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan exchangeModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -205,12 +205,12 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 			}
 		}
 	}
-	for _, b := range r.Runtime.TakeCarried(key) {
+	for _, b := range r.Runtime.TakeSavedBindings(key) {
 		if err := admin.Bind(ctx, vhost, b); err != nil {
 			return fmt.Errorf("exchange %q was replaced, but one of its bindings could not be restored: %w", name, err)
 		}
 	}
-	r.Runtime.Deleted.Restored(plan.objects()[0])
+	r.Runtime.Deletions.NoteRestored(plan.objects()[0])
 	return nil
 }
 
@@ -230,7 +230,7 @@ func describeExchange(e rmqadmin.LiveExchange) string {
 }
 
 func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer exchangeIdentity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer exchangeIdentity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state exchangeModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -240,7 +240,7 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 	if !ok {
 		return
 	}
-	r.Runtime.See(state.objects()[0].Key())
+	r.Runtime.NoteInState(state.objects()[0].Key())
 	isUnfinished, err := r.hasUnfinishedRename(ctx, state.VHost.ValueString(), state.Name.ValueString(), &resp.Diagnostics)
 	AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err)
 	if err != nil {
@@ -282,7 +282,7 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 	if err != nil {
 		r.Runtime.AddFailure(&resp.Diagnostics, "Could not delete the exchange", err)
 		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
-		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
@@ -310,7 +310,7 @@ func (r *exchangeResource) delete(
 		if err := admin.DeleteExchange(ctx, vhost, name); err != nil {
 			return err
 		}
-		r.Runtime.Carry(state.objects()[0], append(source, destination...))
+		r.Runtime.SaveDeletedBindings(state.objects()[0], append(source, destination...))
 		return nil
 	}
 	deleted, usedBy, err := admin.DeleteExchangeIfUnused(ctx, vhost, name)
@@ -320,7 +320,7 @@ func (r *exchangeResource) delete(
 	if !deleted && len(usedBy) > 0 {
 		if mayLeave {
 			diags.AddWarning(fmt.Sprintf("Exchange %q was left in place", name),
-				rmqchange.LeftInPlace(state.objects()[0], strings.Join(usedBy, "\n  ")))
+				rmqchange.LeftInPlaceDetail(state.objects()[0], strings.Join(usedBy, "\n  ")))
 			r.Runtime.DeleteLater(vhost, func(ctx context.Context) bool {
 				deleted, _, _ := admin.DeleteExchangeIfUnused(ctx, vhost, name)
 				return deleted
@@ -331,12 +331,12 @@ func (r *exchangeResource) delete(
 			"before a destroy, apply that setting first. Messages published to the exchange are then lost",
 			name, vhost, strings.Join(usedBy, "\n  "))
 	}
-	r.Runtime.Carry(state.objects()[0], nil)
+	r.Runtime.SaveDeletedBindings(state.objects()[0], nil)
 	return nil
 }
 
 func (r *exchangeResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer exchangeIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer exchangeIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}

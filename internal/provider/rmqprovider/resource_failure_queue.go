@@ -82,7 +82,7 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 		MarkdownDescription: description,
 		Attributes: partAttributes("the "+r.noun(), "VHOST/TOPIC?convention=...&consumer_group=...&name=...", sideQueueAttributes(map[string]schema.Attribute{
 			"name": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: tfutil.NameOf(r.noun()),
+				Optional: true, Computed: true, Validators: tfutil.NameValidators(r.noun()),
 				MarkdownDescription: nameDescription,
 			},
 			"work_queue_type": schema.StringAttribute{
@@ -167,7 +167,7 @@ func (r *failureQueueResource) completePlan(
 		return objects, false
 	}
 	plannedArgs := map[string]map[string]string{plan.Name.ValueString(): tfutil.MapOf(ctx, plan.Arguments)}
-	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, plannedArgs,
+	objects.Queues = r.Runtime.WithPlannedIgnoredArguments(ctx, plan.VHost.ValueString(), objects.Queues, plannedArgs,
 		tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
 		plan.Arguments = tfutil.StringMap(objects.Queues[0].Arguments.Canonical())
@@ -177,7 +177,7 @@ func (r *failureQueueResource) completePlan(
 }
 
 func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer failureQueueIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan failureQueueModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -195,7 +195,7 @@ func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRe
 }
 
 func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer failureQueueIdentity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueIdentity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state failureQueueModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -206,7 +206,7 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		return
 	}
 	vhost := state.VHost.ValueString()
-	r.Runtime.See(tfutil.ObjectKey("queue", vhost, state.Name.ValueString()))
+	r.Runtime.NoteInState(tfutil.ObjectKey("queue", vhost, state.Name.ValueString()))
 	tfutil.NoteImported(ctx, state.Arguments.IsNull(), resp)
 	live, err := admin.Queue(ctx, vhost, state.Name.ValueString())
 	isGone, isUnfinished := errors.Is(err, rmqadmin.ErrNotFound), false
@@ -244,13 +244,13 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 	if err != nil {
 		return
 	}
-	state.Arguments, state.Policy = tfutil.StringMap(rmqchange.MirrorArguments(live)), state.policyOf(policies, live.Name)
+	state.Arguments, state.Policy = tfutil.StringMap(rmqchange.StateArguments(live)), state.policyOf(policies, live.Name)
 	objects, err := r.objects(&state, nil)
 	AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err)
 	if err != nil {
 		return
 	}
-	exchanges, bindings, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
+	exchanges, bindings, err := rmqchange.ReadRoutes(ctx, admin, vhost, objects)
 	AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err)
 	if err != nil {
 		return
@@ -269,7 +269,7 @@ func (r *failureQueueResource) importAttributes(
 		return err
 	}
 	settings, mergedSettings, err := state.importSettingsVia(ctx, admin,
-		map[string]map[string]string{live.Name: rmqchange.MirrorArguments(live)})
+		map[string]map[string]string{live.Name: rmqchange.StateArguments(live)})
 	if err != nil {
 		return err
 	}
@@ -284,7 +284,7 @@ func (r *failureQueueResource) importAttributes(
 }
 
 func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer failureQueueIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state failureQueueModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
@@ -317,9 +317,9 @@ func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRe
 	if err != nil {
 		return
 	}
-	r.Runtime.CarryArguments(state.VHost.ValueString(), state.queueArguments(ctx))
+	r.Runtime.SaveDeletedArguments(state.VHost.ValueString(), state.queueArguments(ctx))
 	request := rmqadmin.SafeDelete{
-		VHost: state.VHost.ValueString(), Queues: []string{state.Name.ValueString()}, NotPointedAt: true,
+		VHost: state.VHost.ValueString(), Queues: []string{state.Name.ValueString()}, RefuseDeadLetterTarget: true,
 		OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}
 	deleteTarget(ctx, r.Runtime, r.noun(), func(ctx context.Context, diags *diag.Diagnostics) error {
@@ -328,7 +328,7 @@ func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRe
 }
 
 func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer failureQueueIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}

@@ -48,7 +48,7 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 			"waiting messages move to the new queues. Under `custom`, a ladder is one named hold queue.",
 		Attributes: partAttributes("the hold queues", "VHOST/TOPIC?convention=...&consumer_group=...", sideQueueAttributes(map[string]schema.Attribute{
 			"name": schema.StringAttribute{
-				Optional: true, Validators: tfutil.NameOf("hold queue"),
+				Optional: true, Validators: tfutil.NameValidators("hold queue"),
 				MarkdownDescription: "The hold queue's name. Required under `custom`; other conventions derive the names.",
 			},
 			"delays": schema.ListAttribute{
@@ -170,7 +170,7 @@ func (r *holdLadderResource) completePlan(
 		return objects, false
 	}
 	plan.Policies = plan.policiesOf(plannedPolicies(objects.Queues))
-	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, ladderArguments(plan),
+	objects.Queues = r.Runtime.WithPlannedIgnoredArguments(ctx, plan.VHost.ValueString(), objects.Queues, ladderArguments(plan),
 		tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
 		computedArgs := map[string]map[string]string{}
@@ -183,7 +183,7 @@ func (r *holdLadderResource) completePlan(
 }
 
 func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer ladderIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer ladderIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan holdLadderModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -214,7 +214,7 @@ func (m *holdLadderModel) keepOnly(ctx context.Context, objects rmqtopology.Obje
 }
 
 func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer ladderIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer ladderIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state holdLadderModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
@@ -238,7 +238,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 }
 
 func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer ladderIdentity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer ladderIdentity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state holdLadderModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -306,7 +306,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	if isImport && !state.isCustom() {
 		state.importExtraArguments(objects.Queues, settings, mergedSettings)
 	}
-	exchanges, bindings, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
+	exchanges, bindings, err := rmqchange.ReadRoutes(ctx, admin, vhost, objects)
 	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
 	if err != nil {
 		return
@@ -363,10 +363,10 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 		return
 	}
 	queues := ownedQueues(&state)
-	r.Runtime.CarryArguments(state.VHost.ValueString(), ladderArguments(&state))
+	r.Runtime.SaveDeletedArguments(state.VHost.ValueString(), ladderArguments(&state))
 	request := rmqadmin.SafeDelete{
 		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: rmqchange.BindingsTo(objects.Bindings, queues...),
-		NotPointedAt: state.isCustom(), DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
+		RefuseDeadLetterTarget: state.isCustom(), DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 	}
 	deleteTarget(ctx, r.Runtime, "hold ladder", func(ctx context.Context, diags *diag.Diagnostics) error {
 		return deleteQueues(ctx, r.Runtime, &migrateModel{changeModel: state.changeModel}, request, objects.Exchanges, diags)
@@ -374,7 +374,7 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 }
 
 func (r *holdLadderResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer ladderIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer ladderIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}

@@ -120,7 +120,7 @@ func (r *topicResource) completePlan(
 	if diags.HasError() {
 		return objects, false
 	}
-	objects.Queues = r.Runtime.KeepPlanned(ctx, plan.VHost.ValueString(), objects.Queues, plannedArgs,
+	objects.Queues = r.Runtime.WithPlannedIgnoredArguments(ctx, plan.VHost.ValueString(), objects.Queues, plannedArgs,
 		tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	computedArgs := map[string]map[string]string{}
 	for _, q := range objects.Queues {
@@ -157,7 +157,7 @@ func checkSupport(
 }
 
 func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer topicIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer topicIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, config topicModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
@@ -183,7 +183,7 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 }
 
 func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer topicIdentity.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer topicIdentity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state topicModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -194,7 +194,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	vhost, isImport := state.VHost.ValueString(), state.Arguments.IsNull()
-	r.Runtime.See(rmqchange.QueueKeys(vhost, state.workQueues())...)
+	r.Runtime.NoteInState(rmqchange.QueueKeys(vhost, state.workQueues())...)
 	tfutil.NoteImported(ctx, isImport, resp)
 	if isImport {
 		err := r.importShards(ctx, admin, &state)
@@ -245,7 +245,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if err != nil {
 		return
 	}
-	exchanges, liveBindings, err := rmqchange.MirrorRoutes(ctx, admin, vhost, objects)
+	exchanges, liveBindings, err := rmqchange.ReadRoutes(ctx, admin, vhost, objects)
 	AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
 	if err != nil {
 		return
@@ -269,13 +269,13 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	state.Exchanges, state.HomeBindings = tfutil.StringSet(exchanges), homeBindings(requiredBindings, liveBindings)
 	if !state.Bindings.IsNull() {
-		state.Bindings = bindingSet(rmqchange.Present(state.bindings(), liveBindings))
+		state.Bindings = bindingSet(rmqchange.IntersectBindings(state.bindings(), liveBindings))
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
 func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer topicIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer topicIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if tfutil.ApplyPause(req, resp) {
 		return
 	}
@@ -314,7 +314,7 @@ func (m *topicModel) change(
 	ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqchange.Change {
 	c := newChange(ctx, &m.partModel, &m.changeModel, &state.changeModel, m.migrates())
-	c.After, c.Have, c.Uses = after, state.queueArguments(ctx),
+	c.After, c.LiveArguments, c.ReferencedQueues = after, state.queueArguments(ctx),
 		slices.Concat(m.referencedQueues(ctx), state.referencedQueues(ctx))
 	c.Before, _ = state.baseObjects(ctx)
 	if len(c.Before.Queues) == 0 { // Read reports an invalid state
@@ -346,7 +346,7 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	if err != nil {
 		return
 	}
-	r.Runtime.CarryArguments(state.VHost.ValueString(), state.queueArguments(ctx))
+	r.Runtime.SaveDeletedArguments(state.VHost.ValueString(), state.queueArguments(ctx))
 	sources, err := deadLetterSources(ctx, r.Runtime, &state)
 	if err == nil {
 		err = deleteQueues(ctx, r.Runtime, &state.migrateModel, rmqadmin.SafeDelete{
@@ -359,6 +359,6 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	}
 	if err != nil {
 		r.Runtime.AddRefusal(&resp.Diagnostics, "Could not delete the topic", err)
-		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

@@ -111,7 +111,7 @@ func withPolicies(
 	}
 	var texts []string
 	for i, q := range objects.Queues {
-		otherPolicies := q.Others(policies, "")
+		otherPolicies := q.OtherPolicies(policies, "")
 		mergedQueue, conflicts, err := q.Merge(otherPolicies)
 		if err != nil {
 			diags.AddAttributeError(path.Root("merge_policy"), "A policy cannot be merged", fmt.Sprintf("In vhost %q %s.", vhost, err))
@@ -207,7 +207,7 @@ func refuseLossyPolicy(ctx context.Context, rt *Runtime, m *partModel, q rmqtopo
 	}
 	depth := rmqadmin.Depth{Queue: q.Name, Exists: true, Known: true}
 	count := func(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error) {
-		depths, err := view.Held(ctx, vhost, queues)
+		depths, err := view.NonEmptyQueues(ctx, vhost, queues)
 		if len(depths) > 0 {
 			depth = depths[0]
 		}
@@ -305,16 +305,16 @@ func (m *partModel) importSettingsVia(
 	for name, arguments := range liveArgs {
 		settings[name] = arguments
 		ownPolicy := rmqtopology.OwnPolicy(name, policies)
-		live := rmqchange.ParseMirror(name, arguments)
+		live := rmqchange.ParseStateArguments(name, arguments)
 		q := rmqtopology.Queue{Name: name, Type: live.Type}
 		if ownPolicy == nil || len(q.Policies([]rmqtopology.Policy{*ownPolicy}, "")) == 0 {
 			continue
 		}
 		m.SettingsVia = types.StringValue(string(rmqtopology.ViaPolicy))
 		settings[name] = maps.Clone(arguments)
-		maps.Copy(settings[name], ownPolicy.Over(live.Arguments).Canonical())
-		if otherPolicies := q.Others(policies, ""); len(otherPolicies) > 0 && !otherPolicies[0].MayMatch(q) {
-			m.MergePolicy, mergedSettings = types.BoolValue(true), otherPolicies[0].Over(nil)
+		maps.Copy(settings[name], ownPolicy.MergeWithArguments(live.Arguments).Canonical())
+		if otherPolicies := q.OtherPolicies(policies, ""); len(otherPolicies) > 0 && !otherPolicies[0].MayMatch(q) {
+			m.MergePolicy, mergedSettings = types.BoolValue(true), otherPolicies[0].MergeWithArguments(nil)
 		}
 	}
 	return settings, mergedSettings, nil

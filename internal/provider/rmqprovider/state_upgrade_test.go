@@ -76,7 +76,7 @@ func upgradeStates(t *testing.T, state string) {
 				t.Fatal(err)
 			}
 			p.NoErrors(got.Diagnostics)
-			fields, _ := p.Decoded(p.ResourceType(r.Type), got.UpgradedState).(map[string]any)
+			fields, _ := p.Decode(p.ResourceType(r.Type), got.UpgradedState).(map[string]any)
 			if id, _ := fields["id"].(string); id == "" {
 				t.Errorf("the state of %s.%s has no id any more", r.Type, r.Name)
 			}

@@ -41,7 +41,7 @@ func deleteTarget(
 	req resource.DeleteRequest, resp *resource.DeleteResponse,
 ) {
 	err := remove(ctx, &resp.Diagnostics)
-	var inUseErr *rmqadmin.PointedAtError
+	var inUseErr *rmqadmin.DeadLetterTargetError
 	for start := time.Now(); errors.As(err, &inUseErr) && hasFlag(ctx, req.Private, awaitUsersKey) &&
 		time.Since(start) < awaitUsersTimeout; {
 		if sleep.For(ctx, time.Second) != nil {
@@ -51,13 +51,13 @@ func deleteTarget(
 	}
 	if errors.As(err, &inUseErr) && hasFlag(ctx, req.Private, leaveIfUsedKey) {
 		resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q was left in place", inUseErr.Queue),
-			rmqchange.LeftInPlace(rmqchange.QueueObject(inUseErr.VHost, inUseErr.Queue), rmqchange.Quoted(inUseErr.By)))
+			rmqchange.LeftInPlaceDetail(rmqchange.QueueObject(inUseErr.VHost, inUseErr.Queue), rmqchange.QuoteNames(inUseErr.Sources)))
 		rt.DeleteLater(inUseErr.VHost, func(ctx context.Context) bool { return remove(ctx, &diag.Diagnostics{}) == nil })
 	} else if err != nil {
 		rt.AddRefusal(&resp.Diagnostics, "Could not delete the "+noun, err)
 		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
 		setFlag(ctx, resp.Private, awaitUsersKey, false, &resp.Diagnostics)
-		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
@@ -71,7 +71,7 @@ func deadLetterSources(ctx context.Context, rt *Runtime, topic *topicModel) ([]s
 	if err != nil {
 		return nil, err
 	}
-	sources, err := view.PointingAt(ctx, topic.VHost.ValueString(), topic.Name.ValueString())
+	sources, err := view.DeadLetterSources(ctx, topic.VHost.ValueString(), topic.Name.ValueString())
 	return slices.DeleteFunc(sources, func(name string) bool {
 		return slices.Contains(topicQueues(ctx, topic), name)
 	}), err
@@ -93,13 +93,13 @@ func checkTopicSources(ctx context.Context, rt *Runtime, topic *topicModel, acti
 	if len(sources) == 0 {
 		return
 	}
-	if action == rmqchange.FateDestroy {
+	if action == rmqchange.ActionDestroy {
 		rt.RefuseClaimedTarget(vhost, name, diags)
 	}
 	summary := fmt.Sprintf("Queue %q is still a dead-letter target", name)
 	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
-		"Their dead letters are lost while it does not exist. ", vhost, action, name, rmqchange.Quoted(sources))
-	if depths := rt.NonEmpty(ctx, (*rmqadmin.View).Held, vhost, sources, diags); slices.ContainsFunc(depths,
+		"Their dead letters are lost while it does not exist. ", vhost, action, name, rmqchange.QuoteNames(sources))
+	if depths := rt.NonEmptyQueues(ctx, (*rmqadmin.View).NonEmptyQueues, vhost, sources, diags); slices.ContainsFunc(depths,
 		func(d rmqadmin.Depth) bool {
 			return d.Known
 		}) {

@@ -52,7 +52,7 @@ func (r *topicResource) importAttributes(
 		return err
 	}
 	firstQueue := slices.Sorted(maps.Keys(liveArgs))[0]
-	live := rmqchange.ParseMirror(firstQueue, liveArgs[firstQueue])
+	live := rmqchange.ParseStateArguments(firstQueue, liveArgs[firstQueue])
 	if slices.Contains(rmqtopology.QueueTypes(id.Convention), live.Type) {
 		state.QueueType = types.StringValue(string(live.Type)) // a type that the convention cannot have shows as drift
 	}
@@ -89,7 +89,7 @@ func (r *topicResource) importAttributes(
 		return err
 	}
 	// The resource's bindings have no arguments. A binding with arguments belongs to a binding resource.
-	ownBindings := slices.DeleteFunc(rmqchange.Without(bindings, requiredBindings), func(b rmqtopology.Binding) bool {
+	ownBindings := slices.DeleteFunc(rmqchange.SubtractBindings(bindings, requiredBindings), func(b rmqtopology.Binding) bool {
 		return len(b.Arguments) > 0
 	})
 	if len(ownBindings) > 0 {
@@ -140,7 +140,7 @@ func (r *topicResource) inferFromArguments(ctx context.Context, state *topicMode
 }
 
 func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer topicIdentity.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer topicIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}

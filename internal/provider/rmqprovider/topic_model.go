@@ -408,7 +408,7 @@ func (m *topicModel) conventionBindings() ([]rmqtopology.Binding, error) {
 // exchange and key once, and only if the binding was found for every destination, such as all shards of a topic.
 func homeBindings(requiredBindings, liveBindings []rmqtopology.Binding) types.Set {
 	isSameRoute := func(a, b rmqtopology.Binding) bool { return a.Source == b.Source && a.RoutingKey == b.RoutingKey }
-	missingBindings := rmqchange.Without(requiredBindings, liveBindings)
+	missingBindings := rmqchange.SubtractBindings(requiredBindings, liveBindings)
 	completeBindings := slices.DeleteFunc(slices.Clone(requiredBindings), func(b rmqtopology.Binding) bool {
 		return slices.ContainsFunc(missingBindings, func(m rmqtopology.Binding) bool { return isSameRoute(m, b) })
 	})

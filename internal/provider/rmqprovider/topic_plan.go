@@ -44,7 +44,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if plan == nil {
 		r.Runtime.CheckQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
 		warnOfConsumers(ctx, r.Runtime, state, &resp.Diagnostics)
-		checkTopicSources(ctx, r.Runtime, state, rmqchange.FateDestroy, &resp.Diagnostics)
+		checkTopicSources(ctx, r.Runtime, state, rmqchange.ActionDestroy, &resp.Diagnostics)
 		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.Destroys)
 		return
 	}
@@ -53,7 +53,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	plan.resetToConfig(config)
 	plan.Migrating = types.BoolNull()
 	plan.refuseConflictingDelays(ctx, &resp.Diagnostics)
-	p := topicPlan{plan: plan, state: state, req: req, isSecondPlan: state == nil && tfutil.IsSecondPlan(ctx, req.Private)}
+	p := topicPlan{plan: plan, state: state, req: req, isSecondPlan: state == nil && tfutil.IsReplacementCreate(ctx, req.Private)}
 	var statePart *partModel
 	if state != nil {
 		statePart = &state.partModel
@@ -78,7 +78,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	queuePlan := plan.queuePlan(ctx, state, plan)
-	queuePlan.Replaced, queuePlan.Second = requiresReplace, p.isSecondPlan
+	queuePlan.Replaced, queuePlan.IsReplacementCreate = requiresReplace, p.isSecondPlan
 	r.Runtime.CheckQueues(ctx, queuePlan, &resp.Diagnostics)
 	r.Runtime.ClaimTarget(plan.VHost.ValueString(), plan.Name.ValueString(), plan.DeadLetterQueue.ValueString(),
 		&resp.Diagnostics)
@@ -119,12 +119,12 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 	plan.warnOfRiskySettings(ctx, spec, diags)
 	acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
 	objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, diags)
-	plannedTopic := rmqchange.Planned{
+	plannedTopic := rmqchange.PlannedResource{
 		Objects: objects, Spec: &spec, Exists: exists, Replacing: p.isSecondPlan, Extra: spec.Extra[topology.RoleWork],
 	}
 	plan.fillPlanned(ctx, &plannedTopic, plan.AcknowledgeWarnings, TopicTypeName)
 	if p.state != nil {
-		plannedTopic.Have = p.state.queueArguments(ctx)
+		plannedTopic.StateArguments = p.state.queueArguments(ctx)
 	}
 	if !r.Runtime.CheckPlan(ctx, plannedTopic, diags) {
 		return
@@ -137,7 +137,7 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 			acknowledged, diags)
 	}
 	if p.state != nil {
-		r.Runtime.CheckExchangesExist(ctx, spec.VHost, rmqchange.Without(plan.bindings(), p.state.bindings()), true, diags)
+		r.Runtime.CheckExchangesExist(ctx, spec.VHost, rmqchange.SubtractBindings(plan.bindings(), p.state.bindings()), true, diags)
 	} else if !exists && !p.isSecondPlan {
 		r.Runtime.CheckExchangesExist(ctx, spec.VHost, plan.bindings(), false, diags)
 	}
@@ -150,7 +150,7 @@ func (r *topicResource) planReplacement(ctx context.Context, plan, state *topicM
 		r.Runtime.CheckExchangesExist(ctx, plan.VHost.ValueString(), plan.bindings(), true, &resp.Diagnostics)
 	}
 	if !plan.DeleteNonEmpty.ValueBool() {
-		checkTopicSources(ctx, r.Runtime, state, rmqchange.FateReplace, &resp.Diagnostics)
+		checkTopicSources(ctx, r.Runtime, state, rmqchange.ActionReplace, &resp.Diagnostics)
 	}
 	warnOfConsumers(ctx, r.Runtime, state, &resp.Diagnostics)
 	r.warnOfLostBindings(ctx, state, &resp.Diagnostics)
@@ -171,7 +171,7 @@ func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicMode
 			r.Runtime.WarnUnchecked(diags, err)
 			return
 		}
-		lostBindings = append(lostBindings, rmqchange.Without(live, ownObjects.Bindings)...)
+		lostBindings = append(lostBindings, rmqchange.SubtractBindings(live, ownObjects.Bindings)...)
 	}
 	lostBindings = slices.DeleteFunc(lostBindings, func(b rmqtopology.Binding) bool { return b.Source == "" })
 	if len(lostBindings) > 0 {
@@ -207,7 +207,7 @@ func (r *topicResource) planWorkQueues(
 	plan, ignore := p.plan, tfutil.StringsOf(ctx, p.plan.IgnoreArguments)
 	var stateArgs, statePolicies map[string]map[string]string
 	if p.state == nil {
-		objects.Queues = r.Runtime.KeepLive(ctx, plan.VHost.ValueString(), objects.Queues, ignore)
+		objects.Queues = r.Runtime.WithLiveIgnoredArguments(ctx, plan.VHost.ValueString(), objects.Queues, ignore)
 	} else {
 		stateArgs = p.state.queueArguments(ctx)
 		if stateArgs[objects.Queues[0].Name] != nil && plan.usesPolicy() == p.state.usesPolicy() {
@@ -247,7 +247,7 @@ func (r *topicResource) checkShards(ctx context.Context, c rmqchange.Change, sta
 		return nil //nolint:nilerr // the change itself reports an unreachable broker
 	}
 	for _, queue := range oldShards {
-		if usage, err := migration.InUse(ctx, client, c.VHost, queue, true); err != nil {
+		if usage, err := migration.DescribeUsage(ctx, client, c.VHost, queue, true); err != nil {
 			return err
 		} else if usage != "" {
 			return fmt.Errorf("in vhost %q %s. Keys would move to other shards and lose their order. "+
@@ -256,7 +256,7 @@ func (r *topicResource) checkShards(ctx context.Context, c rmqchange.Change, sta
 	}
 	hashExchange := state.identityOf(state.Name).SequenceExchangeName()
 	_, inbound, err := client.View().ExchangeBindings(ctx, c.VHost, hashExchange)
-	if foreignBindings := rmqchange.Without(inbound, state.bindings()); len(foreignBindings) > 0 &&
+	if foreignBindings := rmqchange.SubtractBindings(inbound, state.bindings()); len(foreignBindings) > 0 &&
 		slices.Contains(c.OldExchanges(), hashExchange) {
 		return fmt.Errorf("in vhost %q the topic would stop using exchange %q, which would then drop the messages of "+
 			"these bindings:\n%s\nRemove them first", c.VHost, hashExchange, rmqchange.ListBindings(foreignBindings))

@@ -25,7 +25,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			"with its dead-letter route, delivery limit and bindings. Consumers read their configuration from its `manifest`.",
 		Attributes: partAttributes("the work queue", "VHOST/TOPIC?convention=...&consumer_group=...", map[string]schema.Attribute{
 			"name": schema.StringAttribute{
-				Required: true, Validators: tfutil.NameOf("topic"),
+				Required: true, Validators: tfutil.NameValidators("topic"),
 				MarkdownDescription: "The topic's name, which is also its work queue's. Changing it moves the bindings and messages to a new queue.",
 			},
 			"queue_type": schema.StringAttribute{
@@ -34,13 +34,13 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"Defaults to the convention's type, and to `classic` under `custom`. Changing it recreates the queue.",
 			},
 			"dead_letter_queue": schema.StringAttribute{
-				Optional: true, Validators: tfutil.NameOf("dead-letter queue"),
+				Optional: true, Validators: tfutil.NameValidators("dead-letter queue"),
 				MarkdownDescription: "The queue for messages that failed permanently: the `name` of a `redeliver_rabbitmq_dead_letter_queue`. " +
 					"Required unless `allow_message_loss` is true. Changing it recreates the work queue, " +
 					"unless `settings_via = \"policy\"`.",
 			},
 			"parked_queue": schema.StringAttribute{
-				Optional: true, Validators: tfutil.NameOf("parked queue"),
+				Optional: true, Validators: tfutil.NameValidators("parked queue"),
 				MarkdownDescription: "The queue for messages that consumers cannot read: the `name` of a `redeliver_rabbitmq_parked_queue`.",
 			},
 			"hold_queues": schema.ListNestedAttribute{
@@ -48,7 +48,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					// delay and name are required, but the plan checks that. If the schema required them, the
 					// framework would refuse an element that is not known yet, such as ladder.queues[0].
-					"delay": schema.StringAttribute{Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: "The queue's delay. Required."},
+					"delay": schema.StringAttribute{Optional: true, Validators: tfutil.DurationValidators(), MarkdownDescription: "The queue's delay. Required."},
 					"name":  schema.StringAttribute{Optional: true, MarkdownDescription: "The queue's name. Required."},
 					"shard": schema.Int64Attribute{Optional: true, MarkdownDescription: "The queue's jitter shard or sequence shard number. " +
 						"Defaults to 0."},
@@ -86,13 +86,13 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 							"which supplies the delays.",
 					},
 					"delay_min": schema.StringAttribute{
-						Optional: true, Validators: tfutil.DurationText(),
+						Optional: true, Validators: tfutil.DurationValidators(),
 						MarkdownDescription: "The delay step for `broker_delayed`, instead of `delays`: " +
 							"a message waits `delay_min` times its retry count, up to `delay_max`. Changing it recreates the queue, " +
 							"unless `settings_via = \"policy\"`.",
 					},
 					"delay_max": schema.StringAttribute{
-						Optional: true, Validators: tfutil.DurationText(),
+						Optional: true, Validators: tfutil.DurationValidators(),
 						MarkdownDescription: "The longest delay for `broker_delayed`. Changing it recreates the queue, " +
 							"unless `settings_via = \"policy\"`.",
 					},
@@ -102,11 +102,11 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 							"RabbitKit itself does not, so the plan warns unless you repeat the delay in the ladder. Defaults to `false`.",
 					},
 					"hold_from": schema.StringAttribute{
-						Optional: true, Computed: true, Validators: tfutil.DurationText(),
+						Optional: true, Computed: true, Validators: tfutil.DurationValidators(),
 						MarkdownDescription: "The shortest delay for which the `hybrid` strategy uses a hold queue. Defaults to `" + topology.FormatDuration(topology.DefaultHoldFrom) + "`.",
 					},
 					"give_up_after": schema.StringAttribute{
-						Optional: true, Validators: tfutil.DurationText(),
+						Optional: true, Validators: tfutil.DurationValidators(),
 						MarkdownDescription: "The age after which a message is no longer retried, even if it has retries left. " +
 							"It does not apply to a message of unknown age. No limit by default.",
 					},

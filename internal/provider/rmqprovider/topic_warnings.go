@@ -70,7 +70,7 @@ func warnOfConsumers(ctx context.Context, rt *Runtime, topic *topicModel, diags 
 			diags.AddWarning(fmt.Sprintf("Topic %q is in use", topic.Name.ValueString()), fmt.Sprintf("This plan deletes "+
 				"queue %q in vhost %q, which has %d %s. RabbitMQ then drops new messages that no other queue is bound "+
 				"for. Stop the topic's publishers and consumers first. %s",
-				queue, vhost, n, rmqchange.Plural(n, "consumer", "consumers"), tfutil.ShiftAdvice))
+				queue, vhost, n, rmqchange.Plural(n, "consumer", "consumers"), tfutil.AddressChangeAdvice))
 			return
 		}
 	}

@@ -172,7 +172,7 @@ resource "redeliver_rabbitmq_exchange" "orders" {
 				t.Errorf("%s: an error twice, or a stranger's: %q", address, said)
 			case len(said) != 1:
 				t.Errorf("%s: %d errors, want one: %q", name, len(said), said)
-			case !tftest.Says(refusals[name].says).MatchString(said[0]):
+			case !tftest.OutputPattern(refusals[name].says).MatchString(said[0]):
 				t.Errorf("%s: want %q, got %s", name, refusals[name].says, said[0])
 			}
 			delete(open, address)

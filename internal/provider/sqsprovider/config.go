@@ -44,7 +44,7 @@ type runtime struct {
 	failureQueueNames map[failureQueueKey]string
 
 	claims        tfutil.Claims
-	deletedQueues tfutil.Gone
+	deletedQueues tfutil.Deletions
 
 	// unusableOnce and uncheckedOnce limit reportUnusable and warnUnchecked to one diagnostic each per run.
 	unusableOnce, uncheckedOnce sync.Once

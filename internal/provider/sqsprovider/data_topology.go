@@ -123,7 +123,7 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	if err != nil {
 		return
 	}
-	m.Topic, m.InOrder = types.StringValue(report.Topic), types.BoolValue(report.InOrder())
+	m.Topic, m.InOrder = types.StringValue(report.Topic), types.BoolValue(report.AllPresent())
 	m.Unseen, m.Warnings = append([]string{}, report.Unseen...), append([]string{}, report.Warnings...)
 	for _, o := range report.Objects {
 		m.Objects = append(m.Objects, objectOf(o))

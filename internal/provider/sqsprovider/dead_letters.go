@@ -196,7 +196,7 @@ func (p *resourcePlan) findFailureQueue(
 func (rt *runtime) awaitFailureQueues(ctx context.Context, w queueWrite, spec sqstopology.Spec) error {
 	loc := w.loc
 	for _, queue := range []string{spec.DeadLetterQueue, spec.ParkedQueue} {
-		for deadline := time.Now().Add(tfutil.RouteWait); queue != ""; {
+		for deadline := time.Now().Add(tfutil.FailureQueueWait); queue != ""; {
 			rt.Locks.Lock(queueKey(spec.ARN(queue)))() // wait for the queue's write, which can take a minute
 			live, err := loc.client.Attributes(ctx, loc.address(queue))
 			switch {
@@ -227,7 +227,7 @@ func (p *resourcePlan) warnOfExcludedSources(ctx context.Context, name string, p
 		planned.Managed()[allowPolicy] == tfutil.MapOf(ctx, p.state.Attributes)[allowPolicy] {
 		return
 	}
-	sources, err := p.loc.client.PointingAt(ctx, p.loc.address(name))
+	sources, err := p.loc.client.RedriveSources(ctx, p.loc.address(name))
 	sources = slices.DeleteFunc(sources, planned.Allows)
 	if err != nil || len(sources) == 0 {
 		return

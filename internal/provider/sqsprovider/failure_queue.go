@@ -219,7 +219,7 @@ func (r *failureQueueResource) apply(
 }
 
 func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan failureQueueModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if !resp.Diagnostics.HasError() && r.apply(ctx, queueWrite{}, &plan, &resp.Diagnostics) {
@@ -228,7 +228,7 @@ func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRe
 }
 
 func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer failureQueueForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueForm.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state failureQueueModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -269,7 +269,7 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 }
 
 func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan, state failureQueueModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
@@ -288,12 +288,12 @@ func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRe
 	err := r.rt.destroy(ctx, &state.queueModel, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
 	if err != nil {
 		r.rt.addDeleteError(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
-		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
 func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer failureQueueForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer failureQueueForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	id, err := r.rt.resolveImport(ctx, failureQueueForm.ImportText(ctx, req, &resp.Diagnostics), r.role)
 	tfutil.AddError(&resp.Diagnostics, "Invalid import id", err)
 	if err == nil {

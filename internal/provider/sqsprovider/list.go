@@ -152,7 +152,7 @@ func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *dia
 func (l *listResource) result(ctx context.Context, req list.ListRequest, queue listedQueue) list.ListResult {
 	result := req.NewListResult(ctx)
 	result.DisplayName = queue.name
-	l.form.IdentifyAs(ctx, queue.id, result.Identity, &result.Diagnostics)
+	l.form.SetIdentityFromID(ctx, queue.id, result.Identity, &result.Diagnostics)
 	if req.IncludeResource {
 		tfutil.IncludeResource(ctx, l.managed, queue.id, &result)
 	}

@@ -114,7 +114,7 @@ func (p *resourcePlan) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQu
 func (rt *runtime) checkRedriveSources(
 	ctx context.Context, loc location, name, workQueue string, diags *diag.Diagnostics,
 ) {
-	sources, err := loc.client.PointingAt(ctx, loc.address(name))
+	sources, err := loc.client.RedriveSources(ctx, loc.address(name))
 	rt.warnUnchecked(diags, err)
 	if len(sources) == 0 || slices.Equal(sources, []string{loc.address(workQueue).ARN}) {
 		return // its own topic is destroyed too, or refuses the plan

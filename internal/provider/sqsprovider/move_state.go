@@ -58,7 +58,7 @@ func stateMovers[Model any](
 		}
 		resp.Diagnostics.Append(resp.TargetState.Set(ctx, importedState(queue))...)
 		resp.Diagnostics.Append(resp.TargetPrivate.SetKey(ctx, movedKey, []byte("true"))...)
-		form.Identify(ctx, &resp.TargetState, resp.TargetIdentity, &resp.Diagnostics)
+		form.SetIdentity(ctx, &resp.TargetState, resp.TargetIdentity, &resp.Diagnostics)
 	}}}
 }
 

@@ -47,9 +47,9 @@ func (rt *runtime) beginPlan(
 ) *resourcePlan {
 	p := &resourcePlan{
 		rt: rt, resp: resp, plan: plan, state: state, resourceType: resourceType,
-		isReplacement: state == nil && tfutil.IsSecondPlan(ctx, req.Private),
+		isReplacement: state == nil && tfutil.IsReplacementCreate(ctx, req.Private),
 	}
-	tfutil.PassToDelete(ctx, resp.Private, plan.DeleteNonEmpty, &resp.Diagnostics)
+	tfutil.StoreDeleteAnyway(ctx, resp.Private, plan.DeleteNonEmpty, &resp.Diagnostics)
 	plan.Convention, plan.ConsumerGroup = config.Convention, config.ConsumerGroup
 	plan.TagsAll = rt.mergedTags(plan.Tags)
 	p.isNamingKnown = plan.applyDefaults(rt, state)
@@ -88,7 +88,7 @@ func (p *resourcePlan) isRename() bool { return p.state != nil && !p.state.ARN.E
 
 // mayQuerySQS reports whether the plan may send requests.
 func (p *resourcePlan) mayQuerySQS() bool {
-	return p.loc.client != nil && p.rt.AsksLive(p.state != nil && !p.isRename())
+	return p.loc.client != nil && p.rt.MayQueryBroker(p.state != nil && !p.isRename())
 }
 
 // planAddress sets the attributes that follow from the queue's name, which may be null or unknown.
@@ -118,7 +118,7 @@ func (p *resourcePlan) planAttributes(ctx context.Context, name string, attribut
 	if p.loc.client != nil && !p.rt.Applying.Load() {
 		p.checkWrite(ctx, sqsadmin.Queue{
 			Address: p.loc.address(name), Attributes: attributes, DeleteNonEmpty: p.plan.DeleteNonEmpty.ValueBool(),
-			Former: p.oldSpec,
+			PreviousSpec: p.oldSpec,
 		})
 	}
 	if p.plan.AccessPolicy.IsUnknown() {
@@ -181,7 +181,7 @@ func (p *resourcePlan) recreates() bool {
 	if p.isReplacement {
 		return p.rt.claims.Has(key, tfutil.Keeps)
 	}
-	return p.state == nil && p.rt.WasSeen(key)
+	return p.state == nil && p.rt.IsInState(key)
 }
 
 // explainDrift warns of the attributes in which the queue differs from the last apply's configuration, unless the

@@ -108,7 +108,7 @@ func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool,
 		}
 		if created, err = client.Create(ctx, queue); created {
 			rt.NoteCreated(key)
-			rt.deletedQueues.Restored(queue.ARN)
+			rt.deletedQueues.NoteRestored(queue.ARN)
 		}
 		return created, err
 	case err != nil:
@@ -187,7 +187,7 @@ func (rt *runtime) read(
 		return live, loc, false, false
 	}
 	address, isImport := loc.address(name), m.Attributes.IsNull()
-	rt.See(queueKey(address.ARN))
+	rt.NoteInState(queueKey(address.ARN))
 	live, err := loc.client.KnownQueue(ctx, address)
 	if errors.Is(err, sqsadmin.ErrNotFound) {
 		return live, loc, false, true
@@ -226,7 +226,7 @@ func checkARN(want sqsadmin.Address, got string) error {
 // addDeleteError adds the error of a Delete, with the way to override a refusal.
 func (rt *runtime) addDeleteError(diags *diag.Diagnostics, summary string, err error) {
 	var notEmpty *sqsadmin.NotEmptyError
-	var pointedAt *sqsadmin.PointedAtError
+	var pointedAt *sqsadmin.RedriveTargetError
 	if errors.As(err, &notEmpty) || errors.As(err, &pointedAt) {
 		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. "+
 			"A replacement can set it in the same apply; a destroy needs a separate apply first (terraform apply "+

@@ -35,7 +35,7 @@ func queueAttributes(
 		if defaultValue > 0 {
 			text += " Defaults to `" + topology.FormatDuration(defaultValue) + "`."
 		}
-		return schema.StringAttribute{Optional: true, Validators: tfutil.DurationText(), MarkdownDescription: text}
+		return schema.StringAttribute{Optional: true, Validators: tfutil.DurationValidators(), MarkdownDescription: text}
 	}
 	retentionDefault := "`" + topology.FormatDuration(retention) + "`"
 	if retention != sqstopology.DefaultRetention {

@@ -175,7 +175,7 @@ func (r *topicResource) apply(
 	}
 	w.loc, w.plan, w.noun, w.resourceType = loc, &plan.queueModel, "topic", topicTypeName
 	w.queue = plan.setComputed(ctx, loc.address(spec.WorkQueueName()), attributes)
-	w.queue.Former = state.specOrNil(ctx, loc)
+	w.queue.PreviousSpec = state.specOrNil(ctx, loc)
 	plan.ID = types.StringValue(r.importID(plan))
 	if plan.QueueName.IsUnknown() {
 		plan.QueueName = plan.workQueue()
@@ -186,7 +186,7 @@ func (r *topicResource) apply(
 }
 
 func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer topicForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan topicModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if !resp.Diagnostics.HasError() && r.apply(ctx, queueWrite{}, nil, &plan, &resp.Diagnostics) {
@@ -195,7 +195,7 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 }
 
 func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer topicForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer topicForm.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state topicModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
@@ -247,7 +247,7 @@ func (r *topicResource) importDeadLetterKey(ctx context.Context, loc location, s
 }
 
 func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer topicForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if tfutil.ApplyPause(req, resp) {
 		return
 	}
@@ -269,12 +269,12 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	err := r.rt.destroy(ctx, &state.queueModel, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
 	if err != nil {
 		r.rt.addDeleteError(&resp.Diagnostics, "Could not delete the topic", err)
-		tfutil.ClearPassed(ctx, resp.Private, &resp.Diagnostics)
+		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
 func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer topicForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer topicForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	id, err := r.rt.resolveImport(ctx, topicForm.ImportText(ctx, req, &resp.Diagnostics), topology.RoleWork)
 	tfutil.AddError(&resp.Diagnostics, "Invalid import id", err)
 	if err == nil {

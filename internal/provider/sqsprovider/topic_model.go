@@ -83,7 +83,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"Defaults to `publish` if the topic has a parked queue and `dead_letter_via = \"send\"`, and to `reject` otherwise.",
 			},
 			"handler_timeout": schema.StringAttribute{
-				Optional: true, Validators: tfutil.DurationText(),
+				Optional: true, Validators: tfutil.DurationValidators(),
 				MarkdownDescription: "How long a handler may take. If it is set, `visibility_timeout` must not be " +
 					"shorter, and handler time counts toward the total that must fit into `retention`.",
 			},

@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// Gone lists the objects that an apply has deleted and not created again. Errors show the list, because Terraform deletes some
+// Deletions lists the objects that an apply has deleted and not created again. Errors show the list, because Terraform deletes some
 // resources before others fail.
-type Gone struct {
+type Deletions struct {
 	mu      sync.Mutex
 	objects []string
 }
@@ -18,21 +18,21 @@ type Gone struct {
 const maxListedDeletions = 20
 
 // Add records a deleted object. object is the text that errors show.
-func (g *Gone) Add(object string) {
+func (g *Deletions) Add(object string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.objects = append(g.objects, object)
 }
 
-// Restored records that a deleted object was recreated.
-func (g *Gone) Restored(object string) {
+// NoteRestored records that a deleted object was recreated.
+func (g *Deletions) NoteRestored(object string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.objects = slices.DeleteFunc(g.objects, func(entry string) bool { return entry == object })
 }
 
 // String lists the deleted objects and explains how to recreate them. It returns "" if there are none.
-func (g *Gone) String() string {
+func (g *Deletions) String() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(g.objects) == 0 {

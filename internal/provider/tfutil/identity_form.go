@@ -24,8 +24,8 @@ type IdentityForm struct {
 // IdentityPart is one attribute of an identity.
 type IdentityPart struct{ Name, Description string }
 
-// InTopic lists the optional identity attributes of a topic's resources.
-var InTopic = []IdentityPart{{Name: "convention", Description: "The naming and argument scheme. Defaults to redeliver, " +
+// TopicIdentityParams lists the optional identity attributes of a topic's resources.
+var TopicIdentityParams = []IdentityPart{{Name: "convention", Description: "The naming and argument scheme. Defaults to redeliver, " +
 	"regardless of the provider's convention."}, {Name: "consumer_group", Description: "The consumer group, under the shove convention."}}
 
 // Schema returns the identity schema.
@@ -60,10 +60,10 @@ func (f IdentityForm) ImportText(ctx context.Context, req resource.ImportStateRe
 	return id.String()
 }
 
-// Identify sets a resource's identity from the id in its state, and does nothing if the state is null. Methods that
+// SetIdentity sets a resource's identity from the id in its state, and does nothing if the state is null. Methods that
 // read or write the state defer this call. Read passes the prior state, because a deleted resource also needs an
 // identity.
-func (f IdentityForm) Identify(ctx context.Context, state *tfsdk.State, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
+func (f IdentityForm) SetIdentity(ctx context.Context, state *tfsdk.State, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
 	if identity == nil || state.Raw.IsNull() {
 		return
 	}
@@ -72,12 +72,12 @@ func (f IdentityForm) Identify(ctx context.Context, state *tfsdk.State, identity
 	if id.ValueString() == "" {
 		return
 	}
-	f.IdentifyAs(ctx, id.ValueString(), identity, diags)
+	f.SetIdentityFromID(ctx, id.ValueString(), identity, diags)
 }
 
-// IdentifyAs sets an identity from an import id. It always sets the convention, so that the identity does not depend on
+// SetIdentityFromID sets an identity from an import id. It always sets the convention, so that the identity does not depend on
 // a default.
-func (f IdentityForm) IdentifyAs(ctx context.Context, text string, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
+func (f IdentityForm) SetIdentityFromID(ctx context.Context, text string, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
 	segmentNames, params := make([]string, len(f.Segments)), make([]string, len(f.Params))
 	for i, part := range f.Segments {
 		segmentNames[i] = part.Name

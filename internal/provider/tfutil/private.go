@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// IsSecondPlan reports whether a plan without prior state is the create half of a replacement. Such a plan still has
+// IsReplacementCreate reports whether a plan without prior state is the create half of a replacement. Such a plan still has
 // the private state of the replaced resource.
-func IsSecondPlan(ctx context.Context, private PrivateState) bool {
+func IsReplacementCreate(ctx context.Context, private PrivateState) bool {
 	storedValue, _ := private.GetKey(ctx, deleteAnywayKey)
 	return len(storedValue) > 0
 }
@@ -25,9 +25,9 @@ type PrivateState interface {
 	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
 }
 
-// PassToDelete stores the configured delete_non_empty in the private state. The Delete of a replacement would
+// StoreDeleteAnyway stores the configured delete_non_empty in the private state. The Delete of a replacement would
 // otherwise see only the old value.
-func PassToDelete(ctx context.Context, private PrivateState, value types.Bool, diags *diag.Diagnostics) {
+func StoreDeleteAnyway(ctx context.Context, private PrivateState, value types.Bool, diags *diag.Diagnostics) {
 	text := "false"
 	if value.ValueBool() {
 		text = "true"
@@ -35,7 +35,7 @@ func PassToDelete(ctx context.Context, private PrivateState, value types.Bool, d
 	diags.Append(private.SetKey(ctx, deleteAnywayKey, []byte(text))...)
 }
 
-// DeleteAnyway returns the value that [PassToDelete] stored, or the state's value if none was stored.
+// DeleteAnyway returns the value that [StoreDeleteAnyway] stored, or the state's value if none was stored.
 func DeleteAnyway(ctx context.Context, private PrivateState, state types.Bool) bool {
 	storedValue, _ := private.GetKey(ctx, deleteAnywayKey)
 	switch string(storedValue) {
@@ -48,8 +48,8 @@ func DeleteAnyway(ctx context.Context, private PrivateState, state types.Bool) b
 	}
 }
 
-// ClearPassed removes the value that [PassToDelete] stored. A refused Delete calls it.
-func ClearPassed(ctx context.Context, private PrivateState, diags *diag.Diagnostics) {
+// ClearDeleteAnyway removes the value that [StoreDeleteAnyway] stored. A refused Delete calls it.
+func ClearDeleteAnyway(ctx context.Context, private PrivateState, diags *diag.Diagnostics) {
 	diags.Append(private.SetKey(ctx, deleteAnywayKey, []byte("null"))...)
 }
 

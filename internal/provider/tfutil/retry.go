@@ -46,7 +46,7 @@ func RetryAttribute(description, delaysDescription string) schema.SingleNestedAt
 				MarkdownDescription: delaysDescription,
 			},
 			"give_up_after": schema.StringAttribute{
-				Optional: true, Validators: DurationText(), MarkdownDescription: "The age at which a message is no longer " +
+				Optional: true, Validators: DurationValidators(), MarkdownDescription: "The age at which a message is no longer " +
 					"retried, even if it has retries left. Defaults to no limit.",
 			},
 			"jitter": schema.Float64Attribute{

@@ -43,26 +43,26 @@ func NewRun(convention, consumerGroup types.String) *Run {
 	}
 }
 
-// Names returns a topic's convention and consumer group. [Defaulted] chooses each from the configuration, the
+// Names returns a topic's convention and consumer group. [ValueOrDefault] chooses each from the configuration, the
 // provider's default and the state.
 func (rt *Run) Names(convention, group, stateConvention, stateGroup types.String) (types.String, types.String) {
-	convention = Defaulted(convention, rt.convention, stateConvention)
+	convention = ValueOrDefault(convention, rt.convention, stateConvention)
 	if convention.IsUnknown() || topology.Convention(convention.ValueString()).HasConsumerGroups() {
-		group = Defaulted(group, rt.consumerGroup, stateGroup)
+		group = ValueOrDefault(group, rt.consumerGroup, stateGroup)
 	}
 	return convention, group
 }
 
-// AsksLive reports whether a plan may query the broker. An apply plans every resource again, and can skip the queries.
+// MayQueryBroker reports whether a plan may query the broker. An apply plans every resource again, and can skip the queries.
 // A run is recognised as an apply once it writes, or if it plans an existing resource without a refresh. A create
 // before the first write looks like a plan, so it repeats its queries. That affects at most as many resources as
 // Terraform runs in parallel.
-func (rt *Run) AsksLive(exists bool) bool {
+func (rt *Run) MayQueryBroker(exists bool) bool {
 	return !rt.Applying.Load() && (!exists || rt.Refreshed.Load())
 }
 
-// See records that these objects are in the state.
-func (rt *Run) See(keys ...string) {
+// NoteInState records that these objects are in the state.
+func (rt *Run) NoteInState(keys ...string) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	for _, key := range keys {
@@ -70,8 +70,8 @@ func (rt *Run) See(keys ...string) {
 	}
 }
 
-// WasSeen reports whether an object is in the part of the state that was refreshed so far.
-func (rt *Run) WasSeen(key string) bool {
+// IsInState reports whether an object is in the part of the state that was refreshed so far.
+func (rt *Run) IsInState(key string) bool {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	return rt.seenKeys[key]
@@ -138,9 +138,9 @@ func (k *KeyedLocks) Lock(keys ...string) (release func()) {
 	}
 }
 
-// Defaulted returns the configured value, or the provider's default, fallback, if that value is null. It returns the
+// ValueOrDefault returns the configured value, or the provider's default, fallback, if that value is null. It returns the
 // state's value in place of a default that is not known yet.
-func Defaulted(configured, fallback, state types.String) types.String {
+func ValueOrDefault(configured, fallback, state types.String) types.String {
 	switch {
 	case !configured.IsNull():
 		return configured

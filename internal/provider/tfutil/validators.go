@@ -39,11 +39,11 @@ var Duration = textValidator{"a duration such as 500ms, 5s, 2m, 1h30m or 1d", "I
 	return err
 }}
 
-// DurationText returns a list of validators that contains only [Duration].
-func DurationText() []validator.String { return []validator.String{Duration} }
+// DurationValidators returns a list of validators that contains only [Duration].
+func DurationValidators() []validator.String { return []validator.String{Duration} }
 
-// NameOf validates a RabbitMQ queue or exchange name. kind names the object in errors.
-func NameOf(kind string) []validator.String {
+// NameValidators validates a RabbitMQ queue or exchange name. kind names the object in errors.
+func NameValidators(kind string) []validator.String {
 	return []validator.String{textValidator{
 		"a valid RabbitMQ name: UTF-8, at most 255 bytes, not starting with amq.", "Invalid name",
 		func(name string) error { return rmqtopology.ValidateName(kind, name) },

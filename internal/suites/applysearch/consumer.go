@@ -15,26 +15,26 @@ import (
 const (
 	// HandlerTime is how long a consumer works on a message.
 	HandlerTime = 200 * time.Millisecond
-	// RetryDelay is how long a message waits if [Waits] selects it.
+	// RetryDelay is how long a message waits if [WaitsForRetry] selects it.
 	RetryDelay = 3 * time.Minute
 
 	waitsSuffix = "-waits"
 )
 
-// Waits reports whether consumers fail the message with this id, so that it waits for a retry while they run.
-func Waits(id string) bool { return strings.HasSuffix(id, waitsSuffix) }
+// WaitsForRetry reports whether consumers fail the message with this id, so that it waits for a retry while they run.
+func WaitsForRetry(id string) bool { return strings.HasSuffix(id, waitsSuffix) }
 
 // Application is a topic's consumer that is built on the redeliver library.
 type Application struct {
 	Address     string
 	Manifest    redeliver.Manifest
 	Config      redeliver.Config
-	reportFound Found
+	reportFound FoundFunc
 }
 
 // Handle works on the message with this id.
 func (a Application) Handle(id string, m *redeliver.Message) redeliver.Outcome {
-	if Waits(id) && m.RetryCount == 0 {
+	if WaitsForRetry(id) && m.RetryCount == 0 {
 		return redeliver.RetryAfter(RetryDelay, errors.New("not yet"))
 	}
 	time.Sleep(HandlerTime)
@@ -45,7 +45,7 @@ func (a Application) Handle(id string, m *redeliver.Message) redeliver.Outcome {
 // RunApplications consumes these topics until the context ends. It restarts a consumer that ends, as a supervisor
 // would, and returns an error only for a consumer that never opened.
 func RunApplications(
-	ctx context.Context, d Deployment, addresses []string, reportFound Found,
+	ctx context.Context, d Deployment, addresses []string, reportFound FoundFunc,
 	open func(Application) (redeliver.Runner, error),
 ) error {
 	var group sync.WaitGroup

@@ -18,9 +18,9 @@ import (
 // exemption. It also fails for a generator or an exemption that has no effect.
 func (d Driver) checkCoverage(t *testing.T) {
 	attributes := d.configurableAttributes(t)
-	d.Exempt = maps.Clone(d.Exempt)
-	d.Exempt["*.paused"] = "it changes only the manifest, and suites/following edits it on every broker"
-	exemptions := slices.Sorted(maps.Keys(d.Exempt))
+	d.Exemptions = maps.Clone(d.Exemptions)
+	d.Exemptions["*.paused"] = "it changes only the manifest, and suites/following edits it on every broker"
+	exemptions := slices.Sorted(maps.Keys(d.Exemptions))
 	for _, attribute := range attributes {
 		_, hasGenerator := d.Generators[attribute]
 		isExempt := slices.ContainsFunc(exemptions, func(key string) bool { return exemptionCovers(key, attribute) })
@@ -32,7 +32,7 @@ func (d Driver) checkCoverage(t *testing.T) {
 		if !slices.ContainsFunc(attributes, func(attribute string) bool { return exemptionCovers(key, attribute) }) {
 			t.Errorf("the exemption %s matches no configurable attribute", key)
 		}
-		if d.Exempt[key] == "" {
+		if d.Exemptions[key] == "" {
 			t.Errorf("the exemption %s has no reason", key)
 		}
 	}

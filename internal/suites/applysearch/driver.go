@@ -17,9 +17,9 @@ type Driver struct {
 	// Generators are keyed by "TYPE.PATH", such as "redeliver_nats_topic.retry.max_retries". An edit that changes no
 	// attribute of the schema, such as adding a resource next to a resource of TYPE, has the key "TYPE.+WORD".
 	Generators map[string]Generator
-	// Exempt gives the reason why an attribute is never edited. A key is "TYPE.PATH", "*.PATH" or "TYPE", and also
+	// Exemptions gives the reason why an attribute is never edited. A key is "TYPE.PATH", "*.PATH" or "TYPE", and also
 	// covers nested attributes.
-	Exempt map[string]string
+	Exemptions map[string]string
 	// Cases are reported faults and past counterexamples, by name.
 	Cases map[string]Scenario
 	// Lists are independent resources, by address, that the "shifts" subtest repeats with count. Their names contain
@@ -32,11 +32,11 @@ type Driver struct {
 	// MaxProgress is the largest [Interruption.After] to draw. Defaults to 3, which suits a broker that is not a
 	// [WriteWatcher].
 	MaxProgress int
-	// Excepts, if set, reports whether docs/guarantees.md lists an edit as an exception. The search then draws another
+	// IsException, if set, reports whether docs/guarantees.md lists an edit as an exception. The search then draws another
 	// edit.
-	Excepts func(old, edited Estate) bool
-	// Irreversible, if set, reports whether the broker cannot undo an edit. An interruption of it is never reverted.
-	Irreversible func(changes []Change) bool
+	IsException func(old, edited Estate) bool
+	// IsIrreversible, if set, reports whether the broker cannot undo an edit. An interruption of it is never reverted.
+	IsIrreversible func(changes []Change) bool
 	// Causes classify refusals. The first match counts.
 	Causes []Cause
 	// Warnings are substrings of the warnings that an unchanged plan may give, because they are correct for some
@@ -59,13 +59,13 @@ type Broker interface {
 	// may be only planned.
 	Routes(d Deployment) []Route
 	// Consume handles messages until the context ends, and reports each message that it removes from the broker. It
-	// takes [HandlerTime] for each, and fails the messages that [Waits] selects, so that they wait for a retry. It
+	// takes [HandlerTime] for each, and fails the messages that [WaitsForRetry] selects, so that they wait for a retry. It
 	// resubscribes if an apply cancels its subscription. When it returns, Drain can reach every other message.
-	Consume(ctx context.Context, d Deployment, found Found) error
+	Consume(ctx context.Context, d Deployment, found FoundFunc) error
 	// Drain removes and reports all messages that are ready. It returns true if others are still on their way, such as
 	// retries that wait, and is then called again. The first deployment is the current one; the others belong to the
 	// same step, and name queues that may still exist after an interruption.
-	Drain(ctx context.Context, deployments []Deployment, found Found) (pending bool, err error)
+	Drain(ctx context.Context, deployments []Deployment, found FoundFunc) (pending bool, err error)
 	// Snapshot describes the objects and their settings, without message counts. A refused plan must not change it.
 	Snapshot(ctx context.Context) (string, error)
 	// Leftovers describes the objects that must not exist after a successful apply, such as temporary queues.
@@ -86,8 +86,8 @@ type RenameWatcher interface {
 	Finished() bool
 }
 
-// Found reports a message by its id, and the place where it was read: see [Route.To].
-type Found func(id, place string)
+// FoundFunc reports a message by its id, and the place where it was read: see [Route.To].
+type FoundFunc func(id, place string)
 
 // ErrUnconfirmed is wrapped by [Route.Send] if the message may or may not arrive, and neither breaks a promise.
 var ErrUnconfirmed = errors.New("the message is unconfirmed")

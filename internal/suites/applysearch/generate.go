@@ -32,8 +32,8 @@ func (at Target) Get(attribute string) string { return at.Estate.Resources[at.Ad
 // Set returns the change that gives the attribute a value.
 func (at Target) Set(value string) []Change { return []Change{{at.Address, at.Attribute, value}} }
 
-// Other draws one of the values that the attribute does not have now, and returns the change.
-func (at Target) Other(t *rapid.T, values ...string) []Change {
+// SetOther draws one of the values that the attribute does not have now, and returns the change.
+func (at Target) SetOther(t *rapid.T, values ...string) []Change {
 	others := slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == at.Get(at.Attribute) })
 	if len(others) == 0 {
 		return nil
@@ -43,11 +43,11 @@ func (at Target) Other(t *rapid.T, values ...string) []Change {
 
 // OneOf sets an attribute to one of these HCL expressions. "" removes the attribute.
 func OneOf(values ...string) Generator {
-	return Generator{Draw: func(t *rapid.T, at Target) []Change { return at.Other(t, values...) }}
+	return Generator{Draw: func(t *rapid.T, at Target) []Change { return at.SetOther(t, values...) }}
 }
 
-// Times returns the generator with a weight.
-func (g Generator) Times(weight int) Generator {
+// WithWeight returns the generator with a weight.
+func (g Generator) WithWeight(weight int) Generator {
 	g.Weight = weight
 	return g
 }
@@ -99,7 +99,7 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 	}
 	return rapid.Custom(func(t *rapid.T) Step {
 		step := Step{Changes: d.drawEdit(t, e), Load: Pick(t, loads...)}
-		for d.Excepts != nil && d.Excepts(e, e.With(step.Changes...)) {
+		for d.IsException != nil && d.IsException(e, e.With(step.Changes...)) {
 			step.Changes = d.drawEdit(t, e)
 		}
 		if Chance(t, 40) {
@@ -107,7 +107,7 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 			if slices.ContainsFunc(step.Changes, func(c Change) bool { return c.Attribute == "vhost" }) {
 				step.Interruption.Signal = Interrupt // a change of vhost also creates objects
 			}
-			if d.Irreversible != nil && d.Irreversible(step.Changes) {
+			if d.IsIrreversible != nil && d.IsIrreversible(step.Changes) {
 				step.Interruption.Revert = false
 			}
 		}

@@ -30,7 +30,7 @@ func (l *ledger) stalledRoute(cutoff time.Duration, newRoutes []Route) string {
 	for _, e := range l.entries {
 		if len(e.foundIn) > 0 {
 			delete(waitingRoutes, e.route.Name)
-		} else if e.route.Consumer != "" && e.err == nil && e.sentAt <= cutoff && !Waits(e.id) {
+		} else if e.route.Consumer != "" && e.err == nil && e.sentAt <= cutoff && !WaitsForRetry(e.id) {
 			waitingRoutes[e.route.Name] = e.route
 		}
 	}

@@ -14,10 +14,10 @@ type Cause struct {
 	Name string
 	// Pattern is a regular expression for the error's summary and detail.
 	Pattern string
-	// Busy limits the cause to plans during which consumers keep up.
-	Busy bool
-	// Needless is true if the search never creates the hazard that the refusal names. The refusal is then a failure.
-	Needless bool
+	// OnlyUnderLiveLoad limits the cause to plans during which consumers keep up.
+	OnlyUnderLiveLoad bool
+	// IsNeedless is true if the search never creates the hazard that the refusal names. The refusal is then a failure.
+	IsNeedless bool
 	// Fix, if set, returns the edit for advice that gives no value, such as "choose another name". The search plans
 	// that edit but does not apply it.
 	Fix func(Target) []Change
@@ -37,7 +37,7 @@ var (
 
 func (s *stepRun) causeOf(refusal diagnostic) Cause {
 	for _, c := range s.driver.Causes {
-		if (!c.Busy || s.hasLiveLoad.Load()) && regexp.MustCompile("(?s)"+c.Pattern).MatchString(refusal.String()) {
+		if (!c.OnlyUnderLiveLoad || s.hasLiveLoad.Load()) && regexp.MustCompile("(?s)"+c.Pattern).MatchString(refusal.String()) {
 			return c
 		}
 	}
@@ -66,7 +66,7 @@ func (s *stepRun) checkRefusal(ctx context.Context, plan result, oldSnapshot str
 		s.addViolation("A3", "a refused plan changed the broker", "before:\n"+oldSnapshot+"\nafter:\n"+newSnapshot)
 	}
 	for round := 0; round < maxAdviceRounds && len(plan.errors) > 0 && err == nil; round++ {
-		if cause := s.causeOf(plan.firstError()); cause.Needless {
+		if cause := s.causeOf(plan.firstError()); cause.IsNeedless {
 			s.addViolation("A5", "a refusal has no hazard: "+cause.Name, plan.firstError().String())
 		}
 		plan, err = s.followAdvice(ctx, plan.firstError())
@@ -131,7 +131,7 @@ func adviceSuffix(detail string) string { return detail[max(0, len(detail)-60):]
 // checkRevert plans the old configuration after the edit, on drained queues.
 func (s *stepRun) checkRevert(ctx context.Context) error {
 	if !s.PlanRevert || len(s.edited.Resources) > len(s.old.Resources) ||
-		s.driver.Irreversible != nil && s.driver.Irreversible(s.Changes) {
+		s.driver.IsIrreversible != nil && s.driver.IsIrreversible(s.Changes) {
 		return nil
 	}
 	plan, err := s.plan(ctx, s.old.Estate, checkPlan)

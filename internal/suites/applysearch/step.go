@@ -171,7 +171,7 @@ func (s *stepRun) checkLateRefusal(ctx context.Context, refusal diagnostic, pass
 	if passedFirstPlan {
 		s.tally.count(applyRefused, cause.Name)
 	}
-	if cause.Needless {
+	if cause.IsNeedless {
 		s.addViolation("A5", "a refusal has no hazard: "+cause.Name, refusal.String())
 	}
 	planned, err := s.workspace.readPlan(ctx, s.edited, editPlan)

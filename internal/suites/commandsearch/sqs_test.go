@@ -47,7 +47,7 @@ func newSQS(t *testing.T, s scenario) world {
 		}
 		attributes, err := spec.Attributes()
 		must(t, err)
-		w.service.CreateQueue(t, topic, attributes.Set())
+		w.service.CreateQueue(t, topic, attributes.NonEmpty())
 		w.m, err = spec.Manifest()
 		must(t, err)
 	}
@@ -116,7 +116,7 @@ func (w *sqsWorld) cause(f fault) func() {
 		for _, action := range []string{"SendMessage", "SendMessageBatch"} {
 			w.service.Fail(action, math.MaxInt32, fake.AccessDenied("sqs:SendMessage", w.m.WorkQueue.ARN))
 		}
-		return w.service.Mend
+		return w.service.ClearFailures
 	default:
 		return nil
 	}

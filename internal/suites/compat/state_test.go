@@ -225,6 +225,6 @@ func manifestsOf(t *testing.T, c *tftest.CLI) map[string]string {
 }
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(6)
+	rmqtest.SetDefaultParallelism(6)
 	tftest.Main(m)
 }

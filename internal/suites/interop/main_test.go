@@ -16,7 +16,7 @@ import (
 const envInterop = "REDELIVER_TEST_INTEROP"
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(4)
+	rmqtest.SetDefaultParallelism(4)
 	tftest.Main(m)
 }
 

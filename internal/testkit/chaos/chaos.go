@@ -33,18 +33,18 @@ const (
 
 // Setup is a provisioned topic with a dead-letter and a parked queue.
 type Setup struct {
-	// Consumer is the name of the test that calls [Consume]. It connects to URL.
-	Consumer, URL string
-	Manifest      redeliver.Manifest
-	Publisher     redeliver.Publisher
+	// ConsumerTest is the name of the test that calls [Consume]. It connects to URL.
+	ConsumerTest, URL string
+	Manifest          redeliver.Manifest
+	Publisher         redeliver.Publisher
 	// Rounds is the number of batches to publish. The default is 20, for 10,000 messages.
 	Rounds int
 	// Faults are spread over the run. Each returns when the broker has recovered.
 	Faults []func()
-	// Left counts the messages that the work queue still has.
-	Left func() (int, error)
-	// Failed returns the messages in the dead-letter and parked queues.
-	Failed func() []redeliver.Message
+	// WorkQueueDepth counts the messages that the work queue still has.
+	WorkQueueDepth func() (int, error)
+	// FailedMessages returns the messages in the dead-letter and parked queues.
+	FailedMessages func() []redeliver.Message
 }
 
 // Run publishes the messages during the faults, and checks by id that each was acked, dead-lettered or parked.
@@ -69,9 +69,9 @@ func Run(t *testing.T, s Setup) {
 		f.start()
 		f.check(<-publishErr)
 	}
-	f.await("the work queue is empty", func() bool { left, err := s.Left(); return left == 0 && err == nil })
+	f.await("the work queue is empty", func() bool { left, err := s.WorkQueueDepth(); return left == 0 && err == nil })
 
-	endCounts, acked, failed := map[string]int{}, f.ackedIDs(), s.Failed()
+	endCounts, acked, failed := map[string]int{}, f.ackedIDs(), s.FailedMessages()
 	for _, id := range acked {
 		endCounts[id]++
 	}
@@ -122,7 +122,7 @@ func (f *fleet) start() {
 	program, err := os.Executable()
 	f.check(err)
 	p, err := testproc.Start(filepath.Join(f.dir, strconv.Itoa(len(f.processes))+".log"), program,
-		"-test.run=^"+f.setup.Consumer+"$", "--", f.dir)
+		"-test.run=^"+f.setup.ConsumerTest+"$", "--", f.dir)
 	f.check(err)
 	f.t.Cleanup(func() { p.Stop(os.Kill) })
 	f.processes = append(f.processes, p)
@@ -144,7 +144,7 @@ func (f *fleet) await(description string, condition func() bool) {
 	f.t.Helper()
 	for deadline := time.Now().Add(awaitTimeout); !condition(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			left, err := f.setup.Left()
+			left, err := f.setup.WorkQueueDepth()
 			log := f.processes[len(f.processes)-1].Log()
 			f.t.Fatalf("waited %s until %s; %d messages are left (%v); the last consumer printed\n%s",
 				awaitTimeout, description, left, err, log[max(0, len(log)-2000):])

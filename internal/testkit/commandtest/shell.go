@@ -63,9 +63,9 @@ func (f *Shell) Write(name string, content []byte) {
 	f.Must(os.WriteFile(filepath.Join(f.Dir, name), content, 0o600))
 }
 
-// As makes later commands connect to server as the user in userURL. It sets the whole environment, so the command knows
+// SetUser makes later commands connect to server as the user in userURL. It sets the whole environment, so the command knows
 // of no other server.
-func (f *Shell) As(userURL, server string, envName func(string) string) {
+func (f *Shell) SetUser(userURL, server string, envName func(string) string) {
 	u, err := url.Parse(userURL)
 	f.Must(err)
 	f.env = []string{

@@ -55,8 +55,8 @@ type Instance interface {
 	Kill()
 }
 
-// Holder is an [Instance] whose broker reports the instance's unacked messages.
-type Holder interface {
+// UnackedReporter is an [Instance] whose broker reports the instance's unacked messages.
+type UnackedReporter interface {
 	Unacked() (messages, bytes int)
 }
 
@@ -208,7 +208,7 @@ func (r *run) inject(f Fault) {
 	if f.Kind == Outage {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.outageEnd = max(r.outageEnd, r.now()+f.Lasts)
+		r.outageEnd = max(r.outageEnd, r.now()+f.Duration)
 		return
 	}
 	for index := range r.Instances {

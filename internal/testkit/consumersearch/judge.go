@@ -44,7 +44,7 @@ func (r *run) recordIfEarly(e *entry, now time.Duration) {
 // judgeEarly checks that no retry comes early (C3). The end of a session may keep an outcome from the broker, and ends
 // a wait inside the consumer.
 func (r *run) judgeEarly(e earlyCall) {
-	margin := time.Second + e.Takes + r.slack/2
+	margin := time.Second + e.HandlerTime + r.slack/2
 	from, to := e.lastCallEnd-redeliver.DefaultDrainTimeout-margin, e.at+redeliver.DefaultDrainTimeout+margin
 	waitsInBroker := r.Version == "" && e.Kind != Defers || r.Topic.Strategy == "republish"
 	if waitsInBroker && !r.areHoldQueuesRemoved && !r.Topic.Sequenced {
@@ -55,7 +55,7 @@ func (r *run) judgeEarly(e earlyCall) {
 		// with its own schedule.
 		mayDuplicate := (r.Version != "" || r.Topic.Strategy != "") && r.Topic.Strategy != "in_place" &&
 			slices.ContainsFunc(e.callEnds, func(end time.Duration) bool {
-				return at >= end-e.Takes-r.slack/10 && at <= end+r.slack/10
+				return at >= end-e.HandlerTime-r.slack/10 && at <= end+r.slack/10
 			})
 		return from <= at && at <= to || mayDuplicate
 	}
@@ -76,7 +76,7 @@ func (r *run) sample() {
 		}
 		health, stats := p.instance.Health(), p.instance.Stats()
 		var messages, bytes int
-		if holder, ok := p.instance.(Holder); ok {
+		if holder, ok := p.instance.(UnackedReporter); ok {
 			messages, bytes = holder.Unacked()
 		}
 		r.mu.Lock()
@@ -116,7 +116,7 @@ func (r *run) judgeBounds(active, bytes int) {
 		r.recordViolation("C5", "a consumer has more than its bound of bodies", "%d MiB", bytes>>20)
 	}
 	areAllSlow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool {
-		return b.Kind != Healthy || b.Takes < slowHandlerTime
+		return b.Kind != Healthy || b.HandlerTime < slowHandlerTime
 	})
 	if areAllSlow && r.outageEnd == 0 && !r.Topic.Sequenced && active > 2*redeliver.DefaultWorkers {
 		r.recordViolation("C2", "a consumer prefetches for slow handlers", "it has %d messages", active)
@@ -159,7 +159,7 @@ func (r *run) judgeDeadLetter(e *entry) {
 	losses := e.faultsAtDeadLetter.losses - e.faultsAtPublish.losses
 	shutdowns := e.faultsAtDeadLetter.shutdowns - e.faultsAtPublish.shutdowns
 	faultCost := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptionCost(counts))
-	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Takes >= 2*time.Second || b.Delay >= 15*time.Minute }) {
+	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.HandlerTime >= 2*time.Second || b.Delay >= 15*time.Minute }) {
 		faultCost += e.timeouts * counts.Shutdowns // there was no time to try it before the consumer timeout
 	}
 	neighbourCost := (e.faultsAtDeadLetter.crashes - e.faultsAtPublish.crashes) * counts.Losses
@@ -197,13 +197,13 @@ func (r *run) judgeFlow() {
 	var longestCall, workTime time.Duration
 	waitingBytes := 0
 	for _, b := range r.Bursts {
-		longestCall = max(longestCall, b.Takes)
+		longestCall = max(longestCall, b.HandlerTime)
 		if b.Kind != Invalid && (b.Kind != Healthy || r.outageEnd > 0) {
 			waitingBytes += b.N * b.Size
 		}
 	}
 	for i, e := range r.entries {
-		workTime += e.Takes
+		workTime += e.HandlerTime
 		lastOfBurst := i+1 == len(r.entries) || r.entries[i+1].Burst != e.Burst
 		// The end of a session holds up the messages that it had, and a shutdown waits for its handlers.
 		interrupted := slices.ContainsFunc(r.sessionEnds, func(at time.Duration) bool {

@@ -80,7 +80,7 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 		<-p.exited // its connections are cut then, so the outcome does not reach the broker
 		return redeliver.Defer()
 	}
-	workTimer, cancelled := time.NewTimer(e.Takes), ctx.Done()
+	workTimer, cancelled := time.NewTimer(e.HandlerTime), ctx.Done()
 	defer workTimer.Stop()
 	if e.Kind == Hangs || e.Kind == Deaf {
 		workTimer.Stop()

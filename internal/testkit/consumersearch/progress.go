@@ -67,7 +67,7 @@ func (r *run) canShare() bool {
 	quickMessages, bytes := 0, 0
 	for _, b := range r.Bursts {
 		bytes += b.N * b.Size
-		if b.Takes < time.Second {
+		if b.HandlerTime < time.Second {
 			quickMessages += b.N
 		}
 	}
@@ -113,6 +113,6 @@ func (r *run) mustSurviveOutage() bool {
 		return false
 	}
 	f, b := r.Faults[0], r.Bursts[0]
-	return f.Kind == Outage && f.Lasts < outageDelay && f.At < b.At &&
-		b.Kind == Healthy && b.Takes <= 20*ms && b.N >= 100*r.Instances
+	return f.Kind == Outage && f.Duration < outageDelay && f.At < b.At &&
+		b.Kind == Healthy && b.HandlerTime <= 20*ms && b.N >= 100*r.Instances
 }

@@ -39,9 +39,9 @@ func (s Scenario) Retry() topology.RetryPolicy {
 	}
 }
 
-// OnReal runs scenarios on a real broker. version is the RabbitMQ version, if the broker is RabbitMQ. A failure is not
+// RunOnRealBroker runs scenarios on a real broker. version is the RabbitMQ version, if the broker is RabbitMQ. A failure is not
 // shrunk, because a run is slow.
-func OnReal(t *testing.T, broker string, provision func(*testing.T, Scenario) Topic, version ...string) {
+func RunOnRealBroker(t *testing.T, broker string, provision func(*testing.T, Scenario) Topic, version ...string) {
 	t.Helper()
 	for _, seed := range Seeds(t, testtier.Size(2, 30)) {
 		t.Run("seed="+strconv.Itoa(seed), func(t *testing.T) {

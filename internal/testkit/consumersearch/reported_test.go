@@ -28,93 +28,93 @@ func reported() map[string]Scenario {
 	}
 	var fewInvalid []Burst
 	for range 20 {
-		fewInvalid = append(fewInvalid, Burst{At: s, N: 49, Kind: Healthy, Takes: ms}, Burst{At: s, N: 1, Kind: Invalid, Takes: ms})
+		fewInvalid = append(fewInvalid, Burst{At: s, N: 49, Kind: Healthy, HandlerTime: ms}, Burst{At: s, N: 1, Kind: Invalid, HandlerTime: ms})
 	}
-	outage := []Fault{{Kind: Outage, Lasts: 10 * m}}
+	outage := []Fault{{Kind: Outage, Duration: 10 * m}}
 	scenes := map[string]scene{
-		"healthy messages behind 1,000 bad ones": {bursts: []Burst{{N: 1000, Kind: Bad, Takes: ms}, {N: 100, Kind: Healthy, Takes: ms}}},
-		"healthy messages behind slow failures":  {bursts: []Burst{{N: 60, Kind: Bad, Takes: 15 * s}, {N: 1, Kind: Healthy, Takes: ms}}},
+		"healthy messages behind 1,000 bad ones": {bursts: []Burst{{N: 1000, Kind: Bad, HandlerTime: ms}, {N: 100, Kind: Healthy, HandlerTime: ms}}},
+		"healthy messages behind slow failures":  {bursts: []Burst{{N: 60, Kind: Bad, HandlerTime: 15 * s}, {N: 1, Kind: Healthy, HandlerTime: ms}}},
 		"rejects in an outage":                   {bursts: fewInvalid, faults: outage},
 		"large bodies in an outage": {
-			bursts: []Burst{{At: s, N: 2000, Kind: Healthy, Takes: ms, Size: 256 << 10}}, faults: outage, rabbitMQ: true,
+			bursts: []Burst{{At: s, N: 2000, Kind: Healthy, HandlerTime: ms, Size: 256 << 10}}, faults: outage, rabbitMQ: true,
 		},
 		"a slow crash among slow handlers": {bursts: []Burst{
-			{N: 1, Kind: Crashes, Takes: 12 * s}, {N: 100, Kind: Healthy, Takes: 15 * s},
+			{N: 1, Kind: Crashes, HandlerTime: 12 * s}, {N: 100, Kind: Healthy, HandlerTime: 15 * s},
 		}},
 		"a slower crash in four instances": {instances: 4, bursts: []Burst{
-			{N: 40, Kind: Healthy, Takes: 3 * m}, {N: 1, Kind: Crashes, Takes: 2 * m}, {N: 100, Kind: Healthy, Takes: 3 * m},
+			{N: 40, Kind: Healthy, HandlerTime: 3 * m}, {N: 1, Kind: Crashes, HandlerTime: 2 * m}, {N: 100, Kind: Healthy, HandlerTime: 3 * m},
 		}},
-		"a handler that hangs":       {bursts: []Burst{{N: 1, Kind: Hangs}, {At: 5 * time.Hour, N: 10, Kind: Healthy, Takes: ms}}, rabbitMQ: true},
-		"a handler that never ends":  {bursts: []Burst{{N: 1, Kind: Deaf}, {At: 5 * time.Hour, N: 10, Kind: Healthy, Takes: ms}}, rabbitMQ: true},
-		"a shutdown without retries": {maxRetries: redeliver.NoRetries, bursts: []Burst{{N: 8, Kind: Healthy, Takes: m}}, faults: deploys(1, s)},
+		"a handler that hangs":       {bursts: []Burst{{N: 1, Kind: Hangs}, {At: 5 * time.Hour, N: 10, Kind: Healthy, HandlerTime: ms}}, rabbitMQ: true},
+		"a handler that never ends":  {bursts: []Burst{{N: 1, Kind: Deaf}, {At: 5 * time.Hour, N: 10, Kind: Healthy, HandlerTime: ms}}, rabbitMQ: true},
+		"a shutdown without retries": {maxRetries: redeliver.NoRetries, bursts: []Burst{{N: 8, Kind: Healthy, HandlerTime: m}}, faults: deploys(1, s)},
 		"a short delay behind slow handlers": {bursts: []Burst{
-			{N: 72, Kind: Asks, Takes: 3 * m, Times: 1, Delay: 2 * s},
+			{N: 72, Kind: Asks, HandlerTime: 3 * m, Times: 1, Delay: 2 * s},
 		}},
 		"rolling deploys in an outage": {
-			maxRetries: 3, instances: 4, bursts: []Burst{{At: s, N: 1000, Kind: Healthy, Takes: ms}}, faults: append(deploys(2, m), outage...),
+			maxRetries: 3, instances: 4, bursts: []Burst{{At: s, N: 1000, Kind: Healthy, HandlerTime: ms}}, faults: append(deploys(2, m), outage...),
 		},
 		"restarts during a long deferral": {
-			bursts: []Burst{{N: 20, Kind: Defers, Takes: ms, Times: 1, Delay: 15 * m}}, faults: deploys(6, m),
+			bursts: []Burst{{N: 20, Kind: Defers, HandlerTime: ms, Times: 1, Delay: 15 * m}}, faults: deploys(6, m),
 		},
 		"a crash among slow failures": {delays: []time.Duration{5 * s, 30 * s, 2 * m}, bursts: []Burst{
-			{At: 7 * s, N: 1, Kind: Crashes, Takes: 20 * ms}, {At: s, N: 25, Kind: Bad, Takes: 15 * s},
+			{At: 7 * s, N: 1, Kind: Crashes, HandlerTime: 20 * ms}, {At: s, N: 25, Kind: Bad, HandlerTime: 15 * s},
 		}},
 		"two crashes among slow handlers": {delays: []time.Duration{5 * s, 30 * s, 2 * m}, bursts: []Burst{
-			{N: 30, Kind: Healthy, Takes: 3 * m}, {At: 7 * s, N: 1, Kind: Crashes, Takes: 2 * s}, {At: s, N: 1, Kind: Crashes, Takes: 3 * m},
+			{N: 30, Kind: Healthy, HandlerTime: 3 * m}, {At: 7 * s, N: 1, Kind: Crashes, HandlerTime: 2 * s}, {At: s, N: 1, Kind: Crashes, HandlerTime: 3 * m},
 		}},
 		"last retries that wait for hours in two instances": {maxRetries: 1, instances: 2, rabbitMQ: true, bursts: []Burst{
-			{At: 40 * s, N: 600, Kind: Bad, Takes: 3 * m}, {At: 15 * m, N: 1, Kind: Healthy, Takes: ms},
+			{At: 40 * s, N: 600, Kind: Bad, HandlerTime: 3 * m}, {At: 15 * m, N: 1, Kind: Healthy, HandlerTime: ms},
 		}},
 		"retries that wait for a day": {maxRetries: 1, strategy: "republish", rabbitMQ: true, bursts: []Burst{
-			{At: 7 * s, N: 600, Kind: Bad, Takes: 3 * m},
+			{At: 7 * s, N: 600, Kind: Bad, HandlerTime: 3 * m},
 		}},
 		"a new message among the retries of four instances": {
 			instances: 4, faults: outage,
-			bursts: []Burst{{At: 7 * s, N: 300, Kind: Healthy, Takes: ms}, {At: 40 * s, N: 1, Kind: Healthy, Takes: ms}},
+			bursts: []Burst{{At: 7 * s, N: 300, Kind: Healthy, HandlerTime: ms}, {At: 40 * s, N: 1, Kind: Healthy, HandlerTime: ms}},
 		},
 		"healthy messages after a kill in a flood": {faults: []Fault{{At: 20 * s, Kind: Kill}}, bursts: []Burst{
-			{N: 1000, Kind: Bad, Takes: ms},
-			{At: 22 * s, N: 1, Kind: Healthy, Takes: ms},
-			{At: m, N: 1, Kind: Healthy, Takes: ms},
+			{N: 1000, Kind: Bad, HandlerTime: ms},
+			{At: 22 * s, N: 1, Kind: Healthy, HandlerTime: ms},
+			{At: m, N: 1, Kind: Healthy, HandlerTime: ms},
 		}},
 		"healthy messages after a kill in an early flood": {faults: []Fault{{At: 3 * s, Kind: Kill}}, bursts: []Burst{
-			{N: 1000, Kind: Bad, Takes: 20 * ms}, {At: 4 * s, N: 1, Kind: Healthy, Takes: ms},
+			{N: 1000, Kind: Bad, HandlerTime: 20 * ms}, {At: 4 * s, N: 1, Kind: Healthy, HandlerTime: ms},
 		}},
-		"slow jobs in four instances": {instances: 4, bursts: []Burst{{N: 32, Kind: Healthy, Takes: m}}},
+		"slow jobs in four instances": {instances: 4, bursts: []Burst{{N: 32, Kind: Healthy, HandlerTime: m}}},
 		"a restart while a slow job waits": {faults: deploys(1, 130*s), bursts: []Burst{
-			{N: 1, Kind: Bad, Takes: 30 * s}, {At: 132 * s, N: 5, Kind: Healthy, Takes: ms},
+			{N: 1, Kind: Bad, HandlerTime: 30 * s}, {At: 132 * s, N: 5, Kind: Healthy, HandlerTime: ms},
 		}},
 		"a restart before a slow retry": {faults: deploys(1, 66*s), delays: []time.Duration{5 * s}, bursts: []Burst{
-			{N: 1, Kind: Bad, Takes: 30 * s}, {At: 75 * s, N: 5, Kind: Healthy, Takes: ms},
+			{N: 1, Kind: Bad, HandlerTime: 30 * s}, {At: 75 * s, N: 5, Kind: Healthy, HandlerTime: ms},
 		}},
 		"a deploy with 200 waiting retries": {faults: deploys(1, 3*s), bursts: []Burst{
-			{N: 200, Kind: Bad, Takes: ms}, {At: 4 * s, N: 5, Kind: Healthy, Takes: ms},
+			{N: 200, Kind: Bad, HandlerTime: ms}, {At: 4 * s, N: 5, Kind: Healthy, HandlerTime: ms},
 		}},
 		"scaling after a quick reject": {instances: 4, scaleAt: 2 * s, bursts: []Burst{
-			{N: 1, Kind: Invalid, Takes: ms}, {At: s, N: 64, Kind: Healthy, Takes: 10 * s},
+			{N: 1, Kind: Invalid, HandlerTime: ms}, {At: s, N: 64, Kind: Healthy, HandlerTime: 10 * s},
 		}},
 		"slow jobs right behind quick ones": {instances: 4, scaleAt: 2 * s, bursts: []Burst{
-			{N: 500, Kind: Healthy, Takes: ms}, {N: 64, Kind: Healthy, Takes: 10 * s},
+			{N: 500, Kind: Healthy, HandlerTime: ms}, {N: 64, Kind: Healthy, HandlerTime: 10 * s},
 		}},
 		"a retry beside a bad tenant": {delays: []time.Duration{2 * s}, bursts: []Burst{
-			{N: 100, Kind: Bad, Takes: ms}, {At: 10 * s, N: 1, Kind: Flaky, Times: 2, Takes: ms},
+			{N: 100, Kind: Bad, HandlerTime: ms}, {At: 10 * s, N: 1, Kind: Flaky, Times: 2, HandlerTime: ms},
 		}},
 		"a short outage with one retry": {
-			maxRetries: 1, delays: []time.Duration{s}, faults: []Fault{{Kind: Outage, Lasts: 50 * s}},
-			bursts: []Burst{{At: s, N: 300, Kind: Healthy, Takes: ms}},
+			maxRetries: 1, delays: []time.Duration{s}, faults: []Fault{{Kind: Outage, Duration: 50 * s}},
+			bursts: []Burst{{At: s, N: 300, Kind: Healthy, HandlerTime: ms}},
 		},
 		"a retry after an edit of the delays": {
-			strategy: "republish", faults: []Fault{{Kind: Edit}}, bursts: []Burst{{At: s, N: 5, Kind: Bad, Takes: ms}},
+			strategy: "republish", faults: []Fault{{Kind: Edit}}, bursts: []Burst{{At: s, N: 5, Kind: Bad, HandlerTime: ms}},
 		},
-		"a retry after half an hour": {bursts: []Burst{{N: 1, Kind: Asks, Times: 2, Delay: 30 * m, Takes: ms}}},
+		"a retry after half an hour": {bursts: []Burst{{N: 1, Kind: Asks, Times: 2, Delay: 30 * m, HandlerTime: ms}}},
 		"other keys behind one that fails": {sequenced: true, maxRetries: 3, bursts: []Burst{
-			{N: 100, Kind: Flaky, Times: 2, Takes: ms, Key: "a"}, {N: 5, Kind: Healthy, Takes: ms},
+			{N: 100, Kind: Flaky, Times: 2, HandlerTime: ms, Key: "a"}, {N: 5, Kind: Healthy, HandlerTime: ms},
 		}},
 		"other keys behind many that fail once": {sequenced: true, bursts: []Burst{
-			{N: 500, Kind: Flaky, Times: 1, Takes: ms}, {N: 5, Kind: Healthy, Takes: ms},
+			{N: 500, Kind: Flaky, Times: 1, HandlerTime: ms}, {N: 5, Kind: Healthy, HandlerTime: ms},
 		}},
 		"other keys behind many that fail": {sequenced: true, maxRetries: 3, bursts: []Burst{
-			{N: 200, Kind: Bad, Takes: ms}, {N: 5, Kind: Healthy, Takes: ms},
+			{N: 200, Kind: Bad, HandlerTime: ms}, {N: 5, Kind: Healthy, HandlerTime: ms},
 		}},
 	}
 	all := map[string]Scenario{}

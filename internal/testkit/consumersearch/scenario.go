@@ -47,11 +47,11 @@ type Burst struct {
 	At   time.Duration
 	N    int
 	Kind Kind
-	// Takes is the duration of a handler call. Size is the size of a body in bytes.
-	Takes time.Duration
-	Size  int
-	Times int
-	Delay time.Duration
+	// HandlerTime is the duration of a handler call. Size is the size of a body in bytes.
+	HandlerTime time.Duration
+	Size        int
+	Times       int
+	Delay       time.Duration
 	// Key is the ordering key of all messages of the burst. If it is empty, each message has its own key.
 	Key string
 }
@@ -76,13 +76,13 @@ type Fault struct {
 	At       time.Duration
 	Kind     FaultKind
 	Instance int
-	Lasts    time.Duration
+	Duration time.Duration
 }
 
 // Scale holds the values that scenarios draw from.
 type Scale struct {
-	Takes, Times, Delays, Outages []time.Duration
-	Counts                        []int
+	HandlerTimes, StartTimes, Delays, Outages []time.Duration
+	Counts                                    []int
 	// Tiers are the topic's delays, and Lease is its lease, ack_wait or visibility timeout.
 	Tiers []time.Duration
 	Lease time.Duration
@@ -95,26 +95,26 @@ const ms = time.Millisecond
 // Simulated is the scale of the virtual clock.
 func Simulated() Scale {
 	return Scale{
-		Takes:   []time.Duration{ms, 20 * ms, 300 * ms, 2 * time.Second, 15 * time.Second, 3 * time.Minute},
-		Times:   []time.Duration{0, time.Second, 7 * time.Second, 40 * time.Second, 3 * time.Minute, 15 * time.Minute},
-		Delays:  []time.Duration{2 * time.Second, time.Minute, 15 * time.Minute},
-		Outages: []time.Duration{3 * time.Second, time.Minute, 20 * time.Minute},
-		Counts:  []int{1, 5, 30, 100, 600},
-		Tiers:   []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute},
-		Virtual: true,
+		HandlerTimes: []time.Duration{ms, 20 * ms, 300 * ms, 2 * time.Second, 15 * time.Second, 3 * time.Minute},
+		StartTimes:   []time.Duration{0, time.Second, 7 * time.Second, 40 * time.Second, 3 * time.Minute, 15 * time.Minute},
+		Delays:       []time.Duration{2 * time.Second, time.Minute, 15 * time.Minute},
+		Outages:      []time.Duration{3 * time.Second, time.Minute, 20 * time.Minute},
+		Counts:       []int{1, 5, 30, 100, 600},
+		Tiers:        []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute},
+		Virtual:      true,
 	}
 }
 
 // Real is the scale of a real broker.
 func Real() Scale {
 	return Scale{
-		Takes:   []time.Duration{ms, 20 * ms, 300 * ms},
-		Times:   []time.Duration{0, 500 * ms, 2 * time.Second, 4 * time.Second},
-		Delays:  []time.Duration{time.Second, 2 * time.Second},
-		Outages: []time.Duration{time.Second, 4 * time.Second},
-		Counts:  []int{1, 5, 30, 100},
-		Tiers:   []time.Duration{time.Second, 2 * time.Second},
-		Lease:   5 * time.Second,
+		HandlerTimes: []time.Duration{ms, 20 * ms, 300 * ms},
+		StartTimes:   []time.Duration{0, 500 * ms, 2 * time.Second, 4 * time.Second},
+		Delays:       []time.Duration{time.Second, 2 * time.Second},
+		Outages:      []time.Duration{time.Second, 4 * time.Second},
+		Counts:       []int{1, 5, 30, 100},
+		Tiers:        []time.Duration{time.Second, 2 * time.Second},
+		Lease:        5 * time.Second,
 	}
 }
 
@@ -136,8 +136,8 @@ func Generator(scale Scale, broker string, versions ...string) *rapid.Generator[
 		}
 		for range pick(t, 0, 1, 2, 3) {
 			s.Faults = append(s.Faults, Fault{
-				At: pick(t, scale.Times...), Kind: pick(t, Deploy, Kill, Disconnect, Outage),
-				Instance: pick(t, 0, 1, 2, 3) % s.Instances, Lasts: pick(t, scale.Outages...),
+				At: pick(t, scale.StartTimes...), Kind: pick(t, Deploy, Kill, Disconnect, Outage),
+				Instance: pick(t, 0, 1, 2, 3) % s.Instances, Duration: pick(t, scale.Outages...),
 			})
 		}
 		if broker == "sqs" {
@@ -157,7 +157,7 @@ var canSequence = map[string]bool{"rabbitmq": true, "sqs": true, "kafka": true}
 
 // drawOrdinaryDay replaces a scenario's crashes and outages by quick and slow jobs, deploys, edits and scaling.
 func (s *Scenario) drawOrdinaryDay(t *rapid.T, scale Scale) {
-	s.ScaleAt = pick(t, scale.Times[:4]...)
+	s.ScaleAt = pick(t, scale.StartTimes[:4]...)
 	inPlace := cmp.Or(s.Topic.Strategy, "in_place") == "in_place" && s.Topic.QueueType != "classic"
 	if scale.Virtual && inPlace && canSequence[s.Topic.Broker] {
 		s.Topic.Sequenced = pick(t, true, false, false, false)
@@ -209,7 +209,7 @@ func (s *Scenario) drawStrategy(t *rapid.T) {
 
 func (s *Scenario) drawBurst(t *rapid.T, scale Scale) Burst {
 	b := Burst{
-		At: pick(t, scale.Times...), N: pick(t, scale.Counts...), Takes: pick(t, scale.Takes...),
+		At: pick(t, scale.StartTimes...), N: pick(t, scale.Counts...), HandlerTime: pick(t, scale.HandlerTimes...),
 		Kind: pick(t, Healthy, Healthy, Healthy, Flaky, Asks, Defers, Bad, Bad, Invalid, Crashes, Hangs, Deaf),
 	}
 	switch b.Kind {
@@ -227,7 +227,7 @@ func (s *Scenario) drawBurst(t *rapid.T, scale Scale) Burst {
 		}
 	case Bad:
 		// The retries of such messages run one at a time once nothing else succeeds.
-		b.N = min(b.N, int(time.Hour/b.Takes))
+		b.N = min(b.N, int(time.Hour/b.HandlerTime))
 		if !scale.Virtual {
 			b.N = min(b.N, 5)
 		}

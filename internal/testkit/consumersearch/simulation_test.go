@@ -53,7 +53,7 @@ func TestKilledProcessDefersNothing(t *testing.T) {
 	s := Scenario{
 		Topic: redelivertest.Topic{Broker: "kafka", MaxRetries: 10, Delays: Simulated().Tiers}, Instances: 1,
 		Faults: []Fault{{At: time.Second, Kind: Kill}},
-		Bursts: []Burst{{At: time.Second + ms, N: 100, Kind: Healthy, Takes: 3 * time.Minute}},
+		Bursts: []Burst{{At: time.Second + ms, N: 100, Kind: Healthy, HandlerTime: 3 * time.Minute}},
 	}
 	synctest.Test(t, func(t *testing.T) {
 		if violations := Play(s, slowKills{newModel(t, s)}, true); len(violations) > 0 {
@@ -68,12 +68,12 @@ type slowKills struct{ Broker }
 
 func (b slowKills) Open(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (Instance, error) {
 	instance, err := b.Broker.Open(ctx, cfg, h)
-	return slowKill{instance, instance.(Holder)}, err
+	return slowKill{instance, instance.(UnackedReporter)}, err
 }
 
 type slowKill struct {
 	Instance
-	Holder
+	UnackedReporter
 }
 
 func (i slowKill) Kill() {
@@ -121,7 +121,7 @@ func newModel(t *testing.T, s Scenario) *model {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := memory.NewRunning(s.Version, topology.DefaultConsumerTimeout)
+	b, err := memory.NewRealTime(s.Version, topology.DefaultConsumerTimeout)
 	if err == nil {
 		err = b.Provision(manifest)
 	}

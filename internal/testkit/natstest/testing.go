@@ -90,8 +90,8 @@ func (s *Server) Provision(t testing.TB, spec natstopology.Spec) topology.Manife
 	return m
 }
 
-// As returns the URL of a new user who has exactly the computed permissions of a role.
-func (s *Server) As(t testing.TB, m topology.Manifest, role topology.AccessRole) string {
+// URLForRole returns the URL of a new user who has exactly the computed permissions of a role.
+func (s *Server) URLForRole(t testing.TB, m topology.Manifest, role topology.AccessRole) string {
 	t.Helper()
 	grant, err := natstopology.Broker.Grant(m, role)
 	must(t, err)

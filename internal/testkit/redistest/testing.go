@@ -30,8 +30,8 @@ func New(t testing.TB, opts Options) *Server {
 	return s
 }
 
-// Each runs a test in parallel on the installed server. "make test-full" adds cluster mode, Redis 8 and Valkey.
-func Each(t *testing.T, test func(*testing.T, Options)) {
+// ForEachBuild runs a test in parallel on the installed server. "make test-full" adds cluster mode, Redis 8 and Valkey.
+func ForEachBuild(t *testing.T, test func(*testing.T, Options)) {
 	t.Helper()
 	all := []Options{{}, {Cluster: true}, {Build: Redis8}, {Build: Valkey}}
 	for _, opts := range all[:testtier.Size(1, len(all))] {
@@ -78,8 +78,8 @@ func (s *Server) Provision(t testing.TB, spec redistopology.Spec) topology.Manif
 	return m
 }
 
-// As returns the URL of a new user who has exactly the computed permissions of a role.
-func (s *Server) As(t testing.TB, m topology.Manifest, role topology.AccessRole) string {
+// URLForRole returns the URL of a new user who has exactly the computed permissions of a role.
+func (s *Server) URLForRole(t testing.TB, m topology.Manifest, role topology.AccessRole) string {
 	t.Helper()
 	grant, err := redistopology.Broker.Grant(m, role)
 	must(t, err)

@@ -5,9 +5,9 @@ import (
 	"strconv"
 )
 
-// AtOnce lets n tests of a package run in parallel, unless -parallel is given. The default is the number of processors,
+// SetDefaultParallelism lets n tests of a package run in parallel, unless -parallel is given. The default is the number of processors,
 // which is far too low for tests that mostly wait for a broker. TestMain calls it.
-func AtOnce(n int) {
+func SetDefaultParallelism(n int) {
 	flag.Parse()
 	isFlagSet := false
 	flag.Visit(func(f *flag.Flag) { isFlagSet = isFlagSet || f.Name == "test.parallel" })

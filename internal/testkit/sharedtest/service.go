@@ -87,8 +87,8 @@ func (s *Service) Add(c Consumer, p redeliver.Publisher, errs ...error) {
 	s.Topics = append(s.Topics, Topic{c, p})
 }
 
-// Flow publishes n messages to each topic, and waits until all are handled.
-func (s *Service) Flow(topics []Topic, n int) {
+// PublishAndAwait publishes n messages to each topic, and waits until all are handled.
+func (s *Service) PublishAndAwait(topics []Topic, n int) {
 	s.t.Helper()
 	var publishers sync.WaitGroup
 	errs := make([]error, len(topics))
@@ -126,7 +126,7 @@ func (s *Service) WantConnections(limit int) {
 // WantUndisturbed checks that topics work, and have never lost a subscription.
 func (s *Service) WantUndisturbed(topics []Topic) {
 	s.t.Helper()
-	s.Flow(topics, 20)
+	s.PublishAndAwait(topics, 20)
 	for _, topic := range topics {
 		if stats := topic.Stats(); stats.SessionsLost > 0 {
 			s.t.Fatalf("a topic was disturbed: %+v", stats)
@@ -138,7 +138,7 @@ func (s *Service) WantUndisturbed(topics []Topic) {
 // unaffected. They must then survive two losses of all connections, and leave no connection open once they are closed.
 func (s *Service) Check(connections int, breakTopic func(topic string)) {
 	s.t.Helper()
-	s.Flow(s.Topics, 20)
+	s.PublishAndAwait(s.Topics, 20)
 	s.WantConnections(connections)
 	closedTopic, pausedTopic, brokenTopic, others := s.Topics[0], s.Topics[1], s.Topics[2], s.Topics[3:]
 	s.must(errors.Join(closedTopic.Close(), closedTopic.Publisher.Close()))
@@ -154,7 +154,7 @@ func (s *Service) Check(connections int, breakTopic func(topic string)) {
 	s.WantUndisturbed(others)
 	for range 2 {
 		s.proxy.Cut()
-		s.Flow(others, 20)
+		s.PublishAndAwait(others, 20)
 		s.WantConnections(connections)
 	}
 	for _, topic := range s.Topics {

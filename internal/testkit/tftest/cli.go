@@ -140,8 +140,8 @@ func (c *CLI) Must(args ...string) string {
 	return out
 }
 
-// MustNot runs a command that must fail.
-func (c *CLI) MustNot(args ...string) string {
+// MustFail runs a command that must fail.
+func (c *CLI) MustFail(args ...string) string {
 	c.t.Helper()
 	out, err := c.Try(args...)
 	if err == nil {
@@ -159,7 +159,7 @@ func (c *CLI) Apply(extraArgs ...string) string {
 // ApplyFails runs an apply that must fail.
 func (c *CLI) ApplyFails(extraArgs ...string) string {
 	c.t.Helper()
-	return c.MustNot(append([]string{"apply", "-no-color", "-input=false", "-auto-approve"}, extraArgs...)...)
+	return c.MustFail(append([]string{"apply", "-no-color", "-input=false", "-auto-approve"}, extraArgs...)...)
 }
 
 // Plan runs a plan that must succeed.
@@ -171,7 +171,7 @@ func (c *CLI) Plan(extraArgs ...string) string {
 // PlanFails runs a plan that must fail.
 func (c *CLI) PlanFails(extraArgs ...string) string {
 	c.t.Helper()
-	return c.MustNot(append([]string{"plan", "-no-color", "-input=false"}, extraArgs...)...)
+	return c.MustFail(append([]string{"plan", "-no-color", "-input=false"}, extraArgs...)...)
 }
 
 // Resource is a resource in Terraform's state.
@@ -228,8 +228,8 @@ func (c *CLI) Read(name string) string {
 // envNewerTerraform is the variable with the path of Terraform 1.14 or later. Set it if the default Terraform is older.
 const envNewerTerraform = "REDELIVER_TEST_NEWER_TERRAFORM"
 
-// Newer switches to a Terraform that supports queries and actions, or skips the test.
-func (c *CLI) Newer() *CLI {
+// RequireNewerTerraform switches to a Terraform that supports queries and actions, or skips the test.
+func (c *CLI) RequireNewerTerraform() *CLI {
 	c.t.Helper()
 	if bin := os.Getenv(envNewerTerraform); bin != "" {
 		c.bin = bin

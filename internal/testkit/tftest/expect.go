@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Says returns a pattern that matches output with all of the texts in this order, however Terraform wrapped its lines.
-func Says(texts ...string) *regexp.Regexp {
+// OutputPattern returns a pattern that matches output with all of the texts in this order, however Terraform wrapped its lines.
+func OutputPattern(texts ...string) *regexp.Regexp {
 	parts := make([]string, len(texts))
 	for i, text := range texts {
 		words := strings.Fields(text)
@@ -24,7 +24,7 @@ func Says(texts ...string) *regexp.Regexp {
 // Expect checks that a text has the texts in it, in this order.
 func Expect(t *testing.T, text string, texts ...string) {
 	t.Helper()
-	if !Says(texts...).MatchString(text) {
+	if !OutputPattern(texts...).MatchString(text) {
 		t.Errorf("expected %q, in this order, in:\n%s", texts, lastPart(text))
 	}
 }
@@ -33,7 +33,7 @@ func Expect(t *testing.T, text string, texts ...string) {
 func ExpectNot(t *testing.T, text string, texts ...string) {
 	t.Helper()
 	for _, unwanted := range texts {
-		if Says(unwanted).MatchString(text) {
+		if OutputPattern(unwanted).MatchString(text) {
 			t.Errorf("did not expect %q in:\n%s", unwanted, lastPart(text))
 		}
 	}

@@ -67,8 +67,8 @@ func (p *Protocol) NoErrors(diagnostics []*tfprotov6.Diagnostic) {
 	}
 }
 
-// Fails expects an error that contains all of the texts.
-func (p *Protocol) Fails(diagnostics []*tfprotov6.Diagnostic, texts ...string) {
+// ExpectError expects an error that contains all of the texts.
+func (p *Protocol) ExpectError(diagnostics []*tfprotov6.Diagnostic, texts ...string) {
 	p.T.Helper()
 	for _, d := range diagnostics {
 		if d.Severity == tfprotov6.DiagnosticSeverityError {
@@ -112,8 +112,8 @@ func (p *Protocol) toTerraform(valueType tftypes.Type, input any) tftypes.Value 
 	}
 }
 
-// Decoded returns a value as Go maps, slices and scalars.
-func (p *Protocol) Decoded(valueType tftypes.Type, value *tfprotov6.DynamicValue) any {
+// Decode returns a value as Go maps, slices and scalars.
+func (p *Protocol) Decode(valueType tftypes.Type, value *tfprotov6.DynamicValue) any {
 	p.T.Helper()
 	tfValue, err := value.Unmarshal(valueType)
 	if err != nil {
@@ -181,19 +181,19 @@ func (p *Protocol) Identity(name string, data *tfprotov6.ResourceIdentityData) m
 	if data == nil {
 		p.T.Fatalf("%s has no identity", name)
 	}
-	fields, _ := p.Decoded(p.Identities[name], data.IdentityData).(map[string]any)
+	fields, _ := p.Decode(p.Identities[name], data.IdentityData).(map[string]any)
 	return fields
 }
 
-// Imported is the result of importing and then reading a resource.
-type Imported struct {
+// ImportResult is the result of importing and then reading a resource.
+type ImportResult struct {
 	State, Identity map[string]any
 	Raw             *tfprotov6.DynamicValue
 	RawIdentity     *tfprotov6.ResourceIdentityData
 }
 
 // ImportResource imports a resource by id, or by identity if id is empty. It then reads the resource.
-func (p *Protocol) ImportResource(name, id string, identity map[string]any) Imported {
+func (p *Protocol) ImportResource(name, id string, identity map[string]any) ImportResult {
 	p.T.Helper()
 	req := &tfprotov6.ImportResourceStateRequest{TypeName: name, ID: id}
 	if id == "" {
@@ -209,7 +209,7 @@ func (p *Protocol) ImportResource(name, id string, identity map[string]any) Impo
 }
 
 // Read refreshes a resource.
-func (p *Protocol) Read(name string, state *tfprotov6.DynamicValue, identity *tfprotov6.ResourceIdentityData, private []byte) Imported {
+func (p *Protocol) Read(name string, state *tfprotov6.DynamicValue, identity *tfprotov6.ResourceIdentityData, private []byte) ImportResult {
 	p.T.Helper()
 	response, err := p.Server.ReadResource(p.T.Context(), &tfprotov6.ReadResourceRequest{
 		TypeName: name, CurrentState: state, CurrentIdentity: identity, Private: private,
@@ -218,15 +218,15 @@ func (p *Protocol) Read(name string, state *tfprotov6.DynamicValue, identity *tf
 		p.T.Fatal(err)
 	}
 	p.NoErrors(response.Diagnostics)
-	fields, _ := p.Decoded(p.ResourceType(name), response.NewState).(map[string]any)
-	return Imported{
+	fields, _ := p.Decode(p.ResourceType(name), response.NewState).(map[string]any)
+	return ImportResult{
 		State: fields, Identity: p.Identity(name, response.NewIdentity), Raw: response.NewState,
 		RawIdentity: response.NewIdentity,
 	}
 }
 
 // PlainJSON is the state and the identity as JSON.
-func (p *Protocol) PlainJSON(i Imported) string {
+func (p *Protocol) PlainJSON(i ImportResult) string {
 	p.T.Helper()
 	text, err := json.Marshal([]any{i.State, i.Identity})
 	if err != nil {

@@ -4,8 +4,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 )
 
-// Listed is one result of a list.
-type Listed struct {
+// ListResult is one result of a list.
+type ListResult struct {
 	Name     string
 	Identity map[string]any
 	State    map[string]any
@@ -14,7 +14,7 @@ type Listed struct {
 // List lists resources as "terraform query" does.
 func (p *Protocol) List(
 	name string, config map[string]any, limit int64, includeResource bool,
-) ([]Listed, []*tfprotov6.Diagnostic) {
+) ([]ListResult, []*tfprotov6.Diagnostic) {
 	p.T.Helper()
 	server, ok := p.Server.(tfprotov6.ListResourceServer)
 	if !ok {
@@ -27,16 +27,16 @@ func (p *Protocol) List(
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	var out []Listed
+	var out []ListResult
 	var diagnostics []*tfprotov6.Diagnostic
 	for result := range stream.Results {
 		diagnostics = append(diagnostics, result.Diagnostics...)
 		if result.Identity == nil {
 			continue
 		}
-		item := Listed{Name: result.DisplayName, Identity: p.Identity(name, result.Identity)}
+		item := ListResult{Name: result.DisplayName, Identity: p.Identity(name, result.Identity)}
 		if result.Resource != nil {
-			item.State, _ = p.Decoded(p.ResourceType(name), result.Resource).(map[string]any)
+			item.State, _ = p.Decode(p.ResourceType(name), result.Resource).(map[string]any)
 		}
 		out = append(out, item)
 	}
@@ -90,7 +90,7 @@ func (p *Protocol) Data(name string, config map[string]any) (map[string]any, []*
 	if response.State == nil {
 		return nil, response.Diagnostics
 	}
-	fields, _ := p.Decoded(configType, response.State).(map[string]any)
+	fields, _ := p.Decode(configType, response.State).(map[string]any)
 	return fields, response.Diagnostics
 }
 

@@ -39,9 +39,9 @@ func ReplacesByAdoption(t *testing.T, config string) {
 	c.Plan("-detailed-exitcode")
 }
 
-// ImportsWhatItFinds runs "terraform query" for the resource types, each with the same list configuration. It applies
+// CheckQueryImport runs "terraform query" for the resource types, each with the same list configuration. It applies
 // the generated configuration, and checks that this imports want resources and changes nothing.
-func (c *CLI) ImportsWhatItFinds(want int, config string, resources ...string) {
+func (c *CLI) CheckQueryImport(want int, config string, resources ...string) {
 	c.t.Helper()
 	var lists strings.Builder
 	for _, name := range resources {

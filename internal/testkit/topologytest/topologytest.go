@@ -20,8 +20,8 @@ var OddNames = []string{
 	"x-dlq-x", "x-hold-5s-x", "x-hold-s", "x-hold-5", "\u2028", "\ufffd", "a\x7fb", strings.Repeat("x", 200),
 }
 
-// Refused fails the test unless err's text contains every string in wantParts.
-func Refused(t *testing.T, err error, wantParts ...string) {
+// ExpectError fails the test unless err's text contains every string in wantParts.
+func ExpectError(t *testing.T, err error, wantParts ...string) {
 	t.Helper()
 	if err == nil {
 		t.Fatalf("accepted; want a refusal that says %q", wantParts)
@@ -84,8 +84,8 @@ func firstDifference(a, b []byte) int {
 	return min(len(aLines), len(bLines)) + 1
 }
 
-// PlainMermaid fails the test if a line of the diagram is outside the allowed subset of Mermaid.
-func PlainMermaid(t *testing.T, diagram string) {
+// CheckMermaid fails the test if a line of the diagram is outside the allowed subset of Mermaid.
+func CheckMermaid(t *testing.T, diagram string) {
 	t.Helper()
 	for line := range strings.Lines(diagram) {
 		if !mermaidLine.MatchString(strings.TrimSuffix(line, "\n")) {
@@ -103,8 +103,8 @@ var mermaidLine = regexp.MustCompile(`^(flowchart LR|` +
 
 const labelPattern = `([^"\[\]{}()<>#;&|\x60\\:%\x00-\x1f]|#\d+;|<br/>)*`
 
-// FixedPoint decodes text, and fails the test unless the value and its encoding survive another round trip unchanged.
-func FixedPoint[M interface{ Encode() []byte }](t *testing.T, text []byte, decode func([]byte) (M, error)) (M, error) {
+// CheckRoundTrip decodes text, and fails the test unless the value and its encoding survive another round trip unchanged.
+func CheckRoundTrip[M interface{ Encode() []byte }](t *testing.T, text []byte, decode func([]byte) (M, error)) (M, error) {
 	t.Helper()
 	m, err := decode(text)
 	if err != nil {

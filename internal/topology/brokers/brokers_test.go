@@ -13,9 +13,9 @@ func TestRequire(t *testing.T) {
 	if err := All.Require(m, "sqs"); err != nil {
 		t.Error(err)
 	}
-	topologytest.Refused(t, All.Require(m, "rabbitmq"), `"orders" is on Amazon SQS`, "not on RabbitMQ")
+	topologytest.ExpectError(t, All.Require(m, "rabbitmq"), `"orders" is on Amazon SQS`, "not on RabbitMQ")
 	m.Broker = "pulsar"
-	topologytest.Refused(t, All.Require(m, "sqs"), `on "pulsar"`)
+	topologytest.ExpectError(t, All.Require(m, "sqs"), `on "pulsar"`)
 	_, err := All.Find(m.Broker)
-	topologytest.Refused(t, err, `"pulsar"`, `"rabbitmq", "sqs"`)
+	topologytest.ExpectError(t, err, `"pulsar"`, `"rabbitmq", "sqs"`)
 }

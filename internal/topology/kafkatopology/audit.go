@@ -85,7 +85,7 @@ func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 		fmt.Sprintf("%s deletes failed records after %s, even if they are unread.", subject,
 			topology.FormatDuration(retention)),
 		"Set "+RetentionMs+" to -1, or alert on its depth well within that time.")
-	f.add(retention > 0 && use.Delay > topology.WaitsUntil(retention), RuleShortRetention, topology.SeverityError,
+	f.add(retention > 0 && use.Delay > topology.MaxWaitAge(retention), RuleShortRetention, topology.SeverityError,
 		fmt.Sprintf("%s deletes records after %s, but a retry waits there for %s.", subject,
 			topology.FormatDuration(retention), topology.FormatDuration(use.Delay)),
 		"Raise "+RetentionMs+" to the delay plus the longest outage of its consumers.")

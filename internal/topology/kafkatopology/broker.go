@@ -35,7 +35,7 @@ func queueNames(n topology.Names, _ topology.NameOptions) (topology.QueueNames, 
 
 func capabilities(_ topology.Manifest, role topology.Role) topology.Capabilities {
 	c := topology.Capabilities{
-		Journals: true, DiscardByAck: true, NativeOrderKey: true, StopKeepsOrder: true, MaxUnacked: MaxDelay,
+		StoresRetryState: true, DiscardByAck: true, NativeOrderKey: true, StopKeepsOrder: true, MaxUnacked: MaxDelay,
 	}
 	if role == topology.RoleWork {
 		c.DeliveryLimit = topology.DeliveryHeadroom // only crashes count

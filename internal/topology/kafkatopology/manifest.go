@@ -85,7 +85,7 @@ func inPlaceWait(r topology.ManifestRetry) time.Duration {
 	if r.Strategy != topology.InPlace {
 		return 0
 	}
-	return time.Duration(min(r.LongestLife(0, 0), float64(topology.MaxDelay)))
+	return time.Duration(min(r.MaxMessageAge(0, 0), float64(topology.MaxDelay)))
 }
 
 // Sources lists the Kafka topics that a topic's consumers read, each with its group. The work topic is the first.

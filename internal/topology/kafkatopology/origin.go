@@ -18,7 +18,7 @@ func queueOf(m topology.Manifest, o topology.Origin) string {
 		topics = append(topics, m.Discovery.Topics...)
 	}
 	readers := readersOf(topics, o)
-	if base, suffix := topology.Spring.DerivedFrom(o.Stream); strings.HasPrefix(suffix, "-retry") &&
+	if base, suffix := topology.Spring.SplitDerived(o.Stream); strings.HasPrefix(suffix, "-retry") &&
 		!slices.ContainsFunc(readers, func(t topology.Manifest) bool { return len(FailureQueues(t)) > 0 }) {
 		o.Stream, o.Group = base, strings.TrimSuffix(o.Group, suffix) // Spring's retry topics and groups share the suffix
 		readers = readersOf(topics, o)

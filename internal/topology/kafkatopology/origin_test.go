@@ -19,7 +19,7 @@ func TestQueueOf(t *testing.T) {
 		return m
 	}
 	billing, mails := manifest("orders", "billing", "dead"), manifest("mails", "", "mails-dlq")
-	whole := billing.Alone(topology.RoleDeadLetter, Target("foreign").ManifestQueue)
+	whole := billing.Standalone(topology.RoleDeadLetter, Target("foreign").ManifestQueue)
 	whole.Discovery.Topics = []topology.Manifest{billing, mails, manifest("orders", "", "")}
 	for _, tt := range []struct {
 		m                   topology.Manifest

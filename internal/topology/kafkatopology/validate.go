@@ -63,7 +63,7 @@ func (id Identity) validate() error {
 // which the user cannot rename.
 func (id Identity) refuseReserved(name string) error {
 	c := id.Convention.OrDefault()
-	_, suffix := c.Reserved(name)
+	_, suffix := c.SplitReserved(name)
 	if c == topology.Redeliver && strings.HasSuffix(name, ReplaySuffix) {
 		suffix = ReplaySuffix
 	}
@@ -191,7 +191,7 @@ func (s Spec) CheckRetention(retention time.Duration) error {
 // has no limit.
 func CheckRetention(topic string, retention time.Duration, r topology.ManifestRetry) error {
 	totalWait := inPlaceWait(r)
-	if retention == 0 || totalWait <= topology.WaitsUntil(retention) {
+	if retention == 0 || totalWait <= topology.MaxWaitAge(retention) {
 		return nil
 	}
 	return fmt.Errorf("topic %q deletes records after %s, but their retries can take %s: raise its retention, or "+
@@ -214,7 +214,7 @@ func (l Ladder) Validate() error {
 		return fmt.Errorf("a delay of topic %q is longer than %s: shorten it", l.Topic, topology.FormatDuration(MaxDelay))
 	}
 	for tier, q := range l.Queues() {
-		if retention := RetentionOf(q.Configs); retention > 0 && l.Delays[tier] > topology.WaitsUntil(retention) {
+		if retention := RetentionOf(q.Configs); retention > 0 && l.Delays[tier] > topology.MaxWaitAge(retention) {
 			return fmt.Errorf("hold queue %q would delete a retry %s after it is due: raise its retention to 5m or more",
 				q.Topic, topology.FormatDuration(l.Retention))
 		}
@@ -248,5 +248,5 @@ func (id Identity) validateFailureTopic(role topology.Role, name string) error {
 	if id.Convention == topology.Spring {
 		names.ConsumerGroup = ""
 	}
-	return cmp.Or(ValidateName(role.Text(), name), names.ValidateSetAside(role, name))
+	return cmp.Or(ValidateName(role.Text(), name), names.ValidateFailureQueueName(role, name))
 }

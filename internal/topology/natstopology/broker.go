@@ -31,7 +31,7 @@ func queueNames(n topology.Names, _ topology.NameOptions) (topology.QueueNames, 
 
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
 	c := topology.Capabilities{
-		Counts: topology.CountsDeliveries, DelayStep: time.Millisecond, Defers: topology.DefersInConsumer, DiscardByAck: true, Routes: true,
+		Counts: topology.CountsDeliveries, DelayStep: time.Millisecond, Defers: topology.DefersInConsumer, DiscardByAck: true, HasRoutingKeys: true,
 		MaxUnacked: MaxDelay,
 	}
 	if role == topology.RoleWork {

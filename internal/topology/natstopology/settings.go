@@ -148,8 +148,8 @@ var Consumer = Object{
 	Stranded: {kindObserved, false, "These messages reached max_deliver, and only a new consumer receives them."},
 }
 
-// Fixed reports whether only recreating the object repairs a setting.
-func (o Object) Fixed(name string) bool { return o[name].isImmutable }
+// IsImmutable reports whether only recreating the object repairs a setting.
+func (o Object) IsImmutable(name string) bool { return o[name].isImmutable }
 
 // Read returns the settings of a configuration in canonical form. Unset ones are absent, however the server spells them.
 // A default that a limit has capped reads as the default.

@@ -38,7 +38,7 @@ func (q FailureQueue) Validate() error {
 
 // CheckMaxAge refuses a max_age at which the server deletes a message before its retries are spent.
 func CheckMaxAge(topic string, maxAge time.Duration, retry topology.ManifestRetry) error {
-	if totalWait := retry.LongestLife(0, 0); maxAge > 0 && totalWait > float64(topology.WaitsUntil(maxAge)) {
+	if totalWait := retry.MaxMessageAge(0, 0); maxAge > 0 && totalWait > float64(topology.MaxWaitAge(maxAge)) {
 		return fmt.Errorf("max_age %s is too short for topic %q: its retries take up to %s, and NATS deletes a waiting retry at max_age; "+
 			"raise max_age, or shorten the retries", topology.FormatDuration(maxAge), topic, topology.FormatWait(totalWait))
 	}
@@ -50,7 +50,7 @@ func validateNames(n topology.Names) error {
 }
 
 func validateFailureName(n topology.Names, role topology.Role, name string) error {
-	return cmp.Or(ValidateName(role.Text(), name), ValidateName("consumer", ConsumerName(name)), n.ValidateSetAside(role, name))
+	return cmp.Or(ValidateName(role.Text(), name), ValidateName("consumer", ConsumerName(name)), n.ValidateFailureQueueName(role, name))
 }
 
 func (o StreamOptions) validate() error {

@@ -74,7 +74,7 @@ func (id Identity) validateFailureKey(role topology.Role, key string) error {
 	if key == id.Key() {
 		return fmt.Errorf("%s %q is the stream of topic %q, so failed messages would come back; choose another name", role.Text(), key, id.Topic)
 	}
-	return cmp.Or(ValidateName(role.Text(), key), id.ValidateSetAside(role, key))
+	return cmp.Or(ValidateName(role.Text(), key), id.ValidateFailureQueueName(role, key))
 }
 
 func validateQueue(q topology.RedisQueue) error {

@@ -32,9 +32,9 @@ var Broker = topology.Broker{
 // the manifest does not know their arguments, and their retries are not counted by requeuing.
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
 	if role != topology.RoleWork {
-		return topology.Capabilities{Routes: true, MaxUnacked: topology.InPlaceBound(topology.DefaultConsumerTimeout)}
+		return topology.Capabilities{HasRoutingKeys: true, MaxUnacked: topology.InPlaceBound(topology.DefaultConsumerTimeout)}
 	}
-	c := topology.Capabilities{Routes: true, MaxUnacked: topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout))}
+	c := topology.Capabilities{HasRoutingKeys: true, MaxUnacked: topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout))}
 	if m.WorkQueue.Type == Quorum {
 		c.Counts = topology.CountsRequeues
 		c.NativeLimit, _ = m.WorkQueue.Arguments[ArgDeliveryLimit].(int64)

@@ -142,22 +142,22 @@ func TestPartsRefuse(t *testing.T) {
 	orders := func(c topology.Convention) Spec { return Spec{Identity: Identity{Topic: "orders", Convention: c}} }
 	build := func(s Spec, f func(Spec) (Objects, error)) error { _, err := f(s); return err }
 
-	topologytest.Refused(t, build(orders(topology.Redeliver), Spec.BuildLadder), `"orders"`, "no delays", "list at least one")
-	topologytest.Refused(t, build(orders(topology.Shove), Spec.BuildParkedQueue), "shove", "dead-letter queue")
+	topologytest.ExpectError(t, build(orders(topology.Redeliver), Spec.BuildLadder), `"orders"`, "no delays", "list at least one")
+	topologytest.ExpectError(t, build(orders(topology.Shove), Spec.BuildParkedQueue), "shove", "dead-letter queue")
 	ladder := orders(topology.Queuey)
 	ladder.HoldDelays = topologytest.Durations(t, "5s")
-	topologytest.Refused(t, build(ladder, Spec.BuildLadder), "queuey", "on demand")
+	topologytest.ExpectError(t, build(ladder, Spec.BuildLadder), "queuey", "on demand")
 	extra := orders(topology.RabbitKit)
 	extra.HoldDelays, extra.Extra = topologytest.Durations(t, "5s"), map[topology.Role]topology.Arguments{topology.RoleHold: {ArgMessageTTL: 1}}
-	topologytest.Refused(t, build(extra, Spec.BuildLadder), `"x-message-ttl"`, `"orders.retry.1"`, "5000")
+	topologytest.ExpectError(t, build(extra, Spec.BuildLadder), `"x-message-ttl"`, `"orders.retry.1"`, "5000")
 	typed := orders(topology.Redeliver)
 	typed.QueueType = Classic
-	topologytest.Refused(t, build(typed, Spec.BuildDeadLetterQueue), `"classic"`)
+	topologytest.ExpectError(t, build(typed, Spec.BuildDeadLetterQueue), `"classic"`)
 	named := orders(topology.Redeliver)
 	named.DeadLetterQueue = "orders"
-	topologytest.Refused(t, build(named, Spec.BuildDeadLetterQueue), `"orders"`, "itself uses this name")
+	topologytest.ExpectError(t, build(named, Spec.BuildDeadLetterQueue), `"orders"`, "itself uses this name")
 	for _, f := range []func(Spec) (Objects, error){Spec.Build, Spec.BuildLadder, Spec.BuildWorkQueue, Spec.BuildDeadLetterQueue, Spec.BuildParkedQueue} {
-		topologytest.Refused(t, build(Spec{}, f), "topic", "empty")
+		topologytest.ExpectError(t, build(Spec{}, f), "topic", "empty")
 	}
 }
 
@@ -204,7 +204,7 @@ func TestLeadsHome(t *testing.T) {
 	bindings := Spec{
 		Identity: Identity{Topic: "orders", Convention: topology.AceMQ}, Bindings: []Binding{own},
 	}.workObjects().Bindings
-	if len(bindings) != 2 || !bindings[0].LeadsHome() || bindings[1].LeadsHome() {
+	if len(bindings) != 2 || !bindings[0].ReturnsToWorkQueue() || bindings[1].ReturnsToWorkQueue() {
 		t.Errorf("of %v the first leads home, and no other", bindings)
 	}
 }

@@ -16,12 +16,12 @@ const Unlimited = math.MaxInt64
 type Capacity struct {
 	// Messages and Bytes limit the ready messages.
 	Messages, Bytes int64
-	// Refuses is true if a full queue rejects new messages. Otherwise it drops its oldest messages.
-	Refuses bool
+	// RejectsWhenFull is true if a full queue rejects new messages. Otherwise it drops its oldest messages.
+	RejectsWhenFull bool
 }
 
-// Boundless is the capacity of a queue without limits.
-func Boundless() Capacity { return Capacity{Messages: Unlimited, Bytes: Unlimited} }
+// UnlimitedCapacity is the capacity of a queue without limits.
+func UnlimitedCapacity() Capacity { return Capacity{Messages: Unlimited, Bytes: Unlimited} }
 
 // Capacity returns the queue's capacity under a vhost's policies.
 func (q Queue) Capacity(policies []Policy) Capacity {
@@ -37,7 +37,7 @@ func (q Queue) Capacity(policies []Policy) Capacity {
 		return Unlimited
 	}
 	overflow := settings[ArgOverflow]
-	return Capacity{Messages: limit(ArgMaxLength), Bytes: limit(ArgMaxLengthBytes), Refuses: overflow != nil && overflow != "drop-head"}
+	return Capacity{Messages: limit(ArgMaxLength), Bytes: limit(ArgMaxLengthBytes), RejectsWhenFull: overflow != nil && overflow != "drop-head"}
 }
 
 // PlannedCapacity returns the capacity after the apply, which replaces the queue's own policy with q.Policy, or deletes
@@ -60,13 +60,13 @@ func (q Queue) withoutOwnPolicy(policies []Policy) []Policy {
 // Shortfall explains why a queue's messages no longer fit if its capacity changes from before to c. It returns "" if
 // they fit.
 func (c Capacity) Shortfall(before Capacity, messages int64) string {
-	startsDropping := before.Refuses && !c.Refuses // a queue that refuses may hold more than its limit
+	startsDropping := before.RejectsWhenFull && !c.RejectsWhenFull // a queue that refuses may hold more than its limit
 	switch exceedsLimit := messages > c.Messages && (c.Messages < before.Messages || startsDropping); {
-	case exceedsLimit && c.Refuses:
+	case exceedsLimit && c.RejectsWhenFull:
 		return fmt.Sprintf("with %s = %d the queue would reject some of them", ArgMaxLength, c.Messages)
 	case exceedsLimit:
 		return fmt.Sprintf("with %s = %d the broker would drop the oldest of them", ArgMaxLength, c.Messages)
-	case messages > 0 && !c.Refuses && c.Bytes != Unlimited && (c.Bytes < before.Bytes || startsDropping):
+	case messages > 0 && !c.RejectsWhenFull && c.Bytes != Unlimited && (c.Bytes < before.Bytes || startsDropping):
 		return fmt.Sprintf("with %s = %d the broker may drop the oldest of them, because their current size is unknown", ArgMaxLengthBytes, c.Bytes)
 	default:
 		return ""

@@ -151,7 +151,7 @@ func (s Spec) WithExampleHolds(delays []time.Duration) Spec {
 	return s
 }
 
-// DeadLettersUnasked reports whether a queue can dead-letter a message that no consumer rejected.
-func DeadLettersUnasked(kind topology.QueueType, settings topology.Arguments) bool {
+// DeadLettersWithoutReject reports whether a queue can dead-letter a message that no consumer rejected.
+func DeadLettersWithoutReject(kind topology.QueueType, settings topology.Arguments) bool {
 	return kind == Quorum || settings[ArgMessageTTL] != nil || settings[ArgMaxLength] != nil || settings[ArgMaxLengthBytes] != nil
 }

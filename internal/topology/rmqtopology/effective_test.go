@@ -93,7 +93,7 @@ func TestPatternsThatGoCannotRead(t *testing.T) {
 			if got := q.Policies(policies, ""); len(got) > 0 != test.applies {
 				t.Errorf("%v applies", got)
 			}
-			others := q.Others(policies, "")
+			others := q.OtherPolicies(policies, "")
 			if len(others) > 0 != test.other {
 				t.Errorf("the others are %v", others)
 			}

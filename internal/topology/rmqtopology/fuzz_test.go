@@ -61,11 +61,11 @@ func FuzzDecodeManifest(f *testing.F) {
 
 func manifestFixedPoint(t *testing.T, text []byte) {
 	t.Helper()
-	m, err := topologytest.FixedPoint(t, text, own.Decode)
+	m, err := topologytest.CheckRoundTrip(t, text, own.Decode)
 	if err != nil {
 		return
 	}
-	topologytest.PlainMermaid(t, own.Draw(m).Mermaid())
+	topologytest.CheckMermaid(t, own.Draw(m).Mermaid())
 	for _, role := range topology.AccessRoles() {
 		permissions, err := Permissions(m, role)
 		if err != nil {

@@ -50,7 +50,7 @@ func TestMermaid(t *testing.T) {
 				t.Error("two pictures of one manifest differ")
 			}
 			topologytest.Golden(t, filepath.Join("..", "testdata", "graph", name+".mmd"), []byte(text))
-			topologytest.PlainMermaid(t, text)
+			topologytest.CheckMermaid(t, text)
 		})
 	}
 }

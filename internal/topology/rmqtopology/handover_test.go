@@ -60,7 +60,7 @@ func TestWithHoldQueuesRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, err := Spec{Identity: Identity{Topic: "orders"}}.WithHoldQueues(tc.refs)
-			topologytest.Refused(t, err, tc.essentials...)
+			topologytest.ExpectError(t, err, tc.essentials...)
 		})
 	}
 }
@@ -73,7 +73,7 @@ func TestHandedOverShardsAreChecked(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		topologytest.Refused(t, s.ValidateLadder(), "delay 5s", "shard 1", "1 to 315360000000")
+		topologytest.ExpectError(t, s.ValidateLadder(), "delay 5s", "shard 1", "1 to 315360000000")
 	}
 }
 

@@ -73,7 +73,7 @@ func TestKeeping(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if got := topology.CanonicalJSON(tc.queue.Keeping(tc.keep, tc.was, "4.3.6").Arguments); got != tc.want {
+			if got := topology.CanonicalJSON(tc.queue.WithOldArguments(tc.keep, tc.was, "4.3.6").Arguments); got != tc.want {
 				t.Errorf("%s, want %s", got, tc.want)
 			}
 		})

@@ -29,7 +29,7 @@ func (q Queue) LibraryMismatch(c topology.Convention) (extra, missing []string) 
 		if scheme.maxPriority > 0 {
 			libraryKeys = append(libraryKeys, ArgMaxPriority)
 		}
-		if topic, _ := c.Reserved(q.Name); topic != "" { // a shard of a sequenced topic
+		if topic, _ := c.SplitReserved(q.Name); topic != "" { // a shard of a sequenced topic
 			libraryKeys = append(libraryKeys, ArgSingleActiveConsumer)
 		}
 	}

@@ -193,7 +193,7 @@ func TestDecodeManifestRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, err := own.Decode([]byte(tc.text))
-			topologytest.Refused(t, err, append(tc.essentials, "manifest")...)
+			topologytest.ExpectError(t, err, append(tc.essentials, "manifest")...)
 		})
 	}
 	if _, err := own.Decode([]byte(good)); err != nil {
@@ -246,7 +246,7 @@ func TestDecodeManifestRefusesImpossible(t *testing.T) {
 			tc.change(&m)
 			m.Fingerprint = m.Digest()
 			_, err := own.Decode(m.Encode())
-			topologytest.Refused(t, err, tc.essentials...)
+			topologytest.ExpectError(t, err, tc.essentials...)
 		})
 	}
 }

@@ -80,8 +80,8 @@ func (m Migrating) SwitchArguments(oldArguments topology.Arguments, successor st
 	return args
 }
 
-// Replacing returns the old arguments that a switch records. It returns false for any other exchange.
-func Replacing(switchArguments topology.Arguments) (topology.Arguments, bool) {
+// OldArguments returns the old arguments that a switch records. It returns false for any other exchange.
+func OldArguments(switchArguments topology.Arguments) (topology.Arguments, bool) {
 	text, ok := switchArguments[argReplacing].(string)
 	var args topology.Arguments
 	return args, ok && json.Unmarshal([]byte(text), &args) == nil

@@ -83,7 +83,7 @@ func (id Identity) Validate() error {
 	if err := ValidateName("topic", id.Topic); err != nil {
 		return err
 	}
-	if base, suffix := convention.Reserved(id.Topic); base != "" {
+	if base, suffix := convention.SplitReserved(id.Topic); base != "" {
 		return fmt.Errorf("topic %q: under the %s convention a name that ends in %q is reserved for topic %q; "+
 			"rename the topic", id.Topic, convention, suffix, base)
 	}
@@ -172,4 +172,4 @@ func (id Identity) validateDerived(derived string) error {
 
 // ForeignFailureQueue returns the other topic from which a dead-letter or parked queue's name seems to be derived. It
 // returns "" if the name is derived from this topic or from no topic.
-func (id Identity) ForeignFailureQueue(name string) string { return id.names().Foreign(name) }
+func (id Identity) ForeignFailureQueue(name string) string { return id.names().OtherTopicOf(name) }

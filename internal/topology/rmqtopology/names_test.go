@@ -119,11 +119,11 @@ func TestNamesRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			topologytest.Refused(t, tc.id.Validate(), tc.essentials...)
+			topologytest.ExpectError(t, tc.id.Validate(), tc.essentials...)
 		})
 	}
-	topologytest.Refused(t, ValidateVHost(""), "vhost", "empty", `"/"`)
-	topologytest.Refused(t, ValidateName("dead-letter queue", ""), "dead-letter queue", "empty")
+	topologytest.ExpectError(t, ValidateVHost(""), "vhost", "empty", `"/"`)
+	topologytest.ExpectError(t, ValidateName("dead-letter queue", ""), "dead-letter queue", "empty")
 }
 
 // A name that another topic's derived names could take is no topic.
@@ -145,7 +145,7 @@ func TestReservedNames(t *testing.T) {
 			}
 		}
 	}
-	topologytest.Refused(t, Identity{Topic: "orders-hold-5s"}.Validate(), `"orders-hold-5s"`, "redeliver convention", `"-hold-5s"`, `reserved for topic "orders"`, "rename the topic")
+	topologytest.ExpectError(t, Identity{Topic: "orders-hold-5s"}.Validate(), `"orders-hold-5s"`, "redeliver convention", `"-hold-5s"`, `reserved for topic "orders"`, "rename the topic")
 	for _, id := range []Identity{ // what one convention derives is a topic under another
 		{Topic: "x-dlq", Convention: topology.AceMQ}, {Topic: "x.dlq"}, {Topic: "x-parked", Convention: topology.Shove}, {Topic: "x.retry.1"}, {Topic: "x.dlq", Convention: topology.Queuey}, {Topic: "amq"},
 	} {
@@ -211,5 +211,5 @@ func TestParseConvention(t *testing.T) {
 		t.Errorf("ParseConvention(\"\") = %q, %v", got, err)
 	}
 	_, err := topology.ParseConvention("Redeliver")
-	topologytest.Refused(t, err, `"Redeliver"`, `"redeliver"`)
+	topologytest.ExpectError(t, err, `"Redeliver"`, `"redeliver"`)
 }

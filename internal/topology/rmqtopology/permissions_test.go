@@ -97,7 +97,7 @@ func TestPermissions(t *testing.T) {
 		})
 	}
 	_, err := Permissions(manifestOf(t, plain(t, topology.Redeliver)), "admin")
-	topologytest.Refused(t, err, `"admin"`, `"consumer", "publisher", "operator"`)
+	topologytest.ExpectError(t, err, `"admin"`, `"consumer", "publisher", "operator"`)
 }
 
 // The patterns match the names they are for and no other, whatever the names hold.

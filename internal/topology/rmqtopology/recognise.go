@@ -37,7 +37,7 @@ func RecogniseTopics(template Identity, queues []Queue) []Recognised {
 		if workQueue, ok := q.Arguments[ArgDeadLetterKey].(string); ok && q.Arguments[ArgMessageTTL] != nil {
 			holdsByTarget[workQueue] = append(holdsByTarget[workQueue], q)
 		}
-		base, _ := template.Convention.DerivedFrom(q.Name)
+		base, _ := template.Convention.SplitDerived(q.Name)
 		if base == "" {
 			base = q.Name
 		}
@@ -114,7 +114,7 @@ func (id Identity) fitsWorkQueue(work Queue) bool {
 func (id Identity) Unrecognised(queues []Queue, refs []HoldRef) []string {
 	var out []string
 	for _, q := range queues {
-		base, _ := id.Convention.DerivedFrom(q.Name)
+		base, _ := id.Convention.SplitDerived(q.Name)
 		if base == id.base() && q.Arguments[ArgDeadLetterKey] == id.WorkQueueName() && q.Arguments[ArgMessageTTL] != nil &&
 			!slices.ContainsFunc(refs, func(ref HoldRef) bool { return ref.Name == q.Name }) {
 			out = append(out, q.Name)
@@ -132,7 +132,7 @@ func GuessIdentity(role topology.Role, vhost, name string, arguments topology.Ar
 	for _, convention := range topology.Conventions() {
 		candidate := Identity{Topic: name, VHost: vhost, Convention: convention}
 		if role != topology.RoleWork {
-			candidate.Topic, _ = convention.DerivedFrom(name)
+			candidate.Topic, _ = convention.SplitDerived(name)
 		}
 		want, err := candidate.expectedQueue(role, arguments)
 		if err != nil || want.Name != name {

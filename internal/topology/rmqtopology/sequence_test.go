@@ -128,7 +128,7 @@ func TestSequencedTopicRefuses(t *testing.T) {
 			sequenced(&s)
 			tc.change(&s)
 			_, err := s.Build()
-			topologytest.Refused(t, err, tc.essentials...)
+			topologytest.ExpectError(t, err, tc.essentials...)
 		})
 	}
 	long := Spec{Identity: Identity{Topic: string(make([]byte, 0)), Convention: topology.Shove}, HoldDelays: topologytest.Durations(t, "5s"), SequenceShards: 3}
@@ -136,10 +136,10 @@ func TestSequencedTopicRefuses(t *testing.T) {
 		long.Topic += "x"
 	}
 	_, err := long.BuildLadder()
-	topologytest.Refused(t, err, "-seq-0-hold-5s", "allows 255")
+	topologytest.ExpectError(t, err, "-seq-0-hold-5s", "allows 255")
 	elsewhere := Spec{Identity: Identity{Topic: "orders"}, HoldDelays: topologytest.Durations(t, "5s"), SequenceShards: 3}
 	_, err = elsewhere.BuildLadder()
-	topologytest.Refused(t, err, "sequence_shards 3", "leave it out")
+	topologytest.ExpectError(t, err, "sequence_shards 3", "leave it out")
 }
 
 // What all retries of a message take together is computed, not counted: any budget is.
@@ -177,16 +177,16 @@ func TestInPlaceTotal(t *testing.T) {
 	}
 	s := plain(t, topology.Shove)
 	s.Retry.MaxRetries = math.MaxInt
-	topologytest.Refused(t, s.Validate(), "max_retries 9223372036854775807", "classic queue", "106751d23h47m16s854ms, but", `"republish" or "hybrid"`)
+	topologytest.ExpectError(t, s.Validate(), "max_retries 9223372036854775807", "classic queue", "106751d23h47m16s854ms, but", `"republish" or "hybrid"`)
 	s.Retry.MaxRetries = 5000
-	topologytest.Refused(t, s.Validate(), "max_retries 5000", "8d7h55m54s")
+	topologytest.ExpectError(t, s.Validate(), "max_retries 5000", "8d7h55m54s")
 	s = plain(t, topology.RabbitKit)
 	s.Retry.MaxRetries, s.Retry.LastDelayRepeats, s.DeliveryLimit = 5000, true, 6000
 	if err := s.Validate(); err != nil {
 		t.Errorf("on a quorum queue each retry is a delivery of its own: %v", err)
 	}
 	s.QueueType, s.DeliveryLimit = Classic, 0
-	topologytest.Refused(t, s.Validate(), "max_retries 5000", "classic queue")
+	topologytest.ExpectError(t, s.Validate(), "max_retries 5000", "classic queue")
 }
 
 func TestShardsAreHandedOver(t *testing.T) {
@@ -211,6 +211,6 @@ func TestShardsAreHandedOver(t *testing.T) {
 			t.Errorf("%s: accepted", name)
 			continue
 		}
-		topologytest.Refused(t, err, tc.essentials...)
+		topologytest.ExpectError(t, err, tc.essentials...)
 	}
 }

@@ -96,11 +96,11 @@ func (q Queue) Settings() topology.Arguments {
 	if q.Policy == nil {
 		return q.Arguments
 	}
-	return q.Policy.Over(q.Arguments)
+	return q.Policy.MergeWithArguments(q.Arguments)
 }
 
-// Over merges the policy's settings with arguments, by argument name. An argument wins if both have the key.
-func (p Policy) Over(arguments topology.Arguments) topology.Arguments {
+// MergeWithArguments merges the policy's settings with arguments, by argument name. An argument wins if both have the key.
+func (p Policy) MergeWithArguments(arguments topology.Arguments) topology.Arguments {
 	out := make(topology.Arguments, len(arguments)+len(p.Definition))
 	for key, value := range p.Definition {
 		out["x-"+key] = value
@@ -140,9 +140,9 @@ func OwnPolicies(policies []Policy) map[string]Policy {
 	return out
 }
 
-// Others returns the policies that match the queue or may match it, highest priority first. It omits operator
+// OtherPolicies returns the policies that match the queue or may match it, highest priority first. It omits operator
 // policies and the queue's own policy. livePolicy names the policy that the broker reports, or is "".
-func (q Queue) Others(policies []Policy, livePolicy string) []Policy {
+func (q Queue) OtherPolicies(policies []Policy, livePolicy string) []Policy {
 	var out []Policy
 	for _, p := range policies {
 		if p.Operator || p.Name == OwnPolicyName(q.Name) {
@@ -177,7 +177,7 @@ func (q Queue) Merge(others []Policy) (merged Queue, conflicts []topology.Differ
 	ownPolicy.Definition = other.Definition.Clone()
 	maps.Copy(ownPolicy.Definition, q.Policy.Definition)
 	ownPolicy.Priority = max(ownPolicy.Priority, other.Priority+1)
-	for _, d := range DiffArguments(q.Policy.Over(nil), other.Over(nil)) {
+	for _, d := range DiffArguments(q.Policy.MergeWithArguments(nil), other.MergeWithArguments(nil)) {
 		isStricter := generousLimits[d.Key] > 0 &&
 			isLower(ownPolicy.Definition[PolicyKey(d.Key)], other.Definition[PolicyKey(d.Key)])
 		if d.Want != "" && d.Live != "" && !isStricter {
@@ -264,17 +264,17 @@ func union(a, b map[string]string) map[string]string {
 // PolicyKey is the name that a queue argument has in a policy.
 func PolicyKey(argument string) string { return strings.TrimPrefix(argument, "x-") }
 
-// PolicyInstead returns a policy that gives live queues q's limits without recreating them, or nil if no policy
+// EquivalentPolicy returns a policy that gives live queues q's limits without recreating them, or nil if no policy
 // can. live has their arguments. The policy copies the policy that applies now, because only one policy applies to
 // a queue.
-func (q Queue) PolicyInstead(live topology.Arguments, names []string, policies []Policy) *Policy {
+func (q Queue) EquivalentPolicy(live topology.Arguments, names []string, policies []Policy) *Policy {
 	if q.Policy != nil || OwnPolicy(q.Name, policies) != nil {
 		return nil
 	}
 	p := Policy{
 		Name: q.Name + "-limits", Pattern: exactPattern(names), ApplyTo: "queues", Definition: topology.Arguments{},
 	}
-	if others := q.Others(policies, ""); len(others) > 0 {
+	if others := q.OtherPolicies(policies, ""); len(others) > 0 {
 		p.Definition, p.Priority = others[0].Definition.Clone(), others[0].Priority+1
 	}
 	for _, d := range DiffArguments(q.Arguments, live) {

@@ -91,7 +91,7 @@ func TestMergingAnotherPolicy(t *testing.T) {
 		{Name: "exchanges", Pattern: ".*", ApplyTo: "exchanges", Priority: 9999},
 		*Queue{Name: "other", Type: Quorum, Arguments: topology.Arguments{ArgMaxLength: int64(1)}}.ViaPolicy().Policy,
 	}
-	others := q.Others(all, "")
+	others := q.OtherPolicies(all, "")
 	if names := []string{others[0].Name, others[1].Name}; len(others) != 2 || !slices.Equal(names, []string{"high", "low"}) {
 		t.Fatalf("the others are %v", others)
 	}
@@ -156,7 +156,7 @@ func TestDiffPolicy(t *testing.T) {
 	if err != nil || !maps.Equal(parsed.Canonical(), own.Canonical()) || len(parsed.Definition) != 5 {
 		t.Errorf("read back it is %+v, %v", parsed, err)
 	}
-	if none, err := ParsePolicy(nil); err != nil || none.Name != "" || len(none.Over(topology.Arguments{"x-a": "b"})) != 1 {
+	if none, err := ParsePolicy(nil); err != nil || none.Name != "" || len(none.MergeWithArguments(topology.Arguments{"x-a": "b"})) != 1 {
 		t.Errorf("nothing read is %+v, %v", none, err)
 	}
 }

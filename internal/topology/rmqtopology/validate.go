@@ -80,7 +80,7 @@ func (s Spec) ValidateFailureQueue(role topology.Role, name string) error {
 	if err := ValidateName(role.Text(), name); err != nil {
 		return err
 	}
-	return s.names().ValidateSetAside(role, name)
+	return s.names().ValidateFailureQueueName(role, name)
 }
 
 // ValidateLadder refuses invalid delays (see [topology.Convention.ValidateTiers]), and ladders or shards that the
@@ -257,10 +257,10 @@ func holdsNull(value any) bool {
 	return false
 }
 
-// Dropping returns the extra arguments that make a dead-letter or parked queue drop messages, sorted. There are none if
+// LossyArguments returns the extra arguments that make a dead-letter or parked queue drop messages, sorted. There are none if
 // the queue has its own dead-letter exchange. A length limit is also safe if the full queue rejects new messages, and
 // the source queue keeps the rejected dead letters.
-func Dropping(c topology.Convention, extra topology.Arguments) []string {
+func LossyArguments(c topology.Convention, extra topology.Arguments) []string {
 	if _, hasDLX := extra[ArgDeadLetterExchange]; hasDLX {
 		return nil
 	}

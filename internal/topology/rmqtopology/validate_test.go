@@ -172,7 +172,7 @@ func TestValidateRefuses(t *testing.T) {
 			s := plain(t, tc.convention)
 			tc.change(&s)
 			_, err := s.Build()
-			topologytest.Refused(t, err, tc.essentials...)
+			topologytest.ExpectError(t, err, tc.essentials...)
 			if _, err := s.Manifest(); err == nil {
 				t.Error("the manifest was computed")
 			}
@@ -240,8 +240,8 @@ func TestDefaultDeliveryLimit(t *testing.T) {
 
 func TestValidateHoldFrom(t *testing.T) {
 	t.Parallel()
-	topologytest.Refused(t, ValidateHoldFrom(0), "hold_from 0s", "positive", "To never or always use hold queues, use the strategy in_place or republish")
-	topologytest.Refused(t, ValidateHoldFrom(time.Microsecond), "whole milliseconds")
+	topologytest.ExpectError(t, ValidateHoldFrom(0), "hold_from 0s", "positive", "To never or always use hold queues, use the strategy in_place or republish")
+	topologytest.ExpectError(t, ValidateHoldFrom(time.Microsecond), "whole milliseconds")
 	if err := ValidateHoldFrom(time.Millisecond); err != nil {
 		t.Error(err)
 	}

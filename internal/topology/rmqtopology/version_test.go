@@ -17,7 +17,7 @@ func TestCheckVersion(t *testing.T) {
 		}
 	}
 	for _, version := range []string{"3.10.8", "3.13.7", "4.2.6", "4.0.5", "4", "", "next", "4.x.1"} {
-		topologytest.Refused(t, delayed.CheckVersion(version), `"broker_delayed"`, `topic "orders"`, "4.3 or later", "is "+version, `"in_place"`, `"republish" or "hybrid"`)
+		topologytest.ExpectError(t, delayed.CheckVersion(version), `"broker_delayed"`, `topic "orders"`, "4.3 or later", "is "+version, `"in_place"`, `"republish" or "hybrid"`)
 	}
 	if err := plain(t, topology.Redeliver).CheckVersion("3.10.8"); err != nil {
 		t.Errorf("another strategy: %v", err)
@@ -34,7 +34,7 @@ func TestCheckExchangeTypes(t *testing.T) {
 	if err := s.CheckExchangeTypes([]string{"direct", "x-consistent-hash"}); err != nil {
 		t.Errorf("the plugin is there: %v", err)
 	}
-	topologytest.Refused(t, s.CheckExchangeTypes([]string{"direct"}), `topic "orders"`, "2 shards", `"x-consistent-hash"`, "rabbitmq-plugins enable rabbitmq_consistent_hash_exchange")
+	topologytest.ExpectError(t, s.CheckExchangeTypes([]string{"direct"}), `topic "orders"`, "2 shards", `"x-consistent-hash"`, "rabbitmq-plugins enable rabbitmq_consistent_hash_exchange")
 }
 
 // A queue of dead letters that is bounded drops some, unless it has somewhere to send them, or refuses them to a queue
@@ -53,7 +53,7 @@ func TestDropping(t *testing.T) {
 		"refused and lost":      {topology.Shove, topology.Arguments{ArgMaxLength: int64(5), ArgOverflow: "reject-publish"}, `["x-max-length"]`},
 		"the oldest are driven": {topology.Redeliver, topology.Arguments{ArgMaxLength: int64(5), ArgOverflow: "drop-head"}, `["x-max-length"]`},
 	} {
-		if got := topology.CanonicalJSON(append([]string{}, Dropping(tc.convention, tc.args)...)); got != tc.want {
+		if got := topology.CanonicalJSON(append([]string{}, LossyArguments(tc.convention, tc.args)...)); got != tc.want {
 			t.Errorf("%s: %s, want %s", name, got, tc.want)
 		}
 	}

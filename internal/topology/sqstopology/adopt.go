@@ -22,18 +22,18 @@ func SpecOf(id Identity, live Attributes) Spec {
 		s.Retry.MaxRetries = live.retriesInRetention(s.Retry.Jitter)
 	}
 	if s.Retry.MaxRetries > 0 {
-		s.Retry.Delays = []time.Duration{live.IdleWait(s.Retry.MaxRetries, s.Retry.Jitter)}
+		s.Retry.Delays = []time.Duration{live.RedeliveryDelay(s.Retry.MaxRetries, s.Retry.Jitter)}
 	}
 	return s
 }
 
 // retriesInRetention is how many visibility timeouts fit into the retention, or on a FIFO queue into one receive.
 func (a Attributes) retriesInRetention(jitter float64) int {
-	maxWait := topology.WaitsUntil(a.Retention()) - a.Delay() - time.Second
+	maxWait := topology.MaxWaitAge(a.Retention()) - a.Delay() - time.Second
 	if a.FIFO() {
 		maxWait = min(maxWait, HoldBound)
 	}
-	return max(1, int(float64(maxWait)/(float64(a.IdleWait(1, jitter))*(1+jitter))))
+	return max(1, int(float64(maxWait)/(float64(a.RedeliveryDelay(1, jitter))*(1+jitter))))
 }
 
 // FailureQueueOf describes a live queue as a dead-letter or parked queue.

@@ -36,12 +36,12 @@ func (id Identity) partition() string {
 	return id.Partition
 }
 
-// Placed reports whether the region and account are known. ARNs and URLs need both.
-func (id Identity) Placed() bool { return id.Region != "" && id.Account != "" }
+// HasLocation reports whether the region and account are known. ARNs and URLs need both.
+func (id Identity) HasLocation() bool { return id.Region != "" && id.Account != "" }
 
 // ARN returns the ARN of a queue in the topic's region and account, or "" if either is unknown.
 func (id Identity) ARN(queueName string) string {
-	if !id.Placed() || queueName == "" {
+	if !id.HasLocation() || queueName == "" {
 		return ""
 	}
 	return fmt.Sprintf("arn:%s:sqs:%s:%s:%s", id.partition(), id.Region, id.Account, queueName)
@@ -50,7 +50,7 @@ func (id Identity) ARN(queueName string) string {
 // URL returns the URL of a queue in the topic's region and account, or "" if either is unknown. An empty endpoint means
 // AWS's regional endpoint.
 func (id Identity) URL(queueName, endpoint string) string {
-	if !id.Placed() || queueName == "" {
+	if !id.HasLocation() || queueName == "" {
 		return ""
 	}
 	if endpoint == "" {
@@ -76,7 +76,7 @@ func ParseARN(text string) (id Identity, queueName string, err error) {
 		return Identity{}, "", fmt.Errorf("%q is not the ARN of a queue, which looks like arn:aws:sqs:us-east-1:123456789012:orders", text)
 	}
 	id = Identity{Partition: parts[1], Region: parts[3], Account: parts[4], FIFO: strings.HasSuffix(parts[5], fifoSuffix)}
-	if id.Partition == "" || !id.Placed() {
+	if id.Partition == "" || !id.HasLocation() {
 		return Identity{}, "", fmt.Errorf("ARN %q: it lacks the partition, the region or the account", text)
 	}
 	if err := id.validateLocation(); err != nil {

@@ -59,7 +59,7 @@ func (s Spec) Attributes() (Attributes, error) {
 		delete(attributes, AttrRedriveAllowPolicy) // the queue may be another topic's dead-letter queue
 	}
 	if count := s.MaxReceiveCount(); count > 0 {
-		if !s.Placed() {
+		if !s.HasLocation() {
 			return nil, fmt.Errorf("topic %q: %w", s.Topic, errNoLocation)
 		}
 		attributes[AttrRedrivePolicy] = topology.CanonicalJSON(map[string]any{redriveTarget: s.ARN(s.DeadLetterQueue), redriveCount: int64(count)})
@@ -82,7 +82,7 @@ func (e FailureQueue) Attributes() (Attributes, error) {
 		attributes[AttrRedriveAllowPolicy] = denyAllPolicy
 		return attributes, nil
 	}
-	if !e.Placed() {
+	if !e.HasLocation() {
 		return nil, fmt.Errorf("dead-letter queue %q of topic %q: %w", e.QueueName(), e.Topic, errNoLocation)
 	}
 	switch e.Sources {
@@ -255,14 +255,14 @@ func (a Attributes) Retention() time.Duration { return a.seconds(AttrRetention) 
 // Delay is how long a sent message waits before it is received for the first time.
 func (a Attributes) Delay() time.Duration { return a.seconds(AttrDelay) }
 
-// IdleWait returns how long a received message stays invisible if no consumer settles it. The result is capped so that
+// RedeliveryDelay returns how long a received message stays invisible if no consumer settles it. The result is capped so that
 // this many retries fit into the retention and, on a FIFO queue, into one receive.
-func (a Attributes) IdleWait(retries int, jitter float64) time.Duration {
+func (a Attributes) RedeliveryDelay(retries int, jitter float64) time.Duration {
 	totalWait := float64(HoldBound)
 	if !a.FIFO() {
 		totalWait *= float64(retries)
 	}
-	totalWait = min(totalWait, float64(topology.WaitsUntil(a.Retention())-a.Delay()-time.Second))
+	totalWait = min(totalWait, float64(topology.MaxWaitAge(a.Retention())-a.Delay()-time.Second))
 	maxWait := time.Duration(totalWait/(float64(retries)*(1+jitter))) / time.Second * time.Second
 	return max(time.Second, min(maxWait, max(a.VisibilityTimeout(), DefaultVisibilityTimeout)))
 }

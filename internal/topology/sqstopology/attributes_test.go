@@ -57,17 +57,17 @@ func TestSQSAttributes(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(got, tc.want) {
 			t.Errorf("%s:\n got %v\nwant %v (%v)", name, got, tc.want, err)
 		}
-		if diffs := DiffAttributes(got, got.Set()); len(diffs) > 0 || len(got.Repair(got.Set())) > 0 {
+		if diffs := DiffAttributes(got, got.NonEmpty()); len(diffs) > 0 || len(got.Repair(got.NonEmpty())) > 0 {
 			t.Errorf("%s: what is not set differs from what is not there: %v", name, diffs)
 		}
 	}
 	unplaced := plain(t)
 	unplaced.Account = ""
 	_, err := unplaced.Attributes()
-	topologytest.Refused(t, err, `topic "orders"`, "account id is not known")
+	topologytest.ExpectError(t, err, `topic "orders"`, "account id is not known")
 	unplaced.DeadLetterQueue, unplaced.AllowMessageLoss = "", true
 	_, err = unplaced.Manifest()
-	topologytest.Refused(t, err, `topic "orders"`, "URLs and ARNs")
+	topologytest.ExpectError(t, err, `topic "orders"`, "URLs and ARNs")
 }
 
 func TestSQSFailureQueueAttributes(t *testing.T) {
@@ -91,7 +91,7 @@ func TestSQSFailureQueueAttributes(t *testing.T) {
 		}
 	}
 	_, err := FailureQueue{Identity: Identity{Topic: "orders"}, Role: topology.RoleDeadLetter}.Attributes()
-	topologytest.Refused(t, err, `"orders-dlq"`, "account id is not known")
+	topologytest.ExpectError(t, err, `"orders-dlq"`, "account id is not known")
 }
 
 func TestDiffSQSAttributes(t *testing.T) {
@@ -155,7 +155,7 @@ func TestDiffSQSAttributes(t *testing.T) {
 			"delayed by 5s",
 		},
 	} {
-		have := tc.want.Set()
+		have := tc.want.NonEmpty()
 		maps.Copy(have, tc.changes)
 		before := maps.Clone(have)
 		diffs := DiffAttributes(tc.want, have)
@@ -204,7 +204,7 @@ func TestSQSManaged(t *testing.T) {
 			t.Fatal(err)
 		}
 		managed := want.Managed()
-		if !reflect.DeepEqual(managed, managed.Managed()) || !reflect.DeepEqual(managed, want.Set().Managed()) || len(DiffAttributes(want, managed)) > 0 {
+		if !reflect.DeepEqual(managed, managed.Managed()) || !reflect.DeepEqual(managed, want.NonEmpty().Managed()) || len(DiffAttributes(want, managed)) > 0 {
 			t.Errorf("%s: %v has no one form: %v", tc.name, want, managed)
 		}
 		for name, value := range managed {
@@ -228,7 +228,7 @@ func TestSQSSettingsOf(t *testing.T) {
 			t.Fatal(err)
 		}
 		read := tc.spec
-		read.QueueSettings = SettingsOf(attributes.Set(), topology.RoleWork)
+		read.QueueSettings = SettingsOf(attributes.NonEmpty(), topology.RoleWork)
 		again, err := read.Attributes()
 		if err != nil || !reflect.DeepEqual(again, attributes) {
 			t.Errorf("%s: settings %+v give %v, %v", tc.name, read.QueueSettings, again, err)
@@ -238,7 +238,7 @@ func TestSQSSettingsOf(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := SettingsOf(attributes.Set(), end.Role); !reflect.DeepEqual(got, QueueSettings{}) {
+			if got := SettingsOf(attributes.NonEmpty(), end.Role); !reflect.DeepEqual(got, QueueSettings{}) {
 				t.Errorf("%s: the settings of %q are %+v", tc.name, end.QueueName(), got)
 			}
 		}
@@ -270,10 +270,10 @@ func TestSQSMessageSizeByDefault(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, sent := want.Set()[AttrMaxMessageSize]; sent != (tc.size != 0) {
-			t.Errorf("%d: the queue is made with %v", tc.size, want.Set())
+		if _, sent := want.NonEmpty()[AttrMaxMessageSize]; sent != (tc.size != 0) {
+			t.Errorf("%d: the queue is made with %v", tc.size, want.NonEmpty())
 		}
-		have := want.Set()
+		have := want.NonEmpty()
 		have[AttrMaxMessageSize] = tc.have
 		if got := want.Repair(have)[AttrMaxMessageSize]; got != tc.want || (got == "") != (want.ManagedOn(have)[AttrMaxMessageSize] == have.Managed()[AttrMaxMessageSize]) {
 			t.Errorf("%d on a queue of %s: set to %q, shown as %v", tc.size, tc.have, got, want.ManagedOn(have))
@@ -296,7 +296,7 @@ func TestSQSIdleWait(t *testing.T) {
 						s.DeadLetterQueue = "orders-dlq.fifo"
 					}
 					live := Attributes{AttrVisibilityTimeout: visibility, AttrRetention: retention, AttrFIFO: map[bool]string{true: "true"}[fifo]}
-					wait := live.IdleWait(retries, topology.DefaultJitter)
+					wait := live.RedeliveryDelay(retries, topology.DefaultJitter)
 					s.Retention, s.Retry = live.Retention(), topology.RetryPolicy{MaxRetries: retries, Delays: []time.Duration{wait}, Jitter: topology.DefaultJitter}
 					if err := s.Validate(); err != nil {
 						t.Errorf("FIFO %t, %ss, %d retries: %v", fifo, visibility, retries, err)

@@ -59,7 +59,7 @@ func TestSQSContract(t *testing.T) {
 			topologytest.Golden(t, filepath.Join("..", "testdata", "contract", "sqs", tc.name+".json"), text.Bytes())
 			picture := own.Draw(m).Mermaid()
 			topologytest.Golden(t, filepath.Join("..", "testdata", "graph", "sqs_"+tc.name+".mmd"), []byte(picture))
-			topologytest.PlainMermaid(t, picture)
+			topologytest.CheckMermaid(t, picture)
 		})
 	}
 }

@@ -64,8 +64,8 @@ func (a Attributes) ManagedOn(live Attributes) Attributes {
 	return out
 }
 
-// Set returns the non-empty attributes, for creating a queue.
-func (a Attributes) Set() Attributes {
+// NonEmpty returns the non-empty attributes, for creating a queue.
+func (a Attributes) NonEmpty() Attributes {
 	out := maps.Clone(a)
 	maps.DeleteFunc(out, func(_, value string) bool { return value == "" })
 	return out

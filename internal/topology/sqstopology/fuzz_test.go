@@ -97,11 +97,11 @@ func FuzzDecodeSQSManifest(f *testing.F) {
 
 func fixedPoint(t *testing.T, text []byte) {
 	t.Helper()
-	m, err := topologytest.FixedPoint(t, text, own.Decode)
+	m, err := topologytest.CheckRoundTrip(t, text, own.Decode)
 	if err != nil {
 		return
 	}
-	topologytest.PlainMermaid(t, own.Draw(m).Mermaid())
+	topologytest.CheckMermaid(t, own.Draw(m).Mermaid())
 	for _, role := range topology.AccessRoles() {
 		if _, _, err := IAMPolicy(m, role); err != nil {
 			t.Fatal(err)

@@ -111,9 +111,9 @@ func TestIAMPolicy(t *testing.T) {
 func TestIAMPolicyRefused(t *testing.T) {
 	t.Parallel()
 	_, _, err := IAMPolicy(manifestOf(t, plain(t)), "admin")
-	topologytest.Refused(t, err, `"admin"`, `"consumer", "publisher", "operator"`)
+	topologytest.ExpectError(t, err, `"admin"`, `"consumer", "publisher", "operator"`)
 	_, _, err = IAMPolicy(topology.Manifest{Topic: "orders", Broker: "rabbitmq"}, topology.AccessConsumer)
-	topologytest.Refused(t, err, `"orders"`, "RabbitMQ", "build_permissions")
+	topologytest.ExpectError(t, err, `"orders"`, "RabbitMQ", "build_permissions")
 	_, err = rmqtopology.Permissions(manifestOf(t, plain(t)), topology.AccessConsumer)
-	topologytest.Refused(t, err, `"orders"`, "Amazon SQS", "build_iam_policy")
+	topologytest.ExpectError(t, err, `"orders"`, "Amazon SQS", "build_iam_policy")
 }

@@ -16,7 +16,7 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 	if err != nil {
 		return topology.Manifest{}, err
 	}
-	if !s.Placed() {
+	if !s.HasLocation() {
 		return topology.Manifest{}, fmt.Errorf("topic %q: its region or its account id is not known, and a manifest has URLs and ARNs; configure both", s.Topic)
 	}
 	m := topology.Manifest{
@@ -25,7 +25,7 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 		Retry: s.Retry.InPlaceManifest(MaxVisibility),
 		Final: topology.FinalBroker, Park: s.parkMode(), Headers: s.Convention.Headers(),
 	}
-	m.WorkQueue.Attributes = topology.SQSAttributes(attributes.Set())
+	m.WorkQueue.Attributes = topology.SQSAttributes(attributes.NonEmpty())
 	delete(m.WorkQueue.Attributes, AttrPolicy) // consumers do not need the access policy
 	if s.FIFO {
 		m.Sequence = &topology.ManifestSequence{Shards: []topology.ManifestQueue{}}

@@ -99,7 +99,7 @@ func TestDecodeSQSManifestRefuses(t *testing.T) {
 				t.Fatalf("the manifest has no %q:\n%s", tc.old, good)
 			}
 			_, err := own.Decode([]byte(text))
-			topologytest.Refused(t, err, append(tc.essentials, "manifest")...)
+			topologytest.ExpectError(t, err, append(tc.essentials, "manifest")...)
 		})
 	}
 }
@@ -142,7 +142,7 @@ func TestDecodeSQSManifestRefusesImpossible(t *testing.T) {
 			tc.change(&m)
 			m.Fingerprint = m.Digest()
 			_, err := own.Decode(m.Encode())
-			topologytest.Refused(t, err, tc.essentials...)
+			topologytest.ExpectError(t, err, tc.essentials...)
 		})
 	}
 }
@@ -154,5 +154,5 @@ func TestOnSQS(t *testing.T) {
 		t.Errorf("%v, %v", got, err)
 	}
 	_, err = WholeSeconds(topologytest.Durations(t, "1s 12h"))
-	topologytest.Refused(t, err, "delay 12h", "11h59m")
+	topologytest.ExpectError(t, err, "delay 12h", "11h59m")
 }

@@ -68,7 +68,7 @@ func (id Identity) ParkedQueueName() string { return id.withFIFOSuffix(id.names(
 // ForeignFailureQueue returns the other topic from which a dead-letter or parked queue's name appears to be derived. It
 // returns "" if the name derives from this topic or from no topic.
 func (id Identity) ForeignFailureQueue(name string) string {
-	return id.names().Foreign(strings.TrimSuffix(name, fifoSuffix))
+	return id.names().OtherTopicOf(strings.TrimSuffix(name, fifoSuffix))
 }
 
 // Conventions are the conventions whose queue names are valid on SQS, the default first.
@@ -87,7 +87,7 @@ func Conventions() []topology.Convention {
 func TopicOf(c topology.Convention, group, queue string) (topic string, role topology.Role, fifo, ok bool) {
 	name, fifo := strings.CutSuffix(queue, fifoSuffix)
 	topic, role = name, topology.RoleWork
-	if base, _ := c.Reserved(name); base != "" {
+	if base, _ := c.SplitReserved(name); base != "" {
 		topic = base
 		if group != "" {
 			topic, _ = strings.CutSuffix(base, "-"+group)
@@ -131,7 +131,7 @@ func (id Identity) Validate(role topology.Role) error {
 	if derived := (topology.Names{Topic: id.Topic, Convention: convention}).DeadLetterQueue(); strings.Contains(derived, ".") {
 		return fmt.Errorf("convention %q: it names the dead-letter queue %q, but SQS names cannot contain dots; use one of %s", convention, derived, topology.QuotedList(Conventions()))
 	}
-	if base, suffix := convention.Reserved(id.Topic); base != "" {
+	if base, suffix := convention.SplitReserved(id.Topic); base != "" {
 		return fmt.Errorf("topic %q: under the %s convention the suffix %q is reserved for a queue derived from topic "+
 			"%q; give the topic another name", id.Topic, convention, suffix, base)
 	}
@@ -217,5 +217,5 @@ func (id Identity) validateFailureQueue(role topology.Role, name string) error {
 	if id.Custom() && name != id.WorkQueueName() {
 		return nil // no suffix is reserved
 	}
-	return id.names().ValidateSetAside(role, strings.TrimSuffix(name, fifoSuffix))
+	return id.names().ValidateFailureQueueName(role, strings.TrimSuffix(name, fifoSuffix))
 }

@@ -61,7 +61,7 @@ func TestSQSNamesRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			topologytest.Refused(t, tc.id.Validate(tc.role), tc.essentials...)
+			topologytest.ExpectError(t, tc.id.Validate(tc.role), tc.essentials...)
 		})
 	}
 }

@@ -126,7 +126,7 @@ func TestCanonicalPolicyRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, err := CanonicalPolicy(tc.document)
-			topologytest.Refused(t, err, append(tc.essentials, "policy")...)
+			topologytest.ExpectError(t, err, append(tc.essentials, "policy")...)
 		})
 	}
 }

@@ -41,7 +41,7 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 			r.DeduplicationID = p.ID
 		}
 	}
-	maxDelay := min(MaxQueueDelay, topology.WaitsUntil(attributes.Retention())).Truncate(time.Second)
+	maxDelay := min(MaxQueueDelay, topology.MaxWaitAge(attributes.Retention())).Truncate(time.Second)
 	if p.Delay > maxDelay {
 		return r, fmt.Errorf("%w of %s: SQS delays a message by at most %s, and only within the queue's retention; use at most %s",
 			topology.ErrUnsupportedDelay, p.Delay, MaxQueueDelay, maxDelay)

@@ -236,11 +236,11 @@ func (s Spec) validateDeadLetterRetention() error {
 // validateRetention refuses retries that can take longer than the queue's retention.
 func (s Spec) validateRetention() error {
 	longest := s.maxMessageAge()
-	if longest < float64(topology.WaitsUntil(s.retention())) {
+	if longest < float64(topology.MaxWaitAge(s.retention())) {
 		return nil
 	}
 	fix := "even the maximum retention is too short"
-	if longest < float64(topology.WaitsUntil(MaxRetention)) {
+	if longest < float64(topology.MaxWaitAge(MaxRetention)) {
 		fix = fmt.Sprintf("raise retention to %s or more", topology.FormatDuration(retentionFor(longest)))
 	}
 	return fmt.Errorf("topic %q: its retries take up to %s with jitter%s, but the queue keeps a message for %s. "+
@@ -271,7 +271,7 @@ func (s Spec) handlerClause() string {
 // retentionFor returns the shortest retention, in whole minutes, that lets a message wait for ns nanoseconds.
 func retentionFor(ns float64) time.Duration {
 	retention := time.Duration(ns).Truncate(time.Minute)
-	for float64(topology.WaitsUntil(retention)) <= ns {
+	for float64(topology.MaxWaitAge(retention)) <= ns {
 		retention += time.Minute
 	}
 	return retention
@@ -279,7 +279,7 @@ func retentionFor(ns float64) time.Duration {
 
 // maxMessageAge is how old a message can become before its retries are spent, in nanoseconds.
 func (s Spec) maxMessageAge() float64 {
-	return s.Retry.InPlaceManifest(MaxVisibility).LongestLife(s.Delay, s.HandlerTimeout)
+	return s.Retry.InPlaceManifest(MaxVisibility).MaxMessageAge(s.Delay, s.HandlerTimeout)
 }
 
 // validate refuses settings that SQS does not accept for a queue of this type.

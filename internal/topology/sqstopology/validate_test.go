@@ -102,7 +102,7 @@ func TestSQSSpecRefused(t *testing.T) {
 			t.Parallel()
 			s := plain(t)
 			tc.change(&s)
-			topologytest.Refused(t, s.Validate(), tc.essentials...)
+			topologytest.ExpectError(t, s.Validate(), tc.essentials...)
 			if _, err := s.Manifest(); err == nil {
 				t.Error("the manifest of a topologytest.Refused topic is computed")
 			}
@@ -207,7 +207,7 @@ func TestSQSSettingsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			topologytest.Refused(t, tc.end.Validate(), tc.essentials...)
+			topologytest.ExpectError(t, tc.end.Validate(), tc.essentials...)
 			if _, err := tc.end.Attributes(); err == nil {
 				t.Error("the attributes of a topologytest.Refused queue are computed")
 			}

@@ -106,7 +106,7 @@ func (s Spec) Warnings() []Warning {
 
 // RetriesEndWithin reports whether a message that always fails leaves the queue before this retention ends.
 func (s Spec) RetriesEndWithin(retention time.Duration) bool {
-	return s.maxMessageAge() <= float64(topology.WaitsUntil(retention))
+	return s.maxMessageAge() <= float64(topology.MaxWaitAge(retention))
 }
 
 // formatSaturationRate formats the messages per second that reach [MaxInFlight] if each message waits for ns

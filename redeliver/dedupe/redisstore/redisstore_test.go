@@ -127,7 +127,7 @@ func TestStores(t *testing.T) {
 		claim("expired", "b", time.Hour, dedupe.Claimed)
 	}
 	check(t, new(dedupe.MemoryStore))
-	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
 		t.Helper()
 		check(t, connect(t, redistest.New(t, opts)))
 	})

@@ -74,9 +74,9 @@ func (c *committer) commit(ctx context.Context, commits []Commit) error {
 	return nil
 }
 
-// Keep stores the commits of a group's members again, so that they do not expire. It does nothing while the group has
+// PreventExpiry stores the commits of a group's members again, so that they do not expire. It does nothing while the group has
 // members.
-func Keep(ctx context.Context, cfg kafkaapi.Config, q topology.KafkaQueue) error {
+func PreventExpiry(ctx context.Context, cfg kafkaapi.Config, q topology.KafkaQueue) error {
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
 	client, err := kafkaapi.Dial(ctx, cfg, pinRequestVersions())

@@ -73,7 +73,7 @@ func Read(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) ([]Par
 }
 
 func fetchCommits(ctx context.Context, client *kgo.Client, group string) (kadm.OffsetResponses, error) {
-	return kafkaapi.Retried(ctx, func() (kadm.OffsetResponses, error) {
+	return kafkaapi.RetryValue(ctx, func() (kadm.OffsetResponses, error) {
 		commits, err := kadm.NewClient(client).FetchOffsets(ctx, group)
 		return commits, cmp.Or(err, commits.Error())
 	})
@@ -83,7 +83,7 @@ func fetchCommits(ctx context.Context, client *kgo.Client, group string) (kadm.O
 func Offsets(
 	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string,
 ) (map[int32]kadm.ListedOffset, error) {
-	offsets, err := kafkaapi.Retried(ctx, func() (kadm.ListedOffsets, error) {
+	offsets, err := kafkaapi.RetryValue(ctx, func() (kadm.ListedOffsets, error) {
 		offsets, err := list(ctx, topic)
 		return offsets, cmp.Or(err, offsets.Error())
 	})

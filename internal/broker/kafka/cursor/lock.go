@@ -72,7 +72,7 @@ func (l *Lock) acquire(ctx context.Context) error {
 		if l.hasConsumers(ctx) {
 			return ErrConsumers
 		}
-		err := Persist(ctx, func(ctx context.Context) error { return l.join(ctx, protocol, timeout) })
+		err := RetryWhileUnavailable(ctx, func(ctx context.Context) error { return l.join(ctx, protocol, timeout) })
 		switch {
 		case errors.Is(err, kerr.InvalidSessionTimeout) && timeout < time.Minute:
 			timeout *= 2
@@ -149,12 +149,12 @@ func (l *Lock) sendHeartbeat(ctx context.Context) error {
 
 // Check fails unless the lock is still held.
 func (l *Lock) Check(ctx context.Context) error {
-	return translateLockError(Persist(ctx, l.sendHeartbeat))
+	return translateLockError(RetryWhileUnavailable(ctx, l.sendHeartbeat))
 }
 
 // Commit stores commits that do not expire. Kafka refuses them if the lock is lost.
 func (l *Lock) Commit(ctx context.Context, commits []Commit) error {
-	return translateLockError(Persist(ctx, func(ctx context.Context) error { return l.commit(ctx, commits) }))
+	return translateLockError(RetryWhileUnavailable(ctx, func(ctx context.Context) error { return l.commit(ctx, commits) }))
 }
 
 func translateLockError(err error) error {
@@ -183,8 +183,8 @@ func (l *Lock) leave() {
 	_, _ = request.RequestWith(ctx, l.client)
 }
 
-// Persist repeats requests while a broker is down, or while Kafka chooses another coordinator or leader.
-func Persist(ctx context.Context, send func(context.Context) error) error {
+// RetryWhileUnavailable repeats requests while a broker is down, or while Kafka chooses another coordinator or leader.
+func RetryWhileUnavailable(ctx context.Context, send func(context.Context) error) error {
 	timeoutCtx, cancel := context.WithTimeout(ctx, 2*kafkaapi.RequestTimeout)
 	defer cancel()
 	for {

@@ -23,8 +23,8 @@ type Queues struct {
 type Source struct {
 	// Group reads the topic. It is "" if the resource does not know its readers.
 	Topic, Group string
-	// Fed says that new records must be expected while the group has consumers.
-	Fed bool
+	// ExpectsRecords says that new records must be expected while the group has consumers.
+	ExpectsRecords bool
 }
 
 // Owned lists the Kafka topics that the resource owns.
@@ -81,19 +81,19 @@ type Change struct {
 
 func (c Change) destroys() bool { return c.Replace || len(c.To.Topics) == 0 }
 
-// Had lists the Kafka topics that the resource owns before the change, sorted.
-func (c Change) Had() []string {
+// PreviousTopics lists the Kafka topics that the resource owns before the change, sorted.
+func (c Change) PreviousTopics() []string {
 	return slices.Compact(slices.Sorted(slices.Values(append(c.From.Owned(), c.Retired...))))
 }
 
-// Left lists the Kafka topics that the change retires, keeps retired or deletes. A topic that To names as existing is
+// RemovedTopics lists the Kafka topics that the change retires, keeps retired or deletes. A topic that To names as existing is
 // not listed, because it is managed elsewhere from then on.
-func (c Change) Left() []string {
-	return slices.DeleteFunc(c.Had(), func(name string) bool {
+func (c Change) RemovedTopics() []string {
+	return slices.DeleteFunc(c.PreviousTopics(), func(name string) bool {
 		_, isKept := c.To.topic(name)
 		return isKept && !c.Replace
 	})
 }
 
-// Deletes reports whether the change deletes the topics of [Change.Left].
+// Deletes reports whether the change deletes the topics of [Change.RemovedTopics].
 func (c Change) Deletes() bool { return c.destroys() || c.AcceptLoss }

@@ -22,18 +22,18 @@ import (
 
 // Report describes the effects that a change would have on the cluster. Its texts are whole sentences.
 type Report struct {
-	// Taken lists Kafka topics that the change would create, and that exist already.
-	Taken []string
-	// Missing names the work topic if it is managed elsewhere and does not exist.
-	Missing string
+	// ExistingTopics lists Kafka topics that the change would create, and that exist already.
+	ExistingTopics []string
+	// MissingTopic names the work topic if it is managed elsewhere and does not exist.
+	MissingTopic string
 	// Conflicts always forbid the change, and Losses do unless they are accepted.
 	Conflicts, Losses []string
-	// Running counts the losses whose cause is a running consumer, and not a stored record.
-	Running int
+	// RunningConsumerLosses counts the losses whose cause is a running consumer, and not a stored record.
+	RunningConsumerLosses int
 	// Repeats say which records may be handled twice, and Notes give other effects.
 	Repeats, Notes []string
-	// Unchecked says why Kafka did not validate a request: the user who plans may not send it.
-	Unchecked error
+	// ValidationDenied says why Kafka did not validate a request: the user who plans may not send it.
+	ValidationDenied error
 	// Retired describes each Kafka topic that stays retired.
 	Retired map[string]string
 	// Live has the Kafka topics of the change that exist.
@@ -60,7 +60,7 @@ type checker struct {
 // Check reports the effects that a change would have, and has Kafka validate its requests. It changes nothing.
 func Check(ctx context.Context, client *kgo.Client, change Change) (Report, error) {
 	c := checker{Change: change, client: client}
-	names := c.Had()
+	names := c.PreviousTopics()
 	for _, s := range slices.Concat(c.From.Sources, c.To.Sources) {
 		names = append(names, s.Topic)
 	}
@@ -173,7 +173,7 @@ func (c *checker) describeUnread(t kafkatopology.Topic, g kafkatopology.Group, e
 // but no longer uses).
 func (c *checker) checkRemovedTopics(ctx context.Context) error {
 	c.Report.Retired = map[string]string{}
-	for _, name := range c.Left() {
+	for _, name := range c.RemovedTopics() {
 		t, found := c.Live[name]
 		if !found {
 			continue
@@ -189,7 +189,7 @@ func (c *checker) checkRemovedTopics(ctx context.Context) error {
 			if g.Consumes(name) {
 				appendf(&uses, "Topic %q has consumers in group %q.", name, g.Name)
 				if c.Deletes() {
-					c.Running++
+					c.RunningConsumerLosses++
 				}
 			}
 		}
@@ -207,15 +207,15 @@ func (c *checker) checkRemovedTopics(ctx context.Context) error {
 func (c *checker) checkTopics(ctx context.Context) error {
 	for _, q := range c.Planned {
 		live, found := c.Live[q.Topic]
-		isOwned := slices.Contains(c.Had(), q.Topic)
+		isOwned := slices.Contains(c.PreviousTopics(), q.Topic)
 		switch {
 		case q.Existing && !found:
-			c.Missing = q.Topic
+			c.MissingTopic = q.Topic
 		case q.Existing, isOwned && c.Replace:
 		case !found:
 			c.writes = append(c.writes, createRequest(q))
 		case !isOwned && !c.isFromInterruptedUpdate(q, live):
-			c.Taken = append(c.Taken, q.Topic)
+			c.ExistingTopics = append(c.ExistingTopics, q.Topic)
 		case live.Configs == nil:
 			return ConfigsDenied(q.Topic)
 		default:
@@ -318,12 +318,12 @@ func (c *checker) checkLargeRecords(ctx context.Context, t kafkatopology.Topic) 
 
 // checkRunningRetries finds consumers that keep a retry policy which a shorter retention no longer covers.
 func (c *checker) checkRunningRetries(ctx context.Context, t kafkatopology.Topic, retention time.Duration) error {
-	if c.FormerWait <= topology.WaitsUntil(retention) {
+	if c.FormerWait <= topology.MaxWaitAge(retention) {
 		return nil
 	}
 	err := c.readGroups(ctx)
 	if s, _ := c.From.source(t.Name); c.cluster.Groups[s.Group].Consumes(t.Name) {
-		c.Running++
+		c.RunningConsumerLosses++
 		appendf(&c.Losses,
 			"Topic %q has consumers whose retries can take %s, which a retention of %s does not cover. Shorten "+
 				"the retries and redeploy the consumers first.", t.Name, topology.FormatDuration(c.FormerWait.Round(time.Second)),
@@ -371,7 +371,7 @@ func (c *checker) validate(ctx context.Context) error {
 		err := w.run(ctx, kadm.NewClient(c.client), true)
 		switch refusal, ok := errors.AsType[*kerr.Error](err); {
 		case kafkaapi.IsDenied(err) && !c.Applying:
-			c.Unchecked = err
+			c.ValidationDenied = err
 		case ok && !refusal.Retriable && !kafkaapi.IsDenied(err):
 			appendf(&c.Conflicts, "Kafka refused %s.", strings.TrimSuffix(err.Error(), "."))
 		case err != nil:

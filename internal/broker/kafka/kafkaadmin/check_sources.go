@@ -43,7 +43,7 @@ func (c *checker) checkOldSource(ctx context.Context, s Source) error {
 		// That group never ran, so it has nothing to hand over.
 	case isKept:
 		c.planHandover(t, c.cluster.Groups[s.Group], c.cluster.Groups[newSource.Group])
-	case c.Deletes() && slices.Contains(c.Left(), s.Topic): // checkRemovedTopics has reported it
+	case c.Deletes() && slices.Contains(c.RemovedTopics(), s.Topic): // checkRemovedTopics has reported it
 	case c.Applying && c.FailureQueue: // dead letters keep arriving, and the retired topic keeps them
 	case s.Group == "":
 		// A ladder (the resource that owns the retry topics) does not know its topic's former groups. A group counts as
@@ -58,7 +58,7 @@ func (c *checker) checkOldSource(ctx context.Context, s Source) error {
 			}
 		}
 	default:
-		c.reportStranding(s, c.describeUse(t, c.cluster.Groups[s.Group], s.Fed))
+		c.reportStranding(s, c.describeUse(t, c.cluster.Groups[s.Group], s.ExpectsRecords))
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func (c *checker) checkOldSource(ctx context.Context, s Source) error {
 func (c *checker) describeUse(t kafkatopology.Topic, g kafkatopology.Group, expectsRecords bool) string {
 	text := c.describeUnread(t, g, t.End)
 	if text == "" && expectsRecords && g.Members > 0 && (len(g.Subscribed) == 0 || g.Consumes(t.Name)) {
-		c.Running++
+		c.RunningConsumerLosses++
 		return fmt.Sprintf("Topic %q has consumers in group %q.", t.Name, g.Name)
 	}
 	return text
@@ -81,7 +81,7 @@ func (c *checker) reportStranding(s Source, use string) {
 	case use == "":
 	case c.FailureQueue:
 		appendf(&c.Losses, "%s The change would leave them behind. Replay or purge them.", use)
-	case isTopic && s.Fed:
+	case isTopic && s.ExpectsRecords:
 		appendf(&c.Losses, "%s Consumers with the new manifest would not read it. To move under traffic, add a second "+
 			"resource, move the publishers, and remove this one when it is drained.", use)
 	case isTopic && s.Group != "":

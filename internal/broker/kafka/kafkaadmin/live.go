@@ -58,7 +58,7 @@ func withoutCache(ctx context.Context) context.Context { return kadm.WithAuthori
 
 // ReadSettings reads topics without their offsets. Without names, it reads all topics.
 func ReadSettings(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Topic, error) {
-	return kafkaapi.Retried(ctx, func() (map[string]kafkatopology.Topic, error) { return readSettings(ctx, client, names) })
+	return kafkaapi.RetryValue(ctx, func() (map[string]kafkatopology.Topic, error) { return readSettings(ctx, client, names) })
 }
 
 func readSettings(ctx context.Context, client *kgo.Client, names []string) (map[string]kafkatopology.Topic, error) {
@@ -121,7 +121,7 @@ func listOffsets(
 	ctx context.Context, topics map[string]kafkatopology.Topic,
 	list func(context.Context, ...string) (kadm.ListedOffsets, error),
 ) (map[string][]int64, error) {
-	return kafkaapi.Retried(ctx, func() (map[string][]int64, error) {
+	return kafkaapi.RetryValue(ctx, func() (map[string][]int64, error) {
 		listing, err := list(withoutCache(ctx), slices.Collect(maps.Keys(topics))...)
 		if err != nil {
 			return nil, fmt.Errorf("listing offsets: %w", err)
@@ -157,7 +157,7 @@ func ReadAllGroups(ctx context.Context, client *kgo.Client) (map[string]kafkatop
 }
 
 func readListedGroups(ctx context.Context, client *kgo.Client) (map[string]kafkatopology.Group, error) {
-	listing, err := kafkaapi.Retried(ctx, func() (kadm.ListedGroups, error) {
+	listing, err := kafkaapi.RetryValue(ctx, func() (kadm.ListedGroups, error) {
 		return kadm.NewClient(client).ListGroups(ctx)
 	})
 	if err != nil {
@@ -172,7 +172,7 @@ func readListedGroups(ctx context.Context, client *kgo.Client) (map[string]kafka
 // ReadGroups reads consumer groups. A group that does not exist has no members and no commits.
 func ReadGroups(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Group, error) {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	return kafkaapi.Retried(ctx, func() (map[string]kafkatopology.Group, error) { return readGroups(ctx, client, names) })
+	return kafkaapi.RetryValue(ctx, func() (map[string]kafkatopology.Group, error) { return readGroups(ctx, client, names) })
 }
 
 // readGroups reads the groups' commits and members. If an ACL denies some groups, it returns the readable groups

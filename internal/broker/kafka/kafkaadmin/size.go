@@ -31,8 +31,8 @@ func (q Queues) followsWorkLimit(t topology.KafkaQueue) bool {
 	return q.SizedBy != "" && !t.Existing && !slices.Contains(q.Owned(), q.SizedBy)
 }
 
-// Fitted returns t with its live size limit, if the configured limit is only a minimum and the live limit is higher.
-func (q Queues) Fitted(t topology.KafkaQueue, live kafkatopology.Topic) topology.KafkaQueue {
+// WithLiveSizeLimit returns t with its live size limit, if the configured limit is only a minimum and the live limit is higher.
+func (q Queues) WithLiveSizeLimit(t topology.KafkaQueue, live kafkatopology.Topic) topology.KafkaQueue {
 	if q.followsWorkLimit(t) {
 		return withMinSizeLimit(t, sizeLimit(live.Configs))
 	}
@@ -46,7 +46,7 @@ func (c *checker) planSizeLimits(ctx context.Context) error {
 	for _, q := range c.To.Topics {
 		switch live, found := c.Live[q.Topic]; {
 		case found || q.Existing:
-			q = c.To.Fitted(q, live)
+			q = c.To.WithLiveSizeLimit(q, live)
 		case c.To.followsWorkLimit(q):
 			work, err := ReadSettings(ctx, c.client, c.To.SizedBy)
 			if err != nil && !kafkaapi.IsDenied(err) {
@@ -73,7 +73,7 @@ func (c *checker) planSizeLimits(ctx context.Context) error {
 func (c *checker) brokerLimit(ctx context.Context, q topology.KafkaQueue) int64 {
 	q.Configs = maps.Clone(q.Configs)
 	delete(q.Configs, kafkatopology.MaxMessageBytes)
-	response, _ := kafkaapi.Retried(ctx, func() (kadm.CreateTopicResponse, error) {
+	response, _ := kafkaapi.RetryValue(ctx, func() (kadm.CreateTopicResponse, error) {
 		return sendCreate(ctx, kadm.NewClient(c.client), q, true)
 	})
 	config := response.Configs[kafkatopology.MaxMessageBytes]

@@ -107,7 +107,7 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 	case retention == 0:
 	case q.KeepsFailures():
 		v.warn(q, kafkatopology.Difference(kafkatopology.RetentionMs, "-1", live.Configs[kafkatopology.RetentionMs]))
-	case q.Wait > topology.WaitsUntil(retention) && v.manifest.Discovery == nil:
+	case q.Wait > topology.MaxWaitAge(retention) && v.manifest.Discovery == nil:
 		add(topology.Difference{
 			Key: kafkatopology.RetentionMs, Want: fmt.Sprint("over ", q.Wait.Milliseconds()),
 			Live: live.Configs[kafkatopology.RetentionMs], Meaning: topology.ChangesBehaviour,

@@ -168,7 +168,7 @@ func Write(ctx context.Context, client *kgo.Client, c Change, r Report) (isWritt
 		awaitApplied(ctx, client, w.topic, w.isApplied)
 	}
 	if c.Deletes() {
-		err = deleteTopics(ctx, client, c.Left())
+		err = deleteTopics(ctx, client, c.RemovedTopics())
 	}
 	return true, err
 }
@@ -189,7 +189,7 @@ func deleteUnused(ctx context.Context, client *kgo.Client, names []string) error
 
 func deleteTopics(ctx context.Context, client *kgo.Client, names []string) error {
 	for _, name := range names {
-		response, err := kafkaapi.Retried(ctx, func() (kadm.DeleteTopicResponse, error) {
+		response, err := kafkaapi.RetryValue(ctx, func() (kadm.DeleteTopicResponse, error) {
 			return kadm.NewClient(client).DeleteTopic(ctx, name)
 		})
 		if err != nil && !kafkaapi.IsMissing(err) {

@@ -25,8 +25,8 @@ func Retry(ctx context.Context, send func() error) error {
 	return err
 }
 
-// Retried is [Retry] for a request with a result.
-func Retried[T any](ctx context.Context, send func() (T, error)) (result T, err error) {
+// RetryValue is [Retry] for a request with a result.
+func RetryValue[T any](ctx context.Context, send func() (T, error)) (result T, err error) {
 	err = Retry(ctx, func() (err error) {
 		result, err = send()
 		return err

@@ -52,7 +52,7 @@ func (m *cursorWriter) acquire(ctx context.Context) (err error) {
 
 // readCursor reads the cursor. It fails if the Kafka topic was deleted or recreated.
 func (m *cursorWriter) readCursor(ctx context.Context) (livePartitions []cursor.Partition, err error) {
-	err = cursor.Persist(ctx, func(ctx context.Context) (err error) {
+	err = cursor.RetryWhileUnavailable(ctx, func(ctx context.Context) (err error) {
 		livePartitions, err = cursor.Read(ctx, m.client, m.KafkaQueue)
 		return err
 	})

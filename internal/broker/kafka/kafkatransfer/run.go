@@ -62,7 +62,7 @@ func (r *run) run(ctx context.Context) error {
 			"so they no longer wait. Other clients can read them in Kafka topic %q until its retention deletes them.",
 			r.source.Group, r.source.Topic))
 	}
-	r.Tell(r.Report)
+	r.ReportProgress(r.Report)
 	return err
 }
 

@@ -65,7 +65,7 @@ func openSource(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) 
 
 // describeTopic asks a broker about a topic, and not the client's cache.
 func describeTopic(ctx context.Context, client *kgo.Client, topic string) (kadm.TopicDetail, error) {
-	topics, err := kafkaapi.Retried(ctx, func() (kadm.TopicDetails, error) {
+	topics, err := kafkaapi.RetryValue(ctx, func() (kadm.TopicDetails, error) {
 		topics, err := kadm.NewClient(client).ListTopicsWithInternal(kadm.WithAuthorizedOps(ctx), topic)
 		return topics, cmp.Or(err, topics.Error())
 	})

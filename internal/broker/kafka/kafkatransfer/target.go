@@ -27,8 +27,8 @@ type Target struct {
 	Work *topology.KafkaQueue
 	// Discovered says that the manifest was inferred from the cluster, so only their names link Work to Topic.
 	Discovered bool
-	// Own says that Topic is the manifest's own dead-letter or parked queue.
-	Own bool
+	// IsOwnFailureQueue says that Topic is the manifest's own dead-letter or parked queue.
+	IsOwnFailureQueue bool
 	// Replay resets each record's history, and counts the replay in a header.
 	Replay bool
 	// AcceptLoss turns the refusal of a risk into a warning.
@@ -39,7 +39,7 @@ type Target struct {
 // the group's replay target.
 func TargetOf(m topology.Manifest, to transfer.Target) Target {
 	t := Target{Topic: to.Queue, Replay: to.Replay, AcceptLoss: to.AcceptLoss}
-	t.Own = kafkatopology.HasFailureQueue(m, to.Queue)
+	t.IsOwnFailureQueue = kafkatopology.HasFailureQueue(m, to.Queue)
 	m = m.TopicOf(to.Queue)
 	work := m.WorkQueue.Kafka
 	if work == nil {
@@ -134,7 +134,7 @@ func (c *targetChecker) checkReaders(ctx context.Context) error {
 	switch {
 	case c.Work != nil && c.Topic == c.Work.ReplayTopic:
 		return c.checkOwnGroup(ctx)
-	case c.Own:
+	case c.IsOwnFailureQueue:
 		return nil
 	}
 	groups, groupsNote := c.otherGroups(ctx), "This user can see no other group that does."
@@ -154,7 +154,7 @@ func (c *targetChecker) checkReaders(ctx context.Context) error {
 // running.
 func (c *targetChecker) checkOwnGroup(ctx context.Context) error {
 	group := c.Work.Group
-	topicsByGroup, err := kafkaapi.Retried(ctx, func() (map[string][]string, error) {
+	topicsByGroup, err := kafkaapi.RetryValue(ctx, func() (map[string][]string, error) {
 		return subscriptions(ctx, c.adm, group)
 	})
 	switch topics, isRunning := topicsByGroup[group]; {
@@ -197,7 +197,7 @@ func (c *targetChecker) checkRetired(ctx context.Context) error {
 // otherGroups lists the other groups that read the topic. Kafka shows only the groups that the user may describe, so a
 // failed request only shortens a list that is incomplete anyway.
 func (c *targetChecker) otherGroups(ctx context.Context) []string {
-	listing, _ := kafkaapi.Retried(ctx, func() (kadm.ListedGroups, error) { return c.adm.ListGroups(ctx) })
+	listing, _ := kafkaapi.RetryValue(ctx, func() (kadm.ListedGroups, error) { return c.adm.ListGroups(ctx) })
 	groups := slices.DeleteFunc(listing.Groups(), func(group string) bool {
 		return c.Work != nil && group == c.Work.Group
 	})

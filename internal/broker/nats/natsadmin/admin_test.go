@@ -77,7 +77,7 @@ func TestConsumerCannotChangeTopology(t *testing.T) {
 	t.Parallel()
 	server, spec := natstest.New(t, natstest.Options{}), orders()
 	m := server.Provision(t, spec)
-	conn, err := natsapi.Dial(t.Context(), natsapi.Config{URL: server.As(t, m, topology.AccessConsumer), Inbox: natstopology.InboxPrefix(m.Topic, topology.AccessConsumer)})
+	conn, err := natsapi.Dial(t.Context(), natsapi.Config{URL: server.URLForRole(t, m, topology.AccessConsumer), Inbox: natstopology.InboxPrefix(m.Topic, topology.AccessConsumer)})
 	must(t, err)
 	defer conn.Close()
 	spec.AckWait = time.Minute
@@ -109,7 +109,7 @@ func TestForbiddenInboxFailsEveryRequest(t *testing.T) {
 	t.Parallel()
 	server := natstest.New(t, natstest.Options{})
 	m := server.Provision(t, orders())
-	conn, err := natsapi.Dial(t.Context(), natsapi.Config{URL: server.As(t, m, topology.AccessConsumer), Inbox: "_INBOX.other"})
+	conn, err := natsapi.Dial(t.Context(), natsapi.Config{URL: server.URLForRole(t, m, topology.AccessConsumer), Inbox: "_INBOX.other"})
 	must(t, err)
 	defer conn.Close()
 	for range 2 {

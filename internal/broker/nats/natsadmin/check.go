@@ -14,8 +14,8 @@ import (
 
 // Report describes the effects that a change would have on the server. Its texts are whole sentences.
 type Report struct {
-	// Taken names the stream or consumer that To would create, and that exists already.
-	Taken string
+	// ExistingObject names the stream or consumer that To would create, and that exists already.
+	ExistingObject string
 	// NoStream says that To uses a stream that is managed elsewhere, and that this stream is missing.
 	NoStream bool
 	// Conflicts make the change impossible, and each names its fix.
@@ -26,8 +26,8 @@ type Report struct {
 	Repeats []string
 	// Notes are other effects on consumers.
 	Notes []string
-	// Use describes the clients of a queue that the change removes; "" if it has none.
-	Use string
+	// ActiveClients describes the clients of a queue that the change removes; "" if it has none.
+	ActiveClients string
 }
 
 type checker struct {
@@ -122,13 +122,13 @@ func (c *checker) checkFrom(ctx context.Context) error {
 // publisherActivityWindow is how long after its last message a stream counts as having publishers.
 const publisherActivityWindow = 5 * time.Minute
 
-// checkUse sets Use if the queue has active consumers or publishers.
+// checkUse sets ActiveClients if the queue has active consumers or publishers.
 func (c *checker) checkUse(live liveQueue) {
 	switch state := live.stream.State; {
 	case live.consumer != nil && live.consumer.NumWaiting > 0:
-		c.Use = fmt.Sprintf("Clients are pulling from consumer %q.", live.consumer.Name)
+		c.ActiveClients = fmt.Sprintf("Clients are pulling from consumer %q.", live.consumer.Name)
 	case !c.From.Existing && state.LastSeq > 0 && time.Since(state.LastTime) < publisherActivityWindow:
-		c.Use = "It received a message in the last " + topology.FormatDuration(publisherActivityWindow) + "."
+		c.ActiveClients = "It received a message in the last " + topology.FormatDuration(publisherActivityWindow) + "."
 	}
 }
 
@@ -230,14 +230,14 @@ func (c *checker) checkLimits(live liveQueue) {
 			isLowered := oldMaxAge == 0 || newMaxAge < oldMaxAge
 			if isLowered && live.consumer != nil {
 				list := &c.Notes // only a delay that a handler chose can be too long
-				if c.FormerWait > topology.WaitsUntil(newMaxAge)-age {
+				if c.FormerWait > topology.MaxWaitAge(newMaxAge)-age {
 					list = &c.Losses
 				}
 				appendIf(list, live.unacked() > 0, "Stream %q has %s in progress or waiting for a retry. "+
 					"NATS does not tell when a retry is due, "+
 					"and deletes one that waits beyond max_age = %q.", c.To.Stream, formatMessages(live.unacked()), d.Want)
 			}
-			appendIf(&c.Losses, isLowered && age > topology.WaitsUntil(newMaxAge),
+			appendIf(&c.Losses, isLowered && age > topology.MaxWaitAge(newMaxAge),
 				"The oldest message of stream %q is %s old, and NATS deletes it at max_age = %q.", c.To.Stream, topology.FormatDuration(age.Round(time.Second)), d.Want)
 		}
 	}

@@ -29,13 +29,13 @@ func (c *checker) checkTo(ctx context.Context) error {
 		appendIf(&c.Conflicts, live.stream.Settings()[natstopology.Storage] != to.StreamSettings[natstopology.Storage],
 			"An interrupted rename created stream %q with other storage. Finish or undo that rename first.", to.Stream)
 	case !to.Existing && !ownsStream:
-		c.Taken = fmt.Sprintf("Stream %q", to.Stream)
+		c.ExistingObject = fmt.Sprintf("Stream %q", to.Stream)
 	case live.consumer != nil && !c.old.owns(to.Stream, live.consumer.Name):
-		c.Taken = fmt.Sprintf("Consumer %q of stream %q", live.consumer.Name, to.Stream)
+		c.ExistingObject = fmt.Sprintf("Consumer %q of stream %q", live.consumer.Name, to.Stream)
 	default:
 		err = c.checkConsumer(ctx, live)
 	}
-	if c.NoStream || c.Taken != "" || err != nil {
+	if c.NoStream || c.ExistingObject != "" || err != nil {
 		return err
 	}
 	if !to.Existing {

@@ -84,11 +84,11 @@ func (l liveQueue) unacked() uint64 { return uint64(max(0, l.consumer.NumAckPend
 func (l liveQueue) compareConsumer(
 	ctx context.Context, c *natsapi.Conn, to topology.JetStreamQueue,
 ) (differences []topology.Difference, replace bool, err error) {
-	settings, err := c.Observe(ctx, *l.stream, *l.consumer, to.ConsumerSettings)
+	settings, err := c.ComparableSettings(ctx, *l.stream, *l.consumer, to.ConsumerSettings)
 	differences = natstopology.Consumer.Diff(to.ConsumerSettings, settings)
 	return differences, l.consumer.Name != to.Consumer ||
 		slices.ContainsFunc(differences, func(d topology.Difference) bool {
-			return natstopology.Consumer.Fixed(d.Key) || d.Key == natstopology.Stranded ||
+			return natstopology.Consumer.IsImmutable(d.Key) || d.Key == natstopology.Stranded ||
 				d.Key == natstopology.FilterSubjects && l.hasRetention(natstopology.RetentionWorkQueue)
 		}), err
 }

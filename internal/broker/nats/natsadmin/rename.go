@@ -25,7 +25,7 @@ func (c Change) Obstacle() string {
 	from, to := c.From, c.To
 	if from.Stream == to.Stream {
 		for _, d := range natstopology.Stream.Diff(to.StreamSettings, from.StreamSettings) {
-			if natstopology.Stream.Fixed(d.Key) && !from.Existing && !to.Existing {
+			if natstopology.Stream.IsImmutable(d.Key) && !from.Existing && !to.Existing {
 				return fmt.Sprintf("NATS cannot change %s of stream %q, "+
 					"and publishes fail while a stream is replaced. If the queue's "+
 					"subject may change, give the queue a new name too, which moves its messages. Otherwise: %s", d.Key,

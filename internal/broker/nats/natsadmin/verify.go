@@ -31,7 +31,7 @@ func Verify(ctx context.Context, conn *natsapi.Conn, m topology.Manifest) (verif
 		if err == nil {
 			o.Messages = &verify.Depth{Queue: q.Stream, Total: int64(stream.State.Msgs), Exists: true, Known: true} //nolint:gosec // no stream has 2^63 messages
 			o.Differences = r.streamDrift(m, role, q, stream)
-			if IsSingle(conn) {
+			if IsSingleServer(conn) {
 				r.AcceptOneReplica(&o, natstopology.Replicas)
 			}
 		}
@@ -40,14 +40,14 @@ func Verify(ctx context.Context, conn *natsapi.Conn, m topology.Manifest) (verif
 		}
 		o = verify.Object{Kind: Consumer, Name: q.Stream + "/" + q.Consumer, Role: role}
 		consumer, err := conn.Consumer(ctx, q.Stream, q.Consumer)
-		if pauseText := consumer.Pause(); pauseText != "" {
+		if pauseText := consumer.DescribePause(); pauseText != "" {
 			r.Warnings = append(r.Warnings, "The "+pauseText+".")
 		}
 		r.Warnings = append(r.Warnings, stream.Config.CapWarnings("Stream "+strconv.Quote(q.Stream))...)
 		r.Warnings = append(r.Warnings, consumer.Config.CapWarnings("Consumer "+strconv.Quote(q.Consumer))...)
 		if err == nil && q.ConsumerSettings != nil {
 			var live topology.JetStreamSettings
-			live, err = conn.Observe(ctx, stream, consumer, q.ConsumerSettings)
+			live, err = conn.ComparableSettings(ctx, stream, consumer, q.ConsumerSettings)
 			o.Differences = natstopology.Consumer.Diff(q.ConsumerSettings, live)
 		} else if err == nil {
 			r.warn(natstopology.AuditConsumer(q.Stream, q.Consumer, consumer.Settings()))
@@ -59,8 +59,8 @@ func Verify(ctx context.Context, conn *natsapi.Conn, m topology.Manifest) (verif
 	return r.Report, nil
 }
 
-// IsSingle reports whether JetStream runs on the connected server alone.
-func IsSingle(conn *natsapi.Conn) bool {
+// IsSingleServer reports whether JetStream runs on the connected server alone.
+func IsSingleServer(conn *natsapi.Conn) bool {
 	return conn.ConnectedClusterName() == "" && (conn.Domain == "" || conn.Domain == conn.ConnectedDomain())
 }
 

@@ -37,31 +37,31 @@ func (c *Conn) Subjects(ctx context.Context, stream string, patterns []string) (
 	return counts, nil
 }
 
-// Observe returns a consumer's live settings, adjusted for a comparison with want. The deliver policy, and an
-// inactive_threshold that the stream imposes, do not count as drift. Stranded messages (see [Conn.Stranded]) count as
+// ComparableSettings returns a consumer's live settings, adjusted for a comparison with want. The deliver policy, and an
+// inactive_threshold that the stream imposes, do not count as drift. CountStranded messages (see [Conn.CountStranded]) count as
 // drift, unless want sets max_deliver.
-func (c *Conn) Observe(
+func (c *Conn) ComparableSettings(
 	ctx context.Context, stream Stream, consumer Consumer, want topology.JetStreamSettings,
 ) (topology.JetStreamSettings, error) {
 	live := consumer.Settings()
 	if want[natstopology.InactiveTimeout] == "" {
-		live = consumer.Own(stream)
+		live = consumer.OwnSettings(stream)
 	}
 	live[natstopology.DeliverPolicy] = want[natstopology.DeliverPolicy]
 	if want[natstopology.MaxDeliver] != "" {
 		return live, nil
 	}
-	n, err := c.Stranded(ctx, stream, consumer)
+	n, err := c.CountStranded(ctx, stream, consumer)
 	if n > 0 && err == nil {
 		live[natstopology.Stranded] = strconv.FormatUint(n, 10)
 	}
 	return live, err
 }
 
-// Stranded counts the messages of a work queue that its consumer will never deliver again, because they reached
+// CountStranded counts the messages of a work queue that its consumer will never deliver again, because they reached
 // max_deliver. NATS has no such count, and other kinds of streams do not distinguish them from acked messages. The
 // stream must have been read before the consumer.
-func (c *Conn) Stranded(ctx context.Context, stream Stream, consumer Consumer) (uint64, error) {
+func (c *Conn) CountStranded(ctx context.Context, stream Stream, consumer Consumer) (uint64, error) {
 	if stream.Settings()[natstopology.Retention] != natstopology.RetentionWorkQueue ||
 		consumer.Delivered.Consumer == 0 || stream.State.Msgs <= consumer.Backlog() {
 		return 0, nil

@@ -40,8 +40,8 @@ type Consumer struct {
 // Settings are the consumer's settings in canonical form.
 func (c Consumer) Settings() topology.JetStreamSettings { return natstopology.Consumer.Read(c.Config) }
 
-// Own returns the consumer's settings without an inactive_threshold that its stream imposes.
-func (c Consumer) Own(stream Stream) topology.JetStreamSettings {
+// OwnSettings returns the consumer's settings without an inactive_threshold that its stream imposes.
+func (c Consumer) OwnSettings(stream Stream) topology.JetStreamSettings {
 	settings := c.Settings()
 	streamThreshold := time.Duration(stream.Config.ConsumerLimits().Number(natstopology.InactiveTimeout))
 	if time.Duration(c.Config.Number(natstopology.InactiveTimeout)) == streamThreshold {
@@ -64,8 +64,8 @@ func (c Consumer) Position() uint64 {
 // Filter is the subjects that the consumer receives.
 func (c Consumer) Filter() []string { return natstopology.FilterOf(c.Settings()) }
 
-// Pause describes the pause of a consumer; "" if it delivers.
-func (c Consumer) Pause() string {
+// DescribePause describes the pause of a consumer; "" if it delivers.
+func (c Consumer) DescribePause() string {
 	if !c.Paused {
 		return ""
 	}

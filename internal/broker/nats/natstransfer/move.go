@@ -49,7 +49,7 @@ func Move(ctx context.Context, o Options) (transfer.Report, error) {
 			r.Left = Count(stream)
 		}
 	}
-	o.Tell(r.Report)
+	o.ReportProgress(r.Report)
 	if r.route != nil {
 		r.Lost, r.Warnings = r.route.Losses()
 		r.Warnings = append(r.Warnings, r.route.Warnings()...)
@@ -126,7 +126,7 @@ func (r *run) move(messages []*Message) (fatalErr error) {
 				continue
 			}
 			r.Fail(messages[i].ID(), err, errors.Is(err, ErrUnconfirmed), SameReason)
-			if Fatal(err) {
+			if IsFatal(err) {
 				fatalErr = err
 			}
 		}

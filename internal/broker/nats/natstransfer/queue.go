@@ -52,7 +52,7 @@ func TargetOf(m topology.Manifest, to transfer.Target) Target {
 		t.Stream, t.Consumer = work.JetStream.Stream, work.JetStream.Consumer
 	}
 	if to.Replay {
-		t.Without = transfer.HistoryHeaders(natstopology.Conventions(), natstopology.Headers)
+		t.ExcludedHeaders = transfer.HistoryHeaders(natstopology.Conventions(), natstopology.Headers)
 		t.Replay = true
 	}
 	return t

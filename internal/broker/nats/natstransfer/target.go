@@ -28,8 +28,8 @@ type Target struct {
 	Redirect bool
 	// Subject replaces the original subject of each message.
 	Subject string
-	// Without names the headers that a copy does not have.
-	Without []string
+	// ExcludedHeaders names the headers that a copy does not have.
+	ExcludedHeaders []string
 	// Replay counts the copy as a replay, in a header.
 	Replay bool
 	// AcceptLoss skips the checks that the stream keeps every message and that a consumer receives each copy. A run
@@ -233,7 +233,7 @@ func (r *Route) Copy(m *Message, id string) (*nats.Msg, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &nats.Msg{Subject: subject, Header: m.copyHeader(r.Without), Data: m.Data}
+	out := &nats.Msg{Subject: subject, Header: m.copyHeader(r.ExcludedHeaders), Data: m.Data}
 	out.Header.Set(natstopology.HeaderMessageID, id)
 	if r.Replay {
 		r.countReplay(out)
@@ -284,8 +284,8 @@ func (r *Route) Publish(copies []*nats.Msg) []error {
 	return errs
 }
 
-// Fatal reports whether an error of [Route.Publish] would also hit the next messages.
-func Fatal(err error) bool {
+// IsFatal reports whether an error of [Route.Publish] would also hit the next messages.
+func IsFatal(err error) bool {
 	_, denied := errors.AsType[*natsapi.PermissionError](err)
 	return denied || errors.Is(err, ErrFull) || errors.Is(err, ErrUnconfirmed) || errors.Is(err, nats.ErrConnectionClosed)
 }

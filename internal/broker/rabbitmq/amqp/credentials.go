@@ -74,7 +74,7 @@ func (b *Broker) renewCredentials(c *Conn, expires time.Time) {
 		case err == nil:
 			expires = next.Expires
 		case ctx.Err() == nil && b.cfg.OnRenewalError != nil:
-			b.cfg.OnRenewalError(Said(err), expires)
+			b.cfg.OnRenewalError(FormatReply(err), expires)
 		}
 	}
 }

@@ -165,15 +165,15 @@ func isClusterWideRefusal(err error) bool {
 	case amqp091.AccessRefused: // ErrSASL has this code too
 		return true
 	case amqp091.NotAllowed:
-		return !AtLimit(err)
+		return !IsConnectionLimit(err)
 	default:
 		return false
 	}
 }
 
-// AtLimit reports whether a node refused a connection because of the node's, the vhost's or the user's connection
+// IsConnectionLimit reports whether a node refused a connection because of the node's, the vhost's or the user's connection
 // limit. A missing vhost has the same reply code, so only the reply text tells the two apart.
-func AtLimit(err error) bool {
+func IsConnectionLimit(err error) bool {
 	var reply *amqp091.Error
 	return errors.As(err, &reply) && reply.Code == amqp091.NotAllowed && strings.Contains(reply.Reason, "limit (")
 }

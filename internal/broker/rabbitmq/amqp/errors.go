@@ -60,14 +60,14 @@ type DialError struct {
 
 // Error implements error.
 func (e *DialError) Error() string {
-	return fmt.Sprintf("connecting to %s: %v", e.Address, Said(e.Err))
+	return fmt.Sprintf("connecting to %s: %v", e.Address, FormatReply(e.Err))
 }
 
 // Unwrap returns the node's or the network's error.
 func (e *DialError) Unwrap() error { return e.Err }
 
-// Said formats an AMQP error from the broker with the broker's code and text. It returns other errors unchanged.
-func Said(err error) error {
+// FormatReply formats an AMQP error from the broker with the broker's code and text. It returns other errors unchanged.
+func FormatReply(err error) error {
 	var formattedErr *replyError
 	var reply *amqp091.Error
 	if errors.As(err, &formattedErr) || !errors.As(err, &reply) || !reply.Server {
@@ -122,5 +122,5 @@ func closeReason(reply *amqp091.Error) error {
 	case amqp091.AccessRefused:
 		kind = ErrForbidden
 	}
-	return fmt.Errorf("%w: %w", kind, Said(reply))
+	return fmt.Errorf("%w: %w", kind, FormatReply(reply))
 }

@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(8) // most of their time they wait for the broker
+	rmqtest.SetDefaultParallelism(8) // most of their time they wait for the broker
 	m.Run()
 }

@@ -183,7 +183,7 @@ func (p *Publisher) probe(ctx context.Context, exchange string, msg amqp091.Publ
 	}()
 	confirm, err := ch.PublishWithDeferredConfirm(exchange, "redeliver-probe-"+rand.Text(), true, false, msg)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrNotConnected, Said(err))
+		return fmt.Errorf("%w: %w", ErrNotConnected, FormatReply(err))
 	}
 	acked, err := confirm.WaitContext(ctx)
 	switch {
@@ -370,7 +370,7 @@ func (p *Publisher) openChannel(conn *Conn) (*amqp091.Channel, error) {
 		p.mu.Unlock()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: opening a channel at %s: %w", ErrNotConnected, conn.Address, Said(err))
+		return nil, fmt.Errorf("%w: opening a channel at %s: %w", ErrNotConnected, conn.Address, FormatReply(err))
 	}
 	return ch, nil
 }

@@ -17,7 +17,7 @@ import (
 const SettleGrace = 100 * time.Millisecond
 
 const (
-	// afterCancelTimeout bounds AfterCancel, which checks the queue up to afterCancelTries times.
+	// afterCancelTimeout bounds CheckQueueAfterCancel, which checks the queue up to afterCancelTries times.
 	afterCancelTimeout = 3 * time.Second
 	afterCancelTries   = 5
 	afterCancelPause   = 100 * time.Millisecond
@@ -38,10 +38,10 @@ func (c *Conn) FindQueue(queue string) (amqp091.Queue, error) {
 	return info, ch.Close()
 }
 
-// AfterCancel is FindQueue for a queue whose consumer the broker cancelled. It returns nil if the queue still exists.
+// CheckQueueAfterCancel is FindQueue for a queue whose consumer the broker cancelled. It returns nil if the queue still exists.
 // It checks several times within afterCancelTimeout, because 4.3 cancels a queue's consumers before it removes the
 // queue.
-func (c *Conn) AfterCancel(queue string) error {
+func (c *Conn) CheckQueueAfterCancel(queue string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), afterCancelTimeout)
 	defer cancel()
 	answer := make(chan error, 1)
@@ -57,7 +57,7 @@ func (c *Conn) AfterCancel(queue string) error {
 	}()
 	select {
 	case err := <-answer:
-		return Said(err)
+		return FormatReply(err)
 	case <-ctx.Done():
 		return errors.New("the broker does not answer")
 	}

@@ -125,12 +125,12 @@ func (j *Journal) Finish(s Step) {
 	j.finishedSteps = append(j.finishedSteps, s)
 }
 
-// Family returns the sorted names of a resource's objects: the given names from its Terraform state, the new objects
+// RelatedNames returns the sorted names of a resource's objects: the given names from its Terraform state, the new objects
 // that an interrupted apply has created, and the old objects that it has not deleted yet. kinds selects queues or
 // exchanges.
 //
 // A pending move away from one of the names does not add its target, which may belong to another configuration.
-func (j *Journal) Family(names []string, kinds ...Kind) []string {
+func (j *Journal) RelatedNames(names []string, kinds ...Kind) []string {
 	links := j.Steps(func(s Step) bool { return slices.Contains(kinds, s.Kind) })
 	family := slices.Clone(names)
 	for i := 0; i < len(family); i++ {
@@ -148,8 +148,8 @@ func (j *Journal) Family(names []string, kinds ...Kind) []string {
 	return family
 }
 
-// Copies returns a binding, and the bindings that pending and finished renames have made of it.
-func (j *Journal) Copies(b rmqtopology.Binding) []rmqtopology.Binding {
+// BindingCopies returns a binding, and the bindings that pending and finished renames have made of it.
+func (j *Journal) BindingCopies(b rmqtopology.Binding) []rmqtopology.Binding {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	copies := []rmqtopology.Binding{b}
@@ -174,8 +174,8 @@ func (s Step) renameBinding(b rmqtopology.Binding) rmqtopology.Binding {
 	return b
 }
 
-// Renamed returns the bindings with the new name of the queue or exchange that the step moves or renames.
-func (s Step) Renamed(bindings []rmqtopology.Binding) []rmqtopology.Binding {
+// RenameBindings returns the bindings with the new name of the queue or exchange that the step moves or renames.
+func (s Step) RenameBindings(bindings []rmqtopology.Binding) []rmqtopology.Binding {
 	out := make([]rmqtopology.Binding, len(bindings))
 	for i, b := range bindings {
 		out[i] = s.renameBinding(b)

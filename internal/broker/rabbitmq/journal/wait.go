@@ -18,11 +18,11 @@ type Wait struct {
 	Blocked bool
 	// KeepOld is true if a [Move] may move bindings and messages, but must not delete its queue.
 	KeepOld bool
-	// Why explains Blocked or KeepOld. It is "" if the step only waits for another step.
-	Why string
-	// Returning are the moves of hold queues (in which retries wait) that dead-letter to the old queue by name, through
+	// Reason explains Blocked or KeepOld. It is "" if the step only waits for another step.
+	Reason string
+	// HoldQueueMoves are the moves of hold queues (in which retries wait) that dead-letter to the old queue by name, through
 	// the default exchange. These hold queues must be empty when the old queue is deleted.
-	Returning []Step
+	HoldQueueMoves []Step
 }
 
 // Ready reports whether the step can run to its end.
@@ -56,12 +56,12 @@ func (j *Journal) checkRoute(ctx context.Context, view *rmqadmin.View, s Step) (
 	}
 	reachesQueue := func(settings topology.Arguments) bool {
 		route, hasRoute := routes.RouteOf(settings)
-		return hasRoute && !routing.DeadLetters(s.From, route).Nowhere()
+		return hasRoute && !routing.DeadLetters(s.From, route).IsEmpty()
 	}
 	if reachesQueue(routing.Settings(s.Queue(), "")) || !reachesQueue(settings(s.From)) {
 		return Wait{}, nil
 	}
-	return Wait{Blocked: true, Why: "its new dead-letter route reaches no queue, so retries would be lost"}, nil
+	return Wait{Blocked: true, Reason: "its new dead-letter route reaches no queue, so retries would be lost"}, nil
 }
 
 // checkMove keeps the old queue while other queues dead-letter to it by name. A move cannot reroute such dead letters.
@@ -86,14 +86,14 @@ func (j *Journal) checkMove(ctx context.Context, view *rmqadmin.View, s Step) (W
 			if other, err := j.checkRoute(ctx, view, moves[0]); err != nil {
 				return wait, err
 			} else if !other.Blocked {
-				wait.Returning = append(wait.Returning, moves[0])
+				wait.HoldQueueMoves = append(wait.HoldQueueMoves, moves[0])
 				continue
 			}
 		}
 		users = append(users, source.Queue)
 	}
 	if len(users) > 0 {
-		return Wait{KeepOld: true, Why: "these queues dead-letter to it by name: " + topology.QuotedList(users)}, nil
+		return Wait{KeepOld: true, Reason: "these queues dead-letter to it by name: " + topology.QuotedList(users)}, nil
 	}
 	return wait, nil
 }
@@ -104,18 +104,18 @@ func (j *Journal) checkRename(ctx context.Context, view *rmqadmin.View, s Step) 
 	users, err := view.ExchangeUsers(ctx, j.vhost, s.From)
 	var texts []string
 	for _, user := range users {
-		if user.Binding == nil || !j.Releases(*user.Binding) {
+		if user.Binding == nil || !j.WillUnbind(*user.Binding) {
 			texts = append(texts, user.String())
 		}
 	}
 	if len(texts) == 0 {
 		return Wait{}, err
 	}
-	return Wait{Blocked: true, Why: "it is used by " + strings.Join(texts, ", and by ")}, err
+	return Wait{Blocked: true, Reason: "it is used by " + strings.Join(texts, ", and by ")}, err
 }
 
-// Releases reports whether a pending step removes a binding.
-func (j *Journal) Releases(b rmqtopology.Binding) bool {
+// WillUnbind reports whether a pending step removes a binding.
+func (j *Journal) WillUnbind(b rmqtopology.Binding) bool {
 	return j.Has(func(s Step) bool { return s.Changes(rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}) })
 }
 
@@ -125,19 +125,19 @@ func (j *Journal) checkUnbind(ctx context.Context, view *rmqadmin.View, unbind S
 	if !unbind.Transient && j.Has(func(s Step) bool { return s.Kind == Rename && s.renameBinding(b).Key() != b.Key() }) {
 		return Wait{Blocked: true}, nil // without it, the old exchange would accept messages and drop them
 	}
-	pendingBindings, err := Inherited(ctx, view, j.vhost, j.Steps(func(s Step) bool { return s.To == b.Destination }))
+	pendingBindings, err := PendingBindings(ctx, view, j.vhost, j.Steps(func(s Step) bool { return s.To == b.Destination }))
 	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, pendingBindings); len(missing) == 0 || err != nil {
 		return Wait{Blocked: true}, err
 	}
-	dependentQueues, err := j.Needing(ctx, view, b)
+	dependentQueues, err := j.QueuesNeeding(ctx, view, b)
 	if len(dependentQueues) == 0 {
 		return Wait{}, err
 	}
-	return Wait{Blocked: true, Why: "these queues dead-letter through it: " + topology.QuotedList(dependentQueues)}, err
+	return Wait{Blocked: true, Reason: "these queues dead-letter through it: " + topology.QuotedList(dependentQueues)}, err
 }
 
-// Needing returns the queues whose dead letters need a binding.
-func (j *Journal) Needing(ctx context.Context, view *rmqadmin.View, b rmqtopology.Binding) ([]string, error) {
+// QueuesNeeding returns the queues whose dead letters need a binding.
+func (j *Journal) QueuesNeeding(ctx context.Context, view *rmqadmin.View, b rmqtopology.Binding) ([]string, error) {
 	if isOnRoute, err := j.passesDeadLetters(ctx, b.Source); !isOnRoute {
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func (j *Journal) Needing(ctx context.Context, view *rmqadmin.View, b rmqtopolog
 	if err != nil {
 		return nil, err
 	}
-	return routing.Needing(b, settings), nil
+	return routing.QueuesNeeding(b, settings), nil
 }
 
 // MayWait reports whether the removal of a binding could have to wait. It reads the vhost only once in a run.
@@ -179,9 +179,9 @@ func (j *Journal) passesDeadLetters(ctx context.Context, exchange string) (bool,
 	return j.deadLetterExchanges[exchange], nil
 }
 
-// Inherited returns the bindings that moves have yet to give their new queues. Creating such a binding now would
+// PendingBindings returns the bindings that moves have yet to give their new queues. Creating such a binding now would
 // deliver each message to both queues.
-func Inherited(ctx context.Context, view *rmqadmin.View, vhost string, steps []Step) ([]rmqtopology.Binding, error) {
+func PendingBindings(ctx context.Context, view *rmqadmin.View, vhost string, steps []Step) ([]rmqtopology.Binding, error) {
 	var pendingBindings []rmqtopology.Binding
 	for _, s := range steps {
 		if s.Kind != Move {

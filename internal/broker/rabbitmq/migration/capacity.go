@@ -57,12 +57,12 @@ func (m *run) checkFull(ctx context.Context) error {
 func (m *run) checkBytes(ctx context.Context) error {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	c := m.Queue.PlannedCapacity(policies)
-	if err != nil || c.Bytes == rmqtopology.Unlimited || c.Refuses || m.AllowOverflow {
+	if err != nil || c.Bytes == rmqtopology.Unlimited || c.RejectsWhenFull || m.AllowOverflow {
 		return err
 	}
 	read := m.Client.View().Backlog
 	if m.From != "" { // the renamed queue has no consumers yet, so waiting retries fill it too
-		read = m.Client.View().Held
+		read = m.Client.View().NonEmptyQueues
 	}
 	backlog, err := read(ctx, m.VHost, []string{m.oldName()})
 	if len(backlog) == 0 {
@@ -88,7 +88,7 @@ func (m *run) describePolicyLimits(policies []rmqtopology.Policy) (text string) 
 
 // mustWaitForCapacity reports whether moved messages must wait for free capacity.
 func (m *run) mustWaitForCapacity(c rmqtopology.Capacity) bool {
-	return c.Messages != rmqtopology.Unlimited && (c.Refuses || !m.AllowOverflow)
+	return c.Messages != rmqtopology.Unlimited && (c.RejectsWhenFull || !m.AllowOverflow)
 }
 
 // readCapacity notes the limits of the queue that messages move to.
@@ -123,7 +123,7 @@ func (m *run) awaitMessageCapacity(ctx context.Context, from string) (int, error
 // half of the free bytes, because publishers use it too and the next count takes seconds.
 func (m *run) awaitByteCapacity(ctx context.Context, from string) (int64, error) {
 	c := m.capacity
-	if from == m.Queue.Name || c.Bytes == rmqtopology.Unlimited || c.Refuses || m.AllowOverflow {
+	if from == m.Queue.Name || c.Bytes == rmqtopology.Unlimited || c.RejectsWhenFull || m.AllowOverflow {
 		return 0, nil
 	}
 	for start := time.Now(); ; {
@@ -215,7 +215,7 @@ func (m *run) countReady(ctx context.Context, queue string) (int64, error) {
 	}
 	q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
 	if err != nil {
-		return 0, fmt.Errorf("counting the messages in queue %q: %w", queue, amqp.Said(err))
+		return 0, fmt.Errorf("counting the messages in queue %q: %w", queue, amqp.FormatReply(err))
 	}
 	return int64(q.Messages), nil
 }

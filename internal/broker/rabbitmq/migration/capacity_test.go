@@ -93,7 +93,7 @@ func TestUndoneMigrationOverflowsNothing(t *testing.T) {
 			l.diverted(0)
 			l.deleted()
 			o := y.options()
-			o.Queue, o.Keep = y.queue(topology.Arguments{rmqtopology.ArgMaxLengthBytes: int64(most*size + size/2)}), true
+			o.Queue, o.ResumeOnly = y.queue(topology.Arguments{rmqtopology.ArgMaxLengthBytes: int64(most*size + size/2)}), true
 			must(t, l.admin.CreateQueue(t.Context(), y.vhost, o.Queue))
 			temp := o.Queue.Migrating().Queue.Name
 			for range messages {

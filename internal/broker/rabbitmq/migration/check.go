@@ -231,7 +231,7 @@ func (m *run) checkBound(ctx context.Context) error {
 		return nil
 	}
 	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.oldName())
-	if err != nil || slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return !b.LeadsHome() }) {
+	if err != nil || slices.ContainsFunc(bindings, func(b rmqtopology.Binding) bool { return !b.ReturnsToWorkQueue() }) {
 		return err
 	}
 	var usage string
@@ -272,12 +272,12 @@ func (m *run) describeFeederUsage(ctx context.Context) (string, error) {
 }
 
 func (m *run) describeUsage(ctx context.Context, queue string, includeMessages bool) (string, error) {
-	return InUse(ctx, m.Client, m.VHost, queue, includeMessages)
+	return DescribeUsage(ctx, m.Client, m.VHost, queue, includeMessages)
 }
 
-// InUse describes a queue's consumers or, if includeMessages is set, its messages. It returns "" if there are none. A
+// DescribeUsage describes a queue's consumers or, if includeMessages is set, its messages. It returns "" if there are none. A
 // queue with neither has no active publisher.
-func InUse(ctx context.Context, client *rmqadmin.Client, vhost, queue string, includeMessages bool) (string, error) {
+func DescribeUsage(ctx context.Context, client *rmqadmin.Client, vhost, queue string, includeMessages bool) (string, error) {
 	consumers, err := client.ConsumerCount(ctx, vhost, queue)
 	if consumers > 0 {
 		return fmt.Sprintf("queue %q has consumers", queue), nil
@@ -285,7 +285,7 @@ func InUse(ctx context.Context, client *rmqadmin.Client, vhost, queue string, in
 	if err != nil || !includeMessages {
 		return "", err
 	}
-	depths, err := client.View().Held(ctx, vhost, []string{queue})
+	depths, err := client.View().NonEmptyQueues(ctx, vhost, []string{queue})
 	if len(depths) > 0 && depths[0].Known {
 		return depths[0].String(), nil
 	}

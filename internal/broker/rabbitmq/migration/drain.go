@@ -133,7 +133,7 @@ func (d *drain) detachAndMove(ctx context.Context) error {
 
 func (d *drain) tryDelete(ctx context.Context) error {
 	request := rmqadmin.SafeDelete{
-		VHost: d.VHost, Queues: []string{d.queue}, AlsoEmpty: d.Returning,
+		VHost: d.VHost, Queues: []string{d.queue}, AlsoEmpty: d.ReturningQueues,
 		DeleteNonEmpty: d.Discard && (d.queue == d.oldName() || d.broker == nil),
 	}
 	if d.hasClients() {

@@ -106,7 +106,7 @@ func (k *kill) run() int {
 			want = k.before()
 			again.Queue = want
 		case kept:
-			again.Queue, again.Keep = rmqtopology.Queue{Name: want.Name}, true
+			again.Queue, again.ResumeOnly = rmqtopology.Queue{Name: want.Name}, true
 		}
 		k.runTo(again)
 		if k.next == kept {

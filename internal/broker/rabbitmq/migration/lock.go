@@ -72,7 +72,7 @@ func (m *run) lock(ctx context.Context) (lockCtx context.Context, release func()
 	deliveries, err := conn.Consume(ch, m.names.Lock, "lock")
 	if err != nil {
 		closeConn()
-		return nil, nil, fmt.Errorf("consuming from lock queue %q: %w", m.names.Lock, amqp.Said(err))
+		return nil, nil, fmt.Errorf("consuming from lock queue %q: %w", m.names.Lock, amqp.FormatReply(err))
 	}
 	lockCtx, cancel := context.WithCancelCause(ctx)
 	go func() {
@@ -83,7 +83,7 @@ func (m *run) lock(ctx context.Context) (lockCtx context.Context, release func()
 		select {
 		case reply := <-closes:
 			if reply != nil {
-				reason = amqp.Said(reply)
+				reason = amqp.FormatReply(reply)
 			}
 		default:
 		}
@@ -111,7 +111,7 @@ func (m *run) declareLock(ctx context.Context, conn *amqp.Conn) (*amqp091.Channe
 		case err == nil:
 			return ch, nil
 		case amqp.ReplyCode(err) != amqp091.ResourceLocked:
-			return nil, fmt.Errorf("declaring lock queue %q: %w", m.names.Lock, amqp.Said(err))
+			return nil, fmt.Errorf("declaring lock queue %q: %w", m.names.Lock, amqp.FormatReply(err))
 		}
 		lockedErr := m.newLockedError(ctx)
 		if time.Now().After(deadline) {

@@ -61,7 +61,7 @@ func TestTwoAtOnce(t *testing.T) {
 			if !errors.As(errs[1-done], &locked) || !strings.Contains(locked.Holder, strconv.Itoa(os.Getpid())) || !strings.Contains(locked.From, "127.0.0.1:") {
 				t.Errorf("the other one said: %v", errs[1-done])
 			}
-			if r := reports[1-done]; r.Out+r.Back > 0 {
+			if r := reports[1-done]; r.MovedOut+r.MovedBack > 0 {
 				t.Errorf("it moved messages: %+v", r)
 			}
 			want := y.after()

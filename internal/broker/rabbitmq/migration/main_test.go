@@ -8,6 +8,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(12) // most of their time they wait for the broker's statistics
+	rmqtest.SetDefaultParallelism(12) // most of their time they wait for the broker's statistics
 	os.Exit(m.Run())
 }

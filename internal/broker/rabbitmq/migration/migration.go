@@ -22,22 +22,22 @@ type Options struct {
 	Queue rmqtopology.Queue
 	// Ignore lists arguments that keep their old values.
 	Ignore []string
-	// Keep only finishes or rolls back an interrupted run. Queue then needs only a name.
-	Keep bool
-	// Hurry routes new messages to Queue before it moves stored ones there, at the cost of their order.
-	Hurry bool
+	// ResumeOnly only finishes or rolls back an interrupted run. Queue then needs only a name.
+	ResumeOnly bool
+	// SwitchFirst routes new messages to Queue before it moves stored ones there, at the cost of their order.
+	SwitchFirst bool
 
 	// From is the old queue of a rename, which this package calls a redirect. Queue must exist. It gets From's bindings
 	// and messages, and From is deleted. If From is "", Queue is recreated under its own name.
 	From string
 	// KeepOld leaves From on the broker.
 	KeepOld bool
-	// Returning lists queues that dead-letter to From by name (through the default exchange) and are about to be
+	// ReturningQueues lists queues that dead-letter to From by name (through the default exchange) and are about to be
 	// deleted. From is deleted only while they are empty. Drain, if set, moves their messages away before each attempt.
 	// If publishers keep filling them, Drain is called with andDelete, once From's consumers have settled every
 	// message.
-	Returning []string
-	Drain     func(ctx context.Context, andDelete bool) error
+	ReturningQueues []string
+	Drain           func(ctx context.Context, andDelete bool) error
 
 	// Ordered refuses a queue that is in use, because a migration can reorder its messages.
 	Ordered bool
@@ -55,9 +55,9 @@ type Options struct {
 	// ReadOnly makes [Check] skip the checks that depend on the user's access, because another user applies the change.
 	ReadOnly bool
 
-	// Replaced, if set, is called once the new queue exists and before messages return, to write its policy. created is
+	// OnReplaced, if set, is called once the new queue exists and before messages return, to write its policy. created is
 	// false if an earlier run created the queue, which may then hold messages.
-	Replaced func(ctx context.Context, created bool) error
+	OnReplaced func(ctx context.Context, created bool) error
 	// Progress, if set, is called a few times a second. The run waits for it.
 	Progress func(Progress)
 }
@@ -93,8 +93,8 @@ type Progress struct {
 type Report struct {
 	// Resumed is true if the run continued an earlier one.
 	Resumed bool
-	// Out counts the messages moved out of the old queue, and Back those moved back from the temporary queue.
-	Out, Back int
+	// MovedOut counts the messages moved out of the old queue, and MovedBack those moved back from the temporary queue.
+	MovedOut, MovedBack int
 	// Unconfirmed counts messages that may be duplicated, because this run lost a connection while it moved them.
 	Unconfirmed int
 	// ByName counts the messages that arrived by name just before the delete. Later ones may be lost.
@@ -196,7 +196,7 @@ func (m *run) finishOtherRun(ctx context.Context) error {
 		return err
 	}
 	o := Options{
-		Client: m.Client, VHost: m.VHost, Queue: rmqtopology.Queue{Name: m.oldName()}, Keep: true, Hurry: m.Hurry,
+		Client: m.Client, VHost: m.VHost, Queue: rmqtopology.Queue{Name: m.oldName()}, ResumeOnly: true, SwitchFirst: m.SwitchFirst,
 		AllowOverflow: m.AllowOverflow, Progress: m.Progress,
 	}
 	if s.successor != "" {
@@ -204,7 +204,7 @@ func (m *run) finishOtherRun(ctx context.Context) error {
 	}
 	other := newRun(o, m.reader)
 	other.broker = m.broker
-	if err := other.run(ctx); err != nil || m.From != "" || m.Keep {
+	if err := other.run(ctx); err != nil || m.From != "" || m.ResumeOnly {
 		return err
 	}
 	return m.redeclareQueue(ctx)
@@ -215,10 +215,10 @@ func (m *run) redeclareQueue(ctx context.Context) error {
 	if live, err := m.findQueue(ctx, m.Queue.Name); live != nil || err != nil {
 		return err
 	}
-	if created, err := m.declare(ctx, m.Queue); err != nil || !created || m.Replaced == nil {
+	if created, err := m.declare(ctx, m.Queue); err != nil || !created || m.OnReplaced == nil {
 		return err
 	}
-	return m.Replaced(ctx, true)
+	return m.OnReplaced(ctx, true)
 }
 
 // successor returns the queue that takes over from another, or "" for a recreate.
@@ -246,7 +246,7 @@ func (m *run) reportProgress(p Progress) {
 // movedCounter returns the report's count for the current direction.
 func (m *run) movedCounter() *int {
 	if m.From == "" && (m.step == StepReturn || m.step == StepRestore) {
-		return &m.report.Back
+		return &m.report.MovedBack
 	}
-	return &m.report.Out
+	return &m.report.MovedOut
 }

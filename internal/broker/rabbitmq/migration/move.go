@@ -30,7 +30,7 @@ type watchFunc func(context.Context) error
 
 // moveMost moves messages while new ones arrive, until few are left or the queue stops shrinking.
 func (m *run) moveMost(ctx context.Context, queue string, watch watchFunc) error {
-	for previousLeft := -1; !m.Hurry; {
+	for previousLeft := -1; !m.SwitchFirst; {
 		if watch != nil {
 			if err := watch(ctx); err != nil {
 				return err

@@ -139,8 +139,8 @@ func (d *drain) checkWait(ctx context.Context) error {
 
 // ConsumersRelease reports whether every consumer of a queue is known to requeue its waiting messages for a migration.
 func ConsumersRelease(live rmqadmin.LiveQueue) bool {
-	keepsMessages := func(c rmqadmin.Consumer) bool { return !c.Releases }
-	return live.Subscribed != nil && !slices.ContainsFunc(live.Subscribed, keepsMessages)
+	keepsMessages := func(c rmqadmin.Consumer) bool { return !c.RequeuesForMigration }
+	return live.ConsumerDetails != nil && !slices.ContainsFunc(live.ConsumerDetails, keepsMessages)
 }
 
 // signalRequeue asks a queue's consumers to requeue their waiting messages, until ctx ends. The signal is a consumer

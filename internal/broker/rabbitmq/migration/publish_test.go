@@ -62,7 +62,7 @@ func TestNothingIsLostWhileMessagesArePublished(t *testing.T) {
 			for _, d := range y.deliveries() {
 				seen[d.MessageId]++
 			}
-			t.Logf("%d published, %d of them meanwhile; moved out %d and back %d in %s", p.count(), p.before(began.Add(took))-p.before(began), r.Out, r.Back, took.Round(time.Millisecond))
+			t.Logf("%d published, %d of them meanwhile; moved out %d and back %d in %s", p.count(), p.before(began.Add(took))-p.before(began), r.MovedOut, r.MovedBack, took.Round(time.Millisecond))
 			lost, doubled := 0, 0
 			for i := range p.count() {
 				switch n := seen[strconv.Itoa(i)]; {

@@ -49,7 +49,7 @@ func (m *run) recreate(ctx context.Context) error {
 	}
 	if !s.hasBegun {
 		switch {
-		case s.queue == nil && m.Keep, s.queue != nil && m.isWanted(*s.queue):
+		case s.queue == nil && m.ResumeOnly, s.queue != nil && m.isWanted(*s.queue):
 			return nil
 		case s.queue == nil:
 			return errors.New("the queue was deleted outside Terraform; the next apply recreates it")
@@ -162,7 +162,7 @@ func (m *run) dropProbe(ctx context.Context, s *state) error {
 
 // replaceUnlessRefused repeats the checks and then calls replace, because a resumed run may have a new target.
 func (m *run) replaceUnlessRefused(ctx context.Context, s state) (cause, err error) {
-	if s.hasTemp && !m.Keep {
+	if s.hasTemp && !m.ResumeOnly {
 		live := rmqadmin.LiveQueue{Name: m.Queue.Name, Type: m.oldQueue(s.oldArgs).Type, Arguments: s.oldArgs}
 		if s.queue != nil {
 			live = *s.queue
@@ -282,8 +282,8 @@ func (m *run) prepareReturn(ctx context.Context, s state) error {
 	} else if created, err := m.declare(ctx, q); err != nil || !created {
 		return errors.Join(err, errors.New("the queue was deleted and could not be recreated"))
 	}
-	if m.Replaced != nil && (s.queue == nil || m.isWanted(*s.queue)) {
-		if err := m.Replaced(ctx, m.hasCreatedQueue); err != nil {
+	if m.OnReplaced != nil && (s.queue == nil || m.isWanted(*s.queue)) {
+		if err := m.OnReplaced(ctx, m.hasCreatedQueue); err != nil {
 			return err
 		}
 	}
@@ -320,7 +320,7 @@ func (m *run) rollbackError(ctx context.Context, oldArgs topology.Arguments, cau
 	switch {
 	case err != nil:
 		return errors.Join(undone, err)
-	case !m.Keep && m.isWanted(live):
+	case !m.ResumeOnly && m.isWanted(live):
 		return nil // the delete succeeded, but its response was lost
 	}
 	undone.Other = differs(m.oldQueue(oldArgs), live)
@@ -329,7 +329,7 @@ func (m *run) rollbackError(ctx context.Context, oldArgs topology.Arguments, cau
 
 // isWanted reports whether the live queue can stay.
 func (m *run) isWanted(live rmqadmin.LiveQueue) bool {
-	return m.Keep || !differs(m.Queue, live, m.Ignore...)
+	return m.ResumeOnly || !differs(m.Queue, live, m.Ignore...)
 }
 
 func differs(want rmqtopology.Queue, live rmqadmin.LiveQueue, ignore ...string) bool {
@@ -370,7 +370,7 @@ func (m *run) oldQueue(oldArgs topology.Arguments) rmqtopology.Queue {
 
 // targetQueue returns the new definition, or the old one during a rollback.
 func (m *run) targetQueue(oldArgs topology.Arguments) rmqtopology.Queue {
-	if m.Keep {
+	if m.ResumeOnly {
 		return m.oldQueue(oldArgs)
 	}
 	return m.Queue

@@ -95,7 +95,7 @@ func (m *run) forward(ctx context.Context) error {
 	return errors.Join(err, m.restoreLateBindings(ctx))
 }
 
-// deleteReturningQueues deletes the hold queues (Options.Returning) that dead-letter to the old queue and so block its
+// deleteReturningQueues deletes the hold queues (Options.ReturningQueues) that dead-letter to the old queue and so block its
 // deletion. It does nothing until the old queue is empty, because its consumers may still publish retries to them.
 func (m *run) deleteReturningQueues(ctx context.Context) error {
 	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, AlsoEmpty: []string{m.From}})
@@ -117,7 +117,7 @@ func (m *run) abortRedirect(ctx context.Context, s state) error {
 			return err
 		}
 	}
-	if m.Keep {
+	if m.ResumeOnly {
 		return nil
 	}
 	return fmt.Errorf("its successor %q was deleted outside Terraform; the next apply recreates it", m.Queue.Name)

@@ -75,7 +75,7 @@ func TestResumed(t *testing.T) {
 			probe := y.after()
 			probe.Name = l.names.Queue.Name
 			must(y.t, l.admin.CreateQueue(y.t.Context(), y.vhost, probe))
-			o.Queue, o.Keep = rmqtopology.Queue{Name: "orders"}, true
+			o.Queue, o.ResumeOnly = rmqtopology.Queue{Name: "orders"}, true
 			return y.fill(10)
 		}, "", (*yard).before},
 		"a probe, and what is wanted was taken back": {func(y *yard, o *Options) []string {
@@ -90,7 +90,7 @@ func TestResumed(t *testing.T) {
 			l := y.left(y.before())
 			ids := l.diverted(10)
 			must(y.t, errors.Join(l.admin.Bind(y.t.Context(), y.vhost, binding(l.names.Branch, l.names.Queue.Name)), l.admin.Bind(y.t.Context(), y.vhost, y.bindings[0])))
-			o.Queue, o.Keep = rmqtopology.Queue{Name: "orders"}, true
+			o.Queue, o.ResumeOnly = rmqtopology.Queue{Name: "orders"}, true
 			return ids
 		}, "", (*yard).before},
 		"no queue, and a limit that would drop what waits": {func(y *yard, o *Options) []string {
@@ -112,7 +112,7 @@ func TestResumed(t *testing.T) {
 			l := y.left(y.before())
 			ids := l.diverted(20)
 			l.deleted()
-			o.Queue, o.Keep = rmqtopology.Queue{Name: "orders"}, true
+			o.Queue, o.ResumeOnly = rmqtopology.Queue{Name: "orders"}, true
 			return ids
 		}, "", (*yard).before},
 		"messages that nothing leads to, and the queue was made again as wanted": {func(y *yard, _ *Options) []string {

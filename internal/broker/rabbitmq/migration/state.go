@@ -38,7 +38,7 @@ func (m *run) readSwitch(ctx context.Context) (s state, err error) {
 		return s, err
 	}
 	s.successor = rmqtopology.Successor(exchange.Arguments)
-	s.oldArgs, s.hasBegun = rmqtopology.Replacing(exchange.Arguments)
+	s.oldArgs, s.hasBegun = rmqtopology.OldArguments(exchange.Arguments)
 	if !s.hasBegun {
 		return s, fmt.Errorf("exchange %q already exists, and the migration needs that name: delete the exchange",
 			m.names.Switch)

@@ -126,7 +126,7 @@ func (v *View) InUse(ctx context.Context, vhost string, queues []LiveQueue) (bus
 		var depths []Depth
 		consumers, err := v.c.ConsumerCount(ctx, vhost, q.Name)
 		if err == nil && consumers == 0 {
-			depths, err = v.Held(ctx, vhost, []string{q.Name})
+			depths, err = v.NonEmptyQueues(ctx, vhost, []string{q.Name})
 		}
 		if err != nil {
 			return nil, err

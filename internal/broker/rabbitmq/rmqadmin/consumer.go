@@ -14,9 +14,9 @@ type Consumer struct {
 	Queue string
 	// Tag is the consumer tag, and Connection is the connection's name. Both are "" if the user may not see them.
 	Tag, Connection string
-	// Releases is true if the consumer has announced that it requeues messages that wait for a retry when its queue is
+	// RequeuesForMigration is true if the consumer has announced that it requeues messages that wait for a retry when its queue is
 	// migrated.
-	Releases bool
+	RequeuesForMigration bool
 }
 
 func (c Consumer) String() string {
@@ -44,7 +44,7 @@ func (w wireConsumer) toConsumer() Consumer {
 	var arguments map[string]json.RawMessage
 	_ = json.Unmarshal(w.Arguments, &arguments) // some brokers send an empty table as a list
 	releases := string(arguments[rmqtopology.ArgReleases]) == "true"
-	return Consumer{Queue: w.Queue.Name, Tag: w.Tag, Connection: w.Channel.Connection, Releases: releases}
+	return Consumer{Queue: w.Queue.Name, Tag: w.Tag, Connection: w.Channel.Connection, RequeuesForMigration: releases}
 }
 
 // consumerList returns the consumers in the response for a single queue. Unlike the list of consumers, that response

@@ -163,9 +163,9 @@ func (c *Client) isEmptyWithoutNewCount(
 	return !mayHide, err
 }
 
-// Unprovable returns the queues that [Client.SafeDelete] would refuse even if they are empty, and why: they need a new count,
+// UncountableQueues returns the queues that [Client.SafeDelete] would refuse even if they are empty, and why: they need a new count,
 // and the broker keeps no statistics.
-func (v *View) Unprovable(
+func (v *View) UncountableQueues(
 	ctx context.Context, vhost string, queues []string,
 ) (names []string, reason string, err error) {
 	if broker, err := v.c.Ping(ctx); err != nil || !broker.StatisticsDisabled {
@@ -261,7 +261,7 @@ func (c *Client) deadLettersArrive(
 		}
 		capacity := (rmqtopology.Queue{Name: name, Type: target.Type, Arguments: target.Arguments}).Capacity(policies)
 		if err == nil && isRunning(target.State) &&
-			(!capacity.Refuses || capacity.Messages == rmqtopology.Unlimited && capacity.Bytes == rmqtopology.Unlimited) {
+			(!capacity.RejectsWhenFull || capacity.Messages == rmqtopology.Unlimited && capacity.Bytes == rmqtopology.Unlimited) {
 			return true, nil
 		}
 	}

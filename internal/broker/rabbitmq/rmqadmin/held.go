@@ -14,11 +14,11 @@ import (
 // maxAMQPCountsPerPlan is how many queues of a vhost a Terraform plan counts over AMQP. Each takes a round trip.
 const maxAMQPCountsPerPlan = 100
 
-// Held returns the queues that hold messages or whose depth is unknown. Such a queue fails a Terraform plan, so a count
+// NonEmptyQueues returns the queues that hold messages or whose depth is unknown. Such a queue fails a Terraform plan, so a count
 // that may be stale is checked against a new count, which takes some seconds. A passive declare over AMQP finds
-// messages that the management API has not counted yet. If AMQP fails, Held returns the error together with the result
+// messages that the management API has not counted yet. If AMQP fails, NonEmptyQueues returns the error together with the result
 // from the management API.
-func (v *View) Held(ctx context.Context, vhost string, queues []string) (nonEmptyQueues []Depth, err error) {
+func (v *View) NonEmptyQueues(ctx context.Context, vhost string, queues []string) (nonEmptyQueues []Depth, err error) {
 	depths, err := v.Depths(ctx, vhost, queues)
 	if err != nil {
 		return nil, err
@@ -119,7 +119,7 @@ func (c *Client) ConsumerCount(ctx context.Context, vhost, queue string) (int, e
 		return amqpCounts[queue].consumers, err
 	}
 	live, err := c.Queue(ctx, vhost, queue)
-	return max(live.Consumers, len(live.Subscribed)), ignoreNotFound(err)
+	return max(live.Consumers, len(live.ConsumerDetails)), ignoreNotFound(err)
 }
 
 // limitedAMQPCounter counts queues over AMQP until it reaches its limit or fails.

@@ -28,7 +28,7 @@ func TestLiveHeld(t *testing.T) {
 			must(t, err)
 			return depths[0].Total == 1 && depths[1].Total == 1, fmt.Sprint(depths)
 		})
-		held, err := newView(c).Held(t.Context(), vhost, queues)
+		held, err := newView(c).NonEmptyQueues(t.Context(), vhost, queues)
 		must(t, err)
 		if len(held) != 2 || held[0].Total != 1 || held[1].Total != 1 {
 			t.Errorf("with a message each: %v", held)
@@ -36,7 +36,7 @@ func TestLiveHeld(t *testing.T) {
 		for _, kind := range bothTypes {
 			rmqtest.Drain(t, b, vhost, string(kind))
 		}
-		held, err = newView(c).Held(t.Context(), vhost, queues)
+		held, err = newView(c).NonEmptyQueues(t.Context(), vhost, queues)
 		must(t, err)
 		if len(held) != 0 {
 			t.Errorf("just drained: %v", held)
@@ -69,7 +69,7 @@ func TestLiveHeldWithoutItsAMQPEndpoint(t *testing.T) {
 	rmqtest.Publish(t, b, vhost, "", "orders", amqp091.Publishing{})
 	first := int64(0)
 	for _, fails := range []bool{true, false} {
-		held, err := c.View().Held(t.Context(), vhost, []string{"orders"})
+		held, err := c.View().NonEmptyQueues(t.Context(), vhost, []string{"orders"})
 		if (err != nil) != fails || len(held) != 1 || held[0].Total != 1 {
 			t.Errorf("held: %v, %v; want an error: %t", held, err, fails)
 		}

@@ -35,7 +35,7 @@ func TestLiveSafeDeleteKeepsAQueueWithoutALeader(t *testing.T) {
 			rmqtest.Publish(t, b, vhost, "", "recovering", amqp091.Publishing{}, amqp091.Publishing{})
 			restart := rmqtest.StopQueue(t, b, vhost, "recovering")
 
-			request := SafeDelete{VHost: vhost, Queues: []string{"recovering"}, NotPointedAt: true} // tries both proofs
+			request := SafeDelete{VHost: vhost, Queues: []string{"recovering"}, RefuseDeadLetterTarget: true} // tries both proofs
 			result, err := c.SafeDelete(t.Context(), request)
 			_ = wantRefused(t, result, err, "recovering")
 			restart()

@@ -69,11 +69,11 @@ func TestLivePointingAt(t *testing.T) {
 	bind(t, c, vhost, bindingTo("topic", "default exchange, such own key", "dlq"))
 	putPolicy(t, b, vhost, "dl", `{"pattern":"policy","apply-to":"queues","definition":{"dead-letter-exchange":"","dead-letter-routing-key":"dlq"}}`)
 
-	got, err := c.PointingAt(t.Context(), vhost, "dlq")
+	got, err := c.DeadLetterSources(t.Context(), vhost, "dlq")
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v\n got %q\nwant %q", err, got, want)
 	}
-	if got, err := c.PointingAt(t.Context(), vhost, "does not exist"); err != nil || len(got) != 0 {
+	if got, err := c.DeadLetterSources(t.Context(), vhost, "does not exist"); err != nil || len(got) != 0 {
 		t.Errorf("a queue that does not exist: %q, %v", got, err)
 	}
 }

@@ -155,7 +155,7 @@ func TestLiveDeadLetterRoutesOfOwnPolicies(t *testing.T) {
 		must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
 		must(t, c.CreateQueue(t.Context(), vhost, q))
 	}
-	if by, err := c.PointingAt(t.Context(), vhost, "orders"); err != nil || !slices.Equal(by, []string{"orders-hold-5s"}) {
+	if by, err := c.DeadLetterSources(t.Context(), vhost, "orders"); err != nil || !slices.Equal(by, []string{"orders-hold-5s"}) {
 		t.Errorf("pointed at by %q, %v", by, err)
 	}
 	m, settings, err := c.View().Follow(t.Context(), vhost)
@@ -163,8 +163,8 @@ func TestLiveDeadLetterRoutesOfOwnPolicies(t *testing.T) {
 	if cycle := m.Cycle(settings, "orders-hold-5s"); len(cycle) != 2 {
 		t.Errorf("the cycle is %q", cycle)
 	}
-	_, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"orders"}, NotPointedAt: true})
-	var pointed *PointedAtError
+	_, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"orders"}, RefuseDeadLetterTarget: true})
+	var pointed *DeadLetterTargetError
 	if !errors.As(err, &pointed) {
 		t.Errorf("deleted: %v", err)
 	}

@@ -106,7 +106,7 @@ func TestLiveSafeDeleteEmpty(t *testing.T) {
 		keptOwn := bindingTo("own", "kept", "k")
 		bind(t, c, vhost, own1, own2, foreign, keptOwn)
 		result, err := c.SafeDelete(t.Context(), SafeDelete{
-			VHost: vhost, Queues: []string{"quorum", "classic", "gone before"}, AlsoEmpty: []string{"kept", "gone too"}, NotPointedAt: true,
+			VHost: vhost, Queues: []string{"quorum", "classic", "gone before"}, AlsoEmpty: []string{"kept", "gone too"}, RefuseDeadLetterTarget: true,
 			OwnBindings: []rmqtopology.Binding{own1, own2, keptOwn, bindingTo("own", "classic", "never made")},
 		})
 		must(t, err)
@@ -232,7 +232,7 @@ func TestLiveSafeDeleteWaitingToBeDeadLettered(t *testing.T) {
 			d := depths[0]
 			return d.Total == 1 && d.Ready == 0 && d.Unacknowledged == 0, fmt.Sprintf("%+v", d)
 		})
-		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, NotPointedAt: true})
+		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, RefuseDeadLetterTarget: true})
 		_ = wantRefused(t, result, err, "q")
 		if !strings.Contains(err.Error(), "1 waiting to be dead-lettered") {
 			t.Error(err)
@@ -264,7 +264,7 @@ func TestLiveSafeDeleteNonEmpty(t *testing.T) {
 	bind(t, c, vhost, own)
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 	start := time.Now()
-	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{own}, NotPointedAt: true, DeleteNonEmpty: true})
+	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{own}, RefuseDeadLetterTarget: true, DeleteNonEmpty: true})
 	must(t, err)
 	if !slices.EqualFunc(result.Bindings, []rmqtopology.Binding{own}, sameBinding) || exists(t, c, vhost, "q") || time.Since(start) > 3*time.Second {
 		t.Errorf("after %s: %+v", time.Since(start), result)
@@ -279,10 +279,10 @@ func TestLiveSafeDeletePointedAt(t *testing.T) {
 	makeQueue(t, c, vhost, "work", rmqtopology.Quorum, topology.Arguments{rmqtopology.ArgDeadLetterExchange: "e", rmqtopology.ArgDeadLetterKey: "dlq"})
 	own := bindingTo("e", "dlq", "dlq")
 	bind(t, c, vhost, own)
-	request := SafeDelete{VHost: vhost, Queues: []string{"dlq"}, OwnBindings: []rmqtopology.Binding{own}, NotPointedAt: true}
+	request := SafeDelete{VHost: vhost, Queues: []string{"dlq"}, OwnBindings: []rmqtopology.Binding{own}, RefuseDeadLetterTarget: true}
 	result, err := c.SafeDelete(t.Context(), request)
-	var e *PointedAtError
-	if !errors.As(err, &e) || e.Queue != "dlq" || !slices.Equal(e.By, []string{"work"}) || len(result.Deleted) != 0 {
+	var e *DeadLetterTargetError
+	if !errors.As(err, &e) || e.Queue != "dlq" || !slices.Equal(e.Sources, []string{"work"}) || len(result.Deleted) != 0 {
 		t.Fatalf("%+v, %v", result, err)
 	}
 	wantBindings(t, c, vhost, "dlq", own)

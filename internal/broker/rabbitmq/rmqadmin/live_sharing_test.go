@@ -127,7 +127,7 @@ func TestLiveReusedListsShowOwnWrites(t *testing.T) {
 	want := func(sources int) {
 		t.Helper()
 		for range 3 * bulkCallThreshold {
-			if by, err := c.PointingAt(t.Context(), vhost, "dlq"); len(by) != sources || err != nil {
+			if by, err := c.DeadLetterSources(t.Context(), vhost, "dlq"); len(by) != sources || err != nil {
 				t.Fatalf("%q, %v; want %d queues", by, err, sources)
 			}
 		}

@@ -8,6 +8,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(16) // the tests mostly wait for the broker's statistics
+	rmqtest.SetDefaultParallelism(16) // the tests mostly wait for the broker's statistics
 	os.Exit(m.Run())
 }

@@ -25,6 +25,6 @@ func IsMigrating(ctx context.Context, src ExchangeReader, vhost, queue string) (
 		return false, fmt.Errorf("cannot check whether a migration of queue %q was interrupted: %w. Nothing was changed. "+
 			"Try again when the broker is reachable", queue, err)
 	}
-	_, hasBegun := rmqtopology.Replacing(switchExchange.Arguments)
+	_, hasBegun := rmqtopology.OldArguments(switchExchange.Arguments)
 	return hasBegun, nil
 }

@@ -52,21 +52,21 @@ func plural(n int, one, many string) string {
 	return many
 }
 
-// PointedAtError says that [Client.SafeDelete] deleted nothing because other queues dead-letter to one of its queues.
-type PointedAtError struct {
+// DeadLetterTargetError says that [Client.SafeDelete] deleted nothing because other queues dead-letter to one of its queues.
+type DeadLetterTargetError struct {
 	VHost, Queue string
-	// By are the queues whose dead letters would be lost.
-	By []string
+	// Sources are the queues whose dead letters would be lost.
+	Sources []string
 }
 
-func (e *PointedAtError) Error() string {
-	quoted := make([]string, len(e.By))
-	for i, name := range e.By {
+func (e *DeadLetterTargetError) Error() string {
+	quoted := make([]string, len(e.Sources))
+	for i, name := range e.Sources {
 		quoted[i] = fmt.Sprintf("%q", name)
 	}
 	return fmt.Sprintf("refusing to delete %s from vhost %q: %s %s %s to it, and those dead letters would be lost; delete or change %s first",
-		describeQueue(e.Queue), e.VHost, plural(len(e.By), "queue", "queues"), strings.Join(quoted, ", "),
-		plural(len(e.By), "dead-letters", "dead-letter"), plural(len(e.By), "that queue", "those queues"))
+		describeQueue(e.Queue), e.VHost, plural(len(e.Sources), "queue", "queues"), strings.Join(quoted, ", "),
+		plural(len(e.Sources), "dead-letters", "dead-letter"), plural(len(e.Sources), "that queue", "those queues"))
 }
 
 // RestoreError says that bindings which [Client.SafeDelete] had removed are missing now.

@@ -18,12 +18,12 @@ const (
 	policyDeadLetterKey      = "dead-letter-routing-key"
 )
 
-// PointingAt names the queues whose dead letters can get to queue, in alphabetical order. A queue's arguments take
+// DeadLetterSources names the queues whose dead letters can get to queue, in alphabetical order. A queue's arguments take
 // precedence over its policy. The result errs on the safe side: a message that keeps its key may have any key, and an
 // alternate exchange may always be taken.
 //
 // Lists that are slow or often needed may be some seconds old: see [sharedRead.readRecent].
-func (c *Client) PointingAt(ctx context.Context, vhost, queue string) ([]string, error) {
+func (c *Client) DeadLetterSources(ctx context.Context, vhost, queue string) ([]string, error) {
 	src := &recentReader{Client: c}
 	sources, err := deadLetterSources(ctx, src, vhost, queue)
 	if err != nil || !src.usedCache {
@@ -52,8 +52,8 @@ func (c *Client) filterExisting(ctx context.Context, vhost string, queues []stri
 	return existingQueues, nil
 }
 
-// PointingAt is [Client.PointingAt] with cached reads.
-func (v *View) PointingAt(ctx context.Context, vhost, queue string) ([]string, error) {
+// DeadLetterSources is [Client.DeadLetterSources] with cached reads.
+func (v *View) DeadLetterSources(ctx context.Context, vhost, queue string) ([]string, error) {
 	return deadLetterSources(ctx, v, vhost, queue)
 }
 
@@ -151,7 +151,7 @@ func deadLetterSources(ctx context.Context, src reader, vhost, queue string) ([]
 		case route.Exchange != "":
 			reachesQueue = !inbound.Publish(route.Exchange, routes.Message{
 				Key: route.Key, AnyKey: route.KeepsKey, AnyHeaders: true,
-			}).Nowhere()
+			}).IsEmpty()
 		case !route.KeepsKey:
 			reachesQueue = route.Key == queue
 		default:

@@ -27,9 +27,9 @@ type LiveQueue struct {
 	State string
 	// Consumers is from the statistics: up to 10 s old, and 0 in lists.
 	Consumers int
-	// Subscribed are the consumers, as far as the broker knows and shows them. It is nil if they are unknown, as in
+	// ConsumerDetails are the consumers, as far as the broker knows and shows them. It is nil if they are unknown, as in
 	// lists.
-	Subscribed []Consumer
+	ConsumerDetails []Consumer
 	// Messages (the total, including messages that wait to be dead-lettered), Ready and Unacknowledged are from the
 	// statistics: up to 10 s old. They are nil if unknown, as on a new queue and in lists.
 	Messages, Ready, Unacknowledged *int64
@@ -106,7 +106,7 @@ func (c *Client) Queue(ctx context.Context, vhost, name string) (LiveQueue, erro
 	response, err := c.queue(ctx, vhost, name)
 	live := response.toLiveQueue()
 	if err == nil {
-		live.Subscribed = response.consumerList()
+		live.ConsumerDetails = response.consumerList()
 	}
 	return live, err
 }

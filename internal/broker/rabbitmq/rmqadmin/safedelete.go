@@ -22,8 +22,8 @@ type SafeDelete struct {
 	// AlsoEmpty lists queues that must be empty too, but are not deleted. An example is a work queue's hold queues, in
 	// which retries wait: their messages would have no queue to return to.
 	AlsoEmpty []string
-	// NotPointedAt refuses while a queue that is not among Queues dead-letters to one of them.
-	NotPointedAt bool
+	// RefuseDeadLetterTarget refuses while a queue that is not among Queues dead-letters to one of them.
+	RefuseDeadLetterTarget bool
 	// OwnBindings are removed before messages are counted, so that none come in any more, and restored on a refusal and
 	// on every error. Bindings that do not exist are ignored.
 	OwnBindings []rmqtopology.Binding
@@ -44,7 +44,7 @@ type SafeDeleteResult struct {
 }
 
 // SafeDelete deletes queues that hold no messages: see the package documentation for what that means and for the race
-// that remains. It refuses with [*NotEmptyError] and [*PointedAtError]. After any error, only the queues in the result
+// that remains. It refuses with [*NotEmptyError] and [*DeadLetterTargetError]. After any error, only the queues in the result
 // were deleted, and OwnBindings are restored. A [*RestoreError] names the bindings that could not be restored.
 func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResult, error) {
 	d := &deletion{c: c, req: req}
@@ -92,15 +92,15 @@ func (d *deletion) queuesToCheck() []string {
 
 // check runs the checks that need no change to the broker. It returns depths if they prove that all queues are empty.
 func (d *deletion) check(ctx context.Context) (map[string]depthInfo, error) {
-	if d.req.NotPointedAt {
+	if d.req.RefuseDeadLetterTarget {
 		for _, queue := range d.req.Queues {
-			sources, err := d.c.PointingAt(ctx, d.req.VHost, queue)
+			sources, err := d.c.DeadLetterSources(ctx, d.req.VHost, queue)
 			if err != nil {
 				return nil, err
 			}
 			sources = slices.DeleteFunc(sources, func(name string) bool { return slices.Contains(d.req.Queues, name) })
 			if len(sources) > 0 {
-				return nil, &PointedAtError{VHost: d.req.VHost, Queue: queue, By: sources}
+				return nil, &DeadLetterTargetError{VHost: d.req.VHost, Queue: queue, Sources: sources}
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func (d *deletion) proveEmpty(ctx context.Context) (map[string]depthInfo, error)
 	if err != nil {
 		return nil, err
 	}
-	if names := d.queuesToCheck(); len(names) == 1 && d.req.NotPointedAt { // usually a dead-letter or parked queue
+	if names := d.queuesToCheck(); len(names) == 1 && d.req.RefuseDeadLetterTarget { // usually a dead-letter or parked queue
 		if proof, err := d.proveWithoutList(ctx, names[0], amqpCounts[names[0]]); proof != nil || err != nil {
 			return proof, err
 		}

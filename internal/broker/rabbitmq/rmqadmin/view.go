@@ -205,8 +205,8 @@ func (v *View) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy
 // lists all consumers of the vhost.
 func (v *View) Consumers(ctx context.Context, vhost, queue string) ([]Consumer, error) {
 	q, found, err := v.FindQueue(ctx, vhost, queue)
-	if err != nil || !found || q.Subscribed != nil {
-		return q.Subscribed, err
+	if err != nil || !found || q.ConsumerDetails != nil {
+		return q.ConsumerDetails, err
 	}
 	result, _, err := v.vhosts.get(vhost).consumers.get(ctx, onlyKey)
 	return result[queue], err

@@ -194,7 +194,7 @@ func (g *guard) checkCapacity(
 			name, rmqtopology.ErrMayLose, ErrUnchecked, settingsErr.Error()) // not wrapped: advice for the cause would mislead
 	}
 	c := settings.Queue.Capacity(settings.Policies)
-	dropsAtLimit := !c.Refuses && c.Below(rmqtopology.Boundless())
+	dropsAtLimit := !c.RejectsWhenFull && c.Below(rmqtopology.UnlimitedCapacity())
 	mayExpire := g.acceptLoss && settings.Setting(rmqtopology.ArgMessageTTL) != nil
 	hasUnknownPolicies := !isLive && m.opts.Exchange == "" && name != g.source.Name && !settings.DeadLetters() &&
 		!m.opts.DryRun
@@ -220,7 +220,7 @@ func (g *guard) checkCapacity(
 	case !getsAllCopies, settings.DeadLetters(), m.opts.DryRun:
 	case mayOverflow, mayExpire, hasUnknownPolicies && g.acceptLoss:
 		g.countedQueues = append(g.countedQueues, countedQueue{name, target.Messages})
-	case hasUnknownPolicies && (target.Consumers == 0 || !c.Refuses):
+	case hasUnknownPolicies && (target.Consumers == 0 || !c.RejectsWhenFull):
 		m.watch = &targetWatch{queue: name, highestCount: target.Messages, hasConsumers: target.Consumers > 0}
 	}
 	if !dropsAtLimit {
@@ -230,7 +230,7 @@ func (g *guard) checkCapacity(
 	if m.opts.Limit > 0 {
 		incomingCount = min(incomingCount, m.opts.Limit)
 	}
-	reason := c.Shortfall(rmqtopology.Boundless(), int64(target.Messages+incomingCount))
+	reason := c.Shortfall(rmqtopology.UnlimitedCapacity(), int64(target.Messages+incomingCount))
 	fix := "Move fewer at a time, or set"
 	if reason == "" {
 		return nil

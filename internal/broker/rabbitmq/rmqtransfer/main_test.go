@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(8) // the tests mostly wait for the broker
+	rmqtest.SetDefaultParallelism(8) // the tests mostly wait for the broker
 	m.Run()
 }

@@ -89,7 +89,7 @@ func move(ctx context.Context, opts Options, g *guard) (transfer.Report, error) 
 		err = g.completeReport(m, err)
 	}
 	if !errors.Is(err, rmqtopology.ErrMayLose) {
-		opts.Tell(m.report)
+		opts.ReportProgress(m.report)
 	}
 	return m.report, errors.Join(err, finishErr)
 }

@@ -41,7 +41,7 @@ func (m *mover) keepCurrentDelivery() {
 
 // handleSelected moves, deletes or counts a message that the selection wants.
 func (m *mover) handleSelected(ctx context.Context, d *amqp091.Delivery) error {
-	patchedDelivery, refusal := m.opts.Edited(d)
+	patchedDelivery, refusal := m.opts.ApplyPatch(d)
 	if refusal != nil {
 		m.recordFailure(idOf(d), refusal)
 		m.exemptFromLimit()

@@ -96,7 +96,7 @@ func openSource(ctx context.Context, o Options) (*source, error) {
 func (s *source) withTimeout(request func() error) error {
 	timer := time.AfterFunc(answerTimeout, s.conn.Abandon)
 	defer timer.Stop()
-	return amqp.Said(request())
+	return amqp.FormatReply(request())
 }
 
 // countReady is how many messages are ready in the queue.
@@ -257,11 +257,11 @@ func (s *source) consumerLostError() error {
 	if reply == nil {
 		return fmt.Errorf("the connection that consumes queue %q was closed", s.queue)
 	}
-	return fmt.Errorf("the connection that consumes queue %q was lost: %w", s.queue, amqp.Said(reply))
+	return fmt.Errorf("the connection that consumes queue %q was lost: %w", s.queue, amqp.FormatReply(reply))
 }
 
 func (s *source) cancellationError() error {
-	if err := s.conn.AfterCancel(s.queue); err != nil {
+	if err := s.conn.CheckQueueAfterCancel(s.queue); err != nil {
 		return fmt.Errorf("the broker cancelled the consumer of queue %q: %w", s.queue, err)
 	}
 	return fmt.Errorf("the broker cancelled the consumer of queue %q, which still exists: a message "+

@@ -126,14 +126,14 @@ func TestEveryConventionIsInOrder(t *testing.T) {
 			b := setup(t)
 			m, err := spec(c, b.vhost).Manifest()
 			b.must(err)
-			if r := b.report(m); r.InOrder() || len(statusesOf(r)) != len(r.Objects) || !strings.Contains(strings.Join(statusesOf(r), " "), "queue orders missing") {
+			if r := b.report(m); r.AllPresent() || len(statusesOf(r)) != len(r.Objects) || !strings.Contains(strings.Join(statusesOf(r), " "), "queue orders missing") {
 				t.Errorf("of a topology that is not there: %q", statusesOf(r))
 			}
 			objects, err := spec(c, b.vhost).Build()
 			b.must(err)
 			b.make(objects)
 			r := b.report(m)
-			if !r.InOrder() || r.Unseen != nil || len(r.Objects) != len(objects.Exchanges)+len(objects.Queues)+len(objects.Bindings) {
+			if !r.AllPresent() || r.Unseen != nil || len(r.Objects) != len(objects.Exchanges)+len(objects.Queues)+len(objects.Bindings) {
 				t.Errorf("not in order: %q, %q", statusesOf(r), r.Unseen)
 			}
 			for _, o := range r.Objects {
@@ -178,7 +178,7 @@ func TestExtraArgumentsOfOtherQueues(t *testing.T) {
 	objects, err := s.Build()
 	b.must(err)
 	b.make(objects)
-	if r := b.report(m); !r.InOrder() {
+	if r := b.report(m); !r.AllPresent() {
 		t.Errorf("not in order: %q", statusesOf(r))
 	}
 	s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgMaxLength: int64(1000)}}
@@ -272,13 +272,13 @@ func TestSettingsOfAPolicy(t *testing.T) {
 	}
 	put(rmqtopology.OwnPolicyName("orders"), definition)
 	b.make(objects)
-	if r := b.report(m); !r.InOrder() {
+	if r := b.report(m); !r.AllPresent() {
 		t.Errorf("not in order: %q", statusesOf(r))
 	}
 	// What was merged into the queue's own policy is no contradiction; another value of one of its settings is.
 	definition["max-length"] = 5000
 	put(rmqtopology.OwnPolicyName("orders"), definition)
-	if r := b.report(m); !r.InOrder() {
+	if r := b.report(m); !r.AllPresent() {
 		t.Errorf("not in order with a merged policy: %q", statusesOf(r))
 	}
 	definition["delivery-limit"] = 3
@@ -325,11 +325,11 @@ func TestLowDeliveryLimit(t *testing.T) {
 		setLimit(20)
 	}
 	r := b.report(m)
-	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], `"orders.dlq" has a delivery limit of 20`) || hasDefault && !r.InOrder() {
+	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], `"orders.dlq" has a delivery limit of 20`) || hasDefault && !r.AllPresent() {
 		t.Errorf("warnings %q, findings %q", r.Warnings, statusesOf(r))
 	}
 	setLimit(1_000_000)
-	if r := b.report(m); len(r.Warnings) > 0 || !r.InOrder() {
+	if r := b.report(m); len(r.Warnings) > 0 || !r.AllPresent() {
 		t.Errorf("with a high limit: warnings %q, findings %q", r.Warnings, statusesOf(r))
 	}
 }

@@ -31,7 +31,7 @@ func (v *verification) checkRoutes(m topology.Manifest) error {
 		return nil
 	}
 	if route, hasRoute := routes.RouteOf(settings(m.WorkQueue.Name)); hasRoute && rmqtopology.RejectsTo(m) == "" &&
-		routing.DeadLetters(m.WorkQueue.Name, route).Nowhere() {
+		routing.DeadLetters(m.WorkQueue.Name, route).IsEmpty() {
 		v.report.Warnings = append(v.report.Warnings, fmt.Sprintf("Queue %q dead-letters to %s, which routes to no queue. Its dead letters are lost.", m.WorkQueue.Name, route))
 	}
 	for _, brokenRoute := range routing.Breaks(m, settings) {

@@ -39,14 +39,14 @@ func (c Change) Deletes() bool { return c.From != nil && (c.To == nil || c.Repla
 
 // Report lists the conflicts and side effects of a change, in sentences.
 type Report struct {
-	// Taken names a stream or group that the change would take over.
-	Taken string
+	// ExistingObject names a stream or group that the change would take over.
+	ExistingObject string
 	// NoStream says that To uses a stream that is managed elsewhere, and that this stream is missing.
 	NoStream bool
 	// NothingToDelete says that the change deletes a queue whose stream is missing.
 	NothingToDelete bool
-	// Use describes the clients of a queue that the change deletes; "" if it has none.
-	Use string
+	// ActiveClients describes the clients of a queue that the change deletes; "" if it has none.
+	ActiveClients string
 	// OtherGroups read the stream that the change deletes.
 	OtherGroups []string
 	// Conflicts always forbid the change. Losses forbid it unless AcceptLoss is set. Notes only inform.
@@ -111,7 +111,7 @@ func (r *Report) checkUse(ctx context.Context, conn *redisapi.Conn, q topology.R
 	if slices.ContainsFunc(consumers, func(c redis.XInfoConsumer) bool {
 		return c.Idle < time.Minute && !strings.HasPrefix(c.Name, redistopology.WaitingPrefix)
 	}) {
-		r.Use = fmt.Sprintf("Consumers have read from group %q in the last minute.", q.Group)
+		r.ActiveClients = fmt.Sprintf("Consumers have read from group %q in the last minute.", q.Group)
 	}
 }
 
@@ -145,12 +145,12 @@ func (r *Report) checkCreate(key redisapi.Key, c Change) {
 	case sameStream && !c.From.Existing: // the stream is deleted first
 		r.NoStream = c.To.Existing
 	case !c.To.Existing && len(key.Groups) > 0:
-		r.Taken = fmt.Sprintf("Stream %q", key.Name)
+		r.ExistingObject = fmt.Sprintf("Stream %q", key.Name)
 	case !c.To.Existing && key.Length > 0:
-		r.Taken = fmt.Sprintf("Stream %q with %s and no group", key.Name, formatMessages(key.Length))
+		r.ExistingObject = fmt.Sprintf("Stream %q with %s and no group", key.Name, formatMessages(key.Length))
 	case !c.To.Existing: // an empty stream without groups has nothing to lose
 	case found && (!sameStream || c.From.Group != c.To.Group):
-		r.Taken = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
+		r.ExistingObject = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
 	case c.Start == StartAtEnd && sameStream:
 		r.Losses = append(r.Losses, fmt.Sprintf("Group %q would skip the messages that arrive while it is replaced, because it starts at the end.", c.To.Group))
 	case c.Start != StartAtEnd:
@@ -163,7 +163,7 @@ func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redis
 	renamesGroup := c.From.Group != c.To.Group
 	switch _, found := key.Group(c.To.Group); {
 	case found && renamesGroup && hadGroup:
-		r.Taken = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
+		r.ExistingObject = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
 		return nil
 	case found && renamesGroup: // a killed apply has renamed it, and consumers have deleted [Change.markerName]
 		r.Notes = append(r.Notes, fmt.Sprintf("Group %q exists and group %q does not, so it counts as renamed.",

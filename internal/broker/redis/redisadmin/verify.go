@@ -22,7 +22,7 @@ const (
 // causes no error.
 func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (verify.Report, error) {
 	r := verify.Report{Topic: m.Topic}
-	findings, unreadableServers, err := Servers(ctx, conn)
+	findings, unreadableServers, err := AuditServers(ctx, conn)
 	if err != nil {
 		return r, err
 	}
@@ -102,9 +102,9 @@ func streamDrift(
 	return out
 }
 
-// Servers audits the settings of each master. unreadableServers has the addresses of the masters that do not show their
+// AuditServers audits the settings of each master. unreadableServers has the addresses of the masters that do not show their
 // settings.
-func Servers(
+func AuditServers(
 	ctx context.Context, conn *redisapi.Conn,
 ) (findings []topology.Finding, unreadableServers []string, err error) {
 	settings, err := conn.ServerSettings(ctx)

@@ -12,7 +12,7 @@ import (
 // TestWriteRefusesByItself calls Write without Check, as if another client had acted between the two.
 func TestWriteRefusesByItself(t *testing.T) {
 	t.Parallel()
-	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
 		ctx, conn := t.Context(), redistest.New(t, opts).Connect(t)
 		const (
 			create, add = "XGROUP CREATE k g 0 MKSTREAM;", "XADD k 1 a b;"

@@ -15,11 +15,11 @@ import (
 
 func TestConsumerInspectsAndCannotPublishWork(t *testing.T) {
 	t.Parallel()
-	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
 		t.Helper()
 		server := redistest.New(t, opts)
 		m := server.Provision(t, redistopology.Spec{Identity: redistopology.Identity{Names: topology.Names{Topic: "orders"}}, DeadLetterQueue: "{orders}-dlq"})
-		conn, err := redisapi.Dial(t.Context(), redisapi.Config{URL: server.As(t, m, topology.AccessConsumer)})
+		conn, err := redisapi.Dial(t.Context(), redisapi.Config{URL: server.URLForRole(t, m, topology.AccessConsumer)})
 		if err != nil {
 			t.Fatal(err)
 		}

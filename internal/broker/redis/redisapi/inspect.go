@@ -79,8 +79,8 @@ func (c *Conn) Inspect(ctx context.Context, name string) (Key, error) {
 	return Key{Name: name, Type: kind.Val(), Expiry: max(0, ttl.Val()), Length: length.Val(), Groups: groups.Val()}, nil
 }
 
-// NoStream is the error for a stream that is missing.
-func NoStream(name string) error {
+// MissingStreamError is the error for a stream that is missing.
+func MissingStreamError(name string) error {
 	return fmt.Errorf("stream %q does not exist: check the name and the database, or run terraform apply", name)
 }
 
@@ -94,7 +94,7 @@ func (c *Conn) InspectStream(ctx context.Context, name string) (Key, error) {
 	case err != nil:
 		return key, err
 	case key.Type == TypeNone:
-		return key, NoStream(name)
+		return key, MissingStreamError(name)
 	case key.Type != TypeStream:
 		return key, fmt.Errorf("key %q is a %s, not a stream: check the name", name, key.Type)
 	}

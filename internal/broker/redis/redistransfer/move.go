@@ -59,7 +59,7 @@ func Move(ctx context.Context, o Options) (transfer.Report, error) {
 			"another client removed %d of the messages from stream %q first; they count as skipped.",
 			r.alreadyRemoved, o.Source))
 	}
-	o.Tell(r.Report)
+	o.ReportProgress(r.Report)
 	return r.Report, err
 }
 

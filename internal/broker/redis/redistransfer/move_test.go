@@ -32,7 +32,7 @@ func newWorld(t *testing.T, opts redistest.Options, dlq string, n int) *world {
 	t.Helper()
 	w := &world{T: t, server: redistest.New(t, opts)}
 	m := w.server.Provision(t, redistopology.Spec{Identity: redistopology.Identity{Names: topology.Names{Topic: work}}, DeadLetterQueue: dlq})
-	conn, err := redisapi.Dial(t.Context(), redisapi.Config{URL: w.server.As(t, m, topology.AccessOperator)})
+	conn, err := redisapi.Dial(t.Context(), redisapi.Config{URL: w.server.URLForRole(t, m, topology.AccessOperator)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func (w *world) expect(dead, replayed int64) {
 
 func TestReplayKeepsFieldsAndOrder(t *testing.T) {
 	t.Parallel()
-	redistest.Each(t, func(t *testing.T, opts redistest.Options) {
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
 		t.Helper()
 		for _, dlq := range []string{"{orders}-dlq", "in-another-slot"} {
 			w := newWorld(t, opts, dlq, 150)
@@ -77,7 +77,7 @@ func TestReplayKeepsFieldsAndOrder(t *testing.T) {
 			w.do(append([]any{"xadd", dlq, "*"}, slices.Repeat([]any{"k", "v"}, 5000)...)...)
 			w.do("xreadgroup", "group", group, "handler", "count", 3, "streams", dlq, ">")
 			w.do("xgroup", "create", work, "billing", "0")
-			w.Target.Without = []string{"count", ""}
+			w.Target.ExcludedFields = []string{"count", ""}
 			if r := w.move(); r.Moved != 152 || r.Found != 152 || r.Left != 0 || !strings.Contains(fmt.Sprint(r.Warnings), `"billing"`) {
 				t.Errorf("got %+v", r)
 			}

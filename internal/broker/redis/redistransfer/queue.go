@@ -45,7 +45,7 @@ func TargetOf(m topology.Manifest, to transfer.Target) Target {
 		t.Stream, t.Group = work.Redis.Stream, work.Redis.Group
 	}
 	if to.Replay {
-		t.Without = transfer.HistoryHeaders(redistopology.Conventions(), redistopology.Headers)
+		t.ExcludedFields = transfer.HistoryHeaders(redistopology.Conventions(), redistopology.Headers)
 		t.Replay = true
 	}
 	return t

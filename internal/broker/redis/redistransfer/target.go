@@ -25,8 +25,8 @@ type Target struct {
 	Stream string
 	// Group must receive every copy. Set it if the target is a topic.
 	Group string
-	// Without names the fields that a copy does not have.
-	Without []string
+	// ExcludedFields names the fields that a copy does not have.
+	ExcludedFields []string
 	// Replay counts the copy as a replay, in a field.
 	Replay bool
 	// AcceptLoss skips the checks that the stream does not expire and that Group receives the copies.
@@ -124,7 +124,7 @@ func (r *Route) add(ctx context.Context, entries []*Entry, deleteFrom string) []
 	errs := make([]error, len(entries))
 	pipe, commands := r.conn.Pipeline(), make([]*redis.Cmd, len(entries))
 	for i, e := range entries {
-		fixedArgs, fields := []any{group, e.ID, redistopology.FailureGroup}, e.copyFields(r.Without)
+		fixedArgs, fields := []any{group, e.ID, redistopology.FailureGroup}, e.copyFields(r.ExcludedFields)
 		if r.Replay && len(fields) > 0 {
 			fields = countReplay(fields)
 		}
@@ -169,7 +169,7 @@ func (r *Route) commandError(command *redis.Cmd) error {
 	case text == "gone":
 		return errEntryGone
 	case text == "no stream", errors.Is(err, redis.Nil):
-		return redisapi.NoStream(r.Stream)
+		return redisapi.MissingStreamError(r.Stream)
 	case text == "no group":
 		return r.missingGroupError()
 	case err != nil:

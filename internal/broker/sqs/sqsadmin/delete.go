@@ -51,15 +51,15 @@ func (d Depth) String() string {
 	return fmt.Sprintf("about %d %s (%s)", d.Total(), messages, strings.Join(parts, ", "))
 }
 
-// PointedAtError says that a queue was not deleted because other queues redrive to it.
-type PointedAtError struct {
-	ARN string
-	By  []string
+// RedriveTargetError says that a queue was not deleted because other queues redrive to it.
+type RedriveTargetError struct {
+	ARN        string
+	SourceARNs []string
 }
 
-func (e *PointedAtError) Error() string {
+func (e *RedriveTargetError) Error() string {
 	return fmt.Sprintf("%s is the dead-letter queue of %s, and was not deleted: their dead letters would be lost",
-		describeQueue(e.ARN), strings.Join(e.By, ", "))
+		describeQueue(e.ARN), strings.Join(e.SourceARNs, ", "))
 }
 
 // Delete deletes a queue that is empty and that no queue redrives to, and waits until it is gone. A queue that is gone
@@ -103,7 +103,7 @@ func (c *Client) checkUnused(ctx context.Context, q Address) error {
 		return err
 	}
 	for n := range emptyChecks {
-		sourceARNs, err := c.PointingAt(ctx, q)
+		sourceARNs, err := c.RedriveSources(ctx, q)
 		switch {
 		case err != nil:
 			return err
@@ -112,10 +112,10 @@ func (c *Client) checkUnused(ctx context.Context, q Address) error {
 		case len(sourceARNs) == 0:
 			return c.checkEmpty(ctx, q) // messages may have been redriven meanwhile
 		case n == emptyChecks-1:
-			return &PointedAtError{ARN: q.ARN, By: sourceARNs}
+			return &RedriveTargetError{ARN: q.ARN, SourceARNs: sourceARNs}
 		}
 		if sleep.For(ctx, c.timing.countPause) != nil {
-			return &PointedAtError{ARN: q.ARN, By: sourceARNs}
+			return &RedriveTargetError{ARN: q.ARN, SourceARNs: sourceARNs}
 		}
 	}
 	return nil

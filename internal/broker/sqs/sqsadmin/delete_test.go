@@ -53,7 +53,7 @@ func TestDelete(t *testing.T) {
 			if test.wantError != nil {
 				mentions(t, err, test.wantError...)
 				var notEmpty *NotEmptyError
-				var pointedAt *PointedAtError
+				var pointedAt *RedriveTargetError
 				if !errors.As(err, &notEmpty) && !errors.As(err, &pointedAt) {
 					t.Errorf("%T", err)
 				}

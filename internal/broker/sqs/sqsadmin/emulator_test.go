@@ -22,7 +22,7 @@ func TestRegionOfElasticMQ(t *testing.T) {
 		if target, _, _ := live.Attributes.RedriveTarget(); live.Attributes.ARN() != want || target != want+"-dlq" {
 			t.Errorf("server %q: got %v, %v; want the region %s", server, live.Attributes, err, region)
 		}
-		sources, err := s.client(new(lines)).PointingAt(t.Context(), Address{URL: "orders-dlq", ARN: want + "-dlq"})
+		sources, err := s.client(new(lines)).RedriveSources(t.Context(), Address{URL: "orders-dlq", ARN: want + "-dlq"})
 		if !slices.Equal(sources, []string{want}) {
 			t.Errorf("server %q: the sources are %v, %v; want %s", server, sources, err, want)
 		}

@@ -126,8 +126,8 @@ func (c *Client) tags(ctx context.Context, q Address) (map[string]string, error)
 	return tags, nil
 }
 
-// PointingAt returns the ARNs of the live queues whose redrive policy targets q.
-func (c *Client) PointingAt(ctx context.Context, q Address) ([]string, error) {
+// RedriveSources returns the ARNs of the live queues whose redrive policy targets q.
+func (c *Client) RedriveSources(ctx context.Context, q Address) ([]string, error) {
 	var arns []string
 	pages := sqs.NewListDeadLetterSourceQueuesPaginator(c.sqs, &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: aws.String(q.URL)})
 	for pages.HasMorePages() {

@@ -21,7 +21,7 @@ func (c *Client) CreateMissing(
 	if !errors.Is(err, ErrNotFound) {
 		return false, live.ARN(), err
 	}
-	answer, err := c.sqs.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &q.Name, Attributes: attributes.Set()})
+	answer, err := c.sqs.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &q.Name, Attributes: attributes.NonEmpty()})
 	if err != nil {
 		return false, "", queueError("create", q.ARN, sqstopology.ActionCreate, err)
 	}
@@ -31,7 +31,7 @@ func (c *Client) CreateMissing(
 			"give the emulator the account and region of that URL, or use moto or ElasticMQ",
 			aws.ToString(answer.QueueUrl), q.URL)
 	} else if err == nil {
-		_, err = c.storeDroppedAttributes(ctx, q, attributes.Set())
+		_, err = c.storeDroppedAttributes(ctx, q, attributes.NonEmpty())
 	}
 	return true, live.ARN(), err
 }

@@ -58,7 +58,7 @@ func TestFailureQueuesOfSQS(t *testing.T) {
 				got = o.Differences[0].Key
 			}
 		}
-		if got != test.want || r.InOrder() != (test.want == "") {
+		if got != test.want || r.AllPresent() != (test.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
 		}
 	}

@@ -28,9 +28,9 @@ type Queue struct {
 	Tags map[string]string
 	// DeleteNonEmpty allows lowering the retention of a queue that holds messages.
 	DeleteNonEmpty bool
-	// Former is the topic's previous spec, which its consumers still use. It is nil if the queue is new or is not a
+	// PreviousSpec is the topic's previous spec, which its consumers still use. It is nil if the queue is new or is not a
 	// work queue.
-	Former *sqstopology.Spec
+	PreviousSpec *sqstopology.Spec
 }
 
 // CheckRetention refuses a shorter retention if the queue may hold older messages, which SQS would delete.
@@ -47,8 +47,8 @@ func (q Queue) CheckRetention(live LiveQueue) error {
 // mayHoldOlderMessages estimates the age of the oldest message, which SQS does not tell. If at least as many messages
 // are in flight as are visible, the consumers keep up, and no message is older than its retries take.
 func (q Queue) mayHoldOlderMessages(depth Depth, retention time.Duration) bool {
-	keepsUp := q.Former != nil && depth.Visible <= depth.InFlight
-	return depth.Total() > 0 && (!keepsUp || !q.Former.RetriesEndWithin(retention))
+	keepsUp := q.PreviousSpec != nil && depth.Visible <= depth.InFlight
+	return depth.Total() > 0 && (!keepsUp || !q.PreviousSpec.RetriesEndWithin(retention))
 }
 
 // errNameExists is the advice if a queue of the same name exists.
@@ -62,7 +62,7 @@ func (c *Client) Create(ctx context.Context, q Queue) (exists bool, err error) {
 	if err := c.checkAccount(ctx, false); err != nil {
 		return false, err
 	}
-	in := &sqs.CreateQueueInput{QueueName: aws.String(q.Name), Attributes: q.Attributes.Set(), Tags: q.Tags}
+	in := &sqs.CreateQueueInput{QueueName: aws.String(q.Name), Attributes: q.Attributes.NonEmpty(), Tags: q.Tags}
 	var recentlyDeletedErr *types.QueueDeletedRecently
 	for start := time.Now(); ; {
 		var answer *sqs.CreateQueueOutput

@@ -69,8 +69,8 @@ func BadCredentials(err error) bool {
 	}, code(err))
 }
 
-// Gone reports whether the error says that the queue does not exist.
-func Gone(err error) bool {
+// IsQueueMissing reports whether the error says that the queue does not exist.
+func IsQueueMissing(err error) bool {
 	var notFoundErr *types.QueueDoesNotExist
 	return errors.As(err, &notFoundErr) || code(err) == "NonExistentQueue" || code(err) == "QueueDoesNotExist"
 }
@@ -84,23 +84,23 @@ func OverLimit(err error) bool {
 // Unanswered reports whether SQS did not answer, so that the request's result is unknown.
 func Unanswered(err error) bool { return err != nil && code(err) == "" }
 
-// TooLong reports whether a batch exceeds the size limit. In some regions the limit is below [BytesMax].
-func TooLong(err error) bool {
+// IsBatchTooLong reports whether a batch exceeds the size limit. In some regions the limit is below [BytesMax].
+func IsBatchTooLong(err error) bool {
 	var tooLongErr *types.BatchRequestTooLong
 	return errors.As(err, &tooLongErr) || code(err) == "BatchRequestTooLong"
 }
 
-// Hopeless reports whether a retry of the same request would fail again.
-func Hopeless(err error) bool {
-	if denied, _ := Denied(err); denied || Gone(err) || BadCredentials(err) {
+// IsPermanent reports whether a retry of the same request would fail again.
+func IsPermanent(err error) bool {
+	if denied, _ := Denied(err); denied || IsQueueMissing(err) || BadCredentials(err) {
 		return true
 	}
 	api := asAPIError(err)
 	return api != nil && api.ErrorFault() == smithy.FaultClient && !Throttled(err) && !OverLimit(err)
 }
 
-// Again reports whether a failed batch entry is worth retrying, because its receipt handle may still be valid.
-func Again(entry types.BatchResultErrorEntry) bool {
+// IsRetryableEntry reports whether a failed batch entry is worth retrying, because its receipt handle may still be valid.
+func IsRetryableEntry(entry types.BatchResultErrorEntry) bool {
 	return !entry.SenderFault || entry.Code != nil && isThrottlingCode(trimLegacyPrefix(*entry.Code))
 }
 
@@ -127,8 +127,8 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s: %s", e.Code, e.Message)
 }
 
-// Said returns SQS's answer as an [*Error], or err if SQS did not answer.
-func Said(err error) error {
+// ServiceError returns SQS's answer as an [*Error], or err if SQS did not answer.
+func ServiceError(err error) error {
 	if api := asAPIError(err); api != nil {
 		return &Error{Code: trimLegacyPrefix(api.ErrorCode()), Message: api.ErrorMessage()}
 	}

@@ -23,10 +23,10 @@ const (
 	maxBackoff     = 20 * time.Second
 )
 
-// Once turns off the SDK's retries, which would hide throttling and continue past a message's visibility timeout. The
+// WithoutRetries turns off the SDK's retries, which would hide throttling and continue past a message's visibility timeout. The
 // exception is a request that was refused for clock skew, and so had no effect. The SDK signs it again with the time
 // that SQS reported.
-func Once(o *sqs.Options) { o.Retryer = clockSkewRetryer{} }
+func WithoutRetries(o *sqs.Options) { o.Retryer = clockSkewRetryer{} }
 
 type clockSkewRetryer struct{ aws.NopRetryer }
 

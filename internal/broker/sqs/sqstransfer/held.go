@@ -96,14 +96,14 @@ func (q queue) setBatchVisibility(ctx context.Context, handles []*string, d time
 		})
 	}
 	return retry(ctx, func(ctx context.Context) error {
-		out, err := q.client.ChangeMessageVisibilityBatch(ctx, in, sqsapi.Once)
+		out, err := q.client.ChangeMessageVisibilityBatch(ctx, in, sqsapi.WithoutRetries)
 		if err != nil {
 			return err
 		}
 		var failure error
 		retryIDs := map[string]bool{}
 		for _, f := range out.Failed {
-			if denied, _ := sqsapi.Denied(sqsapi.EntryError(f)); denied || sqsapi.Again(f) {
+			if denied, _ := sqsapi.Denied(sqsapi.EntryError(f)); denied || sqsapi.IsRetryableEntry(f) {
 				failure, retryIDs[aws.ToString(f.Id)] = sqsapi.EntryError(f), true
 			}
 		}

@@ -67,7 +67,7 @@ func move(ctx context.Context, o options) (transfer.Report, error) {
 		err = errors.Join(err, releaseErr)
 	}
 	r.finish()
-	r.Tell(r.Report)
+	r.ReportProgress(r.Report)
 	return r.Report, err
 }
 
@@ -114,9 +114,9 @@ func (r *run) loop(ctx context.Context) error {
 
 // reportProgress reports the progress a few times a second.
 func (r *run) reportProgress() {
-	if time.Since(r.lastProgress) >= transfer.ProgressEvery {
+	if time.Since(r.lastProgress) >= transfer.ProgressInterval {
 		r.lastProgress = time.Now()
-		r.Tell(r.Report)
+		r.ReportProgress(r.Report)
 	}
 }
 
@@ -263,7 +263,7 @@ func (r *run) receive(ctx context.Context) (messages []types.Message, err error)
 		MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameAll},
 	}
 	err = retry(ctx, func(ctx context.Context) error {
-		out, err := r.client.ReceiveMessage(ctx, in, sqsapi.Once)
+		out, err := r.client.ReceiveMessage(ctx, in, sqsapi.WithoutRetries)
 		if err == nil {
 			messages = out.Messages
 		}
@@ -314,7 +314,7 @@ func (r *run) process(ctx context.Context, messages []types.Message) error {
 
 // rewrite turns a message into its copy.
 func (r *run) rewrite(m *types.Message) error {
-	copyToSend, err := r.Edited(m)
+	copyToSend, err := r.ApplyPatch(m)
 	if err != nil {
 		return err
 	}

@@ -130,7 +130,7 @@ func (q queue) Purge(ctx context.Context) (transfer.Report, error) {
 	if _, err := q.client.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: &q.source.URL}); err != nil {
 		if _, busy := errors.AsType[*types.PurgeQueueInProgress](err); busy {
 			return transfer.Report{}, fmt.Errorf("purging queue %q: %w; SQS allows one purge per queue every 60 "+
-				"seconds: try again in a minute", q.source.Name, sqsapi.Said(err))
+				"seconds: try again in a minute", q.source.Name, sqsapi.ServiceError(err))
 		}
 		return transfer.Report{}, requestError("purging", q.source, sqstopology.ActionPurge, err)
 	}

@@ -38,7 +38,7 @@ func retry(ctx context.Context, request func(context.Context) error) error {
 		cancel()
 		_, isFinal := errors.AsType[*finalError](err)
 		switch {
-		case err == nil, isFinal, sqsapi.Hopeless(err), try == maxTries:
+		case err == nil, isFinal, sqsapi.IsPermanent(err), try == maxTries:
 			return err
 		case sleep.For(ctx, backoff.Next()) != nil:
 			return ctx.Err()
@@ -49,9 +49,9 @@ func retry(ctx context.Context, request func(context.Context) error) error {
 // requestError describes a failed request, and names the IAM action if it was denied.
 func requestError(operation string, q topology.ManifestQueue, action string, err error) error {
 	if denied, isKMS := sqsapi.Denied(err); denied && !isKMS {
-		return fmt.Errorf("%s queue %q: %w; grant %s on %s", operation, q.Name, sqsapi.Said(err), action, q.ARN)
+		return fmt.Errorf("%s queue %q: %w; grant %s on %s", operation, q.Name, sqsapi.ServiceError(err), action, q.ARN)
 	}
-	return fmt.Errorf("%s queue %q: %w", operation, q.Name, sqsapi.Said(err))
+	return fmt.Errorf("%s queue %q: %w", operation, q.Name, sqsapi.ServiceError(err))
 }
 
 // withCause replaces the error of a finished context with its cause.
@@ -70,7 +70,7 @@ func (q queue) attributes(
 	err = retry(ctx, func(ctx context.Context) error {
 		out, err := q.client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
 			QueueUrl: &target.URL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
-		}, append(optFns, sqsapi.Once)...)
+		}, append(optFns, sqsapi.WithoutRetries)...)
 		if err == nil {
 			live = out.Attributes
 		}

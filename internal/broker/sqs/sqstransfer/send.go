@@ -115,7 +115,7 @@ func (r *run) send(ctx context.Context, batch []types.Message, isLastTry bool) (
 	}
 	var out *sqs.SendMessageBatchOutput
 	err = retry(ctx, func(ctx context.Context) (err error) {
-		out, err = r.client.SendMessageBatch(ctx, in, sqsapi.Once)
+		out, err = r.client.SendMessageBatch(ctx, in, sqsapi.WithoutRetries)
 		if sqsapi.Unanswered(err) { // a resend could duplicate the messages
 			return &finalError{err}
 		}
@@ -125,7 +125,7 @@ func (r *run) send(ctx context.Context, batch []types.Message, isLastTry bool) (
 	switch half := len(batch) / 2; {
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()) && !unanswered:
 		return batch, err
-	case half > 0 && sqsapi.TooLong(err): // some regions have a lower limit for a batch
+	case half > 0 && sqsapi.IsBatchTooLong(err): // some regions have a lower limit for a batch
 		if unsent, err = r.send(ctx, batch[:half], isLastTry); err != nil {
 			return slices.Concat(unsent, batch[half:]), err
 		}
@@ -133,7 +133,7 @@ func (r *run) send(ctx context.Context, batch []types.Message, isLastTry bool) (
 		return slices.Concat(unsent, moreUnsent), err
 	case err != nil:
 		for _, m := range batch {
-			r.fail(m, sqsapi.Said(err), unanswered)
+			r.fail(m, sqsapi.ServiceError(err), unanswered)
 		}
 		return nil, requestError("sending to", r.target, sqstopology.ActionSend, err)
 	}
@@ -148,7 +148,7 @@ func (r *run) send(ctx context.Context, batch []types.Message, isLastTry bool) (
 			copied = append(copied, m)
 		case !failed:
 			r.fail(m, errors.New("SQS did not confirm the copy"), true)
-		case sqsapi.Again(f) && !isLastTry:
+		case sqsapi.IsRetryableEntry(f) && !isLastTry:
 			unsent = append(unsent, m)
 		default:
 			r.fail(m, sqsapi.EntryError(f), false)
@@ -199,12 +199,12 @@ func (r *run) remove(ctx context.Context, messages []types.Message) error {
 	}
 	var out *sqs.DeleteMessageBatchOutput
 	err := retry(context.WithoutCancel(ctx), func(ctx context.Context) (err error) {
-		out, err = r.client.DeleteMessageBatch(ctx, in, sqsapi.Once)
+		out, err = r.client.DeleteMessageBatch(ctx, in, sqsapi.WithoutRetries)
 		return err
 	})
 	if err != nil {
 		for _, m := range messages {
-			r.fail(m, sqsapi.Said(err), !r.Discard || sqsapi.Unanswered(err))
+			r.fail(m, sqsapi.ServiceError(err), !r.Discard || sqsapi.Unanswered(err))
 		}
 		return requestError("deleting messages of", r.source, sqstopology.ActionDelete, err)
 	}

@@ -77,7 +77,7 @@ func (o options) isOnlySource(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
 	defer cancel()
 	in := &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: &o.source.URL}
-	out, err := o.client.ListDeadLetterSourceQueues(ctx, in, sqsapi.Once)
+	out, err := o.client.ListDeadLetterSourceQueues(ctx, in, sqsapi.WithoutRetries)
 	return err == nil && len(out.QueueUrls) == 1 && out.NextToken == nil &&
 		strings.HasSuffix(out.QueueUrls[0], "/"+o.target.Name)
 }
@@ -150,7 +150,7 @@ func (o options) runTask(ctx context.Context, r *transfer.Report) error {
 	previousStart := newest.StartedTimestamp
 	// The request is not cancelled with ctx, because its answer has the handle that cancels the task.
 	requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqsapi.Timeout)
-	out, err := o.client.StartMessageMoveTask(requestCtx, in, sqsapi.Once)
+	out, err := o.client.StartMessageMoveTask(requestCtx, in, sqsapi.WithoutRetries)
 	cancel()
 	if err != nil {
 		denied, _ := sqsapi.Denied(err)
@@ -176,7 +176,7 @@ func (o options) runTask(ctx context.Context, r *transfer.Report) error {
 func (o options) awaitTask(ctx context.Context, r *transfer.Report, handle *string, previousStart int64) error {
 	for start := time.Now(); sleep.For(ctx, taskPollInterval) == nil; {
 		tasks, err := o.tasks(ctx)
-		if sqsapi.Hopeless(err) {
+		if sqsapi.IsPermanent(err) {
 			return requestError("checking the running message move task of", o.source, sqstopology.ActionListMoves, err)
 		}
 		t, found := findTask(tasks, handle, previousStart)
@@ -189,7 +189,7 @@ func (o options) awaitTask(ctx context.Context, r *transfer.Report, handle *stri
 		}
 		r.Found = max(r.Found, int(aws.ToInt64(t.ApproximateNumberOfMessagesToMove)))
 		r.Moved = max(r.Moved, int(t.ApproximateNumberOfMessagesMoved))
-		o.Tell(*r)
+		o.ReportProgress(*r)
 		switch status := aws.ToString(t.Status); status {
 		case taskRunning, taskCancelling:
 		case taskCompleted:
@@ -206,7 +206,7 @@ func (o options) awaitTask(ctx context.Context, r *transfer.Report, handle *stri
 func (o options) tasks(ctx context.Context) ([]task, error) {
 	ctx, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
 	defer cancel()
-	out, err := o.client.ListMessageMoveTasks(ctx, &sqs.ListMessageMoveTasksInput{SourceArn: &o.source.ARN}, sqsapi.Once)
+	out, err := o.client.ListMessageMoveTasks(ctx, &sqs.ListMessageMoveTasksInput{SourceArn: &o.source.ARN}, sqsapi.WithoutRetries)
 	if err != nil {
 		return nil, err
 	}
@@ -238,12 +238,12 @@ func findTask(tasks []task, handle *string, previousStart int64) (found task, ok
 func (o options) cancelTask(ctx context.Context, r *transfer.Report, handle *string, previousStart int64) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), taskCancelTimeout)
 	defer cancel()
-	out, err := o.client.CancelMessageMoveTask(ctx, &sqs.CancelMessageMoveTaskInput{TaskHandle: handle}, sqsapi.Once)
+	out, err := o.client.CancelMessageMoveTask(ctx, &sqs.CancelMessageMoveTaskInput{TaskHandle: handle}, sqsapi.WithoutRetries)
 	if err != nil {
 		tasks, _ := o.tasks(ctx) // it may have ended by itself
 		if t, found := findTask(tasks, handle, previousStart); !found || aws.ToString(t.Status) == taskRunning {
 			return fmt.Errorf("cancelling the message move task of queue %q, which may still be running: %w",
-				o.source.Name, sqsapi.Said(err))
+				o.source.Name, sqsapi.ServiceError(err))
 		}
 	} else {
 		r.Moved = max(r.Moved, int(out.ApproximateNumberOfMessagesMoved))

@@ -38,8 +38,8 @@ func Texts(value any) ([]string, error) {
 	return values, nil
 }
 
-// OtherBroker returns the error for a record that was exported from another kind of broker.
-func (r *Record) OtherBroker(broker, displayName string) error {
+// WrongBrokerError returns the error for a record that was exported from another kind of broker.
+func (r *Record) WrongBrokerError(broker, displayName string) error {
 	return fmt.Errorf(`"broker" is %.40q: only messages with "broker": %q can be imported to %s`,
 		r.Broker, broker, displayName)
 }

@@ -49,7 +49,7 @@ func (r *accessResource) IdentitySchema(_ context.Context, _ resource.IdentitySc
 
 // ImportState sets the id and the attributes in it. Read sets the rest.
 func (r *accessResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !r.CanImport(&resp.Diagnostics) {
 		return
 	}

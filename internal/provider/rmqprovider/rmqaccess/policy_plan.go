@@ -83,7 +83,7 @@ func (r *policyResource) ModifyPlan(
 	}
 	// A delete is checked even if nothing was refreshed, as in terraform destroy. It must belong to a plan, because an
 	// apply does not plan its deletes again.
-	if len(steps) == 0 || !r.Runtime.AsksLive(state != nil && plan != nil) {
+	if len(steps) == 0 || !r.Runtime.MayQueryBroker(state != nil && plan != nil) {
 		return
 	}
 	client, err := r.Runtime.ReachableClient()

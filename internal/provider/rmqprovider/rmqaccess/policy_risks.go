@@ -42,10 +42,10 @@ func filterByDepth(
 	for _, risk := range risks {
 		if risk.Kind == impact.Deletes {
 			index := slices.IndexFunc(depths, func(d rmqadmin.Depth) bool { return d.Queue == risk.Queue })
-			if index < 0 || !depths[index].Exists || depths[index].Known && depths[index].Total <= risk.Keeps {
+			if index < 0 || !depths[index].Exists || depths[index].Known && depths[index].Total <= risk.MaxMessages {
 				continue
 			}
-			if d := depths[index]; risk.Keeps == 0 && d.Known && d.Total == d.Unacknowledged {
+			if d := depths[index]; risk.MaxMessages == 0 && d.Known && d.Total == d.Unacknowledged {
 				continue // its consumers keep up, and limits count only ready messages
 			}
 			risk.Problem += ": " + depths[index].String()

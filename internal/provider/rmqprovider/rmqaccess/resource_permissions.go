@@ -215,7 +215,7 @@ func (m *permissionsModel) refuseProviderUser(providerUser string) error {
 }
 
 func (r *permissionsResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan permissionsModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -229,7 +229,7 @@ func (r *permissionsResource) Create(ctx context.Context, req resource.CreateReq
 }
 
 func (r *permissionsResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan permissionsModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -266,7 +266,7 @@ func (r *permissionsResource) write(ctx context.Context, plan *permissionsModel,
 }
 
 func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.identityForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state permissionsModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {

@@ -171,7 +171,7 @@ func (*policyResource) ValidateConfig(
 }
 
 func (r *policyResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.identityForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state policyModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {

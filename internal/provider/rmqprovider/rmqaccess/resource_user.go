@@ -148,7 +148,7 @@ func (m *userModel) refuseSelfUpdate(ctx context.Context, providerUser string, s
 }
 
 func (r *userResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan userModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -163,7 +163,7 @@ func (r *userResource) Create(ctx context.Context, req resource.CreateRequest, r
 }
 
 func (r *userResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan, state userModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
@@ -208,7 +208,7 @@ func (r *userResource) write(ctx context.Context, plan, state *userModel, passwo
 }
 
 func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.identityForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state userModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {

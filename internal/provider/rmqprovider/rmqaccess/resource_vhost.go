@@ -91,7 +91,7 @@ func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *
 }
 
 func (r *vhostResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan vhostModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -106,7 +106,7 @@ func (r *vhostResource) Create(ctx context.Context, req resource.CreateRequest, 
 }
 
 func (r *vhostResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.identityForm.Identify(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan vhostModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -159,7 +159,7 @@ func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, isC
 }
 
 func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.identityForm.Identify(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.identityForm.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state vhostModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {

@@ -135,7 +135,7 @@ func (r *vhostResource) checkDelete(
 	switch {
 	case r.Runtime.BlocksDestroy(ctx, hasQueuesInUse):
 		diags.AddError(summary, fmt.Sprintf("This plan destroys vhost %q, which still has %s in use. %s.",
-			name, describeQueues(queuesInUse), busyVHostAdvice)+rmqchange.DestroyThemFirst)
+			name, describeQueues(queuesInUse), busyVHostAdvice)+rmqchange.DestroyFirstAdvice)
 	case hasQueuesInUse():
 		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, which has %s in use. Apply refuses "+
 			"unless this plan destroys these queues too.", name, describeQueues(queuesInUse)))
@@ -156,9 +156,9 @@ func describeQueues(queues []rmqadmin.LiveQueue) string {
 	}
 	switch {
 	case len(queues) == 1:
-		return "the queue " + rmqchange.Quoted(names)
+		return "the queue " + rmqchange.QuoteNames(names)
 	case len(queues) > maxListed:
-		return fmt.Sprintf("%d queues, among them %s", len(queues), rmqchange.Quoted(names))
+		return fmt.Sprintf("%d queues, among them %s", len(queues), rmqchange.QuoteNames(names))
 	}
-	return "the queues " + rmqchange.Quoted(names)
+	return "the queues " + rmqchange.QuoteNames(names)
 }

@@ -44,7 +44,7 @@ func (rt *Runtime) ReportMissing(
 	case !found:
 		diags.AddAttributeError(attrPath, fmt.Sprintf("There is no %q", object.Name),
 			fmt.Sprintf("This plan adds a binding that needs %s %q, which vhost %q does not have. Correct the name, or take "+
-				"it from the resource that creates the %s.", object.Kind, object.Name, object.VHost, object.Kind)+CreateItFirst)
+				"it from the resource that creates the %s.", object.Kind, object.Name, object.VHost, object.Kind)+CreateFirstAdvice)
 	}
 }
 

@@ -19,15 +19,15 @@ type Change struct {
 	VHost string
 	// Before has the state's objects, and After the plan's.
 	Before, After rmqtopology.Objects
-	// Have holds the arguments of the resource's live queues, by name.
-	Have    map[string]map[string]string
-	Options journal.Options
+	// LiveArguments holds the arguments of the resource's live queues, by name.
+	LiveArguments map[string]map[string]string
+	Options       journal.Options
 	// Unfinished is true if an earlier change was interrupted.
 	Unfinished bool
 	// KeepsBacklog is true if the queues may have a backlog.
 	KeepsBacklog bool
-	// Uses lists the other queues that the resource refers to, before or after the change.
-	Uses []string
+	// ReferencedQueues lists the other queues that the resource refers to, before or after the change.
+	ReferencedQueues []string
 	// leftoverExchanges lists the exchanges that an interrupted change may have created.
 	leftoverExchanges []string
 }
@@ -35,12 +35,12 @@ type Change struct {
 // KeepRoutes makes the change remove no binding or exchange.
 func (c *Change) KeepRoutes() { c.Before.Bindings, c.Before.Exchanges = nil, nil }
 
-// resume adds the queues that an earlier change has created or not yet deleted to c.Have, and rereads the arguments of
+// resume adds the queues that an earlier change has created or not yet deleted to c.LiveArguments, and rereads the arguments of
 // all queues.
 func (c *Change) resume(ctx context.Context, view *rmqadmin.View, j *journal.Journal) error {
-	knownNames := slices.Concat(slices.Collect(maps.Keys(c.Have)), QueueNames(c.Before.Queues))
+	knownNames := slices.Concat(slices.Collect(maps.Keys(c.LiveArguments)), QueueNames(c.Before.Queues))
 	knownNames = slices.Compact(slices.Sorted(slices.Values(knownNames)))
-	relatedNames := j.Family(knownNames, journal.NewQueue, journal.Move)
+	relatedNames := j.RelatedNames(knownNames, journal.NewQueue, journal.Move)
 	if !c.Unfinished && len(relatedNames) == len(knownNames) {
 		return nil
 	}
@@ -63,18 +63,18 @@ func (c *Change) resume(ctx context.Context, view *rmqadmin.View, j *journal.Jou
 			live[name] = map[string]string{} // the migration recreates it
 		}
 	}
-	c.Have = live
+	c.LiveArguments = live
 	return nil
 }
 
 // missingQueues returns the queues to create.
 func (c Change) missingQueues() []rmqtopology.Queue {
-	return slices.DeleteFunc(slices.Clone(c.After.Queues), func(q rmqtopology.Queue) bool { return c.Have[q.Name] != nil })
+	return slices.DeleteFunc(slices.Clone(c.After.Queues), func(q rmqtopology.Queue) bool { return c.LiveArguments[q.Name] != nil })
 }
 
 // differences returns the arguments for which a queue must be recreated.
 func (c Change) differences(q rmqtopology.Queue) []topology.Difference {
-	return queueDifferences(q, c.Have[q.Name], c.Options.Ignore)
+	return queueDifferences(q, c.LiveArguments[q.Name], c.Options.Ignore)
 }
 
 // updateSteps returns a step for each queue that must be recreated.
@@ -93,7 +93,7 @@ func (c Change) updateSteps() []journal.Step {
 func (c Change) moveSteps(j *journal.Journal) []journal.Step {
 	var steps []journal.Step
 	names := QueueNames(c.After.Queues)
-	for _, name := range slices.Sorted(maps.Keys(c.Have)) {
+	for _, name := range slices.Sorted(maps.Keys(c.LiveArguments)) {
 		isPending := j != nil && j.Has(func(s journal.Step) bool {
 			return s.Kind == journal.Move && s.From == name && slices.Contains(names, s.To) &&
 				s.Options.Discard == c.Options.Discard && s.Options.AllowOverflow == c.Options.AllowOverflow
@@ -142,7 +142,7 @@ func (c Change) inheritedBindings() []rmqtopology.Binding {
 	bindings := c.Before.Bindings
 	for _, q := range c.Before.Queues {
 		if !slices.Contains(QueueNames(c.After.Queues), q.Name) {
-			bindings = journal.QueueStep(q.Name, c.successor(q.Name), c.Options).Renamed(bindings)
+			bindings = journal.QueueStep(q.Name, c.successor(q.Name), c.Options).RenameBindings(bindings)
 		}
 	}
 	return bindings
@@ -150,7 +150,7 @@ func (c Change) inheritedBindings() []rmqtopology.Binding {
 
 // removedBindings returns the bindings that the resource no longer has.
 func (c Change) removedBindings() []rmqtopology.Binding {
-	return Without(c.inheritedBindings(), c.After.Bindings)
+	return SubtractBindings(c.inheritedBindings(), c.After.Bindings)
 }
 
 // OldExchanges returns the convention's exchanges that the resource no longer needs.
@@ -175,9 +175,9 @@ func (c Change) exchangesOnlyIn(a, b rmqtopology.Objects) []string {
 
 // affectedNames returns the queues and exchanges whose pending steps the change can unblock.
 func (c Change) affectedNames() []string {
-	names := slices.Concat(c.Uses, NamesOf(c.Before), NamesOf(c.After))
-	for name, arguments := range c.Have {
-		names = slices.Concat(names, []string{name}, journal.DeadLetterNames(ParseMirror(name, arguments).Arguments))
+	names := slices.Concat(c.ReferencedQueues, NamesOf(c.Before), NamesOf(c.After))
+	for name, arguments := range c.LiveArguments {
+		names = slices.Concat(names, []string{name}, journal.DeadLetterNames(ParseStateArguments(name, arguments).Arguments))
 	}
 	return names
 }

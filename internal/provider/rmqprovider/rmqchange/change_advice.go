@@ -29,7 +29,7 @@ func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.St
 		return ""
 	}
 	live, _ := client.Queue(ctx, vhost, s.From) // the checks report errors
-	if consumers == 0 && len(live.Subscribed) == 0 {
+	if consumers == 0 && len(live.ConsumerDetails) == 0 {
 		return ""
 	}
 	text := "\nConsumers pause for up to 20 seconds, plus the time to finish running handlers and to move a backlog."
@@ -70,12 +70,12 @@ func (rt *Runtime) policyAdvice(ctx context.Context, vhost string, s journal.Ste
 	if err != nil || !found || s.Kind != journal.Update || s.Role == topology.RoleHold {
 		return ""
 	}
-	p := q.PolicyInstead(live.Arguments, queues, policies)
+	p := q.EquivalentPolicy(live.Arguments, queues, policies)
 	if p == nil {
 		return ""
 	}
 	extraLines := ""
-	if len(rmqtopology.Dropping(topology.Redeliver, p.Over(q.Arguments))) > 0 {
+	if len(rmqtopology.LossyArguments(topology.Redeliver, p.MergeWithArguments(q.Arguments))) > 0 {
 		extraLines = "    allow_message_loss = true # the queue drops messages at this limit\n"
 	}
 	return formatPolicyAdvice(vhost, "limits_"+q.Name, *p, extraLines)
@@ -90,7 +90,7 @@ func (rt *Runtime) AlternateAdvice(ctx context.Context, want rmqadmin.LiveExchan
 	delete(want.Arguments, key)
 	live, err := view.Exchange(ctx, want.VHost, want.Name)
 	policies, listErr := view.Policies(ctx, want.VHost)
-	if err != nil || listErr != nil || DiffersFrom(live, want) {
+	if err != nil || listErr != nil || ExchangeDiffers(live, want) {
 		return ""
 	}
 	p := rmqtopology.Policy{

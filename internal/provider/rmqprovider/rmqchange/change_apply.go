@@ -58,16 +58,16 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequ
 	}
 	names := QueueNames(c.After.Queues)
 	pendingSteps := j.Steps(func(s journal.Step) bool { return slices.Contains(names, s.To) })
-	inheritedBindings, err := journal.Inherited(ctx, admin.FreshView(), c.VHost, slices.Concat(moves, pendingSteps))
+	inheritedBindings, err := journal.PendingBindings(ctx, admin.FreshView(), c.VHost, slices.Concat(moves, pendingSteps))
 	if err != nil {
 		return err
 	}
-	routes := rmqtopology.Objects{Exchanges: c.After.Exchanges, Bindings: Without(c.After.Bindings, inheritedBindings)}
+	routes := rmqtopology.Objects{Exchanges: c.After.Exchanges, Bindings: SubtractBindings(c.After.Bindings, inheritedBindings)}
 	if err := rt.RepairRoutes(ctx, c.VHost, routes); err != nil {
 		return err
 	}
 	j.Add(slices.Concat(blockedSteps, moves, c.refreshMoves(pendingSteps))...)
-	Release(j, c.removedBindings(), c.OldExchanges(), false)
+	AddUnbindSteps(j, c.removedBindings(), c.OldExchanges(), false)
 	return rt.deleteExchanges(ctx, c.VHost, c.OldExchanges())
 }
 
@@ -102,25 +102,25 @@ func (rt *Runtime) FinishOrWarn(ctx context.Context, vhost string, names []strin
 }
 
 // deleteHalfDeclared deletes the new queues that a killed apply has left half declared (listed, but without a leader),
-// and removes them from c.Have. It refuses to resume a change with any other queue that has no leader.
+// and removes them from c.LiveArguments. It refuses to resume a change with any other queue that has no leader.
 func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c Change) error {
 	admin := rt.RabbitMQ.Client
 	stateQueues := QueueNames(c.Before.Queues) // publishers use these names, so such a queue may have messages
 	for _, s := range j.Steps(func(s journal.Step) bool {
-		return s.Declaring && c.Have[s.To] != nil && !slices.Contains(stateQueues, s.To)
+		return s.Declaring && c.LiveArguments[s.To] != nil && !slices.Contains(stateQueues, s.To)
 	}) {
 		deleted, err := admin.DeleteHalfDeclared(ctx, c.VHost, s.To)
 		if err != nil {
 			return err
 		}
 		if deleted {
-			delete(c.Have, s.To)
+			delete(c.LiveArguments, s.To)
 		}
 	}
 	if !c.Unfinished {
 		return nil
 	}
-	for name := range c.Have {
+	for name := range c.LiveArguments {
 		isMigrating, err := rmqadmin.IsMigrating(ctx, admin, c.VHost, name)
 		if err == nil && !isMigrating { // a migration checks its own queues
 			err = admin.RequireLeaders(ctx, c.VHost, name)
@@ -142,7 +142,7 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c Chan
 	}
 	stateQueues := QueueNames(c.Before.Queues)
 	var steps []journal.Step
-	for _, name := range slices.Concat(QueueNames(request.Objects.Queues), slices.Collect(maps.Keys(c.Have))) {
+	for _, name := range slices.Concat(QueueNames(request.Objects.Queues), slices.Collect(maps.Keys(c.LiveArguments))) {
 		isDeclaring := slices.ContainsFunc(probe.missingQueues, func(q rmqtopology.Queue) bool {
 			return q.Name == name && q.Type == rmqtopology.Quorum
 		})
@@ -179,7 +179,7 @@ func (rt *Runtime) updateQueues(
 	admin := rt.RabbitMQ.Client
 	view := admin.FreshView()
 	for _, q := range c.After.Queues {
-		if c.Have[q.Name] == nil {
+		if c.LiveArguments[q.Name] == nil {
 			continue
 		}
 		step := journal.QueueStep(q.Name, q, c.Options)
@@ -225,11 +225,11 @@ func (rt *Runtime) lockAndRecreate(ctx context.Context, vhost string, s journal.
 	return rt.recreate(ctx, vhost, s, diags)
 }
 
-// Release adds the steps that remove bindings, and the copies that renames have made of them.
-func Release(j *journal.Journal, bindings []rmqtopology.Binding, exchanges []string, transient bool) {
+// AddUnbindSteps adds the steps that remove bindings, and the copies that renames have made of them.
+func AddUnbindSteps(j *journal.Journal, bindings []rmqtopology.Binding, exchanges []string, transient bool) {
 	var steps []journal.Step
 	for _, b := range bindings {
-		for _, binding := range j.Copies(b) {
+		for _, binding := range j.BindingCopies(b) {
 			steps = append(steps, journal.Step{
 				Kind: journal.Unbind, Binding: &binding, Exchanges: exchanges, Transient: transient,
 			})

@@ -47,7 +47,7 @@ func (rt *Runtime) PlanChange(ctx context.Context, c Change, diags *diag.Diagnos
 	case err == nil:
 		rt.checkSteps(ctx, j, c, steps, diags)
 		c.warnOfRevertedMoves(j, diags)
-		rt.WarnOfNeeded(ctx, j, c.VHost, slices.DeleteFunc(removedBindings, c.isConventionBinding), diags)
+		rt.WarnOfNeededBindings(ctx, j, c.VHost, slices.DeleteFunc(removedBindings, c.isConventionBinding), diags)
 	}
 	return len(steps) > 0
 }
@@ -72,7 +72,7 @@ func (c Change) isConventionBinding(b rmqtopology.Binding) bool {
 
 // explainStep adds a warning that explains a step.
 func (c Change) explainStep(s journal.Step, pauseNote string, diags *diag.Diagnostics) {
-	if len(c.Have[s.From]) == 0 {
+	if len(c.LiveArguments[s.From]) == 0 {
 		return // an interrupted migration has deleted it
 	}
 	q := s.Queue()
@@ -112,9 +112,9 @@ func (rt *Runtime) checkSteps(
 		deletedQueues = append(deletedQueues, s.From)
 	}
 	// Without a refresh this may be the plan inside an apply, which must accept a backlog that has built up since.
-	if (!c.KeepsBacklog && !c.Unfinished || c.Options.Discard) && rt.AsksLive(true) {
+	if (!c.KeepsBacklog && !c.Unfinished || c.Options.Discard) && rt.MayQueryBroker(true) {
 		rt.RefuseLoss(ctx, diags,
-			Loss{VHost: c.VHost, Queues: deletedQueues, Fate: FateRecreate, Accepted: c.Options.Discard})
+			Loss{VHost: c.VHost, Queues: deletedQueues, Action: ActionRecreate, Accepted: c.Options.Discard})
 	} else {
 		rt.refuseUncountableQueues(ctx, c.VHost, deletedQueues, diags)
 	}
@@ -139,12 +139,12 @@ func (rt *Runtime) checkSteps(
 			diags.AddError(fmt.Sprintf("Queue %q cannot be migrated", s.From), detail)
 		}
 		// The plan inside an apply has not seen the resources that Terraform applies later.
-		if s.Kind == journal.Move && s.Role == topology.RoleWork && !s.Options.Discard && rt.AsksLive(true) {
+		if s.Kind == journal.Move && s.Role == topology.RoleWork && !s.Options.Discard && rt.MayQueryBroker(true) {
 			rt.refuseStrandedMessages(ctx, j, c.VHost, s, diags)
 		}
-		if bindings, err := journal.Inherited(ctx, client.View(), c.VHost, []journal.Step{s}); err == nil &&
+		if bindings, err := journal.PendingBindings(ctx, client.View(), c.VHost, []journal.Step{s}); err == nil &&
 			len(bindings) > 0 {
-			rt.RoutingOf(c.VHost).Plan(routes.VHost{Bindings: Without(bindings, c.removedBindings())})
+			rt.RoutingOf(c.VHost).Plan(routes.VHost{Bindings: SubtractBindings(bindings, c.removedBindings())})
 		}
 	}
 }
@@ -175,7 +175,7 @@ func (rt *Runtime) refuseStrandedMessages(
 	if len(unchangedSources) > 0 {
 		diags.AddError(fmt.Sprintf("Queue %q cannot be migrated", s.From), fmt.Sprintf("In vhost %q these queues return "+
 			"messages to it by name, and would not follow it to %q: %s. Change them in the same apply and let the topic "+
-			"depend on them, or first route them through an exchange.", vhost, s.To, Quoted(unchangedSources)))
+			"depend on them, or first route them through an exchange.", vhost, s.To, QuoteNames(unchangedSources)))
 	}
 }
 
@@ -224,19 +224,19 @@ func overrideHint(err error) string {
 	}
 }
 
-// WarnOfNeeded warns of bindings that apply will keep, because dead letters need them.
-func (rt *Runtime) WarnOfNeeded(
+// WarnOfNeededBindings warns of bindings that apply will keep, because dead letters need them.
+func (rt *Runtime) WarnOfNeededBindings(
 	ctx context.Context, j *journal.Journal, vhost string, bindings []rmqtopology.Binding, diags *diag.Diagnostics,
 ) {
 	for _, b := range bindings {
-		dependentQueues, err := j.Needing(ctx, rt.RabbitMQ.Client.View(), b)
+		dependentQueues, err := j.QueuesNeeding(ctx, rt.RabbitMQ.Client.View(), b)
 		if err != nil {
 			rt.WarnUnchecked(diags, err)
 		}
 		if len(dependentQueues) > 0 {
 			diags.AddWarning(fmt.Sprintf("Dead letters need a binding of %q", b.Destination),
 				fmt.Sprintf("In vhost %q these queues dead-letter through a binding that this plan removes: %s.\n%s\n"+
-					"The binding stays until they no longer need it.", vhost, Quoted(dependentQueues),
+					"The binding stays until they no longer need it.", vhost, QuoteNames(dependentQueues),
 					ListBindings([]rmqtopology.Binding{b})))
 		}
 	}
@@ -246,7 +246,7 @@ func (rt *Runtime) WarnOfNeeded(
 func (rt *Runtime) CheckAddedBindings(
 	ctx context.Context, c Change, exists, toFailureQueue bool, diags *diag.Diagnostics,
 ) {
-	newBindings := Without(c.After.Bindings, c.inheritedBindings())
+	newBindings := SubtractBindings(c.After.Bindings, c.inheritedBindings())
 	rt.CheckExchangesExist(ctx, c.VHost, newBindings, exists, diags)
 	rt.WarnOfDuplicates(ctx, c.VHost, newBindings, QueueNames(c.Before.Queues), toFailureQueue, diags)
 }
@@ -262,14 +262,14 @@ func (rt *Runtime) WarnOfDuplicates(
 	}
 	rt.FollowRoutes(ctx, vhost, &diag.Diagnostics{}, func(m *routes.Map, settings routes.SettingsOf) {
 		for _, b := range newBindings {
-			otherQueues := slices.DeleteFunc(m.Twins(b, settings, toFailureQueue), func(queue string) bool {
+			otherQueues := slices.DeleteFunc(m.DuplicateReceivers(b, settings, toFailureQueue), func(queue string) bool {
 				return slices.Contains(oldQueues, queue) || rt.Claims.Has(tfutil.ObjectKey("queue", vhost, queue), Leaves)
 			})
 			if len(otherQueues) > 0 {
 				diags.AddWarning(fmt.Sprintf("Queue %q will get duplicates", b.Destination),
 					fmt.Sprintf("In vhost %q exchange %q also routes the key %q to %s, so each message is delivered twice. "+
 						"Use another key. To change a delay or a name, edit the existing resource instead of adding one.",
-						vhost, b.Source, b.RoutingKey, Quoted(otherQueues)))
+						vhost, b.Source, b.RoutingKey, QuoteNames(otherQueues)))
 			}
 		}
 	})

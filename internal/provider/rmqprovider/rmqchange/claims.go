@@ -136,7 +136,7 @@ func (o Object) refuseConflict(earlierClaims, conflictingClaims Claim, diags *di
 	}
 	diags.AddError(fmt.Sprintf("Two resources have %q", o.Name),
 		fmt.Sprintf("Two resources in this plan manage %s %q in vhost %q, so one would undo the other. %s Otherwise "+
-			"rename one of them, or free the name in an earlier apply.", o.Kind, o.Name, o.VHost, tfutil.ShiftAdvice))
+			"rename one of them, or free the name in an earlier apply.", o.Kind, o.Name, o.VHost, tfutil.AddressChangeAdvice))
 }
 
 // PlanUnbinds notes the bindings that a plan removes.

@@ -78,7 +78,7 @@ func sameRoute(want rmqtopology.Queue, plannedArgs map[string]string) bool {
 	if _, hasRoute := computedSettings[rmqtopology.ArgDeadLetterExchange]; !hasRoute || plannedArgs == nil {
 		return true
 	}
-	want.Arguments = ParseMirror(want.Name, plannedArgs).Arguments
+	want.Arguments = ParseStateArguments(want.Name, plannedArgs).Arguments
 	settings := want.Settings()
 	return settings[rmqtopology.ArgDeadLetterExchange] == computedSettings[rmqtopology.ArgDeadLetterExchange] &&
 		settings[rmqtopology.ArgDeadLetterKey] == computedSettings[rmqtopology.ArgDeadLetterKey]
@@ -87,7 +87,7 @@ func sameRoute(want rmqtopology.Queue, plannedArgs map[string]string) bool {
 // vhostWithPlannedQueue returns a vhost that has only q, with its planned arguments. These include the ignored
 // arguments.
 func vhostWithPlannedQueue(q rmqtopology.Queue, plannedArgs map[string]string) routes.VHost {
-	q.Arguments = ParseMirror(q.Name, plannedArgs).Arguments
+	q.Arguments = ParseStateArguments(q.Name, plannedArgs).Arguments
 	return routes.VHost{Queues: []rmqtopology.Queue{q}}
 }
 

@@ -44,11 +44,11 @@ func ListDepths(depths []rmqadmin.Depth) string {
 }
 
 // DepthReader is a method of [rmqadmin.View] that counts the messages in queues. [rmqadmin.View.Depths] is quick but
-// may be stale. [rmqadmin.View.Held] and [rmqadmin.View.Backlog] are exact enough to refuse a plan.
+// may be stale. [rmqadmin.View.NonEmptyQueues] and [rmqadmin.View.Backlog] are exact enough to refuse a plan.
 type DepthReader func(view *rmqadmin.View, ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
 
-// NonEmpty returns the queues that hold messages or may hold some. It warns if the broker cannot be read.
-func (rt *Runtime) NonEmpty(
+// NonEmptyQueues returns the queues that hold messages or may hold some. It warns if the broker cannot be read.
+func (rt *Runtime) NonEmptyQueues(
 	ctx context.Context, read DepthReader, vhost string, queues []string, diags *diag.Diagnostics,
 ) []rmqadmin.Depth {
 	if len(queues) == 0 || rt.Applying.Load() {

@@ -41,7 +41,7 @@ func endpointHint(err error) string {
 // AddRefusal adds the error of a Delete. If the delete was refused, it explains how to proceed.
 func (rt *Runtime) AddRefusal(diags *diag.Diagnostics, summary string, err error) {
 	var notEmptyErr *rmqadmin.NotEmptyError
-	var deadLetterTargetErr *rmqadmin.PointedAtError
+	var deadLetterTargetErr *rmqadmin.DeadLetterTargetError
 	if errors.As(err, &deadLetterTargetErr) {
 		err = fmt.Errorf("%w.\nIf those queues are topics in this configuration, replace them in the same run: terraform apply -replace=%s.NAME", err, TopicTypeName)
 	}

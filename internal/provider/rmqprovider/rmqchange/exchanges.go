@@ -34,7 +34,7 @@ func CheckExchangeRename(
 	ctx context.Context, client *rmqadmin.Client, vhost string, s journal.Step, bindings []rmqtopology.Binding,
 ) error {
 	err := checkRenamePermissions(ctx, client, vhost, s)
-	for _, b := range s.Renamed(bindings) {
+	for _, b := range s.RenameBindings(bindings) {
 		if err == nil {
 			err = client.CheckBind(ctx, vhost, s.From, b)
 		}
@@ -42,10 +42,10 @@ func CheckExchangeRename(
 	return err
 }
 
-// TakeOver prepares an exchange rename. relatedNames lists the resource's exchanges, including any from unfinished
-// renames. TakeOver copies their bindings to the exchange want, and adds the journal steps that delete all exchanges
+// TakeOverBindings prepares an exchange rename. relatedNames lists the resource's exchanges, including any from unfinished
+// renames. TakeOverBindings copies their bindings to the exchange want, and adds the journal steps that delete all exchanges
 // but want. isRevert is true if want existed before the other exchanges.
-func TakeOver(
+func TakeOverBindings(
 	ctx context.Context, admin *rmqadmin.Client, j *journal.Journal, want rmqadmin.LiveExchange, relatedNames []string,
 	isRevert bool,
 ) error {
@@ -66,15 +66,15 @@ func TakeOver(
 			return err
 		}
 		steps = append(steps, step)
-		for i, b := range step.Renamed(bindings) {
-			if len(Present([]rmqtopology.Binding{b}, originals)) == 0 {
-				if j.Releases(bindings[i]) {
+		for i, b := range step.RenameBindings(bindings) {
+			if len(IntersectBindings([]rmqtopology.Binding{b}, originals)) == 0 {
+				if j.WillUnbind(bindings[i]) {
 					continue // no resource would remove the copy
 				}
 				if err := admin.Bind(ctx, want.VHost, b); err != nil {
 					return err
 				}
-			} else if isRevert && !j.Releases(b) {
+			} else if isRevert && !j.WillUnbind(b) {
 				// The binding's resource still uses the original, so no resource would remove this copy.
 				steps = append(steps, journal.Step{Kind: journal.Unbind, Binding: &bindings[i]})
 			}
@@ -104,7 +104,7 @@ func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin
 		return err
 	}
 	if len(users) > 0 && !deleteInUse {
-		return errors.New(CannotRecreate(want, users))
+		return errors.New(DescribeRecreateRefusal(want, users))
 	}
 	// Ignore cancellation, because an interruption would lose the bindings.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
@@ -126,8 +126,8 @@ func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin
 	return createErr
 }
 
-// CannotRecreate explains why an exchange that is in use cannot be changed.
-func CannotRecreate(want rmqadmin.LiveExchange, users []rmqadmin.ExchangeUser) string {
+// DescribeRecreateRefusal explains why an exchange that is in use cannot be changed.
+func DescribeRecreateRefusal(want rmqadmin.LiveExchange, users []rmqadmin.ExchangeUser) string {
 	return fmt.Sprintf("RabbitMQ cannot change an exchange, and exchange %q in vhost %q would drop messages while it is "+
 		"recreated. It is used by:\n%s\nChange its name too: apply then builds the new exchange beside the old one, "+
 		"and publishers must use the new name. To accept the loss instead, set delete_in_use = true",
@@ -143,8 +143,8 @@ func ListUsers(users []rmqadmin.ExchangeUser) string {
 	return strings.Join(lines, "\n")
 }
 
-// DiffersFrom reports whether a live exchange must be recreated.
-func DiffersFrom(live, want rmqadmin.LiveExchange) bool {
+// ExchangeDiffers reports whether a live exchange must be recreated.
+func ExchangeDiffers(live, want rmqadmin.LiveExchange) bool {
 	return live.Type != want.Type || live.Durable != want.Durable || live.AutoDelete != want.AutoDelete ||
 		live.Internal != want.Internal || len(rmqtopology.DiffArguments(want.Arguments, live.Arguments)) > 0
 }

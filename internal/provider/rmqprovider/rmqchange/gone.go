@@ -35,8 +35,8 @@ func (g *Deletions) Add(o Object, foreignBindings []rmqtopology.Binding) {
 	g.objects = append(g.objects, deletedObject{o, foreignBindings})
 }
 
-// Restored records that an object was recreated.
-func (g *Deletions) Restored(o Object) {
+// NoteRestored records that an object was recreated.
+func (g *Deletions) NoteRestored(o Object) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.objects = slices.DeleteFunc(g.objects, func(entry deletedObject) bool { return entry.Object == o })
@@ -71,5 +71,5 @@ func (g *Deletions) String() string {
 
 // AddFailure adds the error of a write, with the objects that the apply has deleted so far.
 func (rt *Runtime) AddFailure(diags *diag.Diagnostics, summary string, err error) {
-	tfutil.AddError(diags, summary, err, endpointHint(err), rt.Deleted.String())
+	tfutil.AddError(diags, summary, err, endpointHint(err), rt.Deletions.String())
 }

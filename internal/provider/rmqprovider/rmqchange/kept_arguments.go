@@ -9,12 +9,12 @@ import (
 )
 
 // A queue that replaces or adopts a queue of the same name inherits the arguments that ignore_arguments lists. The
-// plan of the create shows them. An apply plans again after it has deleted the old queue, so [Runtime.CarryArguments]
+// plan of the create shows them. An apply plans again after it has deleted the old queue, so [Runtime.SaveDeletedArguments]
 // saves them.
 
-// KeepLive returns the queues with the ignored arguments of the queues that they replace or adopt. The plan of a create
+// WithLiveIgnoredArguments returns the queues with the ignored arguments of the queues that they replace or adopt. The plan of a create
 // calls it.
-func (rt *Runtime) KeepLive(
+func (rt *Runtime) WithLiveIgnoredArguments(
 	ctx context.Context, vhost string, queues []rmqtopology.Queue, ignore []string,
 ) []rmqtopology.Queue {
 	client, err := rt.ReachableClient()
@@ -30,35 +30,35 @@ func (rt *Runtime) KeepLive(
 		oldArgs := rt.deletedArguments(vhost, q.Name)
 		if oldArgs == nil {
 			if live, found, err := client.View().FindQueue(ctx, vhost, q.Name); err == nil && found {
-				oldArgs = MirrorArguments(live)
+				oldArgs = StateArguments(live)
 			}
 		}
 		if oldArgs != nil {
-			result[i] = q.Keeping(ignore, ParseMirror(q.Name, oldArgs), broker.Version)
+			result[i] = q.WithOldArguments(ignore, ParseStateArguments(q.Name, oldArgs), broker.Version)
 		}
 	}
 	return result
 }
 
-// KeepPlanned returns the queues with the ignored arguments from the plan, for an apply. If a queue's arguments were
-// unknown in the plan, it falls back to [Runtime.KeepLive].
-func (rt *Runtime) KeepPlanned(
+// WithPlannedIgnoredArguments returns the queues with the ignored arguments from the plan, for an apply. If a queue's arguments were
+// unknown in the plan, it falls back to [Runtime.WithLiveIgnoredArguments].
+func (rt *Runtime) WithPlannedIgnoredArguments(
 	ctx context.Context, vhost string, queues []rmqtopology.Queue, plannedArgs map[string]map[string]string,
 	ignore []string,
 ) []rmqtopology.Queue {
 	result := slices.Clone(queues)
 	for i, q := range queues {
 		if oldArgs := plannedArgs[q.Name]; oldArgs != nil {
-			result[i] = q.Keeping(ignore, ParseMirror(q.Name, oldArgs), "")
+			result[i] = q.WithOldArguments(ignore, ParseStateArguments(q.Name, oldArgs), "")
 		} else {
-			result[i] = rt.KeepLive(ctx, vhost, queues[i:i+1], ignore)[0]
+			result[i] = rt.WithLiveIgnoredArguments(ctx, vhost, queues[i:i+1], ignore)[0]
 		}
 	}
 	return result
 }
 
-// CarryArguments saves the arguments of deleted queues, for queues that this run creates later under the same names.
-func (rt *Runtime) CarryArguments(vhost string, argsByQueue map[string]map[string]string) {
+// SaveDeletedArguments saves the arguments of deleted queues, for queues that this run creates later under the same names.
+func (rt *Runtime) SaveDeletedArguments(vhost string, argsByQueue map[string]map[string]string) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	for queue, arguments := range argsByQueue {

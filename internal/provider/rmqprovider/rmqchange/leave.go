@@ -10,8 +10,8 @@ import (
 // LeftInPlaceNote explains in a plan that Delete may leave an object that is still used.
 const LeftInPlaceNote = "If any of these remain at apply, it is left on the broker and Terraform no longer manages it. "
 
-// LeftInPlace returns the detail of the warning about an object that Delete has left on the broker.
-func LeftInPlace(o Object, users string) string {
+// LeftInPlaceDetail returns the detail of the warning about an object that Delete has left on the broker.
+func LeftInPlaceDetail(o Object, users string) string {
 	return fmt.Sprintf("The %s %q in vhost %q was not deleted, because it is still used by:\n  %s\nIt is deleted if this "+
 		"apply changes those. Otherwise Terraform no longer manages it: delete it by hand when nothing uses it.",
 		o.Kind, o.Name, o.VHost, users)
@@ -40,9 +40,9 @@ func (rt *Runtime) retryDeletes(ctx context.Context, vhost string) {
 	}
 }
 
-// WarnOfLeft warns that a destroyed resource leaves an object on the broker. An earlier rename kept that object under
+// WarnOfLeftover warns that a destroyed resource leaves an object on the broker. An earlier rename kept that object under
 // its old name, because other objects still use it.
-func WarnOfLeft(o Object, diags *diag.Diagnostics) {
+func WarnOfLeftover(o Object, diags *diag.Diagnostics) {
 	diags.AddWarning(fmt.Sprintf("The old %q was left in place", o.Name), fmt.Sprintf("The %s in vhost %q is still used "+
 		"under its old name. Terraform no longer manages it: delete it by hand when nothing uses it.", o.Kind, o.VHost))
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // warnOfLibraryArguments warns if the convention's library would declare a queue with other arguments.
-func (p Planned) warnOfLibraryArguments(diags *diag.Diagnostics) {
+func (p PlannedResource) warnOfLibraryArguments(diags *diag.Diagnostics) {
 	if slices.Contains(p.Acknowledged, WarningLibraryArguments) {
 		return
 	}
@@ -46,7 +46,7 @@ func (p Planned) warnOfLibraryArguments(diags *diag.Diagnostics) {
 }
 
 // checkDeadLetterType warns if the convention's library would declare the topic's dead-letter queue with another type.
-func (p Planned) checkDeadLetterType(
+func (p PlannedResource) checkDeadLetterType(
 	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
 ) error {
 	if p.Spec == nil || p.Spec.LibraryDeadLetterType() == "" || slices.Contains(p.Acknowledged, WarningLibraryArguments) {

@@ -12,9 +12,9 @@ import (
 
 // The verbs that diagnostics use for a plan's action on queues.
 const (
-	FateDestroy  = "destroys"
-	FateReplace  = "replaces"
-	FateRecreate = "recreates or renames"
+	ActionDestroy  = "destroys"
+	ActionReplace  = "replaces"
+	ActionRecreate = "recreates or renames"
 )
 
 // QueuePlan lists the queues of one resource, for a plan that may destroy or replace it.
@@ -25,28 +25,28 @@ type QueuePlan struct {
 	Destroyed bool
 	// AlsoEmpty lists other queues that must be empty before these are deleted.
 	AlsoEmpty []string
-	// Replaced is true if the resource moves to another vhost. Second marks the create half of a replacement.
-	Replaced, Second bool
+	// Replaced is true if the resource moves to another vhost. IsReplacementCreate marks the create half of a replacement.
+	Replaced, IsReplacementCreate bool
 	// DeleteNonEmpty and Adopts are the values of delete_non_empty and adopt_existing.
 	DeleteNonEmpty, Adopts bool
 }
 
 // CheckQueues refuses a destroy or a replacement that apply would refuse only after it has deleted other resources.
 func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Diagnostics) {
-	if (p.Destroyed || len(p.After) > 0) && !p.Second && !rt.Claim(p.Before, p.After, p.Adopts, diags) {
+	if (p.Destroyed || len(p.After) > 0) && !p.IsReplacementCreate && !rt.Claim(p.Before, p.After, p.Adopts, diags) {
 		return
 	}
-	action, deletedQueues := FateDestroy, p.Before
+	action, deletedQueues := ActionDestroy, p.Before
 	switch {
 	case p.Destroyed:
 	case len(p.Before) > 0 && p.Replaced:
-		action = FateReplace
+		action = ActionReplace
 	case len(p.Before) > 0:
 		return
 	default: // -replace and a tainted resource are planned like a create
-		action = FateReplace
+		action = ActionReplace
 		deletedQueues = slices.DeleteFunc(slices.Clone(p.After), func(o Object) bool {
-			return !p.Second && !rt.WasSeen(o.Key())
+			return !p.IsReplacementCreate && !rt.IsInState(o.Key())
 		})
 	}
 	if len(deletedQueues) == 0 {
@@ -59,7 +59,7 @@ func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Dia
 		mayBeAdopted = mayBeAdopted && rt.Claims.Has(o.Key(), adoptable)
 	}
 	rt.RefuseLoss(ctx, diags, Loss{
-		VHost: deletedQueues[0].VHost, Queues: slices.Concat(names, p.AlsoEmpty), Fate: action, Accepted: p.DeleteNonEmpty,
+		VHost: deletedQueues[0].VHost, Queues: slices.Concat(names, p.AlsoEmpty), Action: action, Accepted: p.DeleteNonEmpty,
 		mayBeAdopted: mayBeAdopted,
 	})
 }
@@ -68,7 +68,7 @@ func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Dia
 type Loss struct {
 	VHost  string
 	Queues []string
-	Fate   string
+	Action string
 	// Accepted is true if delete_non_empty is set.
 	Accepted bool
 	// mayBeAdopted is true if the replacement would adopt the queue under create_before_destroy, which a plan cannot see.
@@ -78,15 +78,15 @@ type Loss struct {
 // RefuseLoss refuses to delete queues that hold messages. A missing count is only a warning, because apply waits for
 // it.
 func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Loss) {
-	read := (*rmqadmin.View).Held
+	read := (*rmqadmin.View).NonEmptyQueues
 	switch {
 	case l.Accepted || l.mayBeAdopted || rt.hasRefusedLoss.Load(): // stale counts will do, because they decide nothing
 		read = (*rmqadmin.View).Depths
-	case l.Fate == FateRecreate:
+	case l.Action == ActionRecreate:
 		read = (*rmqadmin.View).Backlog
 	}
-	depths := rt.NonEmpty(ctx, read, l.VHost, l.Queues, diags)
-	actionText := fmt.Sprintf("This plan %s %s. ", l.Fate, Plural(len(depths), "it", "them"))
+	depths := rt.NonEmptyQueues(ctx, read, l.VHost, l.Queues, diags)
+	actionText := fmt.Sprintf("This plan %s %s. ", l.Action, Plural(len(depths), "it", "them"))
 	switch {
 	case l.Accepted:
 		rt.warnOfMessages(diags, l.VHost, depths, actionText+"delete_non_empty is true, so the messages will be lost.")
@@ -98,7 +98,7 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Lo
 		return
 	}
 	knownDepths := slices.DeleteFunc(slices.Clone(depths), func(d rmqadmin.Depth) bool { return !d.Known })
-	if l.Fate != FateRecreate { // a migration moves whatever it finds
+	if l.Action != ActionRecreate { // a migration moves whatever it finds
 		unknownDepths := slices.DeleteFunc(depths, func(d rmqadmin.Depth) bool { return d.Known })
 		rt.warnOfMessages(diags, l.VHost, unknownDepths, actionText+"Apply refuses unless they are empty by then.")
 	}
@@ -109,17 +109,17 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Lo
 	rt.hasRefusedLoss.Store(true)
 	pronoun := Plural(len(knownDepths), "it", "them")
 	advice := "Drain " + pronoun + " first, or set delete_non_empty = true to lose the messages."
-	switch l.Fate {
-	case FateDestroy:
+	switch l.Action {
+	case ActionDestroy:
 		advice = "Drain " + pronoun + " first. If only the resource's address changed, add a moved block instead. " +
 			"To lose the messages, apply delete_non_empty = true before the destroy."
-	case FateRecreate:
+	case ActionRecreate:
 		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = "+
 			"true to lose them.", OnChangeMigrate)
 	}
 	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue."
 	diags.AddError(fmt.Sprintf("Queue %q holds messages", knownDepths[0].Queue),
-		fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, ListDepths(knownDepths), l.Fate, pronoun, advice))
+		fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, ListDepths(knownDepths), l.Action, pronoun, advice))
 }
 
 // refuseUncountableQueues refuses to delete queues that apply could not prove empty.
@@ -130,7 +130,7 @@ func (rt *Runtime) refuseUncountableQueues(
 	if err != nil || rt.Applying.Load() {
 		return
 	}
-	names, reason, err := view.Unprovable(ctx, vhost, queues)
+	names, reason, err := view.UncountableQueues(ctx, vhost, queues)
 	if err != nil {
 		rt.WarnUnchecked(diags, err)
 	}
@@ -138,17 +138,17 @@ func (rt *Runtime) refuseUncountableQueues(
 		diags.AddError(fmt.Sprintf("Queue %q cannot be proven empty", names[0]),
 			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting "+
 				"other objects. %s. To skip the check, set delete_non_empty = true; before a destroy, apply that "+
-				"setting first.", Quoted(names),
+				"setting first.", QuoteNames(names),
 				vhost, reason))
 	}
 }
 
 // Advice for errors about objects whose plans this provider cannot see.
 const (
-	DestroyThemFirst = "\nIf another provider or alias of this configuration manages them, destroy them first: " +
+	DestroyFirstAdvice = "\nIf another provider or alias of this configuration manages them, destroy them first: " +
 		"terraform destroy -target=ADDRESS. If this plan changes them, apply that change first and remove this " +
 		"resource in a second apply."
-	CreateItFirst = "\nIf another provider or alias creates it in this run, apply that resource first: terraform apply " +
+	CreateFirstAdvice = "\nIf another provider or alias creates it in this run, apply that resource first: terraform apply " +
 		"-target=ADDRESS."
 )
 
@@ -173,7 +173,7 @@ func (rt *Runtime) CheckDeadLetterSources(
 	if err != nil || rt.Applying.Load() {
 		return false
 	}
-	sources, err := view.PointingAt(ctx, o.VHost, o.Name)
+	sources, err := view.DeadLetterSources(ctx, o.VHost, o.Name)
 	if err != nil {
 		rt.WarnUnchecked(diags, err)
 		return false
@@ -190,11 +190,11 @@ func (rt *Runtime) CheckDeadLetterSources(
 	hasOtherSources := isUsed()
 	summary, detail := fmt.Sprintf("Queue %q is still a dead-letter target", o.Name),
 		fmt.Sprintf("In vhost %q this plan destroys queue %q, "+
-			"but these queues dead-letter to it: %s. ", o.VHost, o.Name, Quoted(sources))
+			"but these queues dead-letter to it: %s. ", o.VHost, o.Name, QuoteNames(sources))
 	switch {
 	case isBlocked:
 		diags.AddError(summary, detail+"Delete or change them first. To lose their dead letters, apply delete_non_empty = "+
-			"true before the destroy."+DestroyThemFirst)
+			"true before the destroy."+DestroyFirstAdvice)
 	case hasOtherSources:
 		diags.AddWarning(summary, detail+LeftInPlaceNote+"To delete it, delete or change them first.")
 	case len(sources) > 0 && !isUpdatePlan():

@@ -30,7 +30,7 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 		return rt.repairPolicies(ctx, vhost, s.Options.MergePolicy, isEmpty || s.Options.AllowOverflow, queues)
 	}
 	o := migrationOf(ctx, admin, vhost, s)
-	o.Replaced = writePolicy
+	o.OnReplaced = writePolicy
 	report, err := migration.Run(ctx, o)
 	if err == nil {
 		warnOfMigration(vhost, s.From, report, diags)
@@ -48,10 +48,10 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 	// New messages are collecting in the temporary queue, where no consumer gets them.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
-	o.Keep, o.Hurry, o.Discard = true, true, false
-	o.Replaced = func(ctx context.Context, _ bool) error {
+	o.ResumeOnly, o.SwitchFirst, o.Discard = true, true, false
+	o.OnReplaced = func(ctx context.Context, _ bool) error {
 		live, err := admin.Queue(ctx, vhost, q.Name)
-		if err != nil || len(queueDifferences(q, MirrorArguments(live), s.Options.Ignore)) > 0 {
+		if err != nil || len(queueDifferences(q, StateArguments(live), s.Options.Ignore)) > 0 {
 			return err // the old queue keeps its policy
 		}
 		return writePolicy(ctx, false)
@@ -85,11 +85,11 @@ func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait 
 	admin := rt.RabbitMQ.Client
 	o := migrationOf(ctx, admin, vhost, s)
 	o.KeepOld = wait.KeepOld
-	for _, holdStep := range wait.Returning {
-		o.Returning = append(o.Returning, holdStep.From)
+	for _, holdStep := range wait.HoldQueueMoves {
+		o.ReturningQueues = append(o.ReturningQueues, holdStep.From)
 	}
 	o.Drain = func(ctx context.Context, andDelete bool) (err error) {
-		for _, holdStep := range wait.Returning {
+		for _, holdStep := range wait.HoldQueueMoves {
 			keepOld := !andDelete
 			if andDelete { // in a loop, the old work queue dead-letters to it by name
 				sources, listErr := admin.DeadLetteringByName(ctx, vhost, holdStep.From)
@@ -122,10 +122,10 @@ func warnOfMigration(vhost, queue string, report migration.Report, diags *diag.D
 
 // describeReport says how many messages a migration moved, and how many may be duplicated.
 func describeReport(vhost, queue string, report migration.Report) string {
-	text := fmt.Sprintf("In vhost %q %d %s moved out of queue %q", vhost, report.Out,
-		Plural(report.Out, "message was", "messages were"), queue)
-	if report.Back > 0 {
-		text += fmt.Sprintf(" and %d back into it", report.Back)
+	text := fmt.Sprintf("In vhost %q %d %s moved out of queue %q", vhost, report.MovedOut,
+		Plural(report.MovedOut, "message was", "messages were"), queue)
+	if report.MovedBack > 0 {
+		text += fmt.Sprintf(" and %d back into it", report.MovedBack)
 	}
 	if report.Resumed {
 		text += ". This run resumed an earlier apply, so messages that were in flight then may be duplicated"
@@ -150,7 +150,7 @@ func unfinishedError(err error, vhost, queue string, report migration.Report) er
 	}
 	if fullErr := (*migration.FullError)(nil); errors.As(err, &fullErr) {
 		text += ". Start the queue's consumers first, or remove messages from it (redeliver dlq move)"
-		if !fullErr.Capacity.Refuses {
+		if !fullErr.Capacity.RejectsWhenFull {
 			text += ", or set delete_non_empty = true to drop its oldest messages"
 		}
 	}
@@ -204,7 +204,7 @@ func (rt *Runtime) finishMigrations(
 	admin, vhost, queues := rt.RabbitMQ.Client, request.VHost, request.Queues
 	if j, err := rt.Journal(ctx, vhost); err == nil {
 		queues = slices.Clone(queues)
-		for _, queue := range j.Family(queues, journal.NewQueue, journal.Move) {
+		for _, queue := range j.RelatedNames(queues, journal.NewQueue, journal.Move) {
 			if slices.Contains(queues, queue) {
 				continue
 			}
@@ -219,7 +219,7 @@ func (rt *Runtime) finishMigrations(
 			if len(sources) == 0 || isMigrating {
 				queues = append(queues, queue)
 			} else {
-				WarnOfLeft(QueueObject(vhost, queue), diags)
+				WarnOfLeftover(QueueObject(vhost, queue), diags)
 			}
 		}
 	}
@@ -231,7 +231,7 @@ func (rt *Runtime) finishMigrations(
 		}
 		unlock := rt.Locks.Lock(tfutil.ObjectKey("queue", vhost, queue))
 		report, err := migration.Run(ctx, migration.Options{
-			Client: admin, VHost: vhost, Queue: rmqtopology.Queue{Name: queue}, Keep: true,
+			Client: admin, VHost: vhost, Queue: rmqtopology.Queue{Name: queue}, ResumeOnly: true,
 			AllowOverflow: request.DeleteNonEmpty, Progress: LogProgress(ctx, queue),
 		})
 		unlock()

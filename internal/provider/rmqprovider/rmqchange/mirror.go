@@ -30,7 +30,7 @@ var (
 	_ BrokerReader = (*rmqadmin.View)(nil)
 )
 
-// ReadArguments returns the [MirrorArguments] of the named queues. It leaves out missing queues.
+// ReadArguments returns the [StateArguments] of the named queues. It leaves out missing queues.
 func ReadArguments(
 	ctx context.Context, admin BrokerReader, vhost string, names []string,
 ) (map[string]map[string]string, error) {
@@ -43,7 +43,7 @@ func ReadArguments(
 		if err != nil {
 			return nil, err
 		}
-		argsByQueue[name] = MirrorArguments(live)
+		argsByQueue[name] = StateArguments(live)
 	}
 	return argsByQueue, nil
 }
@@ -64,16 +64,16 @@ func LiveQueues(ctx context.Context, admin BrokerReader, vhost string) ([]rmqtop
 	for i, q := range all {
 		queues[i] = rmqtopology.Queue{Name: q.Name, Arguments: q.Arguments}
 		if p, ok := ownPolicies[q.Name]; ok {
-			queues[i].Arguments = p.Over(q.Arguments)
+			queues[i].Arguments = p.MergeWithArguments(q.Arguments)
 		}
 	}
 	return queues, nil
 }
 
-// MirrorArguments returns a live queue's arguments as the state stores them, in canonical JSON. It includes the queue's
+// StateArguments returns a live queue's arguments as the state stores them, in canonical JSON. It includes the queue's
 // type, even if the broker reports that separately. It also marks a transient, auto-delete or exclusive queue, which no
 // convention declares.
-func MirrorArguments(live rmqadmin.LiveQueue) map[string]string {
+func StateArguments(live rmqadmin.LiveQueue) map[string]string {
 	liveArgs := live.Arguments.Canonical()
 	if live.Type != "" {
 		liveArgs[rmqtopology.ArgQueueType] = topology.CanonicalJSON(string(live.Type))
@@ -90,8 +90,8 @@ func MirrorArguments(live rmqadmin.LiveQueue) map[string]string {
 	return liveArgs
 }
 
-// ParseMirror is the inverse of [MirrorArguments].
-func ParseMirror(name string, liveArgs map[string]string) rmqtopology.LiveQueue {
+// ParseStateArguments is the inverse of [StateArguments].
+func ParseStateArguments(name string, liveArgs map[string]string) rmqtopology.LiveQueue {
 	live := rmqtopology.LiveQueue{
 		Name: name, Durable: liveArgs[rmqtopology.KeyDurable] != "false",
 		AutoDelete: liveArgs[rmqtopology.KeyAutoDelete] == "true", Exclusive: liveArgs[rmqtopology.KeyExclusive] == "true",
@@ -116,7 +116,7 @@ func queueDifferences(want rmqtopology.Queue, liveArgs map[string]string, ignore
 	if liveArgs == nil {
 		return nil
 	}
-	return breakingDifferences(rmqtopology.DiffQueue(want, ParseMirror(want.Name, liveArgs)), ignore)
+	return breakingDifferences(rmqtopology.DiffQueue(want, ParseStateArguments(want.Name, liveArgs)), ignore)
 }
 
 // breakingDifferences leaves out the differences that need no repair.
@@ -164,7 +164,7 @@ func describeQueue(q rmqtopology.Queue, differences []topology.Difference) strin
 	if q.Policy == nil {
 		return DescribeDifferences(differences)
 	}
-	policyArgs := q.Policy.Over(nil)
+	policyArgs := q.Policy.MergeWithArguments(nil)
 	lines := make([]string, len(differences))
 	for i, d := range differences {
 		value, movesToPolicy := policyArgs[d.Key]
@@ -185,7 +185,7 @@ func describeQueue(q rmqtopology.Queue, differences []topology.Difference) strin
 func ExtraArguments(queues []rmqtopology.Queue, liveArgs map[string]map[string]string) topology.Arguments {
 	var extra topology.Arguments
 	for i, q := range queues {
-		live := ParseMirror(q.Name, liveArgs[q.Name])
+		live := ParseStateArguments(q.Name, liveArgs[q.Name])
 		queueExtra := topology.Arguments{}
 		for _, d := range breakingDifferences(rmqtopology.DiffQueue(q, live), nil) {
 			if value, ok := live.Arguments[d.Key]; ok && d.Want == "" {
@@ -208,7 +208,7 @@ func ExtraArguments(queues []rmqtopology.Queue, liveArgs map[string]map[string]s
 func commonArgument(queues []rmqtopology.Queue, liveArgs map[string]map[string]string, key string) any {
 	var commonValue any
 	for i, q := range queues {
-		value := ParseMirror(q.Name, liveArgs[q.Name]).Arguments[key]
+		value := ParseStateArguments(q.Name, liveArgs[q.Name]).Arguments[key]
 		if i > 0 && value != commonValue {
 			return nil
 		}
@@ -239,9 +239,9 @@ func exchangeStateText(live rmqadmin.LiveExchange, kind string) string {
 	return fmt.Sprintf("%s (%s)", live.Name, strings.Join(differences, ", "))
 }
 
-// MirrorRoutes reads which of a resource's exchanges and bindings exist. Exchanges have the form of
+// ReadRoutes reads which of a resource's exchanges and bindings exist. Exchanges have the form of
 // [exchangeStateText].
-func MirrorRoutes(
+func ReadRoutes(
 	ctx context.Context, admin BrokerReader, vhost string, objects rmqtopology.Objects,
 ) (exchanges []string, bindings []rmqtopology.Binding, err error) {
 	for _, e := range objects.Exchanges {
@@ -264,7 +264,7 @@ func MirrorRoutes(
 			}
 			byDestination[key] = live
 		}
-		bindings = append(bindings, Present([]rmqtopology.Binding{b}, live)...)
+		bindings = append(bindings, IntersectBindings([]rmqtopology.Binding{b}, live)...)
 	}
 	return exchanges, bindings, nil
 }
@@ -284,13 +284,13 @@ func DestinationBindings(
 	return bindings, err
 }
 
-// Present returns the bindings that are also in liveBindings.
-func Present(bindings, liveBindings []rmqtopology.Binding) []rmqtopology.Binding {
-	return Without(bindings, Without(bindings, liveBindings))
+// IntersectBindings returns the bindings that are also in liveBindings.
+func IntersectBindings(bindings, liveBindings []rmqtopology.Binding) []rmqtopology.Binding {
+	return SubtractBindings(bindings, SubtractBindings(bindings, liveBindings))
 }
 
-// Without returns the bindings that are not in exclusions.
-func Without(bindings, exclusions []rmqtopology.Binding) []rmqtopology.Binding {
+// SubtractBindings returns the bindings that are not in exclusions.
+func SubtractBindings(bindings, exclusions []rmqtopology.Binding) []rmqtopology.Binding {
 	remainder, _ := rmqtopology.DiffBindings(bindings, exclusions)
 	return remainder
 }

@@ -24,7 +24,7 @@ func classic(args topology.Arguments) rmqtopology.Queue {
 
 func TestMirrorShowsWhatNoQueueOfTheContractIs(t *testing.T) {
 	t.Parallel()
-	shown := MirrorArguments(rmqadmin.LiveQueue{
+	shown := StateArguments(rmqadmin.LiveQueue{
 		Name: "q", Type: rmqtopology.Classic, AutoDelete: true, Exclusive: true,
 		Arguments: topology.Arguments{"x-message-ttl": int64(5)},
 	})
@@ -32,7 +32,7 @@ func TestMirrorShowsWhatNoQueueOfTheContractIs(t *testing.T) {
 	if !maps.Equal(shown, want) {
 		t.Errorf("shown %v, want %v", shown, want)
 	}
-	if got := ParseMirror("q", shown); got.Durable || !got.AutoDelete || !got.Exclusive ||
+	if got := ParseStateArguments("q", shown); got.Durable || !got.AutoDelete || !got.Exclusive ||
 		got.Type != rmqtopology.Classic || got.Arguments["x-message-ttl"] != int64(5) {
 		t.Errorf("read back as %+v", got)
 	}

@@ -48,7 +48,7 @@ func (rt *Runtime) create(ctx context.Context, req CreateRequest) (leftoverQueue
 
 	c := creation{CreateRequest: req, rt: rt, admin: admin}
 	for _, key := range keys {
-		c.savedBindings = append(c.savedBindings, rt.TakeCarried(key)...)
+		c.savedBindings = append(c.savedBindings, rt.TakeSavedBindings(key)...)
 	}
 	if err = c.findMissing(ctx); err == nil {
 		if err = c.declare(ctx); err != nil {
@@ -62,7 +62,7 @@ func (rt *Runtime) create(ctx context.Context, req CreateRequest) (leftoverQueue
 	}
 	for _, q := range req.Objects.Queues {
 		o := QueueObject(req.VHost, q.Name)
-		rt.Deleted.Restored(o)
+		rt.Deletions.NoteRestored(o)
 		if !slices.Contains(QueueNames(c.missingQueues), q.Name) {
 			rt.NoteAdopted(o.Key())
 		}
@@ -112,7 +112,7 @@ func (c *creation) findMissing(ctx context.Context) error {
 		case !c.Adopt:
 			return c.existsError(q, *live[i])
 		default:
-			if differences := queueDifferences(q, MirrorArguments(*live[i]), c.Ignore); len(differences) > 0 {
+			if differences := queueDifferences(q, StateArguments(*live[i]), c.Ignore); len(differences) > 0 {
 				return fmt.Errorf("queue %q in vhost %q exists and cannot be adopted, because RabbitMQ cannot change a queue's arguments:\n%s\n"+
 					"Accept a difference with ignore_arguments, or import the queue to replace it:\n%s",
 					q.Name, c.VHost, DescribeDifferences(differences), tfutil.ImportBlock(c.ResourceType, c.ImportID))
@@ -199,7 +199,7 @@ func (c *creation) bind(ctx context.Context, b rmqtopology.Binding) (mayBeNew bo
 		if err != nil {
 			return false, err
 		}
-		if len(Present([]rmqtopology.Binding{b}, liveBindings)) > 0 {
+		if len(IntersectBindings([]rmqtopology.Binding{b}, liveBindings)) > 0 {
 			return false, nil
 		}
 	}
@@ -294,9 +294,9 @@ func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exch
 	}
 	result, err := admin.SafeDelete(ctx, request)
 	// The new resource creates its own bindings.
-	foreignBindings := Without(result.Bindings, request.OwnBindings)
+	foreignBindings := SubtractBindings(result.Bindings, request.OwnBindings)
 	for _, q := range result.Deleted {
-		rt.Carry(QueueObject(request.VHost, q), BindingsTo(foreignBindings, q))
+		rt.SaveDeletedBindings(QueueObject(request.VHost, q), BindingsTo(foreignBindings, q))
 		if slices.Contains(queuesWithPolicy, q) {
 			if deleteErr := admin.DeletePolicy(ctx, request.VHost, rmqtopology.OwnPolicyName(q)); deleteErr != nil {
 				err = errors.Join(err,
@@ -337,7 +337,7 @@ func (c *creation) existsError(want rmqtopology.Queue, live rmqadmin.LiveQueue) 
 
 // describeComparison describes how a live queue differs from want. subject starts the sentence.
 func describeComparison(subject string, want rmqtopology.Queue, live rmqadmin.LiveQueue, ignore []string) string {
-	differences := queueDifferences(want, MirrorArguments(live), ignore)
+	differences := queueDifferences(want, StateArguments(live), ignore)
 	if len(differences) == 0 {
 		return subject + " match the configuration."
 	}

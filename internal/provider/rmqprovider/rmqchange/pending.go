@@ -72,9 +72,9 @@ func (rt *Runtime) ReadQueueProgress(
 	}
 	j, err := rt.Journal(ctx, vhost)
 	if err == nil { // if the vhost cannot be listed, the reads below say why
-		queues = j.Family(queues, journal.NewQueue, journal.Move)
+		queues = j.RelatedNames(queues, journal.NewQueue, journal.Move)
 	}
-	rt.See(QueueKeys(vhost, queues)...)
+	rt.NoteInState(QueueKeys(vhost, queues)...)
 	for _, queue := range queues {
 		if isMigrating, err := rmqadmin.IsMigrating(ctx, rt.RabbitMQ.Client.View(), vhost, queue); isMigrating || err != nil {
 			return isMigrating, err
@@ -106,10 +106,10 @@ func (rt *Runtime) ReadSteps(
 			return false, err
 		}
 		ready = ready || wait.Ready()
-		if wait.Why != "" {
+		if wait.Reason != "" {
 			diags.AddWarning(fmt.Sprintf("A change of %q is pending", s.Name()),
 				fmt.Sprintf("In vhost %q the %s stays as it is, because %s. It keeps working. The first apply after that "+
-					"has changed finishes the change.", vhost, s.Object(), wait.Why))
+					"has changed finishes the change.", vhost, s.Object(), wait.Reason))
 		}
 	}
 	return ready, nil
@@ -148,7 +148,7 @@ func (rt *Runtime) FinishUpdate(
 	if err != nil {
 		return err
 	}
-	ownNames = j.Family(ownNames, kind)
+	ownNames = j.RelatedNames(ownNames, kind)
 	if err = rt.FinishSteps(ctx, vhost, names, diags); err == nil {
 		rt.retryDeletes(ctx, vhost)
 	}

@@ -31,8 +31,8 @@ const (
 	WarningDeliveryLimit = "delivery_limit"
 )
 
-// Planned is the planned form of one queue resource, for comparison with the live broker.
-type Planned struct {
+// PlannedResource is the planned form of one queue resource, for comparison with the live broker.
+type PlannedResource struct {
 	VHost      string
 	Convention topology.Convention
 	Objects    rmqtopology.Objects
@@ -42,9 +42,9 @@ type Planned struct {
 	Exists, Replacing bool
 	// Adopt, Ignore and Acknowledged are the values of adopt_existing, ignore_arguments and acknowledge_warnings.
 	Adopt bool
-	// Extra has extra_arguments. Have holds the arguments in the state, by queue name.
+	// Extra has extra_arguments. StateArguments holds the arguments in the state, by queue name.
 	Extra                topology.Arguments
-	Have                 map[string]map[string]string
+	StateArguments       map[string]map[string]string
 	Ignore, Acknowledged []string
 	// Merge is true if the queues' own policies copy other matching policies.
 	Merge bool
@@ -54,7 +54,7 @@ type Planned struct {
 
 // CheckPlan compares a planned resource with the live broker. It adds errors for settings that the broker does not
 // support, and warnings for behaviour that would differ from the configuration. It warns once if a check cannot run.
-func (rt *Runtime) CheckPlan(ctx context.Context, p Planned, diags *diag.Diagnostics) (ok bool) {
+func (rt *Runtime) CheckPlan(ctx context.Context, p PlannedResource, diags *diag.Diagnostics) (ok bool) {
 	p.warnOfLibraryArguments(diags)
 	client, err := rt.ReachableClient()
 	if err != nil {
@@ -71,7 +71,7 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p Planned, diags *diag.Diagnos
 	if p.Adopt && !rt.Applying.Load() {
 		p.noteAdoptable(ctx, rt, client.View())
 	}
-	if !rt.AsksLive(p.Exists) || rt.Claims.Has(VHostKey(p.VHost), Creates) {
+	if !rt.MayQueryBroker(p.Exists) || rt.Claims.Has(VHostKey(p.VHost), Creates) {
 		return true
 	}
 	if client.VHostGone(ctx, p.VHost) {
@@ -96,12 +96,12 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p Planned, diags *diag.Diagnos
 }
 
 // noteAdoptable notes the queues that a replacement could adopt.
-func (p Planned) noteAdoptable(ctx context.Context, rt *Runtime, view *rmqadmin.View) {
+func (p PlannedResource) noteAdoptable(ctx context.Context, rt *Runtime, view *rmqadmin.View) {
 	for _, q := range p.Objects.Queues {
-		liveArgs := p.Have[q.Name]
+		liveArgs := p.StateArguments[q.Name]
 		if liveArgs == nil {
 			if live, found, _ := view.FindQueue(ctx, p.VHost, q.Name); found { // other checks report the error
-				liveArgs = MirrorArguments(live)
+				liveArgs = StateArguments(live)
 			}
 		}
 		if len(queueDifferences(q, liveArgs, p.Ignore)) == 0 {
@@ -125,14 +125,14 @@ func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
 
 // checkArguments refuses arguments that this broker would reject or silently ignore. Only extra arguments can fail
 // here: max_priority, delivery_limit and the strategy were already checked against the queue's type and the broker.
-func (p Planned) checkArguments(ctx context.Context, client *rmqadmin.Client, diags *diag.Diagnostics) bool {
+func (p PlannedResource) checkArguments(ctx context.Context, client *rmqadmin.Client, diags *diag.Diagnostics) bool {
 	broker, err := client.Ping(ctx) // known since the provider was configured
 	if err != nil {
 		return true
 	}
 	var argumentErr error
 	for _, q := range p.Objects.Queues {
-		if q.Custom && p.Have[q.Name] != nil && len(queueDifferences(q, p.Have[q.Name], p.Ignore)) == 0 {
+		if q.Custom && p.StateArguments[q.Name] != nil && len(queueDifferences(q, p.StateArguments[q.Name], p.Ignore)) == 0 {
 			continue // the configuration describes the queue as it is
 		}
 		if argumentErr = q.CheckArguments(broker.Version); argumentErr != nil {
@@ -147,7 +147,7 @@ func (p Planned) checkArguments(ctx context.Context, client *rmqadmin.Client, di
 }
 
 // checkReplicas refuses more replicas than the cluster has nodes. checkPolicies checks the replicas that a policy sets.
-func (p Planned) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	for _, q := range p.Objects.Queues {
 		if q.Arguments[rmqtopology.ArgQuorumGroupSize] == nil && q.Arguments[rmqtopology.ArgQuorumTargetSize] == nil {
 			continue
@@ -167,9 +167,9 @@ func (p Planned) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.V
 // tryQueue declares a temporary queue as a trial, and refuses arguments that RabbitMQ rejects. The valid arguments
 // depend on the broker's version, and a replacement would fail only after the old queue is deleted. Queues with the
 // same vhost, type and extra arguments share one trial.
-func (p Planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, diags *diag.Diagnostics) error {
 	index := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool {
-		return p.Have[q.Name] == nil || len(queueDifferences(q, p.Have[q.Name], p.Ignore)) > 0
+		return p.StateArguments[q.Name] == nil || len(queueDifferences(q, p.StateArguments[q.Name], p.Ignore)) > 0
 	})
 	if index < 0 || len(p.Extra) == 0 {
 		return nil
@@ -181,7 +181,7 @@ func (p Planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, di
 	q := p.Objects.Queues[index]
 	q.Arguments = maps.Clone(q.Arguments)
 	maps.Copy(q.Arguments, p.Extra) // including policy settings, which RabbitMQ checks the same way
-	refusal, err := rt.Trials.Once(tfutil.ObjectKey(string(q.Type), p.VHost, topology.CanonicalJSON(p.Extra)),
+	refusal, err := rt.TrialCache.Once(tfutil.ObjectKey(string(q.Type), p.VHost, topology.CanonicalJSON(p.Extra)),
 		func() (string, error) {
 			return client.TryQueue(ctx, p.VHost, q)
 		})
@@ -191,20 +191,20 @@ func (p Planned) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.View, di
 				"leave it out.", q.Name, p.VHost, refusal))
 	}
 	// A ladder that only gains hold queues deletes nothing.
-	replaces := p.Exists && (p.Have[q.Name] != nil || len(p.Objects.Queues) <= len(p.Have))
-	rt.WarnUntried(ctx, diags, QueueObject(p.VHost, q.Name), replaces, err)
+	replaces := p.Exists && (p.StateArguments[q.Name] != nil || len(p.Objects.Queues) <= len(p.StateArguments))
+	rt.WarnOfSkippedTrial(ctx, diags, QueueObject(p.VHost, q.Name), replaces, err)
 	return nil
 }
 
 // checkExisting reports queues that the plan creates but that already exist.
-func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if p.Replacing {
 		return nil
 	}
 	var names, texts []string
 	hasDifferences := false
 	for _, q := range p.Objects.Queues {
-		if p.Have[q.Name] != nil || rt.WasSeen(tfutil.ObjectKey("queue", p.VHost, q.Name)) {
+		if p.StateArguments[q.Name] != nil || rt.IsInState(tfutil.ObjectKey("queue", p.VHost, q.Name)) {
 			continue // managed by this resource, or by another that may be destroyed first
 		}
 		live, found, err := view.FindQueue(ctx, p.VHost, q.Name)
@@ -214,7 +214,7 @@ func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 		if found {
 			names = append(names, q.Name)
 			texts = append(texts, describeComparison(fmt.Sprintf("The arguments of queue %q", q.Name), q, live, p.Ignore))
-			hasDifferences = hasDifferences || len(queueDifferences(q, MirrorArguments(live), p.Ignore)) > 0
+			hasDifferences = hasDifferences || len(queueDifferences(q, StateArguments(live), p.Ignore)) > 0
 		}
 	}
 	if len(names) == 0 {
@@ -226,7 +226,7 @@ func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 		rt.RefuseExisting(diags, p.Exists, fmt.Sprintf("Queue %q already exists", names[0]),
 			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing "+
 				"= true.",
-				p.VHost, strings.Join(texts, "\n"), tfutil.ExistsCause, tfutil.ShiftAdvice, block))
+				p.VHost, strings.Join(texts, "\n"), tfutil.ExistsCause, tfutil.AddressChangeAdvice, block))
 	case hasDifferences:
 		rt.RefuseExisting(diags, p.Exists, fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
 			fmt.Sprintf("The queue in vhost %q has different arguments, and RabbitMQ cannot change them.\n%s\nAccept a "+
@@ -235,7 +235,7 @@ func (p Planned) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.
 	default:
 		diags.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", names[0]),
 			fmt.Sprintf("adopt_existing is true: apply takes over %s in vhost %q, with existing messages, bindings and "+
-				"consumers, and creates any missing objects.", Quoted(names), p.VHost))
+				"consumers, and creates any missing objects.", QuoteNames(names), p.VHost))
 	}
 	return nil
 }
@@ -254,9 +254,9 @@ func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, isPlan bool, summary,
 
 // checkExchanges refuses new queues whose exchanges exist with another type or other properties. For existing queues,
 // such an exchange is drift.
-func (p Planned) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if p.Replacing || !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool {
-		return p.Have[q.Name] == nil
+		return p.StateArguments[q.Name] == nil
 	}) {
 		return nil
 	}
@@ -275,7 +275,7 @@ func (p Planned) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin
 }
 
 // checkPolicies reports policies that contradict the queues' arguments.
-func (p Planned) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	policies, err := rt.PlannedPolicies(ctx, view, p.VHost)
 	if err != nil || len(policies) == 0 {
 		return err
@@ -320,7 +320,7 @@ func (p Planned) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.
 }
 
 // checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
-func (p Planned) checkDeliveryLimit(
+func (p PlannedResource) checkDeliveryLimit(
 	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
 ) error {
 	q := p.Objects.Queues[0]
@@ -335,7 +335,7 @@ func (p Planned) checkDeliveryLimit(
 		return err
 	}
 	if found {
-		q = q.Keeping(p.Ignore, ParseMirror(q.Name, MirrorArguments(live)), version)
+		q = q.WithOldArguments(p.Ignore, ParseStateArguments(q.Name, StateArguments(live)), version)
 	}
 	if text := (rmqtopology.Deliveries{Queue: q, Policies: policies, Policy: live.Policy}).Warning(version); text != "" {
 		diags.AddWarning("The queue drops messages at its delivery limit",
@@ -345,7 +345,7 @@ func (p Planned) checkDeliveryLimit(
 }
 
 // checkConsumers warns of consumers on hold queues.
-func (p Planned) checkConsumers(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkConsumers(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if !p.Exists && !p.Adopt {
 		return nil
 	}
@@ -374,7 +374,7 @@ func (p Planned) checkConsumers(ctx context.Context, _ *Runtime, view *rmqadmin.
 }
 
 // checkCycle warns if dead letters can return to their queue.
-func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	if slices.Contains(p.Acknowledged, WarningCycle) {
 		return nil
 	}
@@ -383,7 +383,7 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 		return err
 	}
 	policyDeadLetters := slices.ContainsFunc(policies, func(p rmqtopology.Policy) bool {
-		return p.Over(nil)[rmqtopology.ArgDeadLetterExchange] != nil
+		return p.MergeWithArguments(nil)[rmqtopology.ArgDeadLetterExchange] != nil
 	})
 	for _, q := range p.Objects.Queues {
 		if q.Role == topology.RoleHold {
@@ -396,7 +396,7 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 		rt.FollowRoutes(ctx, p.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
 			// A retry loop is safe while only consumers send messages into it.
 			if p.Spec == nil || p.Spec.Retry.Strategy != topology.DeadLetterLoop ||
-				rmqtopology.DeadLettersUnasked(q.Type, settings(q.Name)) {
+				rmqtopology.DeadLettersWithoutReject(q.Type, settings(q.Name)) {
 				cycle = m.Cycle(settings, q.Name)
 			}
 		})
@@ -415,7 +415,7 @@ func (p Planned) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.Vie
 
 // checkDefaultType warns if the vhost's default queue type makes applications declare another type than the planned
 // type.
-func (p Planned) checkDefaultType(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkDefaultType(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
 	index := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Type == rmqtopology.Classic })
 	if index < 0 || !rmqtopology.DeclaresWithoutType(p.Convention) || slices.Contains(p.Acknowledged, WarningDefaultType) {
 		return nil
@@ -446,8 +446,8 @@ func (rt *Runtime) recordCycle(vhost string, cycle []string) bool {
 	return isNew
 }
 
-// Quoted quotes names and joins them with commas.
-func Quoted(names []string) string {
+// QuoteNames quotes names and joins them with commas.
+func QuoteNames(names []string) string {
 	texts := make([]string, len(names))
 	for i, name := range names {
 		texts[i] = fmt.Sprintf("%q", name)

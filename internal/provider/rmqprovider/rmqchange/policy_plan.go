@@ -88,7 +88,7 @@ func refusePolicyConflict(
 	if q.Policy == nil || merge {
 		return nil
 	}
-	otherPolicies := q.Others(policies, livePolicy)
+	otherPolicies := q.OtherPolicies(policies, livePolicy)
 	if len(otherPolicies) == 0 || ownPolicyOutranks(q, policies, otherPolicies[0]) {
 		return nil
 	}
@@ -119,7 +119,7 @@ func policyConflictError(q rmqtopology.Queue, other rmqtopology.Policy, vhost st
 
 // checkPolicyConflicts refuses a queue's own policy if another policy matches. It only warns if the queue's own policy
 // already applies.
-func (p Planned) checkPolicyConflicts(
+func (p PlannedResource) checkPolicyConflicts(
 	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
 ) error {
 	if !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) || p.Merge {
@@ -138,7 +138,7 @@ func (p Planned) checkPolicyConflicts(
 			diags.AddAttributeError(path.Root("settings_via"), "Another policy matches the queue", tfutil.Sentence(err))
 			return nil
 		}
-		if otherPolicies := q.Others(policies, live.Policy); q.Policy != nil && len(otherPolicies) > 0 &&
+		if otherPolicies := q.OtherPolicies(policies, live.Policy); q.Policy != nil && len(otherPolicies) > 0 &&
 			!slices.Contains(p.Acknowledged, WarningPolicy) {
 			diags.AddAttributeWarning(path.Root("settings_via"), "Another policy is overridden",
 				fmt.Sprintf("%s The queue's own policy already exists and takes precedence. If this is intended, set "+

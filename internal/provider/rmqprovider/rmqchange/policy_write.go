@@ -111,8 +111,8 @@ func DroppedByPolicy(
 	oldCapacity := q.Capacity(policies)
 	// A classic queue applies a policy's new limit before its new overflow (measured on 3.10), so it is safe only if it
 	// already rejects publishes when full.
-	newCapacity.Refuses = newCapacity.Refuses && oldCapacity.Refuses
-	if newCapacity.Refuses || !newCapacity.Below(oldCapacity) {
+	newCapacity.RejectsWhenFull = newCapacity.RejectsWhenFull && oldCapacity.RejectsWhenFull
+	if newCapacity.RejectsWhenFull || !newCapacity.Below(oldCapacity) {
 		return "", nil
 	}
 	depths, err := count(ctx, vhost, []string{q.Name})

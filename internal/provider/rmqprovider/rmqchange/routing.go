@@ -92,7 +92,7 @@ func (rt *Runtime) FollowRoutes(
 	if err == nil && r.index == nil {
 		var live routes.VHost
 		if live, err = view.Routes(ctx, vhost); err == nil {
-			live.Bindings = Without(live.Bindings, r.removedBindings)
+			live.Bindings = SubtractBindings(live.Bindings, r.removedBindings)
 			live.Policies = r.applyPlannedPolicies(live.Policies)
 			r.index, r.indexedCount = routes.New(live), 0
 		}

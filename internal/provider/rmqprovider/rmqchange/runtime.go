@@ -46,9 +46,9 @@ type Runtime struct {
 	// snapshotReaders has a function for each vhost that reads it once, for imports under the custom convention.
 	snapshotReaders map[string]func() (*adopt.VHost, error)
 	// Claims has this run's planned actions on objects.
-	Claims  *Claims
-	Trials  Trials
-	Deleted Deletions
+	Claims     *Claims
+	TrialCache TrialCache
+	Deletions  Deletions
 	// KeepsAny is true once the plan keeps or creates an object, which rules out terraform destroy.
 	KeepsAny atomic.Bool
 	// hasRefusedLoss is true once the plan has failed because queues hold messages.
@@ -140,11 +140,11 @@ func (rt *Runtime) View() (*rmqadmin.View, error) {
 	return client.View(), nil
 }
 
-// Carry saves a deleted object's bindings, for an object that this run creates later under the same name.
-func (rt *Runtime) Carry(o Object, bindings []rmqtopology.Binding) {
+// SaveDeletedBindings saves a deleted object's bindings, for an object that this run creates later under the same name.
+func (rt *Runtime) SaveDeletedBindings(o Object, bindings []rmqtopology.Binding) {
 	key := o.Key()
 	rt.ForgetCreated(key)
-	rt.Deleted.Add(o, bindings)
+	rt.Deletions.Add(o, bindings)
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if len(bindings) > 0 {
@@ -152,8 +152,8 @@ func (rt *Runtime) Carry(o Object, bindings []rmqtopology.Binding) {
 	}
 }
 
-// TakeCarried returns and forgets the bindings that [Runtime.Carry] saved under this key.
-func (rt *Runtime) TakeCarried(key string) []rmqtopology.Binding {
+// TakeSavedBindings returns and forgets the bindings that [Runtime.SaveDeletedBindings] saved under this key.
+func (rt *Runtime) TakeSavedBindings(key string) []rmqtopology.Binding {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	bindings := rt.savedBindings[key]

@@ -49,17 +49,17 @@ func TestCarriedBindingsAreGivenBackOnce(t *testing.T) {
 	queue := QueueObject("/", "orders")
 	key := queue.Key()
 	rt.NoteCreated(key)
-	rt.Carry(queue, []rmqtopology.Binding{{Source: "x"}})
+	rt.SaveDeletedBindings(queue, []rmqtopology.Binding{{Source: "x"}})
 	if rt.WasCreated(key) {
 		t.Error("what was deleted still counts as made by this run")
 	}
-	if got := rt.TakeCarried(tfutil.ObjectKey("queue", "other", "orders")); len(got) != 0 {
+	if got := rt.TakeSavedBindings(tfutil.ObjectKey("queue", "other", "orders")); len(got) != 0 {
 		t.Errorf("another vhost's queue gets %v", got)
 	}
-	if got := rt.TakeCarried(key); len(got) != 1 {
+	if got := rt.TakeSavedBindings(key); len(got) != 1 {
 		t.Errorf("given back: %v", got)
 	}
-	if got := rt.TakeCarried(key); len(got) != 0 {
+	if got := rt.TakeSavedBindings(key); len(got) != 0 {
 		t.Errorf("given back twice: %v", got)
 	}
 }

@@ -11,15 +11,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 )
 
-// Trials caches the results of one run's trials. In a trial, a plan declares a temporary object to find out whether
+// TrialCache caches the results of one run's trials. In a trial, a plan declares a temporary object to find out whether
 // RabbitMQ accepts its settings.
-type Trials struct {
+type TrialCache struct {
 	mu      sync.Mutex
 	results map[string]func() (refusal string, err error)
 }
 
 // Once runs a trial on the first call with a key. Later calls get the same result.
-func (t *Trials) Once(key string, try func() (refusal string, err error)) (refusal string, err error) {
+func (t *TrialCache) Once(key string, try func() (refusal string, err error)) (refusal string, err error) {
 	t.mu.Lock()
 	if t.results == nil {
 		t.results = map[string]func() (string, error){}
@@ -33,8 +33,8 @@ func (t *Trials) Once(key string, try func() (refusal string, err error)) (refus
 	return result()
 }
 
-// WarnUntried reports a trial that could not be made. A missing permission matters only if an object is recreated.
-func (rt *Runtime) WarnUntried(ctx context.Context, diags *diag.Diagnostics, o Object, replaces bool, err error) {
+// WarnOfSkippedTrial reports a trial that could not be made. A missing permission matters only if an object is recreated.
+func (rt *Runtime) WarnOfSkippedTrial(ctx context.Context, diags *diag.Diagnostics, o Object, replaces bool, err error) {
 	switch {
 	case err == nil:
 	case !errors.Is(err, rmqadmin.ErrUnauthorized):

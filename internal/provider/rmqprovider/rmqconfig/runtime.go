@@ -39,7 +39,7 @@ func (rt *Runtime) PlannedVHost(config types.String, state *types.String, diags 
 	if state != nil {
 		stateVHost = *state
 	}
-	return tfutil.Defaulted(config, rt.DefaultVHost, stateVHost)
+	return tfutil.ValueOrDefault(config, rt.DefaultVHost, stateVHost)
 }
 
 // Base is embedded in every resource, data source and action. It holds the runtime that the framework passes to

@@ -91,7 +91,7 @@ func Schema() schema.Attribute {
 					"with credentials if needed; AMQP does not use it. Defaults to `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`."),
 			},
 			"request_timeout": schema.StringAttribute{
-				Optional: true, Validators: tfutil.DurationText(),
+				Optional: true, Validators: tfutil.DurationValidators(),
 				MarkdownDescription: env("request_timeout", "The time limit for one request. Defaults to `"+topology.FormatDuration(rmqadmin.DefaultRequestTimeout)+"`."),
 			},
 			"max_retries": schema.Int64Attribute{

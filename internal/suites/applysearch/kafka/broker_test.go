@@ -125,7 +125,7 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 }
 
 // Consume reads the topics with the library. Dead letters pile up meanwhile.
-func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) error {
+func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.FoundFunc) error {
 	return search.RunApplications(ctx, d, d.Addresses(topic), found, func(a search.Application) (redeliver.Runner, error) {
 		return library.Open(ctx, library.Config{
 			Brokers: strings.Split(b.cluster.Address(), ","), Manifest: a.Manifest, Consumer: a.Config,
@@ -140,7 +140,7 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 }
 
 // report skips the records that the group's commit lists as settled.
-func report(r *kgo.Record, commit kadm.OffsetResponse, address string, found search.Found) {
+func report(r *kgo.Record, commit kadm.OffsetResponse, address string, found search.FoundFunc) {
 	if state, ours := progress.Decode(commit.At, commit.Metadata); ours && state.Count(r.Offset, r.Offset+1) == 0 {
 		return
 	}
@@ -164,7 +164,7 @@ func (b *broker) topics(ctx context.Context) ([]string, error) {
 	return slices.DeleteFunc(all.Names(), func(name string) bool { return !strings.HasPrefix(name, b.prefix) }), err
 }
 
-func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.Found) (bool, error) {
+func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.FoundFunc) (bool, error) {
 	ends, err := b.ends(ctx)
 	for _, q := range queuesOf(deployments...) {
 		err = cmp.Or(err, b.take(ctx, q, ends[q.topic], found))
@@ -173,7 +173,7 @@ func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, fou
 }
 
 // take reads a queue from its group's offsets to the end, and commits that.
-func (b *broker) take(ctx context.Context, q queue, ends map[int32]kadm.ListedOffset, found search.Found) error {
+func (b *broker) take(ctx context.Context, q queue, ends map[int32]kadm.ListedOffset, found search.FoundFunc) error {
 	committed, err := b.adm.FetchOffsets(ctx, q.group)
 	if err != nil {
 		return err

@@ -28,7 +28,7 @@ func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{
 		Name: "kafka", Estate: drawEstate, Generators: generators(), Cases: cases(), Open: open, MaxProgress: 4,
 		Loads: []search.Load{search.Empty, search.Empty, search.Full, search.Live, search.Live, search.LiveAfterPlan},
-		Exempt: map[string]string{
+		Exemptions: map[string]string{
 			"*.delete_non_empty":                    "it opts out of the promises",
 			deadLetterQueue + ".allow_message_loss": "it opts out of the promises",
 			parkedQueue + ".allow_message_loss":     "it opts out of the promises",
@@ -49,7 +49,7 @@ func TestApply(t *testing.T) {
 		// The revert of a killed update leaves a config that no state has recorded.
 		Warnings: []string{"is retired", "kafka-unmanaged-config", "each other's retries"},
 		// Partitions only grow, each convention has its own default, and only an import takes a topic back.
-		Irreversible: func(changes []search.Change) bool {
+		IsIrreversible: func(changes []search.Change) bool {
 			return slices.ContainsFunc(changes, func(c search.Change) bool {
 				return slices.Contains([]string{"partitions", "convention", "existing"}, c.Attribute)
 			})
@@ -110,7 +110,7 @@ func ownName(names ...string) search.Generator {
 				values[i] = named(strings.ReplaceAll(name, "*", label(at)))
 			}
 		}
-		return at.Other(t, values...)
+		return at.SetOther(t, values...)
 	}}
 }
 
@@ -137,7 +137,7 @@ func reference(resourceType string) search.Generator {
 		for _, address := range at.Estate.Addresses(resourceType) {
 			values = append(values, address+".name")
 		}
-		changes := at.Other(t, values...)
+		changes := at.SetOther(t, values...)
 		if len(changes) > 0 && changes[0].Value == "" && resourceType == deadLetterQueue {
 			changes = append(changes, set(at.Address, "allow_message_loss", "true"))
 		}
@@ -159,13 +159,13 @@ func rarely(values ...string) search.Generator {
 		if !search.Chance(t, 15) {
 			return nil
 		}
-		return at.Other(t, values...)
+		return at.SetOther(t, values...)
 	}}
 }
 
 func drawName(t *rapid.T, at search.Target) []search.Change {
 	if at.Get("existing") != "" {
-		return at.Other(t, named("log"), named("events"))
+		return at.SetOther(t, named("log"), named("events"))
 	}
 	return ownName("*", "*-2", "*-3").Draw(t, at)
 }
@@ -208,7 +208,7 @@ func generators() map[string]search.Generator {
 		topic + ".consumer_group":      identity(ownName("*-eu", "*-us"), "consumer_group"),
 		topic + ".convention":          identity(conventions, "convention").If(without("parked_queue")),
 		topic + ".existing":            {Draw: drawExisting},
-		topic + ".group_id":            ownName("", "*-a", "*-b").Times(3),
+		topic + ".group_id":            ownName("", "*-a", "*-b").WithWeight(3),
 		topic + ".hold_queues":         {Weight: 2, Draw: drawHoldQueues},
 		topic + ".dead_letter_queue":   reference(deadLetterQueue),
 		topic + ".parked_queue":        reference(parkedQueue),
@@ -217,16 +217,16 @@ func generators() map[string]search.Generator {
 		topic + ".sequenced":           search.OneOf("", "true").If(without("retry.strategy")),
 		topic + ".start_at":            search.OneOf("", `"first"`, `"end"`),
 		topic + ".retention":           search.OneOf("", `"1h"`, `"forever"`).If(without("existing")),
-		topic + ".retry.strategy":      search.OneOf("", `"republish"`).If(with("hold_queues")).Times(2),
+		topic + ".retry.strategy":      search.OneOf("", `"republish"`).If(with("hold_queues")).WithWeight(2),
 		topic + ".retry.max_retries":   rarely("", "1", "50"),
-		topic + ".retry.delays":        search.OneOf(`["5s"]`, `["1m"]`, `["5s", "1m"]`).Times(2),
+		topic + ".retry.delays":        search.OneOf(`["5s"]`, `["1m"]`, `["5s", "1m"]`).WithWeight(2),
 		topic + ".retry.jitter":        rarely("", "0.5"),
 		topic + ".retry.give_up_after": rarely("", `"1h"`),
 
 		topic + ".replay_retention":     rarely("", `"forever"`, `"30d"`),
 		topic + ".replay_extra_configs": rarely("", `{ "segment.ms" = "3600000" }`),
 
-		holdLadder + ".delays":    search.OneOf(`["5s"]`, `["1m"]`, `["5s", "1m"]`, `["5s", "30s", "1m"]`).Times(5),
+		holdLadder + ".delays":    search.OneOf(`["5s"]`, `["1m"]`, `["5s", "1m"]`, `["5s", "30s", "1m"]`).WithWeight(5),
 		holdLadder + ".retention": search.OneOf("", `"1h"`, `"forever"`),
 
 		deadLetterQueue + ".name": ownName("", "*-failed", "*-dead"),

@@ -130,7 +130,7 @@ func (b *broker) send(ctx context.Context, subject, id string) error {
 }
 
 // pull handles a queue's ready messages.
-func (b *broker) pull(q queue, found search.Found) error {
+func (b *broker) pull(q queue, found search.FoundFunc) error {
 	inbox, err := b.conn.SubscribeSync(b.conn.NewInbox())
 	if err != nil {
 		return err
@@ -157,7 +157,7 @@ func needsPlainClient(d search.Deployment, address string) bool {
 }
 
 // Consume reads only the topics, so dead letters pile up.
-func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) error {
+func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.FoundFunc) error {
 	acks, err := b.conn.SubscribeSync("$JS.ACK.>")
 	if err = errors.Join(err, b.conn.Flush()); err != nil {
 		return err
@@ -190,7 +190,7 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 }
 
 func (b *broker) Drain(
-	ctx context.Context, deployments []search.Deployment, found search.Found,
+	ctx context.Context, deployments []search.Deployment, found search.FoundFunc,
 ) (pending bool, err error) {
 	for _, q := range queuesOf(deployments...) {
 		consumer, err := b.js.Consumer(ctx, q.stream, q.consumer)

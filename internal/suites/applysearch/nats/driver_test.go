@@ -24,7 +24,7 @@ func TestApply(t *testing.T) {
 			deadType + ".dead": {"topic": search.Quote(search.Item)},
 		},
 		Causes: []search.Cause{
-			{Name: "running or waiting messages", Pattern: `in progress or waiting`, Busy: true, Needless: true},
+			{Name: "running or waiting messages", Pattern: `in progress or waiting`, OnlyUnderLiveLoad: true, IsNeedless: true},
 			{Name: "unacked messages leave the filter", Pattern: `removes from its filter`},
 			{Name: "a change that NATS cannot make", Pattern: `NATS cannot|cannot move`},
 			{Name: "more replicas than servers", Pattern: `cannot have \d replicas`},
@@ -32,7 +32,7 @@ func TestApply(t *testing.T) {
 		Warnings: []string{
 			"nats-no-persistence", "nats-consumer-expires", "nats-max-deliver", "nats-backoff", "nats-fewer-replicas",
 		},
-		Exempt: map[string]string{
+		Exemptions: map[string]string{
 			"*.delete_non_empty": "it opts out of the promises",
 			"*.timeouts":         "a short one is an interruption, which the search makes anyway",
 		},
@@ -120,7 +120,7 @@ func labelOf(address string) string { return address[strings.Index(address, ".")
 // labelled is OneOf with the resource's label in place of LABEL.
 func labelled(values ...string) search.Generator {
 	return search.Generator{Draw: func(t *rapid.T, at search.Target) []search.Change {
-		return at.Other(t, fill(labelOf(at.Address), "", append([]string{}, values...)...)...)
+		return at.SetOther(t, fill(labelOf(at.Address), "", append([]string{}, values...)...)...)
 	}}
 }
 
@@ -145,13 +145,13 @@ func generators() map[string]search.Generator {
 			all[resource+"."+attribute] = g
 		}
 		if resource != topicType {
-			all[resource+".topic"] = labelled(`"LABEL"`, `"LABEL2"`).Times(3)
-			all[resource+".name"] = labelled("", `"LABEL-`+resource[15:19]+`"`, `"LABEL-`+resource[15:19]+`2"`).Times(3)
+			all[resource+".topic"] = labelled(`"LABEL"`, `"LABEL2"`).WithWeight(3)
+			all[resource+".name"] = labelled("", `"LABEL-`+resource[15:19]+`"`, `"LABEL-`+resource[15:19]+`2"`).WithWeight(3)
 		}
 	}
 	for attribute, g := range map[string]search.Generator{
-		"name":            labelled(`"LABEL"`, `"LABEL2"`, `"LABEL3"`).Times(6),
-		"consumer":        labelled("", `"LABEL-reader"`, `"LABEL-worker"`).Times(5),
+		"name":            labelled(`"LABEL"`, `"LABEL2"`, `"LABEL3"`).WithWeight(6),
+		"consumer":        labelled("", `"LABEL-reader"`, `"LABEL-worker"`).WithWeight(5),
 		"subjects":        {Weight: 3, Draw: drawSubjects},
 		"existing_stream": {Draw: drawStream},
 		"ack_wait":        search.OneOf("", `"28s"`, `"32s"`),
@@ -168,7 +168,7 @@ func generators() map[string]search.Generator {
 		"retry.jitter":        search.OneOf("", "0.2"),
 		"+topic":              {Draw: addTopic},
 		"extra_consumer_settings": search.OneOf("", `{ mem_storage = "true" }`, `{ max_deliver = "9" }`,
-			`{ inactive_threshold = "2h", backoff = "30s, 31s" }`).Times(3),
+			`{ inactive_threshold = "2h", backoff = "30s, 31s" }`).WithWeight(3),
 	} {
 		all[topicType+"."+attribute] = g
 	}
@@ -177,9 +177,9 @@ func generators() map[string]search.Generator {
 
 func drawSubjects(t *rapid.T, at search.Target) []search.Change {
 	if ownsStream(at) {
-		return at.Other(t, subjects(labelOf(at.Address))...)
+		return at.SetOther(t, subjects(labelOf(at.Address))...)
 	}
-	return at.Other(t, filters(strings.Trim(at.Get("existing_stream"), `"`), labelOf(at.Address))...)
+	return at.SetOther(t, filters(strings.Trim(at.Get("existing_stream"), `"`), labelOf(at.Address))...)
 }
 
 func drawStream(t *rapid.T, at search.Target) []search.Change {
@@ -194,7 +194,7 @@ func reference(resource string, values ...string) search.Generator {
 		for _, address := range at.Estate.Addresses(resource) {
 			names = append(names, address+".name")
 		}
-		return at.Other(t, names...)
+		return at.SetOther(t, names...)
 	}}
 }
 

@@ -95,7 +95,7 @@ func (b *broker) publish(ctx context.Context, exchange located, key string, mess
 }
 
 // settle rejects a failing message in a work queue unless it has failed before, and acks and reports any other.
-func settle(delivery amqp091.Delivery, place string, found search.Found) (rejected bool, err error) {
+func settle(delivery amqp091.Delivery, place string, found search.FoundFunc) (rejected bool, err error) {
 	if search.TypeOf(place) == topicType && delivery.Type == failing && delivery.Headers["x-death"] == nil {
 		return true, delivery.Reject(false)
 	}
@@ -121,7 +121,7 @@ func (b *broker) application(ctx context.Context, vhost string, a search.Applica
 
 // Consume uses the library if retries wait in the consumer, and otherwise a plain client. It also consumes the
 // dead-letter and parked queues, so that none has a backlog.
-func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) error {
+func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.FoundFunc) error {
 	var consumers sync.WaitGroup
 	owners := queueOwners(d)
 	problems := make(chan error, len(owners)+1)
@@ -155,7 +155,7 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 }
 
 // subscribe consumes until the context ends or the queue is gone.
-func (b *broker) subscribe(ctx context.Context, queue located, place string, found search.Found) error {
+func (b *broker) subscribe(ctx context.Context, queue located, place string, found search.FoundFunc) error {
 	channel, err := b.channelOf(queue)
 	if err != nil {
 		return err
@@ -170,7 +170,7 @@ func (b *broker) subscribe(ctx context.Context, queue located, place string, fou
 	var handlers sync.WaitGroup
 	for delivery := range deliveries {
 		handlers.Go(func() {
-			if search.Waits(delivery.MessageId) && b.setup[foreignConsumers] != "" {
+			if search.WaitsForRetry(delivery.MessageId) && b.setup[foreignConsumers] != "" {
 				_ = sleep.For(ctx, foreignWait)
 			}
 			_ = sleep.For(ctx, search.HandlerTime)
@@ -181,7 +181,7 @@ func (b *broker) subscribe(ctx context.Context, queue located, place string, fou
 	return nil
 }
 
-func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.Found) (bool, error) {
+func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.FoundFunc) (bool, error) {
 	owners, pending := queueOwners(deployments...), false
 	for _, vhost := range b.vhosts {
 		queues, err := b.list(ctx, "queues", vhost, "?columns=name,exclusive,messages_dlx")
@@ -207,7 +207,7 @@ func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, fou
 }
 
 // drainQueue empties a queue, or only counts the messages of a hold queue. It reports whether any are moving.
-func (b *broker) drainQueue(queue located, place string, holds bool, found search.Found) (moving bool, err error) {
+func (b *broker) drainQueue(queue located, place string, holds bool, found search.FoundFunc) (moving bool, err error) {
 	channel := b.readers[queue.vhost]
 	if channel == nil || channel.IsClosed() {
 		if channel, err = b.channel(queue.vhost); err != nil {

@@ -43,11 +43,11 @@ func generators() map[string]search.Generator {
 			"deletion_protection": search.OneOf("false", "true"),
 		}},
 		userType: {{
-			"name": search.OneOf(`"${local.vhost}-app"`, `"${local.vhost}-service"`).Times(4),
+			"name": search.OneOf(`"${local.vhost}-app"`, `"${local.vhost}-service"`).WithWeight(4),
 			"tags": search.OneOf("", `["management"]`),
 		}},
 		permissionsType: {{
-			"grants": search.OneOf(grants(`"consumer"`), grants(`"consumer", "operator"`)).Times(4),
+			"grants": search.OneOf(grants(`"consumer"`), grants(`"consumer", "operator"`)).WithWeight(4),
 			"vhost":  anyObject()["vhost"],
 		}},
 	} {
@@ -87,7 +87,7 @@ func change(address, attribute, value string) search.Change {
 // inFamily usually gives the same value to all queues of a topic. Sometimes it forgets the others, as a user might.
 func inFamily(values ...string) search.Generator {
 	return draw(1, func(t *rapid.T, at search.Target) []search.Change {
-		changes := at.Other(t, values...)
+		changes := at.SetOther(t, values...)
 		if search.Chance(t, 85) {
 			for _, address := range family(at.Estate, at.Address) {
 				if address != at.Address {
@@ -155,7 +155,7 @@ func arguments(choices ...string) search.Generator {
 		for _, argument := range append([]string{"", `"x-queue-leader-locator" = "balanced"`}, choices...) {
 			values = append(values, withArgument(at.Get(at.Attribute), argument))
 		}
-		return at.Other(t, values...)
+		return at.SetOther(t, values...)
 	})
 }
 
@@ -167,7 +167,7 @@ func anyObject() table {
 			if at.Estate.Setup[secondVHost] == "" {
 				return nil
 			}
-			vhost := at.Other(t, "", "local.second_vhost")[0].Value
+			vhost := at.SetOther(t, "", "local.second_vhost")[0].Value
 			for _, address := range at.Estate.Addresses() {
 				if address != user {
 					changes = append(changes, change(address, "vhost", vhost))
@@ -181,15 +181,15 @@ func anyObject() table {
 func anyQueue() table {
 	return table{
 		"acknowledge_warnings": search.OneOf("", `["policy"]`),
-		"consumer_group":       inFamily("", `"eu"`).If(under("shove")).Times(3),
-		"convention":           inFamily(`"redeliver"`, `"shove"`, `"acemq"`, `"rabbitkit"`).If(isNamed).Times(2),
+		"consumer_group":       inFamily("", `"eu"`).If(under("shove")).WithWeight(3),
+		"convention":           inFamily(`"redeliver"`, `"shove"`, `"acemq"`, `"rabbitkit"`).If(isNamed).WithWeight(2),
 		"extra_arguments":      arguments(`"x-max-length" = 100000`, `"x-message-ttl" = 86400000`),
 		"ignore_arguments":     search.OneOf("", `["x-queue-master-locator"]`),
 		"merge_policy": search.OneOf("", "true").If(func(at search.Target) bool {
 			return at.Get("settings_via") == `"policy"`
 		}),
-		"queue_type":      search.OneOf(`"classic"`, `"quorum"`).If(under("custom")).Times(5),
-		"settings_via":    search.OneOf(`"arguments"`, `"policy"`).Times(4),
+		"queue_type":      search.OneOf(`"classic"`, `"quorum"`).If(under("custom")).WithWeight(5),
+		"settings_via":    search.OneOf(`"arguments"`, `"policy"`).WithWeight(4),
 		"timeouts.update": search.OneOf("", `"3m"`),
 	}
 }
@@ -197,7 +197,7 @@ func anyQueue() table {
 // singleQueue is for the resources other than ladders.
 func singleQueue() table {
 	return table{
-		"on_argument_change": search.OneOf("", `"migrate"`).Times(2),
+		"on_argument_change": search.OneOf("", `"migrate"`).WithWeight(2),
 		"timeouts.delete":    search.OneOf("", `"3m"`),
 	}
 }
@@ -222,7 +222,7 @@ func supportingQueue() table {
 func deadLetterEdits() table {
 	return table{
 		"name":            draw(5, rename),
-		"work_queue_type": search.OneOf("", `"classic"`).If(under("rabbitkit")).Times(3),
+		"work_queue_type": search.OneOf("", `"classic"`).If(under("rabbitkit")).WithWeight(3),
 	}
 }
 
@@ -232,9 +232,9 @@ func ladderEdits() table {
 		"extra_arguments": arguments(`"x-max-length" = 100000`),
 		"delays": draw(14, func(t *rapid.T, at search.Target) []search.Change {
 			if isNamed(at) {
-				return at.Other(t, shortDelays, `["200ms"]`, `["300ms", "600ms"]`, `["200ms", "400ms", "1s"]`)
+				return at.SetOther(t, shortDelays, `["200ms"]`, `["300ms", "600ms"]`, `["200ms", "400ms", "1s"]`)
 			}
-			return at.Other(t, `["300ms"]`, `["500ms"]`, `["1s"]`)
+			return at.SetOther(t, `["300ms"]`, `["500ms"]`, `["1s"]`)
 		}),
 		"jitter_shards": draw(3, func(_ *rapid.T, at search.Target) []search.Change {
 			if at.Get("jitter_shards") == "" {
@@ -242,7 +242,7 @@ func ladderEdits() table {
 			}
 			return append(at.Set(""), change(at.Address, "jitter_factor", ""))
 		}).If(under("redeliver", "rabbitkit")),
-		"jitter_factor":   search.OneOf("0.2", "0.4").If(has("jitter_shards")).Times(5),
+		"jitter_factor":   search.OneOf("0.2", "0.4").If(has("jitter_shards")).WithWeight(5),
 		"sequence_shards": search.OneOf("", "2").If(under("shove")),
 		"+copy":           draw(3, secondHoldQueue).If(under("custom")).If(has("bindings")),
 	}
@@ -269,23 +269,23 @@ func exchangeEdits() table {
 		"name": draw(5, rename),
 		"type": draw(5, func(t *rapid.T, at search.Target) []search.Change {
 			if isEvents(at) {
-				return at.Other(t, `"topic"`, `"direct"`)
+				return at.SetOther(t, `"topic"`, `"direct"`)
 			}
-			return at.Other(t, `"topic"`, `"direct"`, `"fanout"`)
+			return at.SetOther(t, `"topic"`, `"direct"`, `"fanout"`)
 		}),
 		"auto_delete":     search.OneOf("", "true"),
 		"durable":         search.OneOf("", "false"),
 		"internal":        search.OneOf("", "true").If(func(at search.Target) bool { return !isEvents(at) }),
-		"extra_arguments": search.OneOf("", `{ "alternate-exchange" = "amq.fanout" }`).Times(2),
+		"extra_arguments": search.OneOf("", `{ "alternate-exchange" = "amq.fanout" }`).WithWeight(2),
 	}
 }
 
 func bindingEdits() table {
 	toQueue := lacks("destination_type")
 	return table{
-		"arguments":   search.OneOf("", `{ team = "billing" }`).Times(4),
-		"routing_key": search.OneOf(`"extra"`, `"extra2"`).If(toQueue).Times(5),
-		"source":      search.OneOf(events+".name", `"amq.direct"`).If(toQueue).Times(3),
+		"arguments":   search.OneOf("", `{ team = "billing" }`).WithWeight(4),
+		"routing_key": search.OneOf(`"extra"`, `"extra2"`).If(toQueue).WithWeight(5),
+		"source":      search.OneOf(events+".name", `"amq.direct"`).If(toQueue).WithWeight(3),
 		"destination": draw(3, func(t *rapid.T, at search.Target) []search.Change {
 			var names []string
 			for _, address := range at.Estate.Addresses(topicType, dlqType) {
@@ -293,7 +293,7 @@ func bindingEdits() table {
 					names = append(names, address+".name")
 				}
 			}
-			return at.Other(t, names...)
+			return at.SetOther(t, names...)
 		}).If(toQueue),
 		"destination_type": draw(2, func(_ *rapid.T, at search.Target) []search.Change {
 			set := func(source, destination, destinationType, key string) []search.Change {

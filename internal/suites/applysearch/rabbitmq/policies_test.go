@@ -38,11 +38,11 @@ func policyEdits() table {
 	return table{
 		"name":     draw(5, rename),
 		"vhost":    anyObject()["vhost"],
-		"pattern":  search.OneOf(ordersPattern, `"^(orders2?|unused)$"`, `"^unused$"`).Times(4),
-		"apply_to": search.OneOf("", `"queues"`, `"exchanges"`, `"classic_queues"`, `"quorum_queues"`).Times(4),
-		"priority": search.OneOf("", "1", "5", "9", "2000").Times(6),
+		"pattern":  search.OneOf(ordersPattern, `"^(orders2?|unused)$"`, `"^unused$"`).WithWeight(4),
+		"apply_to": search.OneOf("", `"queues"`, `"exchanges"`, `"classic_queues"`, `"quorum_queues"`).WithWeight(4),
+		"priority": search.OneOf("", "1", "5", "9", "2000").WithWeight(6),
 		"definition": draw(10, func(t *rapid.T, at search.Target) []search.Change {
-			return at.Other(t,
+			return at.SetOther(t,
 				definition(policyRoute),
 				definition(policyRoute, `"max-length" = 100000`),
 				definition(policyRoute, `"message-ttl" = 86400000`),

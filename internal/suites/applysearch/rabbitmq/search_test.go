@@ -13,19 +13,19 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.AtOnce(4)
+	rmqtest.SetDefaultParallelism(4)
 	tftest.Main(m)
 }
 
 func TestApply(t *testing.T) {
 	node := lazyNode(t)
 	search.Test(t, search.Driver{
-		Name:       "rabbitmq",
-		Estate:     drawEstate,
-		Generators: generators(),
-		Exempt:     exemptions(),
-		Cases:      cases(),
-		Excepts:    movesBeforeDestroy,
+		Name:        "rabbitmq",
+		Estate:      drawEstate,
+		Generators:  generators(),
+		Exemptions:  exemptions(),
+		Cases:       cases(),
+		IsException: movesBeforeDestroy,
 		Open: func(t *testing.T, e search.Estate) search.Broker {
 			started, err := node()
 			if err != nil {
@@ -47,8 +47,8 @@ func TestApply(t *testing.T) {
 			},
 		},
 		Causes: []search.Cause{
-			{Name: "a host's harmless policy", Pattern: `keeps its messages in.*policy "host"`, Needless: true},
-			{Name: "running or waiting messages", Pattern: `holds.*on_argument_change`, Busy: true, Needless: true},
+			{Name: "a host's harmless policy", Pattern: `keeps its messages in.*policy "host"`, IsNeedless: true},
+			{Name: "running or waiting messages", Pattern: `holds.*on_argument_change`, OnlyUnderLiveLoad: true, IsNeedless: true},
 			{Name: "a backlog without on_argument_change", Pattern: `holds.*on_argument_change`},
 			{Name: "messages that arrive by name", Pattern: `through the default exchange`},
 			{Name: "the order of messages", Pattern: `message order|lose their order`},

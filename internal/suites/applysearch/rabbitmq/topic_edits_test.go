@@ -33,26 +33,26 @@ func topicEdits() table {
 		"bindings":          draw(8, topicBindings),
 		"dead_letter_queue": draw(4, otherDeadLetterQueue),
 		"dead_letter_via":   search.OneOf("", `"publish"`),
-		"delivery_limit":    search.OneOf("", "100", "200").If(isQuorum).Times(6),
+		"delivery_limit":    search.OneOf("", "100", "200").If(isQuorum).WithWeight(6),
 		"hold_queues":       draw(3, toggleLadder),
-		"max_priority":      search.OneOf("", "5").If(func(at search.Target) bool { return !isQuorum(at) }).Times(3),
+		"max_priority":      search.OneOf("", "5").If(func(at search.Target) bool { return !isQuorum(at) }).WithWeight(3),
 		"park":              search.OneOf("", `"publish"`).If(has("parked_queue")).If(lacks("hold_queues")),
 		"parked_queue": draw(2, func(t *rapid.T, at search.Target) []search.Change {
 			if parked := sibling(at, parkedType); parked != "" {
-				return append(at.Other(t, "", parked+".name"), change(at.Address, "park", ""))
+				return append(at.SetOther(t, "", parked+".name"), change(at.Address, "park", ""))
 			}
 			return nil
 		}),
-		"queue_type":      search.OneOf(`"classic"`, `"quorum"`).If(under("custom", "acemq", "rabbitkit")).Times(5),
-		"sequence_shards": search.OneOf("2", "3").If(has("sequence_shards")).Times(10),
+		"queue_type":      search.OneOf(`"classic"`, `"quorum"`).If(under("custom", "acemq", "rabbitkit")).WithWeight(5),
+		"sequence_shards": search.OneOf("2", "3").If(has("sequence_shards")).WithWeight(10),
 		"sequenced": search.OneOf("", "true").If(lacks("retry.strategy")).
-			If(under("redeliver", "custom", "acemq", "rabbitkit")).Times(4),
+			If(under("redeliver", "custom", "acemq", "rabbitkit")).WithWeight(4),
 	}
 }
 
 func topicBindings(t *rapid.T, at search.Target) []search.Change {
 	key := "to." + labelOf(at.Address)
-	return at.Other(t,
+	return at.SetOther(t,
 		bindings(events+".name", key), bindings(events+".name", key, key+".eu"), bindings(events+".name", key+".eu"),
 		bindings(`"amq.topic"`, key))
 }
@@ -74,7 +74,7 @@ func otherDeadLetterQueue(t *rapid.T, at search.Target) []search.Change {
 	for _, address := range at.Estate.Addresses(dlqType) {
 		names = append(names, address+".name")
 	}
-	return at.Other(t, names...)
+	return at.SetOther(t, names...)
 }
 
 // toggleLadder stops using the topic's ladder, or starts again.
@@ -99,14 +99,14 @@ func retryWith(at search.Target, strategy, delays, delayMin, delayMax string) []
 
 func retryEdits() table {
 	return table{
-		"retry.delay_max":          search.OneOf(`"5s"`, `"10s"`).If(hasStrategy("broker_delayed")).Times(6),
-		"retry.delay_min":          search.OneOf(`"1s"`, `"2s"`).If(hasStrategy("broker_delayed")).Times(6),
+		"retry.delay_max":          search.OneOf(`"5s"`, `"10s"`).If(hasStrategy("broker_delayed")).WithWeight(6),
+		"retry.delay_min":          search.OneOf(`"1s"`, `"2s"`).If(hasStrategy("broker_delayed")).WithWeight(6),
 		"retry.delays":             search.OneOf(shortDelays, `["1s"]`).If(has("retry.delays")),
 		"retry.give_up_after":      search.OneOf("", `"1d"`),
 		"retry.hold_from":          search.OneOf(`"200ms"`, `"300ms"`).If(hasStrategy("hybrid")),
 		"retry.jitter":             search.OneOf("", "0.1"),
 		"retry.last_delay_repeats": search.OneOf("", "true").If(under("rabbitkit")),
-		"retry.max_retries":        search.OneOf("", "2", "50", "95").Times(7),
+		"retry.max_retries":        search.OneOf("", "2", "50", "95").WithWeight(7),
 		"retry.strategy":           draw(4, otherStrategy),
 	}
 }

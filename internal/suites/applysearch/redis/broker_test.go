@@ -147,7 +147,7 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 }
 
 // take acks a queue's new and pending entries.
-func (b *broker) take(ctx context.Context, q queue, found search.Found) error {
+func (b *broker) take(ctx context.Context, q queue, found search.FoundFunc) error {
 	messages, _, err := b.client.XAutoClaim(ctx, &redis.XAutoClaimArgs{
 		Stream: q.Stream, Group: q.Group, Consumer: "plain", Start: "0", Count: 100_000,
 	}).Result()
@@ -172,7 +172,7 @@ func (b *broker) take(ctx context.Context, q queue, found search.Found) error {
 }
 
 // Consume reads the topics with the library, and the other queues with a plain client.
-func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) (err error) {
+func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.FoundFunc) (err error) {
 	b.consuming.Store(true)
 	defer b.consuming.Store(false)
 	open := func(a search.Application) (redeliver.Runner, error) {
@@ -198,7 +198,7 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 	return errors.Join(err, <-ended)
 }
 
-func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.Found) (_ bool, err error) {
+func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.FoundFunc) (_ bool, err error) {
 	for _, q := range queuesOf(deployments...) {
 		err = errors.Join(err, b.take(ctx, q, found))
 	}

@@ -36,8 +36,8 @@ func TestApply(t *testing.T) {
 				"existing_stream": `"log"`,
 			},
 		},
-		Warnings: []string{"is retired", "redis-shared-group"},
-		Exempt:   map[string]string{"*.delete_non_empty": "it opts out of the promises"},
+		Warnings:   []string{"is retired", "redis-shared-group"},
+		Exemptions: map[string]string{"*.delete_non_empty": "it opts out of the promises"},
 	})
 }
 
@@ -75,7 +75,7 @@ func ownName(suffixes ...string) search.Generator {
 		for _, suffix := range suffixes {
 			names = append(names, strings.ReplaceAll(suffix, "*", label(at)))
 		}
-		return at.Other(t, names...)
+		return at.SetOther(t, names...)
 	}}
 }
 
@@ -86,7 +86,7 @@ func reference(resourceType string) search.Generator {
 		for _, address := range at.Estate.Addresses(resourceType) {
 			values = append(values, address+".name")
 		}
-		changes := at.Other(t, values...)
+		changes := at.SetOther(t, values...)
 		if len(changes) > 0 && changes[0].Value == "" && resourceType == deadLetterQueue {
 			changes = append(changes, search.Change{Address: at.Address, Attribute: "allow_message_loss", Value: "true"})
 		}
@@ -103,7 +103,7 @@ func rarely(t *rapid.T, at search.Target) []search.Change {
 	if search.Chance(t, 80) {
 		return nil
 	}
-	return at.Other(t, "", `"10m"`)
+	return at.SetOther(t, "", `"10m"`)
 }
 
 func generators() map[string]search.Generator {
@@ -118,7 +118,7 @@ func generators() map[string]search.Generator {
 			return changes
 		}},
 		topic + ".existing_stream": {Weight: 3, Draw: func(t *rapid.T, at search.Target) []search.Change {
-			changes := at.Other(t, "", `"log"`, `"events"`, at.Get("name"))
+			changes := at.SetOther(t, "", `"log"`, `"events"`, at.Get("name"))
 			return append(changes, search.Change{Address: at.Address, Attribute: "keep_acked"})
 		}},
 		topic + ".group":               ownName("", `"*-a"`, `"*-b"`, `"theirs"`),

@@ -155,7 +155,7 @@ var manyReceives = regexp.MustCompile(`"maxReceiveCount":\s*"?\d\d`)
 // take receives once. It releases failing messages of a topic, so that SQS redrives them, and deletes the others. It
 // also deletes those that no redrive policy will move, because they would crowd out the others.
 func (b *broker) take(
-	ctx context.Context, queue, owner string, final bool, found search.Found,
+	ctx context.Context, queue, owner string, final bool, found search.FoundFunc,
 ) (pending bool, err error) {
 	stopped := ctx.Done()
 	ctx = context.WithoutCancel(ctx)
@@ -183,7 +183,7 @@ func (b *broker) take(
 			})
 		} else {
 			b.handlers.Go(func() {
-				if !final && search.Waits(id) {
+				if !final && search.WaitsForRetry(id) {
 					<-stopped
 				} else if !final {
 					time.Sleep(search.HandlerTime)
@@ -202,7 +202,7 @@ func (b *broker) take(
 }
 
 func (b *broker) takeAll(
-	ctx context.Context, owners map[string]string, final bool, found search.Found,
+	ctx context.Context, owners map[string]string, final bool, found search.FoundFunc,
 ) (pending bool, err error) {
 	for queue, owner := range owners {
 		more, err := b.take(ctx, queue, owner, final, found)
@@ -215,7 +215,7 @@ func (b *broker) takeAll(
 }
 
 // Consume does without the library, because only the holder of a receipt can end the wait of a retry.
-func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.Found) (err error) {
+func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.FoundFunc) (err error) {
 	defer b.handlers.Wait()
 	for err == nil && sleep.For(ctx, 50*time.Millisecond) == nil {
 		_, err = b.takeAll(ctx, ownersOf(d), false, found)
@@ -223,7 +223,7 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 	return err
 }
 
-func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.Found) (bool, error) {
+func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.FoundFunc) (bool, error) {
 	defer b.handlers.Wait()
 	return b.takeAll(ctx, ownersOf(deployments...), true, found)
 }

@@ -27,8 +27,8 @@ func TestApply(t *testing.T) {
 		Name: "sqs", Estate: drawEstate, Generators: generators(), Cases: cases(), Open: open, MaxProgress: 6,
 		// Not LiveAfterPlan: SQS does not tell a message's age, so an apply refuses a shorter retention if the queue has
 		// filled since the plan.
-		Loads:  []search.Load{search.Empty, search.Full, search.Live, search.Live},
-		Exempt: map[string]string{"*.delete_non_empty": "it opts out of the promises"},
+		Loads:      []search.Load{search.Empty, search.Full, search.Live, search.Live},
+		Exemptions: map[string]string{"*.delete_non_empty": "it opts out of the promises"},
 		Lists: map[string]search.Attributes{
 			topic + ".work": {
 				"name": named(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
@@ -40,7 +40,7 @@ func TestApply(t *testing.T) {
 			},
 		},
 		Causes: []search.Cause{
-			{Name: "running or waiting messages", Pattern: `\(redeliver_sqs_topic.*in flight`, Busy: true, Needless: true},
+			{Name: "running or waiting messages", Pattern: `\(redeliver_sqs_topic.*in flight`, OnlyUnderLiveLoad: true, IsNeedless: true},
 			{Name: "a shorter retention with a backlog", Pattern: `retention is lowered`},
 			{Name: "the dead-letter queue excludes a source", Pattern: `does not allow queue`},
 		},

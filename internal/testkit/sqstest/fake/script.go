@@ -61,15 +61,15 @@ func (s *Service) SlowTasks(rate int) {
 	s.script.taskRate = rate
 }
 
-// Mend removes the failures that Fail, Lose and FailEntries injected.
-func (s *Service) Mend() {
+// ClearFailures removes the failures that Fail, DropResponses and FailEntries injected.
+func (s *Service) ClearFailures() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.script.failures, s.script.responsesToDrop, s.script.entryFailures = nil, nil, nil
 }
 
-// Lose carries out the next requests for an action, but drops their responses: see [ErrLost].
-func (s *Service) Lose(action string, times int) {
+// DropResponses carries out the next requests for an action, but drops their responses: see [ErrLost].
+func (s *Service) DropResponses(action string, times int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.script.responsesToDrop == nil {

@@ -310,7 +310,7 @@ func TestScript(t *testing.T) {
 		if throttled := new(types.RequestThrottled); !errors.As(err, &throttled) {
 			t.Errorf("%v, want RequestThrottled", err)
 		}
-		s.service.Lose("SendMessage", 1)
+		s.service.DropResponses("SendMessage", 1)
 		_, err = s.client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: &s.queue, MessageBody: aws.String("a")})
 		if !errors.Is(err, ErrLost) {
 			t.Errorf("%v, want %v", err, ErrLost)
@@ -351,7 +351,7 @@ func TestScript(t *testing.T) {
 			_, err = s.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &s.queue})
 			s.want("for ever", code(err), "AccessDenied")
 		}
-		s.service.Mend()
+		s.service.ClearFailures()
 		s.receive(s.queue)
 	})
 }

@@ -35,8 +35,8 @@ func (f Found) Manifests() []topology.Manifest {
 		topics[i] = t.Manifest()
 	}
 	blank := Topic{}.Manifest()
-	return topology.WithLoneQueues(topics, slices.Sorted(maps.Keys(f.Failures)), func(name string) topology.Manifest {
-		return blank.Alone(f.Failures[name], kafkatopology.Target(name).ManifestQueue)
+	return topology.WithStandaloneQueues(topics, slices.Sorted(maps.Keys(f.Failures)), func(name string) topology.Manifest {
+		return blank.Standalone(f.Failures[name], kafkatopology.Target(name).ManifestQueue)
 	})
 }
 

@@ -143,8 +143,8 @@ func (a Account) Manifests() []topology.Manifest {
 			failureQueues = append(failureQueues, s.Name)
 		}
 	}
-	return topology.WithLoneQueues(topics, failureQueues, func(name string) topology.Manifest {
-		return template.Alone(roles[name], natstopology.Target(name).ManifestQueue)
+	return topology.WithStandaloneQueues(topics, failureQueues, func(name string) topology.Manifest {
+		return template.Standalone(roles[name], natstopology.Target(name).ManifestQueue)
 	})
 }
 

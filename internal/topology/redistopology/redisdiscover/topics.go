@@ -152,8 +152,8 @@ func (d Database) Manifests() []topology.Manifest {
 			failureQueues = append(failureQueues, s.Name)
 		}
 	}
-	return topology.WithLoneQueues(topics, failureQueues, func(key string) topology.Manifest {
-		return template.Alone(RoleOf(key), redistopology.Target(key, redistopology.DefaultBodyField).ManifestQueue)
+	return topology.WithStandaloneQueues(topics, failureQueues, func(key string) topology.Manifest {
+		return template.Standalone(RoleOf(key), redistopology.Target(key, redistopology.DefaultBodyField).ManifestQueue)
 	})
 }
 

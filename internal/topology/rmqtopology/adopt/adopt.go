@@ -113,7 +113,7 @@ func (v *VHost) Queue(role topology.Role, name string) Queue {
 	live := v.queues[name]
 	q := Queue{CustomQueue: rmqtopology.CustomQueue{Role: role, VHost: v.name, Name: name, Type: live.Type, Arguments: live.Arguments.Clone()}}
 	if own, ok := v.ownPolicies[name]; ok {
-		q.Arguments, q.ViaPolicy = own.Over(live.Arguments), true
+		q.Arguments, q.ViaPolicy = own.MergeWithArguments(live.Arguments), true
 	}
 	delete(q.Arguments, rmqtopology.ArgQueueType)
 	if role == topology.RoleHold {

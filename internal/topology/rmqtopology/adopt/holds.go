@@ -72,7 +72,7 @@ func (v *VHost) findWorkQueues(hold string) {
 	returnRoute, _ := v.Route(hold)
 	var inboundRoutes []*topology.ManifestRoute
 	for _, key := range v.routes.Keys(hold) {
-		if !key.Open {
+		if !key.IsWildcard {
 			inboundRoutes = append(inboundRoutes, &topology.ManifestRoute{Exchange: key.Exchange, RoutingKey: key.Text})
 		}
 	}

@@ -84,7 +84,7 @@ func (v *vhost) checkAlternates() {
 		if !v.routes.Exists(name) {
 			cause, fix = "does not exist", fmt.Sprintf("Declare exchange %q and bind a queue to it.", name)
 		}
-		if v.routes.Publish(name, routes.Message{AnyKey: true, AnyHeaders: true}).Nowhere() {
+		if v.routes.Publish(name, routes.Message{AnyKey: true, AnyHeaders: true}).IsEmpty() {
 			v.report(RuleAlternate, topology.SeverityError, name,
 				fmt.Sprintf("Unroutable messages of %s are discarded, because the alternate exchange %q %s.",
 					exchangesByAlternate[name], name, cause), fix)

@@ -55,7 +55,7 @@ func (v *vhost) checkDrops(q *queue) {
 	if q.hasTTL {
 		losses = append(losses, "messages after "+formatMillis(q.ttl))
 	}
-	if capacity := q.capacity(); lengthLimit(capacity) != "" && !capacity.Refuses {
+	if capacity := q.capacity(); lengthLimit(capacity) != "" && !capacity.RejectsWhenFull {
 		losses = append(losses, "its oldest messages at its length limit of "+lengthLimit(capacity))
 	}
 	if len(losses) > 0 {
@@ -91,9 +91,9 @@ func (v *vhost) checkOverflow(q *queue) {
 	switch {
 	case limit == "":
 		return
-	case !capacity.Refuses && !q.hasRoute:
+	case !capacity.RejectsWhenFull && !q.hasRoute:
 		loss = "discards its oldest messages"
-	case capacity.Refuses && q.lossySource != nil &&
+	case capacity.RejectsWhenFull && q.lossySource != nil &&
 		(!q.hasRoute || q.settings[rmqtopology.ArgOverflow] != "reject-publish-dlx"):
 		loss = fmt.Sprintf("discards new dead letters of %s", q.lossySource)
 	default:

@@ -82,7 +82,7 @@ func (v *vhost) checkShadowed() {
 
 // matchingPolicies returns the policies that match a queue, starting with the one that applies.
 func (v *vhost) matchingPolicies(q *queue) []rmqtopology.Policy {
-	policies := slices.DeleteFunc(q.Topology().Others(v.routes.Policies(q.Name), q.Policy),
+	policies := slices.DeleteFunc(q.Topology().OtherPolicies(v.routes.Policies(q.Name), q.Policy),
 		func(p rmqtopology.Policy) bool {
 			return p.MayMatch(q.Topology())
 		})

@@ -24,7 +24,7 @@ func (v *vhost) findUnroutableKey(q *queue) *routes.Key {
 	case q.unroutableKey == nil, q.receivesDeadLetters && (q.isHold || q.isDLQ):
 		// Hold and dead-letter queues get their keys from other queues, not from publishers.
 		return q.unroutableForwardedKey
-	case q.hints.Hold && q.unroutableKey.Open && !v.routes.DeadLetters(q.Name, q.route).Nowhere():
+	case q.hints.Hold && q.unroutableKey.IsWildcard && !v.routes.DeadLetters(q.Name, q.route).IsEmpty():
 		// consumers publish to a hold queue with the original key, which routes to the work queue
 		return q.unroutableForwardedKey
 	}
@@ -39,10 +39,10 @@ func (v *vhost) explainUnroutable(q *queue, key routes.Key) (severity topology.S
 	case !v.routes.Exists(exchange):
 		return topology.SeverityError, fmt.Sprintf("its dead-letter exchange %q does not exist", exchange),
 			fmt.Sprintf("Declare exchange %q and bind a queue to it.", exchange)
-	case key.Open && v.routes.DeadLetters(q.Name, q.route).Nowhere():
+	case key.IsWildcard && v.routes.DeadLetters(q.Name, q.route).IsEmpty():
 		return topology.SeverityError, fmt.Sprintf("its dead-letter exchange %q routes to no queue", exchange),
 			fmt.Sprintf("Bind a queue to exchange %q.", exchange)
-	case key.Open:
+	case key.IsWildcard:
 		return topology.SeverityWarning, fmt.Sprintf("they keep their routing keys, and no queue is bound to %s", routes.Route{Exchange: exchange, Key: key.Text}),
 			"Set a dead-letter routing key that reaches a queue, or bind a queue for every key that publishers use."
 	case exchange == "":
@@ -107,7 +107,7 @@ func (v *vhost) checkCycle(q *queue) {
 		cause = "expire in"
 	case isReachable:
 		cause = fmt.Sprintf("exceed the delivery limit of %d in", limit)
-	case capacity != rmqtopology.Boundless() && !capacity.Refuses:
+	case capacity != rmqtopology.UnlimitedCapacity() && !capacity.RejectsWhenFull:
 		cause = "overflow from"
 	default:
 		return

@@ -47,7 +47,7 @@ func (v *vhost) publishedKeys(q *queue) []routes.Key {
 		return []routes.Key{{Text: q.Name}}
 	}
 	// A wildcard binding on a dead-letter exchange only returns retries to the queue, so it adds no new keys.
-	isReturnBinding := func(k routes.Key) bool { return k.Open && v.sourceCounts[k.Exchange] > 0 }
+	isReturnBinding := func(k routes.Key) bool { return k.IsWildcard && v.sourceCounts[k.Exchange] > 0 }
 	if publisherKeys := slices.DeleteFunc(slices.Clone(keys), isReturnBinding); len(publisherKeys) > 0 {
 		return publisherKeys
 	}
@@ -69,12 +69,12 @@ func (t *trace) follow(q *queue, key routes.Key, path []*queue, hasOutsideCopy b
 		key = routes.Key{Text: q.route.Key}
 	}
 	reached := t.routes.Publish(q.route.Exchange, routes.Message{Key: key.Text, AnyHeaders: true})
-	if reached.Nowhere() {
+	if reached.IsEmpty() {
 		unroutableKey := &q.unroutableForwardedKey
 		if q == t.origin {
 			unroutableKey = &q.unroutableKey
 		}
-		if *unroutableKey == nil || (*unroutableKey).Open && !key.Open {
+		if *unroutableKey == nil || (*unroutableKey).IsWildcard && !key.IsWildcard {
 			*unroutableKey = &key
 		}
 	}

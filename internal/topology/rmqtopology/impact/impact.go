@@ -56,7 +56,7 @@ const (
 	Tie
 	// Discards: the broker starts to discard or strand messages.
 	Discards
-	// Deletes: the broker deletes stored messages, if the queue holds more than [Risk.Keeps].
+	// Deletes: the broker deletes stored messages, if the queue holds more than [Risk.MaxMessages].
 	Deletes
 	// Surprise: nothing is lost, but the result may be unintended.
 	Surprise
@@ -69,8 +69,8 @@ type Risk struct {
 	Queue, Exchange string
 	// Problem names the object, and Fix says how to avoid it. Neither ends with a period.
 	Problem, Fix string
-	// Keeps is the number of messages that the queue can hold without a loss, if Kind is Deletes.
-	Keeps int64
+	// MaxMessages is the number of messages that the queue can hold without a loss, if Kind is Deletes.
+	MaxMessages int64
 	// Accepted is true if the change opts out of this kind of risk.
 	Accepted bool
 }
@@ -193,7 +193,7 @@ func (o object) risks(change Change, concurrent []Change, compare func(before, a
 					r.Fix += ", or make the two changes in separate applies"
 				}
 				isDuplicate := slices.ContainsFunc(risks, func(existing Risk) bool {
-					return existing.Kind == r.Kind && existing.Accepted == r.Accepted && existing.Keeps <= r.Keeps
+					return existing.Kind == r.Kind && existing.Accepted == r.Accepted && existing.MaxMessages <= r.MaxMessages
 				})
 				if !isDuplicate && (i == 0 || !r.Accepted) {
 					risks = append(risks, r)

@@ -215,7 +215,7 @@ func TestRisks(t *testing.T) {
 					Conflict: "conflict",
 					Tie:      "tie",
 					Discards: "discards",
-					Deletes:  fmt.Sprint("deletes ", r.Keeps),
+					Deletes:  fmt.Sprint("deletes ", r.MaxMessages),
 					Surprise: "surprise",
 				}
 				if kinds[r.Kind] != kind || !strings.Contains(r.Problem, text) || r.Accepted {

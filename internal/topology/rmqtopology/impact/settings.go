@@ -107,7 +107,7 @@ func storedMessageRisks(before, after settings) []Risk {
 	var risks []Risk
 	add := func(key string, maxMessages int64, effect string) {
 		risks = append(risks, Risk{
-			Kind: Deletes, Keeps: maxMessages, Fix: "Drain the queue first, or raise " + rmqtopology.PolicyKey(key),
+			Kind: Deletes, MaxMessages: maxMessages, Fix: "Drain the queue first, or raise " + rmqtopology.PolicyKey(key),
 			Problem: fmt.Sprintf("%s = %d %s queue %q", rmqtopology.PolicyKey(key), after.limit(key), effect, after.Name),
 		})
 	}
@@ -144,7 +144,7 @@ func (a *analysis) findNewLoss(before, after settings) (problem, fix string) {
 	describeUnroutable := func(r routes.Route) (string, string) {
 		return fmt.Sprintf("dead-letters to %s, which reaches no queue", r), bindFix
 	}
-	if routeChanged && hasRoute && a.Routes.DeadLetters(after.Name, route).Nowhere() {
+	if routeChanged && hasRoute && a.Routes.DeadLetters(after.Name, route).IsEmpty() {
 		return describeUnroutable(route)
 	}
 	for _, key := range append(a.keys(after.Name), after.Name) { // a replay publishes by name
@@ -288,7 +288,7 @@ func (a *analysis) compareExchange(e routes.Exchange, from, to rmqtopology.Polic
 	before, hadAlternate := from.Definition[key].(string)
 	after, hasAlternate := to.Definition[key].(string)
 	reaches := func(exchange string) bool {
-		return exchange != "" && !a.Routes.Publish(exchange, routes.Message{AnyKey: true, AnyHeaders: true}).Nowhere()
+		return exchange != "" && !a.Routes.Publish(exchange, routes.Message{AnyKey: true, AnyHeaders: true}).IsEmpty()
 	}
 	risk := Risk{Kind: Discards, Exchange: e.Name}
 	switch {
@@ -319,7 +319,7 @@ var ageUnits = map[string]int64{"Y": 365 * 86400, "M": 30 * 86400, "D": 86400, "
 func compareStream(q rmqtopology.Queue, from, to rmqtopology.Policy) []Risk {
 	retention := func(p rmqtopology.Policy, key string) int64 {
 		s := settings{Arguments: q.Arguments.Clone()}
-		maps.Copy(s.Arguments, p.Over(nil))
+		maps.Copy(s.Arguments, p.MergeWithArguments(nil))
 		age, _ := s.Arguments[key].(string)
 		for unit, seconds := range ageUnits {
 			if n, err := strconv.ParseInt(strings.TrimSuffix(age, unit), 10, 32); err == nil {

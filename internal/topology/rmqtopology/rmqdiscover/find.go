@@ -44,7 +44,7 @@ func NewIndex(s definitions.Snapshot) *Index {
 		v.queues[q.Name] = q
 		queue := rmqtopology.Queue{Name: q.Name, Arguments: q.Arguments}
 		if p, ok := ownPolicies[q.Name]; ok {
-			queue.Arguments = p.Over(q.Arguments)
+			queue.Arguments = p.MergeWithArguments(q.Arguments)
 		}
 		v.sortedQueues = append(v.sortedQueues, queue)
 		if key, ok := queue.Arguments[rmqtopology.ArgDeadLetterKey].(string); ok &&
@@ -97,7 +97,7 @@ func (v *Index) liveQueue(name string) (q rmqtopology.LiveQueue, viaPolicy bool)
 		Exclusive: definition.Exclusive, Arguments: definition.Arguments,
 	}
 	if own := v.ownPolicy(name); own != nil {
-		q.Arguments, viaPolicy = own.Over(definition.Arguments), true
+		q.Arguments, viaPolicy = own.MergeWithArguments(definition.Arguments), true
 	}
 	return q, viaPolicy
 }
@@ -117,8 +117,8 @@ func (v *Index) mergedSettings(name string) topology.Arguments {
 	if v.ownPolicy(name) == nil {
 		return nil
 	}
-	if others := q.Others(v.Policies, ""); len(others) > 0 && !others[0].MayMatch(q) {
-		return others[0].Over(nil)
+	if others := q.OtherPolicies(v.Policies, ""); len(others) > 0 && !others[0].MayMatch(q) {
+		return others[0].MergeWithArguments(nil)
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func Manifests(s definitions.Snapshot) []topology.Manifest {
 	for i := range topics {
 		f.finish(&topics[i])
 	}
-	all, r := topology.WithLoneQueues(topics, f.custom.Names, f.standaloneManifest), newRouter(f.custom, topics)
+	all, r := topology.WithStandaloneQueues(topics, f.custom.Names, f.standaloneManifest), newRouter(f.custom, topics)
 	for _, m := range all {
 		m.Discovery.Router = r
 	}
@@ -138,7 +138,7 @@ func (f *finder) finish(m *topology.Manifest) {
 }
 
 func (f *finder) standaloneManifest(name string) topology.Manifest {
-	m := f.emptyManifest().Alone(f.role(name), f.queue(name))
+	m := f.emptyManifest().Standalone(f.role(name), f.queue(name))
 	if f.inUse(name) && f.hasPublisherBinding(name) { // such as "video-dl"
 		m.Discovery.ByName, m.Discovery.InUse = []string{name}, true
 	}

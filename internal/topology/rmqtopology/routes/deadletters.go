@@ -84,9 +84,9 @@ func containsSorted(sorted []string, name string) bool {
 
 // Key is the routing key of messages that a binding routes to a queue.
 type Key struct {
-	// Text is the key. If the binding accepts many keys, Open is true and Text is an example that no other binding names.
-	Text string
-	Open bool
+	// Text is the key. If the binding accepts many keys, IsWildcard is true and Text is an example that no other binding names.
+	Text       string
+	IsWildcard bool
 	// Exchange is the source of the binding.
 	Exchange string
 }
@@ -103,7 +103,7 @@ func (m *Map) Keys(queue string) []Key {
 		default:
 			text = exampleKey(anyWords)
 		}
-		out = append(out, Key{Text: text, Open: text != b.RoutingKey, Exchange: b.Source})
+		out = append(out, Key{Text: text, IsWildcard: text != b.RoutingKey, Exchange: b.Source})
 	}
 	return out
 }
@@ -113,7 +113,7 @@ func (m *Map) Keys(queue string) []Key {
 func (m *Map) possibleMessages(queue string) []Message {
 	keys := map[string]bool{queue: true}
 	for _, key := range m.Keys(queue) {
-		if key.Open {
+		if key.IsWildcard {
 			return []Message{{AnyKey: true, AnyHeaders: true}}
 		}
 		keys[key.Text] = true

@@ -6,9 +6,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Needing returns the queues whose dead letters need a binding. Without it they would reach no queue, or a retry
+// QueuesNeeding returns the queues whose dead letters need a binding. Without it they would reach no queue, or a retry
 // would miss its hold queue or the route back to its work queue.
-func (v VHost) Needing(b rmqtopology.Binding, settings SettingsOf) []string {
+func (v VHost) QueuesNeeding(b rmqtopology.Binding, settings SettingsOf) []string {
 	before := New(v)
 	v.Bindings, _ = rmqtopology.DiffBindings(v.Bindings, []rmqtopology.Binding{b})
 	after := New(v)
@@ -44,7 +44,7 @@ func (m *Map) deadLetterKeys(queue string, route Route, b rmqtopology.Binding) [
 	keys := []string{queue}
 	for _, key := range m.Keys(queue) {
 		keys = append(keys, key.Text)
-		if key.Open {
+		if key.IsWildcard {
 			keys = append(keys, b.RoutingKey, exampleKey(b.RoutingKey))
 		}
 	}
@@ -78,9 +78,9 @@ func (v VHost) DeadLetterExchanges(settings SettingsOf) map[string]bool {
 	return visited
 }
 
-// Twins returns the other queues that get a copy of the retries or dead letters that a binding routes to its queue.
+// DuplicateReceivers returns the other queues that get a copy of the retries or dead letters that a binding routes to its queue.
 // Work queues that share a key do not count, because that is ordinary publish/subscribe.
-func (m *Map) Twins(b rmqtopology.Binding, settings SettingsOf, carriesFailures bool) []string {
+func (m *Map) DuplicateReceivers(b rmqtopology.Binding, settings SettingsOf, carriesFailures bool) []string {
 	targetsHold := isHold(settings, b.Destination)
 	if !targetsHold && !carriesFailures {
 		return nil

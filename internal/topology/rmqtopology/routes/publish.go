@@ -26,8 +26,8 @@ type Reached struct {
 	Unknown string
 }
 
-// Nowhere reports whether the message certainly reaches no queue.
-func (r Reached) Nowhere() bool { return len(r.Certain)+len(r.Possible) == 0 }
+// IsEmpty reports whether the message certainly reaches no queue.
+func (r Reached) IsEmpty() bool { return len(r.Certain)+len(r.Possible) == 0 }
 
 // match says whether a message takes a step.
 type match int

@@ -36,8 +36,8 @@ func (v *Region) Manifests() []topology.Manifest {
 			topics = append(topics, v.manifest(name, ids[name], roles))
 		}
 	}
-	return topology.WithLoneQueues(topics, names, func(name string) topology.Manifest {
-		return emptyManifest(topology.Custom).Alone(roles[name], v.queue(name))
+	return topology.WithStandaloneQueues(topics, names, func(name string) topology.Manifest {
+		return emptyManifest(topology.Custom).Standalone(roles[name], v.queue(name))
 	})
 }
 
@@ -48,7 +48,7 @@ func (v *Region) manifest(name string, id sqstopology.Identity, roles map[string
 	if err != nil { // SQS accepts queues that the provider would refuse to create
 		m = emptyManifest(id.Convention)
 		m.Topic, m.WorkQueue = id.Topic, v.queue(name)
-		m.WorkQueue.Attributes = topology.SQSAttributes(v.Queues[name].Managed().Set())
+		m.WorkQueue.Attributes = topology.SQSAttributes(v.Queues[name].Managed().NonEmpty())
 		delete(m.WorkQueue.Attributes, sqstopology.AttrPolicy)
 	}
 	failureTarget := func(queue string) *topology.ManifestTarget {
